@@ -25,9 +25,17 @@ void look_at_exit(self_pointer self) {
 void step(self_pointer self, raft::raft_input input) {
   auto& state = self->state;
   if (state.is_out_of_service) return;
-  if (std::holds_alternative<raft::snapshot_installed>(input)) state.is_left = false;
+  state.exit.note_input(input);
   state.core->step(std::move(input), now_of(*self));
   look_at_exit(self);
+}
+
+void receive(self_pointer self, raft::peer_message message) {
+  auto& state = self->state;
+  const auto is_to_take_over = [&](const raft::standings& all) { return replica::log_exit::is_to_take_over(message, all); };
+  if (replica::log_exit::is_late_campaign(*state.core, message) && state.settings.standings->read(is_to_take_over))
+    step(self, raft::take_over{});
+  step(self, raft::receive{std::move(message)});
 }
 
 // The one place that persists, sends and tells the partition; in which order and why is said in core/replica/outputs.hpp.
@@ -45,9 +53,9 @@ void honour(self_pointer self, raft::ready ready) {
   for (auto& [peer, bodies] : outputs.messages)
     if (const auto link = state.links.find(peer); link != state.links.end())
       self->send(link->second, peer_output{partition, std::move(bodies)});
-  for (const auto& entry : outputs.events.committed)
-    if (entry.kind == raft::entry_kind::command && replica::is_leave(entry.payload.view())) state.is_left = true;
-  if (outputs.leader && !state.is_left) self->send(state.cluster, leaders_changed{{*outputs.leader}});
+  if (const auto ended = state.exit.note_committed(outputs.events.committed)) state.core->step(*ended, now_of(*self));
+  // The leader of a partition that has left is that of the shared log.
+  if (outputs.leader && !state.exit.is_left()) self->send(state.cluster, leaders_changed{{*outputs.leader}});
   if (!outputs.events.is_empty()) self->send(state.partition, std::move(outputs.events));
   if (!outputs.snapshots.is_empty()) self->send(state.partition, std::move(outputs.snapshots));
 }
@@ -83,7 +91,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
   state.core = std::make_unique<raft::raft_core>(settings.self, settings.voters, settings.options, settings.found,
                                                  *settings.log, prng(settings.seed), now_of(*self));
   state.orders = std::make_unique<replica::group_orders>(settings.partition);
-  state.is_left = settings.is_left;
+  state.exit = replica::log_exit(settings.is_left);
   state.settings = std::move(settings);
   state.partition = std::move(partition);
   state.log_writer = std::move(log_writer);
@@ -111,7 +119,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
         settle(self);
       },
       [=](peer_input& input) {
-        for (auto& message : input.messages) step(self, raft::receive{std::move(message)});
+        for (auto& message : input.messages) receive(self, std::move(message));
         settle(self);
       },
       [=](group_ordered& ordered) {

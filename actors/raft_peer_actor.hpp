@@ -44,7 +44,6 @@ struct raft_peer_state {
   std::map<node_id, link_handle> links;
   std::unique_ptr<replica::group_orders> orders;
   replica::log_exit exit;
-  bool is_left = false;  // another log carries the partition, and its leader is that one's
   bool is_drain_sent = false;
   bool is_out_of_service = false;  // silent: the others elect among themselves
 };

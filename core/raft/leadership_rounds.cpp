@@ -14,7 +14,10 @@ namespace kahuna::raft {
 void standings::take(partition_id partition, const ready& news) {
   if (!is_changed_by(news)) return;
   auto& known = of_[partition];
-  if (news.role) known.term = news.role->term;
+  if (news.role) {
+    known.term = news.role->term;
+    known.leader = news.role->leader;
+  }
   if (news.configuration) known.members = news.configuration->members;
 }
 

@@ -62,6 +62,7 @@ struct leadership_answer {
 struct standing {
   term_id term;
   configuration members;  // in force in its log
+  node_id leader = no_node;
 };
 
 class standings {

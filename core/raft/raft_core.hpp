@@ -97,6 +97,8 @@ class raft_core {
   std::map<node_id, log_index> match_indexes() const;
   // Of a leader: whether the whole log is committed, and every voter answers and has it on disk, this one too.
   bool is_log_everywhere() const;
+  // Whether it was told `life_ended`, and has not begun anew since.
+  bool has_life_ended() const { return life_ended_at_ > log_.start().index; }
 
  private:
   struct follower_state {
@@ -224,6 +226,7 @@ class raft_core {
   void take_vote_request(node_id peer, const vote_request& request);
   void take_vote_response(node_id peer, const vote_response& response);
   bool is_bound_to_leader() const;
+  bool is_released_by(const vote_request& request);
   void restart_election_timer();
   void on_election_tick();
   void take_connection_lost(node_id peer);
@@ -236,6 +239,7 @@ class raft_core {
   void end_transfer();
   void on_transfer_tick();
   void take_timeout_now(node_id peer, const timeout_now& request);
+  void take_over_leadership();
 
   // --- raft_storage.cpp
   void take_storage_state(const storage_state& input);
@@ -301,6 +305,7 @@ class raft_core {
   log_index handed_index_;
   log_index applied_index_;
   log_index flushed_index_;
+  log_index life_ended_at_;
   std::size_t carried_partitions_ = 1;  // at the last flush
   std::deque<std::pair<log_index, std::size_t>> handed_;  // handed out and not applied: index, bytes
   std::size_t handed_bytes_ = 0;
@@ -315,6 +320,7 @@ class raft_core {
   instant vote_blackout_until_;    // the end of the last lease that this replica held
   instant election_deadline_;
   instant asks_often_until_{};     // a pre-vote that fails is repeated soon
+  std::optional<std::pair<std::uint64_t, instant>> outlived_;  // a life of this replica, and when it first heard of a later one
   instant ticked_at_;
   bool was_held_up_ = false;       // as of the last tick
   bool is_leaving_ = false;        // it does not campaign any more

@@ -132,9 +132,18 @@ bool raft_core::is_bound_to_leader() const {
   return now_ - leader_heard_at_ < options_.election_timeout;
 }
 
+// A candidate of a later life proves that no lease of this one counts any more, though a leader that is cut off from it may go on with
+// heartbeats. For an election timeout this replica stays bound all the same: mostly its log begins anew by then, and it needs no snapshot.
+bool raft_core::is_released_by(const vote_request& request) {
+  const auto life = life_of(state_.term);
+  if (life_of(request.last_log_term) <= life) return false;
+  if (!outlived_ || outlived_->first != life) outlived_.emplace(life, now_);
+  return now_ - outlived_->second >= options_.election_timeout;
+}
+
 void raft_core::take_vote_request(node_id peer, const vote_request& request) {
   // Deaf to candidates while a leader may hold a lease: not even the term is taken [Ongaro14 §4.2.3].
-  if (is_bound_to_leader() && !request.is_transfer && !KAHUNA_PLANTED("raft.votes_while_a_lease_may_hold")) {
+  if (is_bound_to_leader() && !request.is_transfer && !is_released_by(request) && !KAHUNA_PLANTED("raft.votes_while_a_lease_may_hold")) {
     KAHUNA_SOMETIMES("raft.vote_refused_within_a_lease");
     if (request.is_pre_vote) send_when_durable(peer, vote_response{state_.term, false, true}, {});
     return;

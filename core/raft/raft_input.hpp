@@ -92,6 +92,15 @@ struct transfer_leadership {
   bool is_optional = false;  // only for evenness: not where something is lost by it
 };
 
+// This committed entry ends the log's present life (life.hpp): every voter has all entries before it, and no leader answers by
+// its lease any more. All that is left to do is to tell the voters of it.
+struct life_ended {
+  log_index last;
+};
+
+// Makes a follower of a log whose life has ended campaign at once, as if its leader had handed over.
+struct take_over {};
+
 // What ready::handover asked for is done: no reads are answered by the lease, and no proposals come. Or it will not be done.
 struct handover_prepared {
   term_id term;
@@ -119,7 +128,7 @@ struct read {
 };
 
 using raft_input = std::variant<tick, receive, propose, persisted, applied, flushed, read, snapshot_opened, snapshot_read,
-                                snapshot_stored, snapshot_installed, connection_lost, transfer_leadership, handover_prepared, change_configuration, storage_state>;
+                                snapshot_stored, snapshot_installed, connection_lost, transfer_leadership, life_ended, take_over, handover_prepared, change_configuration, storage_state>;
 
 // --- outputs ------------------------------------------------------------------------------------------------------
 

@@ -231,7 +231,11 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
     // Whoever has not answered the last one is asked where it stands, and spared the entries: it may be down, or wait for its
     // disk, and an answer to a repetition with entries would wait for that too.
     std::vector<log_entry> entries;
-    if (!is_repeated && now_ - follower.heard_at <= options_.election_timeout)
+    const bool is_silent = now_ - follower.heard_at > options_.election_timeout;
+    // Only its answers may be lost, and the entry that ended the log is all that it needs. So that is sent from where no answer is needed.
+    const bool is_told_the_end = is_silent && has_life_ended() && follower.match_index < life_ended_at_ && !KAHUNA_PLANTED("raft.end_not_told_to_the_silent");
+    if (is_told_the_end) follower.next_index = life_ended_at_;
+    if (is_told_the_end || (!is_repeated && !is_silent))
       entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max);
     const auto prev = follower.next_index - 1;
     // A large entry takes a while. It counts as under way, so that it is not sent again when a heartbeat is answered before it.

@@ -3,6 +3,9 @@
 #include <algorithm>
 
 #include "core/base/planted_bug.hpp"
+#include "core/base/sometimes.hpp"
+#include "core/replica/era.hpp"
+#include "core/replica/joint_entry.hpp"
 
 namespace kahuna::replica {
 
@@ -25,6 +28,34 @@ bool is_one_far_behind(const raft::raft_core& core) {
 }
 
 }  // namespace
+
+// A snapshot begins the log anew.
+void log_exit::note_input(const raft::raft_input& input) {
+  if (std::holds_alternative<raft::snapshot_installed>(input)) is_left_ = false;
+}
+
+std::optional<raft::life_ended> log_exit::note_committed(const std::vector<raft::log_entry>& entries) {
+  const auto last = std::ranges::find_if(entries, [](const raft::log_entry& entry) {
+    return entry.kind == raft::entry_kind::command && is_leave(entry.payload.view());
+  });
+  if (last == entries.end()) return std::nullopt;
+  is_left_ = true;
+  return raft::life_ended{last->index};
+}
+
+// A candidate of a later life knows that the partition has returned, and needs this replica's vote.
+bool log_exit::is_late_campaign(const raft::raft_core& core, const raft::peer_message& message) {
+  const auto* request = std::get_if<raft::vote_request>(&message.body);
+  return core.has_life_ended() && request != nullptr && request->is_pre_vote &&
+         raft::life_of(request->term) == raft::life_of(core.term());
+}
+
+bool log_exit::is_to_take_over(const raft::peer_message& message, const raft::standings& standings) {
+  const auto* shared = standings.find(shared_log);
+  if (shared == nullptr || shared->leader != message.peer || KAHUNA_PLANTED("logs.left_log_not_taken_over")) return false;
+  KAHUNA_SOMETIMES("logs.left_log_taken_over");
+  return true;
+}
 
 // Returns false if a later version of the map has changed the voters, or is changing them.
 bool log_exit::is_permitted(const raft::raft_core& core) const {

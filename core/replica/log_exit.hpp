@@ -1,14 +1,20 @@
-// Appends a partition's last entry to its own log, before it goes to the shared one.
+// Ends a partition's own log by a last entry, before the partition goes to the shared one. Part of each replica of that log.
 //
-// Part of the log's leader. The entry follows once every voter, the leader too, has the whole log on disk. So no replica needs
-// a snapshot of this log while its partition is elsewhere: none could be made.
+// The leader appends the entry once every voter, the leader too, has the whole log on disk. So no replica needs a snapshot of
+// this log while its partition is elsewhere: none could be made.
+//
+// The partition is served again when the node that leads the shared log learns that the entry is committed, also if a link
+// between the two leaders is cut. If it hears this log's leader, that repeats the entry without waiting for an answer
+// (raft::life_ended). If not, it campaigns in this log, and a replica that hears both takes the log over.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "core/base/time.hpp"
+#include "core/raft/leadership_rounds.hpp"
 #include "core/raft/raft_core.hpp"
 #include "core/replica/outputs.hpp"
 
@@ -17,6 +23,21 @@ namespace kahuna::replica {
 class log_exit {
  public:
   static constexpr duration patience = std::chrono::milliseconds(100);
+
+  // `is_left`: the partition's store says that another log carries it.
+  explicit log_exit(bool is_left = false) : is_left_(is_left) {}
+
+  // Whether the last entry is known to be committed.
+  bool is_left() const { return is_left_; }
+  // To be called with each input of the Raft core.
+  void note_input(const raft::raft_input& input);
+  // To be called with the entries that it hands out. Step it with the result at once.
+  std::optional<raft::life_ended> note_committed(const std::vector<raft::log_entry>& entries);
+
+  // Whether this message asks for a pre-vote in a life that has ended.
+  static bool is_late_campaign(const raft::raft_core& core, const raft::peer_message& message);
+  // Whether such a message comes from the leader of the shared log: then step the Raft core with raft::take_over.
+  static bool is_to_take_over(const raft::peer_message& message, const raft::standings& standings);
 
   // This version of the map has changed the log's voters: earlier orders to leave no longer count.
   void note_change(std::uint64_t version) { changed_by_ = std::max(changed_by_, version); }
@@ -42,6 +63,7 @@ class log_exit {
 
   std::optional<wish> wanted_;
   std::uint64_t changed_by_ = 0;
+  bool is_left_;
 };
 
 }  // namespace kahuna::replica

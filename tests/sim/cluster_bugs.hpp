@@ -96,6 +96,8 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"logs.keys_return_after_another_leader", "a partition brings its ephemeral keys to its own log though another node may have led there", 1501, keeps_keys_with_logs},
     {"logs.keys_join_after_another_leader", "a partition brings its ephemeral keys to the shared log though another node may have led there", 125, keeps_keys_with_logs},
     {"raft.first_candidate_not_awaited", "a log begins anew, and others campaign before the node that has ephemeral keys", 446, keeps_keys_with_logs},
+    {"logs.left_log_not_taken_over", "the shared log's leader does not learn that a partition has come, as a link is cut", 10, checks_rescues},
+    {"raft.end_not_told_to_the_silent", "a voter whose answers are lost does not learn that its partition has left the log", 209, checks_rescues},
     {"logs.joint_part_not_validated", "of a transaction that is one entry, the anchor alone validates its part", 122, changes_logs},
     {"logs.new_replica_left_as_proven", "a replica without a state is taken for one that has left its log", 26201, makes_replicas_of_logs},
     {"rescue.tail_left_out", "a rescue leaves out entries that were not applied", 53, checks_rescues},

@@ -51,6 +51,7 @@ const char* const rare_cases[] = {
     "logs.ephemeral_keys_return",
     "logs.joint_commit",
     "logs.left_as_proven",
+    "logs.left_log_taken_over",
     "logs.partition_joins",
     "logs.partition_returns",
     "members.change_refused",

@@ -3,9 +3,11 @@
 #define CAF_SUITE system_links
 #include "caf/test/unit_test.hpp"
 
+#include <algorithm>
 #include <cmath>
 #include <thread>
 
+#include "core/routing/log_state.hpp"
 #include "tests/support/append_load.hpp"
 #include "tests/support/cluster_fixture.hpp"
 #include "tests/support/register_load.hpp"
@@ -91,6 +93,36 @@ CAF_TEST(transactions are strictly serializable while links are cut without lock
   if (is_full()) append_while_links_are_cut(locking_choice::optimistic);
 }
 CAF_TEST(transactions are strictly serializable while links are cut of both kinds) { append_while_links_are_cut(locking_choice::mixed); }
+
+// The node that leads the shared log does not hear from the other one that its partitions have left their own logs.
+CAF_TEST(partitions that join the shared log are served while links are cut) {
+  const auto network = lab();
+  if (!network) return;
+  // Each node moves 20 partitions a second, so the cut begins among them.
+  cluster nodes({.node_arguments = {"--partitions", "96"}, .network = network});
+  nodes.start_all_and_wait();
+  nodes.spread_leaders();
+  const auto count_sharing = [&] {
+    const auto view = nodes.view(1);
+    const auto is_sharing = [](const partition_view& p) { return (p.term & routing::shared_term_bit) != 0; };
+    return view && view->has_leader_everywhere() ? std::ranges::count_if(view->partitions, is_sharing) : -1;
+  };
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return count_sharing() == 0; }));
+  const auto before = nodes.view(1);
+  CAF_REQUIRE(before && before->has_leader_everywhere());
+  const int shared = nodes.node_number(before->partitions.front().leader);
+  int other = shared % nodes.size() + 1;
+  if (auto led = before->led(); led[nodes.node_name(other)] < led[nodes.node_name(other % nodes.size() + 1)]) other = other % nodes.size() + 1;
+
+  CAF_REQUIRE_EQUAL(nodes.run_cli(shared, {"-e", "cluster set leaders gather"}).status, 0);
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return count_sharing() > 0; }));
+  network->cut(shared, other);
+  // Until no further partition can leave its log: its leader has not heard from all voters for an election timeout.
+  std::this_thread::sleep_for(milliseconds(1'000));
+  const auto listed = nodes.run_cli(shared, {"--timeout", "20000", "-e", "scan by prefix any"});
+  network->heal();
+  if (listed.status != 0) CAF_ERROR("not all partitions answer: " << listed.output << listed.error);
+}
 
 // What a node said when it led may come late: TCP repeats what gets lost, at last every dozen seconds, also when its sender has closed the connection
 // and made another. If by then somebody else leads, whom the hearer does not hear, others must not be misled by it.

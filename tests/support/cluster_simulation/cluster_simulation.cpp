@@ -189,17 +189,18 @@ void cluster_simulation::change_log(partition_id partition) {
   }
 }
 
+node* cluster_simulation::leader_of_log(partition_id log) const {
+  for (const auto& n : board_.nodes)
+    if (auto* r = n->is_up() && !n->is_paused() ? n->find_replica(log) : nullptr;
+        r != nullptr && r->raft().role() == raft::role_kind::leader)
+      return n.get();
+  return nullptr;
+}
+
 // A partition with ephemeral keys joins the shared log only where one node leads both.
 void cluster_simulation::gather(partition_id partition, bool is_optional) {
-  const auto leader_of = [&](partition_id log) -> node* {
-    for (const auto& n : board_.nodes)
-      if (auto* r = n->is_up() && !n->is_paused() ? n->find_replica(log) : nullptr;
-          r != nullptr && r->raft().role() == raft::role_kind::leader)
-        return n.get();
-    return nullptr;
-  };
-  auto* from = leader_of(partition);
-  auto* to = leader_of(kahuna::replica::shared_log);
+  auto* from = leader_of_log(partition);
+  auto* to = leader_of_log(kahuna::replica::shared_log);
   if (from != nullptr && to != nullptr && from != to) from->find_replica(partition)->transfer_leadership(to->id(), is_optional);
 }
 
@@ -415,6 +416,7 @@ void cluster_simulation::settle(std::int64_t patience) {
   if (world_.options.has_coordination()) audit_coordination();
   if (world_.options.etcd_writers != 0) audit_etcd();
   if (world_.options.checks_rescue() && world_.options.ephemeral_percent != 0) audit_changes_of_logs();
+  if (world_.options.checks_rescue() && world_.options.nodes >= 3) audit_cut_link();
   for (int p = 0; p < world_.options.partitions; ++p) compare_replicas(nth_partition(p), patience);
 }
 

@@ -79,6 +79,10 @@ class cluster_simulation {
   void audit_etcd();
   // When nothing fails, ephemeral keys go along with their partition, however slow a node is.
   void audit_changes_of_logs();
+  // Every partition is served while one link is cut, also if that begins during a change of its log.
+  void audit_cut_link();
+  // nullptr: no running node leads it.
+  node* leader_of_log(partition_id log) const;
 
   world world_;
   switchboard board_{world_};

@@ -1,4 +1,4 @@
-// Moves a partition with an ephemeral key to the other log and back, while nothing fails but a slow disk.
+// Moves a partition to the other log and back after the faults have ended: with an ephemeral key, and with a cut link.
 #include <algorithm>
 #include <utility>
 
@@ -13,6 +13,9 @@ constexpr std::int64_t ms = 1'000;
 constexpr std::int64_t audit_patience_us = 30'000 * ms;
 constexpr std::int64_t order_interval_us = 200 * ms;
 constexpr std::int64_t extra_flush_us_max = 1'000 * ms;
+constexpr std::int64_t cut_patience_us = 10'000 * ms;
+// Long enough for a change of log, and for leaders without a majority to step down.
+constexpr std::int64_t cut_effect_us = 800 * ms;
 
 std::string key_in(partition_id partition, int partitions) {
   const routing::hash_slices slices{static_cast<std::uint32_t>(partitions)};
@@ -59,6 +62,30 @@ void cluster_simulation::audit_changes_of_logs() {
     if (got == nullptr || !got->is_found)
       throw violation("ephemeral keys of partition " + std::to_string(partition.value) + " are lost on the way to " +
                       (is_home_wanted ? "its own" : "the shared") + " log, though nothing fails" + describe_all());
+  }
+}
+
+void cluster_simulation::audit_cut_link() {
+  const partition_id partition{static_cast<std::uint32_t>(world_.draw(1, world_.options.partitions - 1))};
+  const auto count = static_cast<int>(board_.nodes.size());
+  for (int change = 0; change < 2; ++change) {
+    run_until(world_.now() + audit_patience_us, "a log has no leader", [&] {
+      return is_everything_served() && leader_of_log(partition) != nullptr &&
+             leader_of_log(kahuna::replica::shared_log) != nullptr;
+    });
+    const auto shared = static_cast<int>(leader_of_log(kahuna::replica::shared_log)->id().value) - 1;
+    const auto other = (shared + static_cast<int>(world_.draw(1, count - 1))) % count;
+    leader_of_log(partition)->find_replica(partition)->transfer_leadership(board_.nodes[other]->id(), false);
+    world_.run_until(world_.now() + 200 * ms);
+    change_log(partition);
+    world_.run_until(world_.now() + world_.draw(0, (world_.options.delay_ms_max + world_.options.disk_ms_max) * 2 * ms));
+    const auto direction = world_.dice.below(3);
+    if (direction != 0) board_.net.cut(shared, other, 2 * cut_patience_us);
+    if (direction != 1) board_.net.cut(other, shared, 2 * cut_patience_us);
+    world_.run_until(world_.now() + cut_effect_us);
+    run_until(world_.now() + cut_patience_us, "a partition is not served while one link is cut",
+              [&] { return is_everything_served(); });
+    board_.net.heal();
   }
 }
 

@@ -93,6 +93,7 @@ class node {
   std::shared_ptr<persistence::memory_store> data() { return data_; }
   // As actors/standing_board.hpp and confirmer_actor.cpp do it.
   void take_standing(partition_id partition, const raft::ready& news) { standings_.take(partition, news); }
+  const raft::standings& standings() const { return standings_; }
   bool confirms_reads() const;
   void confirm(raft::leadership_rounds::reads_of reads);
   void send_to_peer(node_id peer, partition_id partition, std::vector<raft::message_body> bodies);

@@ -57,9 +57,9 @@ replica::replica(node& host, partition_id id, raft::configuration founders)
   manager_ = std::make_unique<kv::transaction_manager_core>(manager_options_of(id, options),
                                                             prng(world_.dice.next()));
   auto& disk = host.log().visible(id);
-  is_left_ = kahuna::replica::is_shared_era(kahuna::replica::era_of(store_->applied_index()));
-  disk.applied_index = is_left_ ? disk.start.index : store_->applied_index();
-  disk.snapshot = is_left_ ? raft::log_start{} : store_->snapshot();
+  exit_ = kahuna::replica::log_exit(kahuna::replica::is_shared_era(kahuna::replica::era_of(store_->applied_index())));
+  disk.applied_index = exit_.is_left() ? disk.start.index : store_->applied_index();
+  disk.snapshot = exit_.is_left() ? raft::log_start{} : store_->snapshot();
   log_ = disk;
   if (founders.voters.empty() && disk.last_index() == log_index{}) promised_before_ = disk.state.term;
   raft_ = std::make_unique<raft::raft_core>(host.id(), std::move(founders), options_of(options), disk.found(), disk, prng(world_.dice.next()),
@@ -81,6 +81,7 @@ void replica::step_raft(raft::raft_input input) {
   if (partition().fault()) return;
   const auto term = raft_->term();
   const auto commit_index = raft_->commit_index();
+  exit_.note_input(input);
   raft_->step(std::move(input), host_.steady_now());
   raft_->check_invariants();
   KAHUNA_CHECK(raft_->term() >= term && raft_->commit_index() >= commit_index, raft_->describe());
@@ -117,7 +118,7 @@ void replica::honour_raft() {
     }
     if (outputs.leader) {
       world_.note((outputs.leader->term.value << 8) + (id_.value << 4) + host_.id().value);
-      if (world_.options.has_members() && !is_left_)
+      if (world_.options.has_members() && !exit_.is_left())
         host_.post(0, [&host = host_, word = *outputs.leader] { host.members().take_own_leader(word); });
       if (outputs.events.role->role == raft::role_kind::leader) {
         host_.watch().leads(id_, outputs.leader->term, host_.id(), log_);
@@ -129,8 +130,8 @@ void replica::honour_raft() {
       host_.watch().committed(id_, raft_->term(), entry);
       for (const auto& part : kahuna::replica::entries_of(id_, entry))
         host_.coordination().take_committed(part.partition, part.entry, world_.now());
-      if (entry.kind == raft::entry_kind::command && kahuna::replica::is_leave(entry.payload.view())) is_left_ = true;
     }
+    if (const auto ended = exit_.note_committed(outputs.events.committed)) raft_->step(*ended, host_.steady_now());
     for (const auto& [peer, bodies] : outputs.messages)
       for (const auto& body : bodies)
         if (const auto* vote = std::get_if<raft::vote_response>(&body); vote != nullptr && vote->is_granted && !vote->is_pre_vote)
@@ -151,7 +152,10 @@ void replica::honour_raft() {
 void replica::take_peer_messages(node_id from, const std::vector<raft::message_body>& bodies) {
   for (const auto& body : bodies) {
     note_second_life(body);
-    step_raft(raft::receive{{from, body}});
+    raft::peer_message message{from, body};
+    using kahuna::replica::log_exit;
+    if (log_exit::is_late_campaign(*raft_, message) && log_exit::is_to_take_over(message, host_.standings())) step_raft(raft::take_over{});
+    step_raft(raft::receive{std::move(message)});
   }
   strike_where_old_entries_reach_a_majority();
   settle_raft();
@@ -189,7 +193,6 @@ void replica::transfer_leadership(node_id to, bool is_optional) {
 
 void replica::tell_raft(raft::raft_input input) {
   send(to_raft_, [this, news = std::move(input)] {
-    if (std::holds_alternative<raft::snapshot_installed>(news)) is_left_ = false;
     step_raft(news);
     settle_raft();
   });

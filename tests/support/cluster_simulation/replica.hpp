@@ -141,7 +141,6 @@ class replica {
   std::unique_ptr<kahuna::replica::log_driver> driver_;
   std::vector<kv::joint_commit> joint_commits_;  // for the end of this turn
   kahuna::replica::log_exit exit_;
-  bool is_left_ = false;  // its log, by the partition
   // --- as partition_state (actors/partition_actor.hpp) has them
   std::optional<std::weak_ptr<replica>> shared_;  // that of partition 0, as last told
   std::map<partition_id, std::weak_ptr<replica>> tellers_;
