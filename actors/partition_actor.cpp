@@ -188,9 +188,9 @@ void take_moved(self_pointer self, partition_moved& moved) {
   if (state.given_up.contains(partition)) return;
   if (partition != own) {
     state.homes[partition] = moved.home;
-    // It has left this log again, as a later entry says.
-    if (replica::log_of(partition, applied, state.settings.store) != own) {
-      state.driver->note_elsewhere(partition, replica::era_elsewhere(partition, applied, state.settings.store), now_of(*self));
+    // It has left this log again, as a later entry says. carry() reports damage.
+    if (const auto place = replica::find_log(partition, applied, state.settings.store); place && place->log != own) {
+      state.driver->note_elsewhere(partition, place->era, now_of(*self));
       const auto home = moved.home.home;
       return self->send(home, std::move(moved));
     }

@@ -58,9 +58,13 @@ replica::carried_partition applied_logs::carried(partition_id id) {
           store, [store](const raft::log_start& start) { store->continue_after(start); }};
 }
 
+// A partition whose log can't be told goes to the shared one, which reports the damage.
 partition_id applied_logs::log_of(partition_id id) const {
+  const auto applied = stores_.at(id)->applied_index();
+  if (!replica::is_shared_era(replica::era_of(applied))) return id;
   const auto system = stores_.find(replica::shared_log);
-  return replica::log_of(id, stores_.at(id)->applied_index(), system == stores_.end() ? nullptr : system->second);
+  const auto place = replica::find_log(id, applied, system == stores_.end() ? nullptr : system->second);
+  return place ? place->log : replica::shared_log;
 }
 
 void applied_logs::carry(replica::moving_partition moving) {

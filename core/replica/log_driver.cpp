@@ -34,15 +34,6 @@ std::uint64_t mark_of_reads(partition_id partition, log_index applied) {
 // The key in partition 0 that has the era in which a partition has left the shared log.
 std::string left_key(partition_id partition) { return "__kahuna:left:" + std::to_string(partition.value); }
 
-std::uint64_t left_era(const kv::partition_store& system, partition_id partition) {
-  const auto newest = system.latest(left_key(partition));
-  if (!newest || !*newest) return 0;
-  const auto text = (*newest)->value.view();
-  std::uint64_t era = 0;
-  std::from_chars(text.data(), text.data() + text.size(), era);
-  return era;
-}
-
 // The payloads of entries that are proposed together.
 class joint_entries {
  public:
@@ -83,15 +74,16 @@ class joint_entries {
 
 }  // namespace
 
-partition_id log_of(partition_id partition, log_index applied, const kv::partition_store* system) {
+result<log_place> find_log(partition_id partition, log_index applied, const kv::partition_store* system) {
   const auto era = era_of(applied);
-  if (!is_shared_era(era) || system == nullptr) return partition;
-  const bool has_left = left_era(*system, partition) > era && !KAHUNA_PLANTED("logs.astray_partition_served");
-  return has_left ? partition : shared_log;
-}
-
-std::uint64_t era_elsewhere(partition_id partition, log_index applied, const kv::partition_store* system) {
-  return std::max(era_of(applied), system == nullptr ? 0 : left_era(*system, partition));
+  if (system == nullptr || partition == shared_log) return log_place{partition, era};
+  const auto note = system->latest(left_key(partition));
+  if (!note) return note.error();
+  const auto text = *note ? (*note)->value.view() : std::string_view();
+  std::uint64_t left_in = 0;
+  std::from_chars(text.data(), text.data() + text.size(), left_in);
+  const bool has_left = left_in > era && !KAHUNA_PLANTED("logs.astray_partition_served");
+  return log_place{is_shared_era(era) && !has_left ? shared_log : partition, std::max(era, left_in)};
 }
 
 log_driver::log_driver(driver_settings settings) : settings_(std::move(settings)) {}
@@ -107,7 +99,7 @@ driver_outputs log_driver::carry(moving_partition arrived, instant now) {
   c.settings = std::move(arrived.what);
   c.core = arrived.core ? std::move(arrived.core) : c.settings.make_core();
   c.kept = std::move(arrived.kept);
-  if (is_shared()) look_for_note(c);
+  if (is_shared()) static_cast<void>(place_of(c));
   c.core->step(room_, now);
   tell_role(c, now);
   if (arrived.start) {
@@ -128,11 +120,13 @@ std::optional<moving_partition> log_driver::release(partition_id partition) {
   return moving_partition{std::move(c.settings), std::move(c.core), std::nullopt, std::move(c.kept)};
 }
 
-// If partition 0 can't tell whether a partition has left, another log may serve it.
-void log_driver::look_for_note(carried& c) {
-  if (c.settings.partition == settings_.log || own() == nullptr) return;
-  const auto note = own()->settings.store->latest(left_key(c.settings.partition));
-  if (!note) c.core->take_out_of_service(note.error());
+// For the shared log. nullopt: partition 0 can't tell, so the partition is taken out of service; another log may serve it.
+std::optional<log_place> log_driver::place_of(carried& c) {
+  const auto place =
+      find_log(c.settings.partition, c.core->applied_index(), own() == nullptr ? nullptr : own()->settings.store);
+  if (place) return *place;
+  c.core->take_out_of_service(place.error());
+  return std::nullopt;
 }
 
 void log_driver::note_elsewhere(partition_id partition, std::optional<std::uint64_t> era, instant now) {

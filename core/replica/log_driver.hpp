@@ -81,7 +81,7 @@ struct driver_outputs {
   std::vector<raft::raft_input> inputs;  // for the Raft core, after `raft`
   // Installed snapshots. Flush the data once for each that has this log's own partition, then call take_flushed().
   std::vector<std::pair<partition_id, log_index>> installed;
-  std::vector<moving_partition> moving;            // give each to the driver of log_of()
+  std::vector<moving_partition> moving;            // give each to the driver of find_log()
   std::vector<routing::partition_leader> leaders;  // as this log's replica knows them now
 
   bool is_empty() const {
@@ -90,11 +90,14 @@ struct driver_outputs {
   }
 };
 
-// The log of this node that a partition with this applied index belongs to. `system`: of partition 0, if that is held here.
-partition_id log_of(partition_id partition, log_index applied, const kv::partition_store* system);
+struct log_place {
+  partition_id log;       // of this node, that the partition belongs to
+  std::uint64_t era = 0;  // the last known one: the partition's entries of earlier eras are applied
+};
 
-// The last known era of a partition that the shared log does not carry: its entries of earlier eras are applied.
-std::uint64_t era_elsewhere(partition_id partition, log_index applied, const kv::partition_store* system);
+// Finds where a partition with this applied index belongs. `system`: the store of partition 0, if that is held here. Error: it
+// can't tell whether the partition has left the shared log.
+result<log_place> find_log(partition_id partition, log_index applied, const kv::partition_store* system);
 
 class log_driver {
  public:
@@ -195,7 +198,7 @@ class log_driver {
   bool is_shared() const { return settings_.log == shared_log; }
   carried* own();
   bool belongs_here(const carried& c) const;
-  void look_for_note(carried& c);
+  std::optional<log_place> place_of(carried& c);
   raft::role_change told_role(const carried& c) const;
   void tell_role(carried& c, instant now);
   void tell_lease(carried& c, instant now);

@@ -216,15 +216,13 @@ bool log_driver::install(carried& c, const raft::log_start& start, driver_output
 void log_driver::send_astray_home() {
   if (!is_shared()) return;
   for (const auto partition : partitions()) {
-    look_for_note(carried_.at(partition));
-    if (fault()) return;
-    const auto& store = own()->settings.store;
-    const auto applied = find(partition)->applied_index();
-    if (partition == settings_.log || log_of(partition, applied, store) == settings_.log) continue;
+    const auto place = place_of(carried_.at(partition));
+    if (!place || fault()) return;
+    if (place->log == settings_.log) continue;
     KAHUNA_SOMETIMES("logs.partition_astray");
     find(partition)->checkpoint();
     pending_.moving.push_back(std::move(*release(partition)));
-    elsewhere_[partition] = era_elsewhere(partition, applied, store);
+    elsewhere_[partition] = place->era;
   }
 }
 

@@ -131,9 +131,9 @@ void replica::take_moved(const moving_box& moved) {
   if (given_up_.contains(partition)) return;
   if (partition == id_) {
     tell_era(kahuna::replica::era_of(applied));
-  } else if (kahuna::replica::log_of(partition, applied, store_.get()) != id_) {
+  } else if (const auto place = kahuna::replica::find_log(partition, applied, store_.get()); place && place->log != id_) {
     // It has left this log again, as a later entry says.
-    driver_->note_elsewhere(partition, kahuna::replica::era_elsewhere(partition, applied, store_.get()), now);
+    driver_->note_elsewhere(partition, place->era, now);
     if (auto* home = host_.find_home(partition)) tell(home->reference(), [moved](replica& there) { there.take_moved(moved); });
     return settle_partition();
   }

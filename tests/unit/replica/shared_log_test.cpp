@@ -48,10 +48,16 @@ struct node {
       logs[p] = std::make_unique<replica::log_driver>(std::move(settings));
     }
     for (const auto p : {p0, p1}) {
-      const auto at = replica::log_of(p, stores[p]->applied_index(), stores[p0].get());
+      const auto at = log_of(p, stores[p]->applied_index());
       logs[at]->carry({carried(p), nullptr, std::nullopt}, now);
       if (at != p) logs[p]->note_elsewhere(p, replica::era_of(stores[p]->applied_index()), now);
     }
+  }
+
+  // The shared log reports damage.
+  partition_id log_of(partition_id p, log_index applied) {
+    const auto place = replica::find_log(p, applied, stores[p0].get());
+    return place ? place->log : p0;
   }
 
   replica::carried_partition carried(partition_id p) {
@@ -72,7 +78,7 @@ struct node {
   // Gives what has left a log to the other one.
   void pass_on(replica::driver_outputs& outputs) {
     for (auto& moving : std::exchange(outputs.moving, {})) {
-      const auto to = replica::log_of(moving.what.partition, moving.core->applied_index(), stores[p0].get());
+      const auto to = log_of(moving.what.partition, moving.core->applied_index());
       auto more = logs[to]->carry(std::move(moving), now);
       pass_on(more);
     }
@@ -494,6 +500,7 @@ CAF_TEST(damage ends the shared log if a partition may have left it) {
   const auto batch = other.disk->make_batch();
   batch->put(persistence::family::main, note, "damaged");
   CAF_REQUIRE(!other.disk->write(*batch, persistence::sync::no));
+  CAF_CHECK(!replica::find_log(p1, replica::begin_of_era(1), other.stores[p0].get()));
   other.take(p1, {.committed = entries[p1]});
   CAF_CHECK(other.logs[p0]->fault().has_value());
 }
