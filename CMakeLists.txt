@@ -46,7 +46,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 kahuna_library(core_raft DIRECTORY core/raft DEPENDS core_base PLANTED)
-kahuna_library(core_mvcc DIRECTORY core/mvcc DEPENDS core_api core_raft PLANTED)
+kahuna_library(core_mvcc DIRECTORY core/mvcc DEPENDS core_api core_raft LINK absl::flat_hash_map absl::flat_hash_set PLANTED)
 kahuna_library(core_etcd DIRECTORY core/etcd DEPENDS core_mvcc PLANTED)
 kahuna_library(core_txn DIRECTORY core/txn DEPENDS core_mvcc PLANTED)
 kahuna_library(core_partition DIRECTORY core/partition DEPENDS core_txn core_etcd PLANTED)

@@ -15,6 +15,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include <absl/container/flat_hash_map.h>
 #include <caf/io/all.hpp>
 
 #include "actors/accepted_channel.hpp"
@@ -156,7 +157,7 @@ class gateway_sessions {
   std::function<void(greeting)> ask_greeter_;
   std::function<void(const gateway_session&)> ended_;
   session_map sessions_;
-  std::unordered_map<std::uint64_t, gateway_session*> by_number_;
+  absl::flat_hash_map<std::uint64_t, gateway_session*> by_number_;
   std::uint64_t next_number_ = 1;
   std::set<std::string, std::less<>> nodes_addresses_;  // of nodes let in by their certificates
   std::set<std::string> plain_addresses_;               // with clear text, since the last log entry

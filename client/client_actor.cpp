@@ -165,6 +165,7 @@ void take_access_reply(self_pointer self, node_slot slot, messages::access_reply
 
 void send_changes(self_pointer self) {
   auto& state = self->state;
+  if (state.changes.is_empty()) return;
   const auto now = now_of(self);
   state.changes.end_late(now);
   if (const auto* refusal = state.core->refusal_of_all()) state.changes.refuse_all(*refusal);
@@ -276,6 +277,7 @@ void open_connection(self_pointer self, node_slot slot, const std::string& addre
 
 void settle_waiting(self_pointer self) {
   auto& state = self->state;
+  if (state.waiting.empty()) return;
   const auto now = now_of(self);
   // For the first time: a name whose nodes are down is looked up again and again.
   bool is_looking_up = false;
@@ -304,6 +306,7 @@ void settle_waiting(self_pointer self) {
 // Requires that the core's new slots have their connections: whoever is not known yet would not be waited for.
 void settle_inquiries(self_pointer self, bool is_closing) {
   auto& state = self->state;
+  if (state.inquiries.empty()) return;
   const auto now = now_of(self);
   std::vector<client_state::inquiry> settled;
   std::erase_if(state.inquiries, [&](client_state::inquiry& inquiry) {
@@ -391,12 +394,28 @@ void take_tick(self_pointer self) {
 
 // --- requests -----------------------------------------------------------------------------------------------------
 
-void submit(self_pointer self, submission s) {
+void add_request(self_pointer self, submission& s, instant now) {
   auto& state = self->state;
   const auto token = state.next_token++;
   state.callbacks.emplace(token, std::move(s.done));
-  state.core->submit(token, std::move(s.op), s.timeout, now_of(self), s.is_view_told, s.origin);
+  state.core->submit(token, std::move(s.op), s.timeout, now, s.is_view_told, s.origin);
+}
+
+void submit(self_pointer self, submission s) {
+  add_request(self, s, now_of(self));
   want_drain(self);
+}
+
+// The queue has collected them already, so they leave without another message.
+void submit_waiting(self_pointer self, submission_queue& queue) {
+  std::vector<submission> submissions;
+  {
+    const std::lock_guard guard(queue.mutex);
+    submissions.swap(queue.waiting);
+  }
+  const auto now = now_of(self);
+  for (auto& s : submissions) add_request(self, s, now);
+  if (!self->state.is_drain_sent) honour(self);
 }
 
 // Once a node has said how many partitions there are.
@@ -514,14 +533,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
         honour(self);
       },
       [=](const caf::io::new_data_msg& message) { to_connection(message); },
-      [=](const submissions_waiting& message) {
-        std::vector<submission> submissions;
-        {
-          const std::lock_guard guard(message.queue->mutex);
-          submissions.swap(message.queue->waiting);
-        }
-        for (auto& s : submissions) submit(self, std::move(s));
-      },
+      [=](const submissions_waiting& message) { submit_waiting(self, *message.queue); },
       answering<kv::set_request>(self),
       answering<kv::get_request>(self),
       answering<kv::exists_request>(self),

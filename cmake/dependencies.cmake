@@ -1,6 +1,8 @@
 # Debian packages that nodes, tools and tests need besides client_dependencies.cmake, as imported targets. Their headers are
 # SYSTEM, so that they cause no warnings.
 find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
+# Flat hash tables.
+find_package(absl REQUIRED)
 
 # RocksDB and the allocator are linked statically: without jump tables for calls and thread-local variables a write takes 0.95
 # of the time (docs/performance.md).

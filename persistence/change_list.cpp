@@ -264,7 +264,7 @@ void change_list::begin(timestamp after) {
   begins_after_ = after;
   auto key = prefix_ + start_kind;
   auto record = encode_record(key, after);
-  unwritten_.put(family::change, std::move(key), std::move(record));
+  unwritten_.put(family::change, key, std::move(record));
   if (after != timestamp{}) note_older_upto("");
 }
 
@@ -273,9 +273,9 @@ void change_list::note_older_upto(std::optional<std::string> key) {
   if (key == has_older_upto_) return;
   has_older_upto_ = std::move(key);
   auto place = prefix_ + older_upto_kind;
-  if (!has_older_upto_) return unwritten_.erase(family::change, std::move(place));
+  if (!has_older_upto_) return unwritten_.erase(family::change, place);
   auto record = encode_record(place, *has_older_upto_);
-  unwritten_.put(family::change, std::move(place), std::move(record));
+  unwritten_.put(family::change, place, std::move(record));
 }
 
 void change_list::add_older(const kv::mutation& written) {
@@ -345,7 +345,7 @@ std::string change_list::key_of_row(kv::change_row::kind what, timestamp stamp, 
 void change_list::put_row(kv::change_row::kind what, timestamp stamp, const std::string& key, std::int64_t revision) {
   auto stored = key_of_row(what, stamp, key);
   auto record = encode_record(stored, revision);
-  unwritten_.put(family::change, std::move(stored), std::move(record));
+  unwritten_.put(family::change, stored, std::move(record));
 }
 
 void change_list::put_expiry(timestamp stamp, const std::string& key, std::int64_t revision) {
@@ -359,7 +359,7 @@ void change_list::checkpoint() {
   if (looked_upto_ == noted_looked_upto_) return;
   auto key = prefix_ + looked_upto_kind;
   auto record = encode_record(key, looked_upto_);
-  unwritten_.put(family::change, std::move(key), std::move(record));
+  unwritten_.put(family::change, key, std::move(record));
   noted_looked_upto_ = looked_upto_;
 }
 
@@ -367,7 +367,7 @@ void change_list::close_block() {
   if (block_.empty()) return;
   auto key = key_of(block_kind, last_);
   auto record = encode_record(key, block_);
-  unwritten_.put(family::change, std::move(key), std::move(record));
+  unwritten_.put(family::change, key, std::move(record));
   block_.clear();
 }
 
@@ -394,7 +394,7 @@ bool change_list::erase_old(char kind, std::string& kept_from) {
   // Damage is reported by the next reader.
   const bool is_done = !cursor->is_valid() || cursor->key() >= end;
   kept_from = is_done ? end : std::string(cursor->key());
-  for (auto& key : gone) unwritten_.erase(family::change, std::move(key));
+  for (const auto& key : gone) unwritten_.erase(family::change, key);
   return is_done;
 }
 
@@ -422,7 +422,7 @@ void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
     looked_upto_ = (is_at_end ? std::string_view(end_key) : rows.stored_key()).substr(prefix_.size());
     if (!is_at_end) to_look_at_ = left;
   }
-  for (auto& key : gone) unwritten_.erase(family::change, std::move(key));
+  for (const auto& key : gone) unwritten_.erase(family::change, key);
 }
 
 std::optional<error> change_list::walk(timestamp after, timestamp upto,

@@ -98,6 +98,7 @@ std::string data_store::session_key(std::uint64_t number) const {
 
 std::string data_store::versions_key(std::string_view key) const {
   auto stored = prefix();
+  stored.reserve(partition_bytes + key.size() + version_suffix_bytes);
   stored.append(key).push_back('\0');
   return stored;
 }
@@ -252,7 +253,7 @@ void data_store::apply(const kv::applied_effects& effects) {
     auto key = versions_key(mutation.key);
     append_version(key, mutation.version.revision, mutation.version.is_tombstone);
     auto record = sealed(key, mutation.version);
-    unwritten_.put(family::main, std::move(key), std::move(record), mark_of(mutation.key));
+    unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
   }
   if (effects.transactions != nullptr) put(*effects.transactions);
   if (effects.sessions != nullptr) put(*effects.sessions);
@@ -283,7 +284,7 @@ void data_store::remove(const std::vector<kv::removal>& removals) {
     places.back().from = std::min(places.back().from, key);
     places.back().to = std::max(places.back().to, behind);
     last_key = &removal.key;
-    unwritten_.erase(family::main, std::move(key), mark_of(removal.key));
+    unwritten_.erase(family::main, key, mark_of(removal.key));
   }
   const auto bytes = store_->file_bytes_of(places);
   if (bytes == 0) return;
@@ -302,7 +303,7 @@ void data_store::put(const kv::transaction_changes& changes) {
   const auto put = [&](char kind, const auto& entry) {
     auto key = transaction_key(kind, entry.id);
     auto record = sealed(key, entry);
-    unwritten_.put(family::transaction, std::move(key), std::move(record));
+    unwritten_.put(family::transaction, key, std::move(record));
   };
   for (const auto& prepared : changes.prepared) put(prepared_kind, prepared);
   for (const auto& id : changes.resolved) unwritten_.erase(family::transaction, transaction_key(prepared_kind, id));
@@ -314,16 +315,16 @@ void data_store::put(const kv::session_changes& changes) {
   for (const auto& part : changes.parts) {
     auto key = session_key(part.session) + part_kind;
     auto record = sealed(key, part);
-    unwritten_.put(family::session, std::move(key), std::move(record));
+    unwritten_.put(family::session, key, std::move(record));
   }
   for (const auto& hold : changes.holds) {
     auto key = session_key(hold.session) + hold_kind + hold.key;
     if (hold.created == timestamp{}) {
-      unwritten_.erase(family::session, std::move(key));
+      unwritten_.erase(family::session, key);
       continue;
     }
     auto record = sealed(key, hold.created);
-    unwritten_.put(family::session, std::move(key), std::move(record));
+    unwritten_.put(family::session, key, std::move(record));
   }
   if (changes.forgotten.empty()) return;
   std::vector<std::string> gone;
@@ -333,7 +334,7 @@ void data_store::put(const kv::session_changes& changes) {
     for (cursor->seek(start); cursor->is_valid() && cursor->key().starts_with(start); cursor->next()) gone.emplace_back(cursor->key());
     if (const auto damage = cursor->damage()) return fatal_(*damage);
   }
-  for (auto& key : gone) unwritten_.erase(family::session, std::move(key));
+  for (const auto& key : gone) unwritten_.erase(family::session, key);
 }
 
 void data_store::erase_void_expiries() {
@@ -421,7 +422,7 @@ void data_store::checkpoint(const kv::window_changes& windows) {
   for (const auto& window : windows.replaced) {
     auto key = window_key(window.client);
     auto record = sealed(key, window);
-    unwritten_.put(family::window, std::move(key), std::move(record));
+    unwritten_.put(family::window, key, std::move(record));
   }
   for (const auto client : windows.forgotten) unwritten_.erase(family::window, window_key(client));
   unwritten_.put(family::meta, meta_key(), sealed(meta_key(), applied_));

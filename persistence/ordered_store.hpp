@@ -37,6 +37,8 @@ struct nearby_writes {
 class store_batch {
  public:
   virtual ~store_batch() = default;
+  // A hint of its size, before the first change.
+  virtual void reserve(std::size_t /*bytes*/) {}
   virtual void put(family f, std::string_view key, std::string_view value) = 0;
   virtual void erase(family f, std::string_view key) = 0;
   // Erases [from, to).

@@ -171,6 +171,9 @@ class rocksdb_batch final : public store_batch {
  public:
   rocksdb_batch(family_handles& families, const rocksdb_settings& settings) : families_(families), settings_(settings) {}
 
+  void reserve(std::size_t bytes) override {
+    if (batch_.Count() == 0) batch_ = rocksdb::WriteBatch(bytes);
+  }
   void put(family f, std::string_view key, std::string_view value) override {
     auto* place = families_.find(f);
     if (place == nullptr) {

@@ -17,6 +17,11 @@ constexpr std::size_t bytes_a_mark = 2;
 // The second run is merged with the first when it is longer than so many-th of it.
 constexpr std::size_t short_run_part = 8;
 
+// Keys and values are copied into blocks of this size: one allocation for each of them cost more than the copy.
+constexpr std::size_t block_bytes = 8 << 10;
+// What a store's batch adds to a change, about.
+constexpr std::size_t batch_bytes_a_change = 8;
+
 constexpr auto place_of = [](const auto& change) { return std::tuple<family, std::string_view>(change.where, change.key); };
 
 // [from, end) becomes a run, of which [from, sorted) is one already.
@@ -33,6 +38,19 @@ void make_run(Changes& changes, std::size_t from, std::size_t sorted) {
 }
 
 }  // namespace
+
+std::string_view write_behind::generation::keep(std::string_view made) {
+  if (blocks.empty() || blocks.back().capacity() - blocks.back().size() < made.size())
+    blocks.emplace_back().reserve(std::max(block_bytes - 1, made.size()));
+  auto& block = blocks.back();
+  block.append(made);
+  return std::string_view(block).substr(block.size() - made.size());
+}
+
+std::string_view write_behind::generation::take(std::string made) {
+  if (made.size() <= block_bytes / 4) return keep(made);
+  return *blocks.insert(blocks.empty() ? blocks.end() : std::prev(blocks.end()), std::move(made));
+}
 
 void write_behind::generation::sort_second_run() {
   if (first_run + second_run == changes.size()) return;
@@ -65,11 +83,11 @@ write_behind::generation write_behind::nothing() const {
   return g;
 }
 
-void write_behind::add(change made, std::size_t mark) {
+void write_behind::add(const change& made, std::size_t mark) {
   gathering_.bytes += made.bytes();
   due_bytes_ += made.bytes();
   gathering_.marks[mark % gathering_.marks.size()] = true;
-  gathering_.changes.push_back(std::move(made));
+  gathering_.changes.push_back(made);
 }
 
 void write_behind::keep_pace() {
@@ -88,18 +106,20 @@ void write_behind::write_all() {
 
 void write_behind::turn_over() {
   leaving_ = std::exchange(gathering_, nothing());
+  gathering_.changes.reserve(leaving_.changes.size());
   leaving_.sort_into_one();
   due_bytes_ = 0;
 }
 
 void write_behind::write_slice(std::size_t bytes_max) {
   const auto batch = store_->make_batch();
+  batch->reserve(std::min(leaving_.bytes, bytes_max) + (leaving_.changes.size() - leaving_.written) * batch_bytes_a_change);
   std::size_t bytes = 0;
   auto written = leaving_.written;
   for (; written != leaving_.changes.size(); ++written) {
     const auto& change = leaving_.changes[written];
     if (change.where == family::main && bytes >= bytes_max) break;
-    change.value ? batch->put(change.where, change.key, *change.value) : batch->erase(change.where, change.key);
+    change.is_erasure ? batch->erase(change.where, change.key) : batch->put(change.where, change.key, change.value);
     bytes += change.bytes();
   }
   if (const auto failure = store_->write(*batch, sync::no)) return fatal_(*failure);
@@ -112,7 +132,8 @@ result<std::optional<std::string>> write_behind::get(family f, std::string_view 
   gathering_.sort_second_run();
   for (const auto& run : newest_first()) {
     const auto found = std::ranges::lower_bound(run, std::tuple(f, key), {}, place_of);
-    if (found != run.end() && found->where == f && found->key == key) return found->value;
+    if (found != run.end() && found->where == f && found->key == key)
+      return found->is_erasure ? std::nullopt : std::optional<std::string>(found->value);
   }
   return store_->get(f, key);
 }
@@ -139,8 +160,8 @@ class write_behind::merged_cursor final : public store_cursor {
     settle();
   }
   bool is_valid() const override { return is_valid_; }
-  std::string_view key() const override { return newest_ != nullptr ? std::string_view(newest_->key) : stored_->key(); }
-  std::string_view value() const override { return newest_ != nullptr ? std::string_view(*newest_->value) : stored_->value(); }
+  std::string_view key() const override { return newest_ != nullptr ? newest_->key : stored_->key(); }
+  std::string_view value() const override { return newest_ != nullptr ? newest_->value : stored_->value(); }
   std::optional<error> damage() const override { return stored_->damage(); }
 
  private:
@@ -164,7 +185,7 @@ class write_behind::merged_cursor final : public store_cursor {
         newest_ = &*place.next;
         is_valid_ = true;
       }
-      if (newest_ == nullptr || newest_->value) return;
+      if (newest_ == nullptr || !newest_->is_erasure) return;
     }
   }
 

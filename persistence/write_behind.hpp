@@ -38,8 +38,10 @@ class write_behind {
   write_behind(std::shared_ptr<ordered_store> store, const write_behind_limits& limits, fatal_handler fatal);
 
   // `mark`: a hash by which may_hold() is asked.
-  void put(family f, std::string key, std::string value, std::size_t mark = 0) { add({f, std::move(key), std::move(value)}, mark); }
-  void erase(family f, std::string key, std::size_t mark = 0) { add({f, std::move(key), std::nullopt}, mark); }
+  void put(family f, std::string_view key, std::string value, std::size_t mark = 0) {
+    add({gathering_.keep(key), gathering_.take(std::move(value)), f, false}, mark);
+  }
+  void erase(family f, std::string_view key, std::size_t mark = 0) { add({gathering_.keep(key), {}, f, true}, mark); }
 
   // Writes as much as is due for what was added. Where several changes belong together for whoever may look at the store itself, after the last of them.
   void keep_pace();
@@ -56,12 +58,14 @@ class write_behind {
   std::size_t bytes() const { return gathering_.bytes + leaving_.bytes; }
 
  private:
+  // Its bytes are in the blocks of its generation.
   struct change {
+    std::string_view key;
+    std::string_view value;
     family where;
-    std::string key;
-    std::optional<std::string> value;  // nothing: the key is erased
+    bool is_erasure;
 
-    std::size_t bytes() const { return key.size() + (value ? value->size() : 0); }
+    std::size_t bytes() const { return key.size() + value.size(); }
   };
 
   // What gathers, or leaves.
@@ -73,7 +77,12 @@ class write_behind {
     std::size_t written = 0;  // so many of the first run were written
     std::size_t bytes = 0;
     std::vector<bool> marks;
+    // None grows beyond its capacity, so their bytes stay in place. The last one is being filled.
+    std::vector<std::string> blocks;
 
+    // Return the bytes as they are in a block; take() does not copy large ones.
+    std::string_view keep(std::string_view made);
+    std::string_view take(std::string made);
     bool is_empty() const { return written == changes.size(); }
     void sort_second_run();
     void sort_into_one();
@@ -84,7 +93,7 @@ class write_behind {
 
   // Requires that what gathers is sorted.
   std::array<std::span<const change>, 3> newest_first() const;
-  void add(change made, std::size_t mark);
+  void add(const change& made, std::size_t mark);
   generation nothing() const;
   // What gathered leaves. Requires that nothing else does.
   void turn_over();

@@ -12,7 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 packages=(
   g++ cmake ninja-build mold ccache iproute2
   libcaf-dev libssl-dev openssl librocksdb-dev libisal-dev libboost-serialization-dev libboost-program-options-dev libxxhash-dev libzstd-dev
-  nlohmann-json3-dev libnghttp2-dev libspdlog-dev libreadline-dev prometheus-cpp-dev libjemalloc-dev
+  nlohmann-json3-dev libnghttp2-dev libspdlog-dev libreadline-dev prometheus-cpp-dev libjemalloc-dev libabsl-dev
   node-mithril node-diff
 )
 

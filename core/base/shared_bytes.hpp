@@ -12,12 +12,35 @@ namespace kahuna {
 class shared_bytes {
  public:
   shared_bytes() = default;
-  shared_bytes(std::string bytes) : bytes_(bytes.empty() ? nullptr : std::make_shared<const std::string>(std::move(bytes))) {}
+  shared_bytes(std::string bytes) : size_(bytes.size()) {
+    if (size_ == 0) return;
+    const auto owner = std::make_shared<const std::string>(std::move(bytes));
+    bytes_ = {owner, owner->data()};
+  }
   shared_bytes(const char* text) : shared_bytes(std::string(text)) {}
 
-  std::string_view view() const { return bytes_ ? std::string_view(*bytes_) : std::string_view(); }
+  // Takes one allocation, where a string would take two.
+  static shared_bytes copy_of(std::string_view bytes) {
+    shared_bytes made;
+    if (bytes.empty()) return made;
+    auto owner = std::make_shared_for_overwrite<char[]>(bytes.size());
+    bytes.copy(owner.get(), bytes.size());
+    made.bytes_ = std::move(owner);
+    made.size_ = bytes.size();
+    return made;
+  }
+  // Shares these bytes, and keeps all of them. `part` lies within view().
+  shared_bytes share(std::string_view part) const {
+    shared_bytes made;
+    if (part.empty()) return made;
+    made.bytes_ = {bytes_, part.data()};
+    made.size_ = part.size();
+    return made;
+  }
+
+  std::string_view view() const { return {bytes_.get(), size()}; }
   std::string str() const { return std::string(view()); }
-  std::size_t size() const { return bytes_ ? bytes_->size() : 0; }
+  std::size_t size() const { return bytes_ ? size_ : 0; }
   bool empty() const { return size() == 0; }
 
   friend bool operator==(const shared_bytes& a, const shared_bytes& b) { return a.view() == b.view(); }
@@ -29,7 +52,8 @@ class shared_bytes {
   }
 
  private:
-  std::shared_ptr<const std::string> bytes_;  // null stands for no bytes
+  std::shared_ptr<const char[]> bytes_;  // null stands for no bytes
+  std::size_t size_ = 0;
 };
 
 }  // namespace kahuna

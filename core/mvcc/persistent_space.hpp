@@ -9,7 +9,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+
+#include <absl/container/flat_hash_map.h>
 
 #include "core/mvcc/history_hold.hpp"
 #include "core/mvcc/key_space.hpp"
@@ -63,7 +64,7 @@ class persistent_space final : public key_space {
   const partition_store& store_;
   history_hold& held_;
   version_cache cache_;
-  std::unordered_map<std::string, overlay_version> overlay_;
+  absl::flat_hash_map<std::string, overlay_version> overlay_;
   std::uint64_t cache_hits_ = 0;
   std::uint64_t cache_misses_ = 0;
 };

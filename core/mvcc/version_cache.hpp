@@ -1,4 +1,5 @@
-// The newest versions of the keys that were used last, bounded by bytes; least recently used goes first.
+// The newest versions of the keys that were used last, bounded by bytes. The oldest goes first, unless it was used since it came:
+// then it gets a second chance. An exact order of use would cost two more cache misses for each read.
 //
 // Holds what the store holds, never more: whoever applies an entry puts or drops each key that it changes. "The key was
 // never set" is remembered too. Not thread safe.
@@ -8,7 +9,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+
+#include <absl/container/flat_hash_set.h>
 
 #include "core/mvcc/write_batch.hpp"
 
@@ -33,15 +35,28 @@ class version_cache {
     std::string key;
     std::optional<version> newest;
     std::size_t bytes = 0;
+    bool is_used = false;
   };
   using items = std::list<item>;
+  static std::string_view key_of(std::string_view key) { return key; }
+  static std::string_view key_of(items::iterator place) { return place->key; }
+  struct key_hash {
+    using is_transparent = void;
+    std::size_t operator()(const auto& x) const { return absl::Hash<std::string_view>()(key_of(x)); }
+  };
+  struct is_same_key {
+    using is_transparent = void;
+    bool operator()(const auto& a, const auto& b) const { return key_of(a) == key_of(b); }
+  };
 
+  void shrink_to(std::size_t bytes);
   void erase(items::iterator place);
 
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;
-  items recent_first_;
-  std::unordered_map<std::string_view, items::iterator> by_key_;  // keys live in the items
+  items newest_first_;
+  // Flat, so that a search reads hardly any other item than the one that it finds.
+  absl::flat_hash_set<items::iterator, key_hash, is_same_key> by_key_;
 };
 
 }  // namespace kahuna::kv

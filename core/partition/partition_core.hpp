@@ -34,6 +34,8 @@
 #include <unordered_set>
 #include <vector>
 
+#include <absl/container/flat_hash_map.h>
+
 #include "core/base/hlc.hpp"
 #include "core/mvcc/ephemeral_space.hpp"
 #include "core/mvcc/history_sweep.hpp"
@@ -322,7 +324,7 @@ class partition_core : private participant_host {
   std::uint64_t versions_collected_ = 0;
 
   std::deque<std::pair<partition_request, std::size_t>> waiting_for_no_op_;  // or for the end of a handover
-  std::map<std::pair<std::uint64_t, std::uint64_t>, std::pair<proposal_number, write_result>> window_overlay_;
+  absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, std::pair<proposal_number, write_result>> window_overlay_;
 
   std::unordered_set<std::uint64_t> clients_under_way_;  // with a first write that is not applied yet
 

@@ -46,6 +46,7 @@ std::size_t request_window::results_of(std::uint64_t client, std::uint64_t floor
 std::vector<window_update> request_window::as_updates() const {
   std::vector<window_update> all;
   for (const auto& [client, window] : clients_) all.push_back({client, window.floor, window.results});
+  std::ranges::sort(all, {}, &window_update::client);
   return all;
 }
 

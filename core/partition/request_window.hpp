@@ -8,10 +8,11 @@
 #pragma once
 
 #include <cstdint>
-#include <unordered_map>
 #include <optional>
 #include <set>
 #include <vector>
+
+#include <absl/container/flat_hash_map.h>
 
 #include "core/api/operation.hpp"
 #include "core/mvcc/partition_store.hpp"
@@ -62,7 +63,7 @@ class request_window {
   void take(std::uint64_t client, std::uint64_t floor, const std::vector<write_result>& results, timestamp stamp);
   void forget_overdue(timestamp stamp);
 
-  std::unordered_map<std::uint64_t, client_window> clients_;
+  absl::flat_hash_map<std::uint64_t, client_window> clients_;  // in an order that differs between processes
   std::size_t results_ = 0;
   std::set<std::pair<timestamp, std::uint64_t>> by_activity_;  // (last_active, client) of every client
   std::vector<std::uint64_t> changed_;                         // clients, some maybe more than once

@@ -34,6 +34,12 @@ std::uint64_t mark_of_reads(partition_id partition, log_index applied) {
 // The key in partition 0 that has the era in which a partition has left the shared log.
 std::string left_key(partition_id partition) { return "__kahuna:left:" + std::to_string(partition.value); }
 
+// Leaves out the spare capacity of a small payload: Raft's cache keeps it, and counts only its size.
+shared_bytes payload_from(std::string encoded) {
+  constexpr std::size_t small_bytes_max = 256;
+  return encoded.size() <= small_bytes_max ? shared_bytes::copy_of(encoded) : shared_bytes(std::move(encoded));
+}
+
 // The payloads of entries that are proposed together.
 class joint_entries {
  public:
@@ -48,7 +54,7 @@ class joint_entries {
   void move_to(partition_id own, std::vector<shared_bytes>& proposals) {
     for (auto& entry : entries_) {
       if (entry.own && !entry.others.empty()) append_part(entry.others, {own, {}, *entry.own});
-      proposals.emplace_back(entry.others.empty() ? std::move(*entry.own) : std::move(entry.others));
+      proposals.push_back(payload_from(entry.others.empty() ? std::move(*entry.own) : std::move(entry.others)));
     }
   }
 
@@ -358,7 +364,7 @@ bool log_driver::apply_of_shared_log(raft::log_entry& entry, instant now) {
   // A leader has the batches of its own entries.
   const bool is_own_entry = leads_in(entry.term);
   const auto payload_of = [&](const entry_part& part) {
-    return is_own_entry ? shared_bytes() : shared_bytes(std::string(part.payload));
+    return is_own_entry ? shared_bytes() : entry.payload.share(part.payload);
   };
   raft::log_entry of_system{entry.term, entry.index, raft::entry_kind::no_op, {}};
   std::vector<entry_part> leaving;
@@ -451,7 +457,7 @@ void log_driver::gather() {
     if (ready.proposals.empty()) continue;
     pending_.raft.proposal_term = role_.term;
     if (carried_.size() == 1) {
-      for (const auto& batch : ready.proposals) pending_.raft.proposals.emplace_back(settings_.encode(*batch));
+      for (const auto& batch : ready.proposals) pending_.raft.proposals.push_back(payload_from(settings_.encode(*batch)));
     } else if (partition == settings_.log) {
       std::vector<std::string> payloads;
       for (const auto& batch : ready.proposals) payloads.push_back(settings_.encode(*batch));

@@ -139,7 +139,16 @@ class portable_output {
 
   void put_byte(std::uint8_t byte) { out_.push_back(static_cast<char>(byte)); }
 
+  // A string appends much faster than it inserts.
+  void put_raw(std::string_view bytes) {
+    if constexpr (std::is_same_v<Buffer, std::string>)
+      out_.append(bytes);
+    else
+      out_.insert(out_.end(), bytes.begin(), bytes.end());
+  }
+
   void put_varint(std::uint64_t n) {
+    if (n < 0x80) return put_byte(static_cast<std::uint8_t>(n));
     char bytes[10];
     std::size_t count = 0;
     while (n >= 0x80) {
@@ -147,13 +156,13 @@ class portable_output {
       n >>= 7;
     }
     bytes[count++] = static_cast<char>(n);
-    out_.insert(out_.end(), bytes, bytes + count);
+    put_raw({bytes, count});
   }
 
   void put_bytes(std::string_view bytes) {
     put_varint(bytes.size());
     make_room(bytes.size());
-    out_.insert(out_.end(), bytes.begin(), bytes.end());
+    put_raw(bytes);
   }
 
   // For a large value and for the fields after it: without that room the next byte would move the value to a buffer of twice the size.
@@ -217,7 +226,7 @@ class portable_input {
     } else if constexpr (std::is_same_v<T, std::string>) {
       x.assign(take_bytes());
     } else if constexpr (std::is_same_v<T, shared_bytes>) {
-      x = shared_bytes(std::string(take_bytes()));
+      x = shared_bytes::copy_of(take_bytes());
     } else if constexpr (detail::is_strong_integer<T>) {
       load(x.value);
     } else if constexpr (detail::is_vector<T>) {
@@ -320,6 +329,8 @@ void encode_to(Buffer& out, const T& x, format_level level = format_level_max) {
 template <class T>
 std::string encode(const T& x, format_level level = format_level_max) {
   std::string out;
+  // Most records fit, and would else be moved four times while they grow.
+  out.reserve(255);
   encode_to(out, x, level);
   return out;
 }

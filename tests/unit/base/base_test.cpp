@@ -91,6 +91,19 @@ CAF_TEST(bytes are shared and compared as bytes) {
   CAF_CHECK(shared_bytes().empty());
 }
 
+CAF_TEST(copies and parts of bytes outlive their source) {
+  std::string source(100, 'a');
+  source[40] = 'b';
+  auto whole = shared_bytes::copy_of(source);
+  source.assign(100, 'x');
+  const auto part = whole.share(whole.view().substr(39, 3));
+  CAF_CHECK(part.view().data() == whole.view().data() + 39);
+  whole = shared_bytes::copy_of(source);
+  CAF_CHECK_EQUAL(part.str(), "aba");
+  CAF_CHECK(shared_bytes::copy_of("").empty());
+  CAF_CHECK(whole.share({}).empty());
+}
+
 CAF_TEST(codes have the names that users see and say whether the outcome is known) {
   CAF_CHECK_EQUAL(to_string(errc::invalid_argument), "invalid_argument");
   CAF_CHECK_EQUAL(to_string(errc::data_corrupted), "data_corrupted");

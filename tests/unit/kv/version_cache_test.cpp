@@ -38,6 +38,25 @@ CAF_TEST(the least recently used goes first) {
   CAF_CHECK(cache.find("d") != nullptr);
 }
 
+CAF_TEST(a key that is used outlasts many that are not) {
+  version_cache cache(10'000);
+  cache.put("hot", of(7, 100));
+  for (int i = 0; i < 1'000; ++i) {
+    cache.put("key" + std::to_string(i), of(i, 100));
+    CAF_REQUIRE(cache.find("hot") != nullptr);
+  }
+  CAF_CHECK(cache.find("key0") == nullptr);
+}
+
+CAF_TEST(a version that is too large replaces its key alone) {
+  version_cache cache(3'000);
+  cache.put("a", of(0, 10));
+  cache.put("b", of(0, 10));
+  cache.put("a", of(1, 4'000));
+  CAF_CHECK(cache.find("a") == nullptr);
+  CAF_CHECK(cache.find("b") != nullptr);
+}
+
 CAF_TEST(it never holds more than its bound) {
   version_cache cache(5000);
   prng dice(1);

@@ -29,10 +29,10 @@ const std::map<std::string, layer>& layers() {
     l["core/routing"] = {{"core/base"}, {"xxhash.h"}};
     l["core/api"] = {{"core/base", "core/routing"}, {}};
     l["core/kv"] = {{"core/api"}, {}};  // older names of its headers
-    l["core/mvcc"] = {{"core/base", "core/raft", "core/routing", "core/api"}, {}};
+    l["core/mvcc"] = {{"core/base", "core/raft", "core/routing", "core/api"}, {"absl"}};
     l["core/txn"] = {{"core/base", "core/routing", "core/api", "core/mvcc"}, {}};
     l["core/etcd"] = {{"core/base", "core/routing", "core/api", "core/mvcc"}, {}};
-    l["core/partition"] = {{"core/base", "core/raft", "core/routing", "core/api", "core/mvcc", "core/txn", "core/etcd"}, {}};
+    l["core/partition"] = {{"core/base", "core/raft", "core/routing", "core/api", "core/mvcc", "core/txn", "core/etcd"}, {"absl"}};
     const std::set<std::string> core{"core/base", "core/raft", "core/routing", "core/api", "core/mvcc", "core/txn", "core/etcd", "core/partition"};
     l["core/replica"] = {core, {}};
     const auto above = [](std::set<std::string> lower, std::initializer_list<std::string> more) {
@@ -46,7 +46,7 @@ const std::map<std::string, layer>& layers() {
     l["security"] = {{"core/base", "core/routing", "core/access"}, {"openssl"}};
     l["messages/connection"] = {above(messages, {"security"}), {"caf"}};
     l["persistence"] = {above(core, {"core/access", "messages/codec"}), {"isa-l", "rocksdb"}};
-    l["actors"] = {above(messages, {"security", "core/replica", "messages/connection", "persistence"}), {"caf"}};
+    l["actors"] = {above(messages, {"security", "core/replica", "messages/connection", "persistence"}), {"absl", "caf"}};
     l["config"] = {{"core/base", "core/routing"}, {"boost"}};
     l["json"] = {{"core/base", "core/api", "core/routing", "core/access"}, {"nlohmann"}};
     l["backup"] = {{"core/base", "core/api", "core/routing", "core/access", "messages/codec", "json"}, {"zstd.h", "zstd_errors.h"}};
@@ -68,7 +68,7 @@ const std::map<std::string, layer>& layers() {
   return all;
 }
 
-const std::set<std::string> libraries{"benchmark", "caf", "boost", "rocksdb", "nghttp2", "nlohmann", "prometheus", "openssl", "readline", "spdlog", "xxhash.h", "zstd.h", "zstd_errors.h"};
+const std::set<std::string> libraries{"absl", "benchmark", "caf", "boost", "rocksdb", "nghttp2", "nlohmann", "prometheus", "openssl", "readline", "spdlog", "xxhash.h", "zstd.h", "zstd_errors.h"};
 
 // Headers of the standard library that bring in what a core may not touch.
 const std::set<std::string> impure{"<thread>", "<mutex>", "<atomic>", "<condition_variable>", "<future>", "<random>",

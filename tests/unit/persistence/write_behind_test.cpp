@@ -157,6 +157,22 @@ CAF_TEST(whoever reads through it sees what was put whatever of it is written) {
   }
 }
 
+CAF_TEST(values of every size stay whole while many more gather) {
+  prng dice(1);
+  auto unwritten = over_store({1 << 20, 1 << 16});
+  contents twin;
+  for (std::uint64_t i = 0; i < 600; ++i) {
+    const auto key = padded(dice.below(400)) + std::string(dice.chance(1, 50) ? 9'000 : 0, 'k');
+    const std::string value(dice.below(dice.chance(1, 4) ? 20'000 : 300), static_cast<char>('a' + i % 26));
+    unwritten.put(family::main, key, value);
+    twin[key] = value;
+    unwritten.keep_pace();
+    if (i % 50 == 0) CAF_REQUIRE(walk(unwritten, family::main) == twin);
+  }
+  unwritten.write_all();
+  CAF_CHECK(store->all_of(family::main) == twin);
+}
+
 CAF_TEST(slices are small and in the order of keys and nothing piles up) {
   prng dice(5);
   auto unwritten = over_store({1'000, 100});
