@@ -6,6 +6,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/planted_bug.hpp"
+#include "core/mvcc/key_without_history.hpp"
 #include "core/mvcc/operations/decision.hpp"
 #include "core/routing/partition_map.hpp"
 #include "persistence/record.hpp"
@@ -23,6 +24,10 @@ constexpr char hold_kind = 'K';
 
 // What is erased is written out, and its place asked back, when that is so much.
 constexpr std::uint64_t erased_bytes_noted = 1 << 20;
+// Each change of a lock removes its small record, and measuring that in every file was a twentieth of what a lock cost. So one of so many
+// such entries is measured, and counts for all.
+constexpr std::uint64_t replacements_a_sample = 16;
+constexpr std::size_t sampled_removals_max = 64;  // in an entry; more are collected history
 // Of values, while it is looked whether expiries are void: twice the largest one, so that this keeps pace with writing such.
 constexpr std::size_t looked_at_bytes_max = 2 << 20;
 // What reading a version costs besides its bytes, while the expiries of older versions are listed.
@@ -269,11 +274,16 @@ void data_store::apply(const kv::applied_effects& effects) {
 
 // The versions of a key that go together are one place on disk.
 void data_store::remove(const std::vector<kv::removal>& removals) {
+  const auto is_replaced = [](const kv::removal& removal) { return kv::is_without_history(removal.key); };
+  const auto weight = removals.size() <= sampled_removals_max && std::ranges::all_of(removals, is_replaced) ? replacements_a_sample : 1;
+  const bool is_measured = weight == 1 || ++replacements_ % weight == 0;
   std::vector<key_range> places;
   const std::string* last_key = nullptr;
   for (const auto& removal : removals) {
     auto key = versions_key(removal.key);
     append_version(key, removal.revision, removal.is_tombstone);
+    unwritten_.erase(family::main, key, mark_of(removal.key));
+    if (!is_measured) continue;
     // Up to the next older version: a range is measured by the blocks in which it begins and ends, and a large value is one alone.
     auto behind = versions_key(removal.key);
     if (removal.revision > 0)
@@ -284,9 +294,8 @@ void data_store::remove(const std::vector<kv::removal>& removals) {
     places.back().from = std::min(places.back().from, key);
     places.back().to = std::max(places.back().to, behind);
     last_key = &removal.key;
-    unwritten_.erase(family::main, key, mark_of(removal.key));
   }
-  const auto bytes = store_->file_bytes_of(places);
+  const auto bytes = is_measured ? store_->file_bytes_of(places) * weight : 0;
   if (bytes == 0) return;
   for (const auto& place : places) {
     erased_.from = erased_bytes_ == 0 ? place.from : std::min(erased_.from, place.from);

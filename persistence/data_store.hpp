@@ -162,6 +162,7 @@ class data_store final : public kv::partition_store {
   std::size_t older_bytes_max_;  // read in a piece while older expiries are listed: less where a node has many partitions
   key_range erased_;                // that the store does not know of yet
   std::uint64_t erased_bytes_ = 0;  // in its files, about
+  std::uint64_t replacements_ = 0;  // entries that removed only versions of keys without history
 };
 
 }  // namespace kahuna::persistence

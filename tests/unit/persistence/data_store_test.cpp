@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "core/api/coordination_operation.hpp"
 #include "core/base/prng.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
@@ -13,6 +14,24 @@ using namespace kahuna::persistence;
 using kv::version;
 
 namespace {
+
+// Has 1,000 bytes in files for each range that is measured.
+struct measured_store final : ordered_store {
+  std::unique_ptr<store_batch> make_batch() override { return memory.make_batch(); }
+  std::optional<error> write(store_batch& batch, persistence::sync s) override { return memory.write(batch, s); }
+  result<std::optional<std::string>> get(family f, std::string_view key) const override { return memory.get(f, key); }
+  std::unique_ptr<store_cursor> cursor(family f, reading how) const override { return memory.cursor(f, how); }
+  std::optional<error> flush() override { return memory.flush(); }
+  std::uint64_t file_bytes_of(const std::vector<key_range>& ranges) const override {
+    ++measurements;
+    return 1'000 * ranges.size();
+  }
+  void note_erased(key_range, std::uint64_t bytes) override { erased_bytes += bytes; }
+
+  memory_store memory;
+  mutable std::size_t measurements = 0;
+  std::uint64_t erased_bytes = 0;
+};
 
 struct fixture {
   fixture() { reopen(); }
@@ -72,6 +91,22 @@ CAF_TEST(the newest version is found and the history is kept) {
   CAF_CHECK(!store->at_revision("k", 3)->has_value());
   CAF_CHECK(!store->latest("kk")->has_value());
   CAF_CHECK(!store->at_revision("", 0)->has_value());
+}
+
+CAF_TEST(replaced records of locks are measured by samples and collected history in full) {
+  for (const auto& [key, measurements] : {std::pair(kv::lock_key("a"), 70u), std::pair(std::string("a"), 1'120u)}) {
+    const auto measured = std::make_shared<measured_store>();
+    store = *data_store::open(measured, partition_id{1}, [](const error& e) { CAF_FAIL(e.message); });
+    for (std::int64_t revision = 1; revision <= 1'120; ++revision) {
+      const std::vector<kv::mutation> written{{key, made(revision, "v")}};
+      const std::vector<kv::removal> gone{{key, revision - 1, false}};
+      store->apply({store->applied_index() + 1, timestamp{++stamp}, &written, &gone});
+      CAF_REQUIRE(!store->at_revision(key, revision - 1)->has_value());
+    }
+    CAF_CHECK_EQUAL(measured->measurements, measurements);
+    CAF_CHECK_GREATER_OR_EQUAL(measured->erased_bytes, 1u << 20);
+    CAF_CHECK_LESS(measured->erased_bytes, 1'120'000u);
+  }
 }
 
 CAF_TEST(extending rewrites the newest version in its place) {
