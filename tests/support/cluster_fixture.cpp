@@ -292,9 +292,11 @@ std::optional<cluster_view> cluster::view(int node) const {
   for (const auto& partition : json.at("partitions")) {
     const auto& leader = partition.at("leader");
     const auto index = [&](const char* name) { return partition.at(name).is_null() ? std::uint64_t{0} : partition.at(name).get<std::uint64_t>(); };
+    // A node that has just started reports no indexes yet.
+    const auto& holders = partition.at("replicas");
+    const bool is_hosted = !partition.at("commit_index").is_null() || std::find(holders.begin(), holders.end(), view.node_id) != holders.end();
     view.partitions.push_back({partition.at("id").get<std::uint32_t>(), leader.is_null() ? "" : leader.get<std::string>(),
-                               partition.at("term").get<std::uint64_t>(), index("commit_index"), index("applied_index"),
-                               !partition.at("commit_index").is_null()});
+                               partition.at("term").get<std::uint64_t>(), index("commit_index"), index("applied_index"), is_hosted});
   }
   return view;
 }
@@ -404,7 +406,9 @@ std::optional<std::string> cluster::wait_until_caught_up(int node, milliseconds 
     }
     return lacking.empty();
   };
-  if (eventually(patience, has_all, milliseconds(50))) return std::nullopt;
+  bool is_caught_up = false;
+  eventually(patience, [&] { return (is_caught_up = has_all()) || !is_running(node); }, milliseconds(50));
+  if (is_caught_up) return std::nullopt;
   for (const auto partition : behind)
     lacking += '\n' + run_cli(node, {"--describe-partition", std::to_string(partition)}).output;
   return lacking + "\n--- what " + node_name(node) + " said:\n" + log(node);

@@ -126,7 +126,7 @@ class cluster {
 
   // Waits until a node has applied all that the others have committed now. What they commit from here on does not count: a
   // follower hears of a commit with the next append, so under load it is always an entry or two behind. Nothing where it has; else
-  // what it lacks, in words.
+  // what it lacks, in words, and at once if the node has ended.
   std::optional<std::string> wait_until_caught_up(int node, milliseconds patience);
 
   // kahuna-cli on these arguments, connected to `node`.
