@@ -106,6 +106,7 @@ void applied_logs::bring_awaited(positions& before) {
 
 std::optional<error> applied_logs::apply(partition_id log) {
   auto& driver = *drivers_.at(log);
+  if (auto fault = driver.fault()) return fault;
   const auto& store = *stores_.at(log);
   const bool is_home = driver.find(log) != nullptr &&
                        (log == replica::shared_log || !replica::is_shared_era(replica::era_of(store.applied_index())));

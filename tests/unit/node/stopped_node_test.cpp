@@ -146,4 +146,21 @@ CAF_TEST(a partition that a snapshot left behind is older than all others of its
   CAF_CHECK((end() == raft::log_position{joined + 1, replica::term_in_era(1, {})}));
 }
 
+CAF_TEST(a damaged note of where a partition is counts even if no entry is left to apply) {
+  {
+    const auto store = persistence::data_store::open(directory->data(), p1, fail);
+    CAF_REQUIRE(store.has_value());
+    (*store)->continue_after({{joined, replica::term_in_era(1, {})}, {}});
+  }
+  std::string note(persistence::partition_bytes, '\0');
+  note.append("__kahuna:left:1").append(9, '\0').push_back('\1');
+  const auto batch = directory->data()->make_batch();
+  batch->put(persistence::family::main, note, "damaged");
+  CAF_REQUIRE(!directory->data()->write(*batch, persistence::sync::no) && !directory->data()->flush());
+  directory.reset();
+  const auto opened = node::stopped_node::open(path());
+  const auto* failure = std::get_if<node::start_failure>(&opened);
+  CAF_CHECK(failure != nullptr && failure->message.find("__kahuna:left:1") != std::string::npos);
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
