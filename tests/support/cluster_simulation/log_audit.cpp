@@ -29,11 +29,9 @@ void cluster_simulation::audit_changes_of_logs() {
   const partition_id partition{static_cast<std::uint32_t>(world_.draw(1, world_.options.partitions - 1))};
   const auto key = key_in(partition, world_.options.partitions);
   const auto shared_role = [&]() -> std::pair<node_id, term_id> {
-    for (const auto& n : board_.nodes)
-      if (const auto* r = n->find_replica(kahuna::replica::shared_log);
-          r != nullptr && r->raft().role() == raft::role_kind::leader)
-        return {n->id(), r->raft().term()};
-    return {};
+    auto* leader = leader_of_log(kahuna::replica::shared_log);
+    if (leader == nullptr) return {};
+    return {leader->id(), leader->find_replica(kahuna::replica::shared_log)->raft().term()};
   };
   const auto go = [&](bool is_home_wanted) {
     auto order_at = world_.now();
