@@ -26,7 +26,7 @@ class disk_watch {
   using space_source = std::function<std::optional<persistence::disk_space>()>;
 
   // `reserve_wanted`: see routing::marks_of(). There is room enough until `ask` returns a value.
-  disk_watch(space_source ask, std::uint64_t reserve_wanted);
+  disk_watch(space_source ask, std::function<bool()> is_merging, std::uint64_t reserve_wanted);
 
   // Calls `changed` with each change of the room, on the thread that finds it; it may only send messages. The previous function
   // is not called after this returns.
@@ -34,13 +34,16 @@ class disk_watch {
 
   disk_reading look();
   disk_reading last() const;
-  // Called by the log's writing thread alone.
-  void written(std::size_t bytes);
+  // Called by the log's writing thread alone. Returns true if the disk is full, and so much was written that merges should
+  // free space first.
+  bool written(std::size_t bytes);
 
  private:
   space_source ask_;
+  std::function<bool()> is_merging_;
   std::uint64_t reserve_wanted_;
   std::size_t unseen_bytes_ = 0;
+  std::uint64_t bytes_while_full_ = 0;  // since written() last returned true
 
   mutable std::mutex lock_;
   std::function<void(const disk_reading&)> changed_;

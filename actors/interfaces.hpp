@@ -256,6 +256,11 @@ struct everything_merged {
   std::uint64_t bytes_after = 0;
 };
 
+// log's thread → merger: the disk is full, and the log waits for the answer.
+struct make_room {
+  std::chrono::steady_clock::time_point until;  // the log goes on then, without an answer
+};
+
 // Any actor → cluster: the room on this node's disk has changed. cluster → partition: what the disks of those who hold it mean for it.
 struct disk_changed {};
 struct room_changed {
@@ -501,6 +506,7 @@ using data_keeper_handle = caf::typed_actor<
 // A detached actor: what it does waits for the disk.
 using merger_handle = caf::typed_actor<
     caf::reacts_to<merge_everything>,  // answers everything_merged to the cluster
+    caf::replies_to<make_room>::with<bool>,
     caf::reacts_to<stop>, caf::reacts_to<drain>>;
 
 using transaction_manager_handle = caf::typed_actor<
@@ -656,6 +662,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::drain)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::disk_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::merge_everything)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::everything_merged)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::make_room)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::room_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::client_operations)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::askers_gone)

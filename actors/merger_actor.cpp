@@ -1,6 +1,7 @@
 #include "actors/merger_actor.hpp"
 
 #include <chrono>
+#include <thread>
 #include <utility>
 
 #include "actors/fatal.hpp"
@@ -13,6 +14,7 @@ using self_pointer = merger_handle::stateful_pointer<merger_state>;
 using persistence::merging;
 
 constexpr std::chrono::seconds interval{1};
+constexpr std::chrono::milliseconds poll_interval{2};
 
 // Makes the spare file, if the disk then stays well above its reserve.
 void keep_spare(merger_state& state, const disk_reading& disk) {
@@ -46,6 +48,16 @@ void on_tick(self_pointer self) {
   if (is_pressed && state.settings->log->is_merge_due(what)) merge(state, *state.settings->log, what);
 }
 
+// Frees what a burst of writes takes only for a while: shortened logs, and data that is not yet merged and packed.
+void free_space(merger_state& state, std::chrono::steady_clock::time_point until) {
+  // A failure leaves the merge due, and on_tick() reports it.
+  static_cast<void>(state.settings->log->merge(merging::at_once));
+  for (const auto& store : {state.settings->data, state.settings->log}) {
+    store->merge_what_fits();
+    while (store->is_merging() && std::chrono::steady_clock::now() < until) std::this_thread::sleep_for(poll_interval);
+  }
+}
+
 }  // namespace
 
 merger_handle::behavior_type merger_actor(self_pointer self, std::shared_ptr<merger_settings> settings) {
@@ -63,7 +75,11 @@ merger_handle::behavior_type merger_actor(self_pointer self, std::shared_ptr<mer
         everything_merged report{settings.data->file_bytes() + settings.log->file_bytes(), 0};
         for (const auto& store : {settings.data, settings.log}) merge(self->state, *store, merging::everything);
         report.bytes_after = settings.data->file_bytes() + settings.log->file_bytes();
-        self->send(settings.cluster, report);
+        self->send(caf::actor_cast<cluster_handle>(self->current_sender()), report);
+      },
+      [=](const make_room& asked) {
+        free_space(self->state, asked.until);
+        return true;
       },
       [=](const stop&) { self->quit(); },
       [=](const drain&) {

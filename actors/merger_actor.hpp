@@ -17,7 +17,6 @@ struct merger_settings {
   std::shared_ptr<persistence::ordered_store> data;
   std::shared_ptr<persistence::ordered_store> log;
   persistence::spare_file spare;
-  cluster_handle cluster;
   disk_watch* disk = nullptr;   // outlives the actor
   event_log* events = nullptr;  // outlives the actor
 };

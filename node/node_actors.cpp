@@ -5,7 +5,6 @@
 #include "core/routing/formation.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
-#include "persistence/disk_space.hpp"
 
 namespace kahuna::node {
 
@@ -165,10 +164,6 @@ void running_node::implementation::wire() {
                   "the users and rights could not be written, so the node stops: " + failure->message);
   };
   settings->events = events.get();
-  merger = system.spawn<caf::detached>(
-      actors::merger_actor, std::make_shared<actors::merger_settings>(actors::merger_settings{
-                                directory->data(), directory->log_files(), persistence::spare_file(options.data_dir), cluster,
-                                disk.get(), events.get()}));
   replica_host = system.spawn<caf::detached>(actors::replica_host_actor, std::move(settings),
                                              actors::replica_host_peers{cluster, gateway, data_keeper, log_writer});
   wiring.replica_host = replica_host;

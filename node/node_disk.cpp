@@ -3,14 +3,20 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdio>
 
+#include "actors/log_disk_actor.hpp"
+#include "actors/watched_log_device.hpp"
 #include "node/node_parts.hpp"
 #include "persistence/disk_space.hpp"
 
 namespace kahuna::node {
 
 namespace {
+
+// The longest wait of the log for merges; less than an election timeout, since votes wait too.
+constexpr std::chrono::milliseconds room_wait_max{250};
 
 // A message for operators; empty: there is enough space.
 std::string trouble_of(const actors::disk_reading& disk) {
@@ -57,14 +63,31 @@ void running_node::implementation::watch_disk() {
         if (directory) watch_directory();
         const auto space = persistence::space_of(options.data_dir);
         if (space && directory) {
-          // Merging must leave space for the log and for flushes.
-          const auto kept = routing::marks_of(space->total_bytes, options.disk_reserve_bytes).out / 2;
+          const auto kept = routing::marks_of(space->total_bytes, options.disk_reserve_bytes).left_by_merges();
           directory->room()->allow(space->free_bytes, kept);
         }
         return space;
       },
+      [this] { return directory && (directory->data()->is_merging() || directory->log_files()->is_merging()); },
       options.disk_reserve_bytes);
   disk->tell([this](const actors::disk_reading& now) { take_room(now); });
+}
+
+void running_node::implementation::spawn_disk_actors() {
+  data_keeper = system.spawn<caf::detached>(actors::data_keeper_actor, directory->data());
+  merger = system.spawn<caf::detached>(
+      actors::merger_actor,
+      std::make_shared<actors::merger_settings>(actors::merger_settings{
+          directory->data(), directory->log_files(), persistence::spare_file(options.data_dir), disk.get(), events.get()}));
+  const auto await_room = [this] {
+    const caf::scoped_actor asking(system);
+    asking->request(merger, room_wait_max, actors::make_room{std::chrono::steady_clock::now() + room_wait_max})
+        .receive([](bool) {}, [](const caf::error&) {});
+  };
+  const auto device = std::make_shared<actors::watched_log_device>(directory->log(), disk.get(), await_room);
+  const auto next = std::make_shared<actors::next_log_batch>();
+  const auto log_disk = system.spawn<caf::detached>(actors::log_disk_actor, device, &metrics, next);
+  log_writer = system.spawn(actors::log_writer_actor, log_disk, &metrics, data_keeper, budget.log_bytes_to_flush, next);
 }
 
 // Called from any thread.

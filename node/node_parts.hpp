@@ -99,6 +99,7 @@ struct running_node::implementation {
   std::optional<start_failure> open_data();
   void watch_disk();
   void watch_directory();
+  void spawn_disk_actors();
   void take_room(const actors::disk_reading& now);
   actors::link_handle spawn_link(const routing::member& peer);
   std::variant<actors::hosted_replica, start_failure> open_replica(partition_id id, raft::configuration founders);

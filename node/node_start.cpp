@@ -2,8 +2,6 @@
 #include <cstdlib>
 #include <utility>
 
-#include "actors/log_disk_actor.hpp"
-#include "actors/watched_log_device.hpp"
 #include "core/routing/formation.hpp"
 #include "node/damaged_data.hpp"
 #include "node/node_parts.hpp"
@@ -145,11 +143,7 @@ std::optional<start_failure> running_node::implementation::open_data() {
   }
   if (member.is_founder && !has_voted && !options.first_start) acquaintances->wait_for_others();
   directory->log()->write_at(level);
-  data_keeper = system.spawn<caf::detached>(actors::data_keeper_actor, directory->data());
-  const auto next = std::make_shared<actors::next_log_batch>();
-  const auto log_disk = system.spawn<caf::detached>(
-      actors::log_disk_actor, std::make_shared<actors::watched_log_device>(directory->log(), disk.get()), &metrics, next);
-  log_writer = system.spawn(actors::log_writer_actor, log_disk, &metrics, data_keeper, budget.log_bytes_to_flush, next);
+  spawn_disk_actors();
   return std::nullopt;
 }
 

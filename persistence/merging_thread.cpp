@@ -8,10 +8,12 @@ std::optional<rocksdb::Status> merging_thread::run(std::function<rocksdb::Status
   std::unique_lock guard(lock_);
   if (is_stopped_) return std::nullopt;
   result_.reset();
+  is_busy_ = true;
   thread_ = std::thread([this, call = std::move(call)] {
     auto status = call();
     const std::lock_guard done(lock_);
     result_ = std::move(status);
+    is_busy_ = false;
     changed_.notify_all();
   });
   changed_.wait(guard, [&] { return result_.has_value() || is_stopped_; });
@@ -24,6 +26,11 @@ std::optional<rocksdb::Status> merging_thread::run(std::function<rocksdb::Status
 bool merging_thread::pause(std::chrono::milliseconds time) {
   std::unique_lock guard(lock_);
   return !changed_.wait_for(guard, time, [&] { return is_stopped_; });
+}
+
+bool merging_thread::is_busy() const {
+  const std::lock_guard guard(lock_);
+  return is_busy_;
 }
 
 void merging_thread::stop() {

@@ -1,7 +1,7 @@
 // Runs RocksDB calls that may take minutes, and lets their caller stop waiting: RocksDB cannot cancel the merge of chosen
 // files, nor a flush that waits for room.
 //
-// One call at a time, from one thread. stop() may come from any thread.
+// One call at a time, from one thread. stop() and is_busy() may come from any thread.
 #pragma once
 
 #include <chrono>
@@ -26,6 +26,8 @@ class merging_thread {
   std::optional<rocksdb::Status> run(std::function<rocksdb::Status()> call);
   // Returns false as soon as stop() is called.
   bool pause(std::chrono::milliseconds time);
+  // Whether a call is under way.
+  bool is_busy() const;
 
   // Permanent.
   void stop();
@@ -37,6 +39,7 @@ class merging_thread {
   mutable std::mutex lock_;
   std::condition_variable changed_;
   bool is_stopped_ = false;
+  bool is_busy_ = false;
   std::optional<rocksdb::Status> result_;
   std::thread thread_;
 };

@@ -66,8 +66,9 @@ enum class sync : std::uint8_t { no, yes };
 // Whether what is read is likely to be read again, or comes by once and must not push other things out of the cache.
 enum class reading : std::uint8_t { often, once };
 
-// What is worth merging: parts of which a good share was erased; a small one, where there is little room; or everything.
-enum class merging : std::uint8_t { where_due, where_due_when_pressed, everything };
+// What is worth merging: parts of which a good share was erased; a small one, where there is little room; the same without waiting
+// for the store to rest; or everything.
+enum class merging : std::uint8_t { where_due, where_due_when_pressed, at_once, everything };
 
 // A cursor and a get see every write that returned before them. Writes come from one thread at a time.
 class ordered_store {
@@ -93,6 +94,8 @@ class ordered_store {
   // Where there is no room to merge the newest files whole, as many as fit are merged, and writes do not wait for the others. To be called
   // about once a second by the thread that merges.
   virtual void merge_what_fits() {}
+  // Whether files are being merged now, by merge() or by the store itself. The new files take space until the old ones are deleted.
+  virtual bool is_merging() const { return false; }
   // For good.
   virtual void stop_merging() {}
   // What the files take.

@@ -31,6 +31,7 @@
 #include "persistence/merge_steps.hpp"
 #include "persistence/merging_thread.hpp"
 #include "persistence/newest_files.hpp"
+#include "persistence/warning_file.hpp"
 
 namespace kahuna::persistence {
 
@@ -78,7 +79,7 @@ error error_of(const rocksdb::Status& status, const std::string& path) {
   auto code = errc::unavailable;
   if (status.IsCorruption() || status.IsInvalidArgument()) code = errc::data_corrupted;
   if (status.IsNoSpace()) code = errc::read_only;
-  // What merge_room allows, which is all that was free.
+  // The limit of merge_room, which is above what was free.
   if (status.subcode() == rocksdb::Status::kSpaceLimit)
     return {errc::read_only, path + ": No space left on device: a merge took all that was free; make room on this disk"};
   return {code, path + ": " + status.ToString()};
@@ -97,6 +98,24 @@ class damage_listener final : public rocksdb::EventListener {
  private:
   const std::string path_;
   const damage_handler damaged_;
+};
+
+// Tells whether a merge of RocksDB's own holds space. RocksDB also counts one as running for a second after it found no room for it.
+class merge_listener final : public rocksdb::EventListener {
+ public:
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override { ++begun_; }
+  void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    ended_at_ = std::chrono::steady_clock::now();
+    --begun_;
+  }
+  // The old files are deleted after the end.
+  bool may_hold_space() const { return begun_ > 0 || std::chrono::steady_clock::now() < ended_at_.load() + deletion_time_max; }
+
+ private:
+  static constexpr std::chrono::milliseconds deletion_time_max{200};
+
+  std::atomic<int> begun_{0};
+  std::atomic<std::chrono::steady_clock::time_point> ended_at_{};
 };
 
 // Of merges alone: until the data is flushed, the log can't be shortened. Where space is short, merges give some back, so they are
@@ -255,8 +274,9 @@ class rocksdb_cursor final : public store_cursor {
 class rocksdb_store final : public ordered_store {
  public:
   rocksdb_store(std::unique_ptr<rocksdb::Env> environment, std::unique_ptr<rocksdb::DB> db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
-                rocksdb_settings settings)
-      : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families, settings_) {}
+                rocksdb_settings settings, std::shared_ptr<const merge_listener> own_merges)
+      : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families, settings_),
+        own_merges_(std::move(own_merges)) {}
 
   ~rocksdb_store() override {
     merging_.stop();
@@ -333,14 +353,14 @@ class rocksdb_store final : public ordered_store {
 
   bool is_merge_due(merging what) const override {
     const std::lock_guard guard(erased_lock_);
-    return erased_space_.has_due([&](const key_range& range) { return bytes_of(range); }, what != merging::where_due, this_instant());
+    return erased_space_.has_due([&](const key_range& range) { return bytes_of(range); }, what != merging::where_due, due_by(what));
   }
 
   std::optional<error> merge(merging what) override {
     std::vector<erased_space::part> due;
     if (what != merging::everything) {
       const std::lock_guard guard(erased_lock_);
-      due = erased_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what != merging::where_due, this_instant());
+      due = erased_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what != merging::where_due, due_by(what));
       if (due.empty()) return std::nullopt;
     }
     // What was erased since the last flush hides nothing in the files yet.
@@ -359,6 +379,10 @@ class rocksdb_store final : public ordered_store {
     if (settings_.room && !merging_.is_stopped()) newest_.relieve(families_.all(), settings_.room->left());
   }
 
+  bool is_merging() const override {
+    return merging_.is_busy() || (own_merges_->may_hold_space() && is_set(rocksdb::DB::Properties::kNumRunningCompactions));
+  }
+
   void stop_merging() override { merging_.stop(); }
 
   std::uint64_t file_bytes() const override {
@@ -371,15 +395,19 @@ class rocksdb_store final : public ordered_store {
   }
 
   bool is_held_up() const override {
-    const auto is_set = [&](const std::string& property) {
-      std::uint64_t number = 0;
-      return db_->GetIntProperty(property, &number) && number != 0;
-    };
     return is_set(rocksdb::DB::Properties::kIsWriteStopped) || is_set(rocksdb::DB::Properties::kActualDelayedWriteRate);
   }
 
  private:
   static instant this_instant() { return instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch())); }
+
+  // Parts that are due by this instant are merged now.
+  static instant due_by(merging what) { return this_instant() + (what == merging::at_once ? erased_space::rest : duration{}); }
+
+  bool is_set(const std::string& property) const {
+    std::uint64_t number = 0;
+    return db_->GetIntProperty(property, &number) && number != 0;
+  }
 
   // Of files of `main`, about.
   std::uint64_t bytes_of(const key_range& range) const {
@@ -430,6 +458,7 @@ class rocksdb_store final : public ordered_store {
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb_settings settings_;
   mutable family_handles families_;
+  std::shared_ptr<const merge_listener> own_merges_;
   merging_thread merging_;
   newest_files newest_{*db_, merging_};
   std::atomic<std::size_t> erased_{0};  // since a flush was asked for last
@@ -460,8 +489,7 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.avoid_flush_during_shutdown = true;
   options.max_background_jobs = 2;
   options.max_open_files = open_tables_max();
-  options.keep_log_file_num = 2;
-  options.max_log_file_size = 1 << 20;
+  options.info_log = std::make_shared<warning_file>(settings.path);
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
@@ -516,15 +544,19 @@ merge_room::merge_room() : files_(rocksdb::NewSstFileManager(rocksdb::Env::Defau
 
 void merge_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) {
   left_ = free_bytes - std::min(free_bytes, kept_bytes);
-  files_->SetCompactionBufferSize(kept_bytes);
-  // All that is free, for a file that is written out; less where files are merged, which can wait.
-  files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + std::max<std::uint64_t>(free_bytes, 1));
+  // RocksDB begins a merge only if it fits between the two, and takes no more writes once its files reach the limit. Files that are being
+  // written are missing from `free_bytes` and are added to its total later, so the limit would be reached with space left.
+  constexpr std::uint64_t unfinished_bytes_max = 1 << 30;
+  files_->SetCompactionBufferSize(kept_bytes + unfinished_bytes_max);
+  files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + free_bytes + unfinished_bytes_max);
 }
 
 result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& settings) {
   for (const auto kind : {rocksdb::Env::Priority::LOW, rocksdb::Env::Priority::HIGH})
     rocksdb::Env::Default()->SetBackgroundThreads(threads_of_each_kind, kind);
   auto options = database_options(settings);
+  const auto own_merges = std::make_shared<merge_listener>();
+  options.listeners.push_back(own_merges);
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {
     // Where it fails opening says why.
@@ -553,7 +585,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& sett
   std::vector<rocksdb::ColumnFamilyHandle*> handles(family_count);
   for (std::size_t i = 0; i < families.size(); ++i) handles[families[i]] = opened[i];
   return std::unique_ptr<ordered_store>(
-      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings));
+      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_merges));
 }
 
 }  // namespace kahuna::persistence

@@ -1,4 +1,4 @@
-// An ordered store in RocksDB. With journal_files.hpp the only place that names RocksDB.
+// An ordered store in RocksDB.
 #pragma once
 
 #include <atomic>

@@ -62,11 +62,11 @@ disk_budget budget_of(const disk_marks& marks) {
   return {share(32 * mib), share(24 * mib), share(64 * mib), share(256 * mib), static_cast<std::size_t>(marks.reserve / 4)};
 }
 
-disk_room disk_gauge::look(std::uint64_t free_bytes, const disk_marks& marks) {
+disk_room disk_gauge::look(std::uint64_t free_bytes, const disk_marks& marks, bool is_merging) {
   const auto is_below = [&](std::uint64_t mark, std::uint64_t left_at, disk_room state) {
     return free_bytes < (room_ >= state ? left_at : mark);
   };
-  if (free_bytes < marks.out)
+  if (free_bytes < (is_merging ? marks.left_by_merges() / 2 : marks.out))
     room_ = disk_room::out;
   else if (is_below(marks.reserve, marks.resume, disk_room::full))
     room_ = disk_room::full;

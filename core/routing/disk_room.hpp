@@ -34,6 +34,9 @@ struct disk_marks {
   std::uint64_t out = 0;      // below: out
   std::uint64_t spare = 0;    // size of a file to delete if a start finds no room
 
+  // A merge begins only if so much stays free for the log and for flushes.
+  std::uint64_t left_by_merges() const { return out / 2; }
+
   friend bool operator==(const disk_marks&, const disk_marks&) = default;
 };
 
@@ -55,8 +58,9 @@ disk_budget budget_of(const disk_marks& marks);
 
 class disk_gauge {
  public:
-  // A state ends only well above the mark at which it began.
-  disk_room look(std::uint64_t free_bytes, const disk_marks& marks);
+  // A state ends only well above the mark at which it began. A merge returns the space that it takes, so during one the disk
+  // is out only below half of what merges leave.
+  disk_room look(std::uint64_t free_bytes, const disk_marks& marks, bool is_merging = false);
   disk_room room() const { return room_; }
 
  private:

@@ -3,11 +3,12 @@
 #define CAF_SUITE system_disk_faults
 #include "caf/test/unit_test.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
+#include "core/base/prng.hpp"
 #include "tests/support/cluster_fixture.hpp"
-#include "tests/support/environment_setting.hpp"
 #include "tests/support/metrics_page.hpp"
 #include "tests/support/preload.hpp"
 #include "tests/support/register_load.hpp"
@@ -23,15 +24,44 @@ constexpr milliseconds patience(60'000);
 // What the node has said since its log had so many bytes.
 std::string said_since(const cluster& nodes, int node, std::size_t bytes) { return nodes.log(node).substr(bytes); }
 
+// Of its 192 MiB 48 are kept free, and the node stops below 12.
+std::unique_ptr<small_disk> mount_small_disk(cluster& nodes, int node) {
+  auto disk = small_disk::mount(nodes.data_directory(node), 192 << 20);
+  if (!disk) CAF_MESSAGE("skipped: mounting needs a privilege that is missing here");
+  return disk;
+}
+
+// 2 MiB, as new revisions of the same keys.
+std::vector<kv::set_request> large_sets() {
+  const std::string value(64 << 10, 'v');
+  std::vector<kv::set_request> batch;
+  for (int i = 0; i < 32; ++i) batch.push_back(set_of("large-" + std::to_string(i), value));
+  return batch;
+}
+
 // Overwrites large values until the node has ended; whatever becomes of the writes meanwhile.
 bool write_until_it_ends(cluster& nodes, int node) {
   auto writer = connect_or_fail(nodes.endpoints(), milliseconds(5'000));
-  const std::string value(64 << 10, 'v');
+  const auto deadline = steady_clock::now() + patience;
+  while (nodes.is_running(node) && steady_clock::now() < deadline) static_cast<void>(writer.set_many(large_sets()));
+  return !nodes.is_running(node);
+}
+
+// Adds data that merges can't shrink, until the node has ended. Waits for the node after each batch: otherwise the others
+// would take more than its whole disk holds.
+bool fill_until_it_ends(cluster& nodes, int node) {
+  auto writer = connect_or_fail(nodes.endpoints(), milliseconds(5'000));
+  prng dice(1);
   const auto deadline = steady_clock::now() + patience;
   while (nodes.is_running(node) && steady_clock::now() < deadline) {
-    std::vector<kv::set_request> batch;
-    for (int i = 0; i < 32; ++i) batch.push_back(set_of("large-" + std::to_string(i), value));
+    auto batch = large_sets();
+    for (auto& set : batch) {
+      std::string noise(64 << 10, '\0');
+      for (auto& byte : noise) byte = static_cast<char>(dice.below(256));
+      set = set_of(set.key, noise);
+    }
     static_cast<void>(writer.set_many(std::move(batch)));
+    static_cast<void>(nodes.wait_until_caught_up(node, patience));
   }
   return !nodes.is_running(node);
 }
@@ -89,20 +119,15 @@ void fail_syncs(const std::string& folder, const std::vector<std::string>& optio
 }  // namespace
 
 CAF_TEST(a node whose disk is full stops and the others go on and nothing is lost) {
-  // So that what the others have fits the disk in the end, however much is overwritten.
-  const environment_setting briefly("KAHUNA_HISTORY_HELD_MS", "1000");
-  cluster nodes({3, {"--history-max-revisions", "2"}});
+  cluster nodes;
   constexpr int victim = 1;
-  const auto disk = small_disk::mount(nodes.data_directory(victim), 192 << 20);
-  if (!disk) {
-    CAF_MESSAGE("skipped: mounting needs a privilege that is missing here");
-    return;
-  }
+  const auto disk = mount_small_disk(nodes, victim);
+  if (!disk) return;
   nodes.start_all_and_wait();
   register_load load(nodes.endpoints());
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, patience));
-  // Of 192 MiB 48 are kept free. The others have room for what it led, and for what is written.
+  // The others have room for what it led, and for what is written.
   auto log_bytes = nodes.log(victim).size();
   disk->fill(40 << 20);
   CAF_CHECK(eventually(patience, [&] {
@@ -110,7 +135,7 @@ CAF_TEST(a node whose disk is full stops and the others go on and nothing is los
     return seen && !seen->led().contains(nodes.node_name(victim));
   }));
   CAF_CHECK(load.wait_for_answers(200, patience));
-  CAF_REQUIRE(write_until_it_ends(nodes, victim));
+  CAF_REQUIRE(fill_until_it_ends(nodes, victim));
   check_stopped(nodes, victim, log_bytes, 5, "No space left on device");
   CAF_CHECK(load.wait_for_answers(200, patience));
 
@@ -118,7 +143,7 @@ CAF_TEST(a node whose disk is full stops and the others go on and nothing is los
   log_bytes = nodes.log(victim).size();
   disk->fill();
   nodes.start(victim);
-  CAF_REQUIRE(write_until_it_ends(nodes, victim));
+  CAF_REQUIRE(fill_until_it_ends(nodes, victim));
   check_stopped(nodes, victim, log_bytes, 5, "No space left on device");
 
   // Then it goes again, and does not take the full disk for a damaged one (docs/storage.md).
@@ -131,6 +156,26 @@ CAF_TEST(a node whose disk is full stops and the others go on and nothing is los
 
   disk->free_again();
   check_it_is_as_good_as_any(nodes, load, victim);
+}
+
+CAF_TEST(a node with little room goes on while its data fits once it is merged) {
+  cluster nodes;
+  constexpr int victim = 1;
+  const auto disk = mount_small_disk(nodes, victim);
+  if (!disk) return;
+  nodes.start_all_and_wait();
+  nodes.settled_terms();
+  CAF_REQUIRE(eventually(patience, [&] { return std::filesystem::exists(nodes.data_directory(victim) / "reserve"); }));
+  // The values take 64 MiB in the log and again in the data, but little once they are packed.
+  disk->fill(60 << 20);
+  auto writer = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
+  for (int batch = 0; batch < 32; ++batch) {
+    const auto answers = writer.set_many(large_sets());
+    CAF_REQUIRE(std::ranges::all_of(answers, [](const auto& answer) { return answer.has_value(); }));
+    CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, patience).value_or(""), "");
+  }
+  CAF_CHECK(nodes.log(victim).find("state=full") != std::string::npos);
+  CAF_CHECK(nodes.log(victim).find("state=out") == std::string::npos);
 }
 
 CAF_TEST(a node whose log does not sync stops and nothing is lost) { fail_syncs("log"); }

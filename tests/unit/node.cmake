@@ -2,6 +2,7 @@ kahuna_test(unit_node
   SOURCES
     ${CMAKE_CURRENT_SOURCE_DIR}/node/accepted_channel_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/node/audit_log_test.cpp
+    ${CMAKE_CURRENT_SOURCE_DIR}/node/disk_watch_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/node/http_access_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/node/http_places_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/node/node_settings_test.cpp

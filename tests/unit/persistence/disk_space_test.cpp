@@ -3,12 +3,15 @@
 #include "caf/test/unit_test.hpp"
 
 #include <filesystem>
+#include <fstream>
+#include <utility>
 
 #include "core/base/prng.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/disk_space.hpp"
 #include "persistence/erased_space.hpp"
 #include "persistence/rocksdb_store.hpp"
+#include "persistence/warning_file.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/process.hpp"
 
@@ -127,6 +130,74 @@ CAF_TEST(files are not merged where there is no room for the new ones) {
   room->allow(30 * mib, 2 * mib);
   CAF_CHECK(!(*opened)->merge(merging::everything));
   CAF_CHECK_LESS((*opened)->file_bytes(), 1'200'000u);
+}
+
+CAF_TEST(a store takes writes after its files have grown by more than was last seen free) {
+  const kahuna::testing::temporary_directory directory;
+  const auto room = std::make_shared<merge_room>();
+  auto opened = open_rocksdb({.path = directory.path().string(), .kept = journal::none, .may_create = true, .room = room});
+  CAF_REQUIRE(opened.has_value());
+  // As if it was seen while the file was nearly written.
+  room->allow(mib, mib / 2);
+  for (const auto* key : {"a", "b"}) {
+    const auto batch = (*opened)->make_batch();
+    batch->put(family::main, key, std::string(2 * mib, 'v'));
+    CAF_CHECK(!(*opened)->write(*batch, sync::no));
+    CAF_CHECK(!(*opened)->flush());
+  }
+}
+
+CAF_TEST(a store goes on if its warnings find no room and does not count refused merges) {
+  const kahuna::testing::temporary_directory directory;
+  const auto room = std::make_shared<merge_room>();
+  auto opened = open_rocksdb({.path = directory.path().string(), .kept = journal::none, .may_create = true, .room = room});
+  CAF_REQUIRE(opened.has_value());
+  const auto warnings = directory.path() / "LOG";
+  std::filesystem::remove(warnings);
+  std::filesystem::create_symlink("/dev/full", warnings);
+  // RocksDB wants to merge the fourth file, and warns every second that there is no room.
+  for (int file = 0; file < 6; ++file) {
+    room->allow(mib, mib);
+    const auto batch = (*opened)->make_batch();
+    for (const auto* key : {"a", "z"}) batch->put(family::main, key, std::string(mib, 'v'));
+    CAF_REQUIRE(!(*opened)->write(*batch, sync::no) && !(*opened)->flush());
+  }
+  std::filesystem::remove(warnings);
+  CAF_REQUIRE(kahuna::testing::eventually(std::chrono::seconds(20), [&] { return std::filesystem::exists(warnings); }));
+  CAF_CHECK(!(*opened)->is_merging());
+}
+
+CAF_TEST(the file of warnings is replaced when it is large) {
+  const kahuna::testing::temporary_directory directory;
+  warning_file warnings(directory.path().string());
+  const std::string text(1'000, 'w');
+  for (int line = 0; line < 3'000; ++line) rocksdb::Warn(&warnings, "%s", text.c_str());
+  rocksdb::Info(&warnings, "not a warning");
+  rocksdb::Warn(&warnings, "number %d", 7);
+  CAF_CHECK_LESS(std::filesystem::file_size(directory.path() / "LOG"), mib);
+  CAF_CHECK_LESS(std::filesystem::file_size(directory.path() / "LOG.old"), mib + 2'000);
+  std::ifstream file(directory.path() / "LOG");
+  std::string before;
+  std::string last;
+  for (std::string line; std::getline(file, line);) before = std::exchange(last, line);
+  CAF_CHECK(before.ends_with(text));
+  CAF_CHECK(last.ends_with("Z [WARN] number 7"));
+}
+
+CAF_TEST(erased entries of a busy log are merged on request) {
+  const kahuna::testing::temporary_directory directory;
+  auto opened = open_rocksdb({.path = directory.path().string(), .may_create = true});
+  CAF_REQUIRE(opened.has_value());
+  auto& log = **opened;
+  const auto entries = log.make_batch();
+  entries->put(family::main, "aaaa1", std::string(4 * mib, 'v'));
+  CAF_REQUIRE(!log.write(*entries, sync::no) && !log.flush());
+  const auto erasure = log.make_batch();
+  erasure->erase_range(family::main, "aaaa0", "aaaa2");
+  CAF_REQUIRE(!log.write(*erasure, sync::no));
+  log.note_erased({"aaaa0", "aaaa2"}, log.file_bytes());
+  CAF_CHECK(!log.merge(merging::at_once));
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] { return log.file_bytes() < mib && !log.is_merging(); }));
 }
 
 CAF_TEST(writes do not wait for files that there is no room to merge) {

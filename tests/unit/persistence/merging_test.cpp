@@ -216,6 +216,7 @@ CAF_TEST(a stopped merge returns at once) {
     });
   });
   begun.get_future().wait();
+  CAF_CHECK(thread.is_busy());
   CAF_CHECK(thread.pause(std::chrono::milliseconds(1)));
   thread.stop();
   CAF_CHECK(!left.get());
@@ -223,6 +224,7 @@ CAF_TEST(a stopped merge returns at once) {
   CAF_CHECK(!thread.pause(std::chrono::hours(1)));
   end.set_value();
   thread.join();
+  CAF_CHECK(!thread.is_busy());
 
   const kahuna::testing::temporary_directory directory;
   const auto store = open_store((directory.path() / "data").string());

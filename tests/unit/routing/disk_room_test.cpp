@@ -61,6 +61,13 @@ CAF_TEST(a disk that was full takes data again only well above its reserve) {
   CAF_CHECK_EQUAL(states_of(marks, {10, 9000}), "out enough");
 }
 
+CAF_TEST(a disk is not out for space that a merge will return) {
+  const auto marks = marks_of(20 * gib);
+  CAF_CHECK_EQUAL(marks.left_by_merges(), 64 * mib);
+  CAF_CHECK(disk_gauge().look(32 * mib, marks, true) == disk_room::full);
+  CAF_CHECK(disk_gauge().look(31 * mib, marks, true) == disk_room::out);
+}
+
 CAF_TEST(a partition takes data as long as a majority has room) {
   const placement held{{n1, n2, n3}, {}};
   CAF_CHECK((room_of(held, {}) == partition_room{true, disk_room::enough}));

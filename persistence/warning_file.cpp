@@ -1,0 +1,39 @@
+#include "persistence/warning_file.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdio>
+#include <ctime>
+
+namespace kahuna::persistence {
+
+namespace {
+
+std::string time_now() {
+  const auto now = std::time(nullptr);
+  std::tm parts{};
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", ::gmtime_r(&now, &parts))};
+}
+
+}  // namespace
+
+warning_file::warning_file(const std::string& store_path)
+    : Logger(rocksdb::InfoLogLevel::WARN_LEVEL), path_(store_path + "/LOG") {}
+
+void warning_file::Logv(const char* format, va_list arguments) {
+  std::array<char, 2048> text{};
+  if (std::vsnprintf(text.data(), text.size(), format, arguments) < 0) return;
+  const auto line = time_now() + ' ' + text.data() + '\n';
+
+  const std::lock_guard guard(lock_);
+  const int file = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  if (file < 0) return;
+  if (::write(file, line.data(), line.size()) > 0 && ::lseek(file, 0, SEEK_CUR) >= bytes_max)
+    static_cast<void>(std::rename(path_.c_str(), (path_ + ".old").c_str()));
+  ::close(file);
+}
+
+}  // namespace kahuna::persistence
