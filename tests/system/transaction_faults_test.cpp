@@ -253,8 +253,11 @@ CAF_TEST(the total of a bank) {
 
 CAF_TEST(keys are free again soon after their coordinators node was killed) {
   // So that locks are not lost before by a leader that has to wait for the processor.
-  cluster nodes({.node_arguments = {"--election-timeout", "2000"}});
+  cluster nodes({.node_arguments = {"--election-timeout", "2000", "--logs", "own"}});
   nodes.start_all_and_wait();
+  // Coordinators must stay where they are, and other nodes must have some of the locks.
+  nodes.spread_leaders();
+  nodes.settled_terms();
   partition_probe probe(nodes.endpoints());
   const int killed = nodes.busiest_leader();
   auto holder = connect_or_fail({nodes.endpoint(killed % nodes.size() + 1)}, milliseconds(10'000));
