@@ -84,6 +84,12 @@ void take_link_broken(gateway_pointer self, const link_broken& broken) {
     answer_lost(self, request, errc::not_leader, "the connection to the leader's node broke; retry");
 }
 
+// A node answers over the connection that it has dialed, so answers may be lost with that one too.
+void take_ended(gateway_pointer self, const gateway_session& session) {
+  end_waiting_of(self, session);
+  if (session.is_node() && !session.hello.is_probe && !session.is_renewed) take_link_broken(self, {session.node});
+}
+
 void on_tick(gateway_pointer self) {
   auto& state = self->state;
   const auto now = now_of(*self);
@@ -147,7 +153,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
     state.sessions->greet_by([self](greeting step) { ask_greeter(self, self->state.greeter, std::move(step)); });
     state.access = std::make_unique<gateway_access>(state.settings.access->newest());
   }
-  state.sessions->tell_ended([self](const gateway_session& session) { end_waiting_of(self, session); });
+  state.sessions->tell_ended([self](const gateway_session& session) { take_ended(self, session); });
   state.requests = std::make_unique<gateway_requests>(state.settings.first_token & ~(kv::manager_origin | replica::system_origin), now);
   state.clock = std::make_unique<clock_watch>(*state.settings.clock, *state.settings.events);
   for (const int socket : state.settings.listening)

@@ -8,7 +8,8 @@
 //   - the partition's answer is lost: it can't be, it is a message in this process.
 //   - the link to a leader's node is down, or no leader is known here, which may be for the same reason: another node is asked to pass
 //     the request on, once. So two nodes that don't reach each other serve as long as a third reaches both.
-//   - the other node dies: the link says so (link_broken), and what was forwarded there is answered at once.
+//   - the other node dies: the link says so (link_broken), and what was forwarded there is answered at once. Likewise if only
+//     that node's own connection breaks, over which its answers come.
 //   - the client goes: its tokens are dropped; what was applied stays applied. What waits here for a change or a lock is dropped at
 //     the partition too; what was forwarded ends there with its wait.
 //

@@ -68,7 +68,8 @@ void close_earlier(gateway_pointer self, const gateway_session& newest) {
   for (const auto number : earlier) {
     auto& session = *sessions.find(number);
     // A connection that was not silent was replaced on purpose, as with each new certificate.
-    if (now < session.heard_at + std::chrono::seconds(1))
+    session.is_renewed = now < session.heard_at + std::chrono::seconds(1);
+    if (session.is_renewed)
       sessions.drop(session, reason);
     else
       sessions.close(session, reason, "", now);

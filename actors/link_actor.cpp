@@ -15,6 +15,9 @@ using self_pointer = caf::stateful_actor<link_state, messages::turn_taking_broke
 using messages::frame_kind;
 using messages::held_messages;
 
+// Further answers are dropped, and their requests end at their deadlines.
+constexpr std::size_t kept_bytes_max = 8 << 20;
+
 void want_drain(self_pointer self) {
   auto& state = self->state;
   if (state.is_drain_sent) return;
@@ -56,6 +59,16 @@ void take_opened(self_pointer self) {
   self->send(state.cluster, peer_seen{state.settings.peer, true, state.connection->level()});
   tell_askable(self, state.connection->level() >= messages::level_of(frame_kind::leadership_question));
   self->send(state.gateway, link_changed{state.settings.peer, true});
+  state.kept_bytes = 0;
+  if (!state.kept_replies.empty()) self->send(self, forward_replies{std::exchange(state.kept_replies, {})});
+}
+
+void keep_until_open(link_state& state, std::vector<messages::forwarded_reply>& replies) {
+  for (auto& reply : replies) {
+    if (state.kept_bytes >= kept_bytes_max) return;
+    state.kept_bytes += messages::item_bytes(reply);
+    state.kept_replies.push_back(std::move(reply));
+  }
 }
 
 void tell_unreached(self_pointer self, const std::string& reason, bool is_refused) {
@@ -259,7 +272,7 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
       },
       [=](forward_replies& forward) {
         auto& current = self->state;
-        if (!current.is_connected) return;
+        if (!current.is_connected) return keep_until_open(current, forward.replies);
         append_all(current.replies.replies, forward.replies);
         want_drain(self);
       },

@@ -3,13 +3,14 @@
 //
 // Runs on the multiplexer's thread. Its connection dials, keeps alive and reconnects by itself. What can't be sent is
 // dropped or refused at once, never kept: Raft repeats its messages, and whoever forwarded a request is told
-// (link_broken).
+// (link_broken). Answers to forwarded requests are the exception: the other node may go on forwarding over its own connection.
 // Only what is large waits here while there is much on its way (messages/held_messages.hpp).
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "actors/acquaintance_board.hpp"
 #include "actors/interfaces.hpp"
@@ -50,6 +51,10 @@ struct link_state {
   messages::held_messages held;
   messages::forwarded_requests requests;
   messages::forwarded_replies replies;
+
+  // Collected until the connection is open again.
+  std::vector<messages::forwarded_reply> kept_replies;
+  std::size_t kept_bytes = 0;
 };
 
 caf::behavior link_actor(caf::stateful_actor<link_state, messages::turn_taking_broker>* self, link_settings settings, gateway_handle gateway,

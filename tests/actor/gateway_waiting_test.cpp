@@ -192,6 +192,62 @@ CAF_TEST(a node that stops answers waiting requests at once) {
   CAF_CHECK_EQUAL(why.message, "this node is stopping; ask another");
 }
 
+CAF_TEST(forwarded requests are answered at once if the connection for their answers breaks but not if it is renewed) {
+  constexpr node_id n2{2};
+  gateway_settings settings;
+  settings.map = routing::form_cluster({{"n1", "127.0.0.1:1"}, {"n2", "127.0.0.1:2"}}, 1, 1);
+  const std::vector<routing::acquaintance> known{{n2, 7}};
+  settings.acquaintances->restore(known);
+  messages::hello hello{.role = messages::connection_role::node,
+                        .cluster_id = settings.map.cluster_id,
+                        .node = n2,
+                        .incarnation = 7,
+                        .election_timeout_ms = settings.election_timeout_ms};
+  const caf::scoped_actor link(sys, true);
+  gateway_wiring wiring;
+  wiring.links[n2] = caf::actor_cast<link_handle>(link);
+  gateway_on_port::start(std::move(settings), std::move(wiring));
+  caf::anon_send(gateway, link_changed{n2, true});
+  caf::anon_send(gateway, leaders_changed{{{partition_id{0}, term_id{1}, n2}}});
+  const auto client = let_in(5);
+  const auto dial = [&] {
+    auto node = std::make_unique<wire_client>(port);
+    CAF_REQUIRE(node->say(messages::frame_kind::hello, hello) && node->hear(patience).has_value());
+    CAF_REQUIRE(node->say(messages::frame_kind::introduction, messages::introduction{known}));
+    const auto answer = node->hear(patience);
+    CAF_REQUIRE(answer && answer->kind == messages::frame_kind::introduction);
+    return node;
+  };
+  const auto forward = [&](std::uint64_t sequence, kv::operation op) {
+    CAF_REQUIRE(client->send(sequence, std::move(op), milliseconds(60'000)));
+    std::uint64_t token = 0;
+    link->receive([&](const forward_requests& forwarded) { token = forwarded.requests.front().token; },
+                  caf::after(patience) >> [] { CAF_FAIL("nothing is forwarded"); });
+    return token;
+  };
+
+  // A connection that was silent for a second counts as broken, which a busy machine may cause.
+  std::unique_ptr<wire_client> leader;
+  std::uint64_t sequence = 0;
+  CAF_CHECK(eventually(patience, [&] {
+    const auto renewed = dial();
+    const auto token = forward(++sequence, kv::get_request{.key = "k"});
+    leader = dial();
+    CAF_REQUIRE(
+        leader->say(messages::frame_kind::forwarded_replies, messages::forwarded_replies{{}, {{token, kv::get_response{}}}}));
+    const auto reply = client->receive(patience);
+    return reply && std::holds_alternative<kv::get_response>(reply->response);
+  }));
+
+  forward(++sequence, kv::get_request{.key = "k"});
+  leader.reset();
+  CAF_CHECK(failure(*client, sequence).code == errc::not_leader);
+  leader = dial();
+  forward(++sequence, kv::set_request{.key = "k", .value = "v"});
+  leader.reset();
+  CAF_CHECK(failure(*client, sequence).code == errc::leadership_lost);
+}
+
 CAF_TEST(a waiting request ends when its user loses the right to it) {
   const kahuna::tests::certificate_folder certs;
   start_secured(certs);

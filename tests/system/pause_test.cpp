@@ -147,3 +147,24 @@ void pause_rounds(const std::string& read_mode, const std::vector<std::string>& 
 CAF_TEST(no node answers with a stale value after a pause of the leader with leases) { pause_rounds("lease", own_logs); }
 
 CAF_TEST(no node answers with a stale value after a pause of the leader without leases) { pause_rounds("read-index"); }
+
+// The leader takes its connection to the paused node for broken, while that node's own connection lives on.
+CAF_TEST(a follower that was paused answers what it forwards while its leader connects again) {
+  cluster nodes({.node_arguments = {"--partitions", "1"}});
+  nodes.start_all_and_wait();
+  for (std::uint64_t round = 1; round <= 2; ++round) {
+    const int leader = nodes.busiest_leader();
+    const int follower = leader % nodes.size() + 1;
+    wire_client reader(nodes.port(follower));
+    CAF_REQUIRE(reader.shake_hands(round));
+    const auto log_bytes = nodes.log(leader).size();
+    nodes.pause(follower);
+    const auto is_lost = [&] { return nodes.log(leader).find("connection to node lost", log_bytes) != std::string::npos; };
+    CAF_REQUIRE(eventually(milliseconds(30'000), is_lost, milliseconds(1)));
+    nodes.resume(follower);
+    for (std::uint64_t sequence = 1; sequence <= 100; ++sequence) {
+      CAF_REQUIRE(reader.send(sequence, kahuna::kv::get_request{.key = "k"}, milliseconds(60'000)));
+      CAF_REQUIRE(reader.receive(milliseconds(20'000)).has_value());
+    }
+  }
+}
