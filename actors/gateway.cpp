@@ -84,10 +84,15 @@ void take_link_broken(gateway_pointer self, const link_broken& broken) {
     answer_lost(self, request, errc::not_leader, "the connection to the leader's node broke; retry");
 }
 
-// A node answers over the connection that it has dialed, so answers may be lost with that one too.
+// A node answers over the connection that it has dialed, so answers may be lost with that one too. After a renewal only requests
+// that wait for a change or a lock are answered here, since their deadlines are far away.
 void take_ended(gateway_pointer self, const gateway_session& session) {
   end_waiting_of(self, session);
-  if (session.is_node() && !session.hello.is_probe && !session.is_renewed) take_link_broken(self, {session.node});
+  if (!session.is_node() || session.hello.is_probe) return;
+  const auto lost = self->state.requests->those([&](const gateway_request& request) {
+    return request.forwarded_to == session.node && (request.is_waiting || !session.is_renewed);
+  });
+  for (const auto& request : lost) answer_lost(self, request, errc::not_leader, "the connection from the leader's node broke; retry");
 }
 
 void on_tick(gateway_pointer self) {

@@ -67,7 +67,7 @@ struct gateway_session {
   std::size_t cluster_requests = 0;  // likewise
   std::size_t access_requests = 0;   // those about users and rights
   bool is_leaving = false;           // logged out: only gets the answers to those
-  bool is_renewed = false;           // a node replaced it on purpose, after all that it had sent was received
+  bool is_renewed = false;           // a node replaced it within a second of its last bytes: most likely on purpose
   messages::client_replies replies;  // collected until the next drain
   // The last order for each partition.
   std::map<partition_id, transfer_order> transfers;

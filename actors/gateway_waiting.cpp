@@ -54,20 +54,12 @@ void end_waiting_of(gateway_pointer self, const gateway_session& session) {
   if (session.is_client())
     for (const auto token : state.requests->waiting_of(session.number)) drop_waiting(self, token);
   if (!session.is_node() || session.hello.is_probe) return;
-  // The other node dialed this connection. When it broke, that node answered what it had forwarded over it. Its answers to
-  // requests from here may be lost.
+  // The other node dialed this connection. When it broke, that node answered what it had forwarded over it.
   const auto waits_for_peer = [&](const gateway_request& request) {
     const auto* peer = std::get_if<peer_node>(&request.from);
     return request.is_waiting && peer != nullptr && peer->node == session.node;
   };
   for (const auto& waiting : state.requests->those(waits_for_peer)) drop_waiting(self, waiting.token);
-  const auto waits_there = [&](const gateway_request& request) {
-    return request.is_waiting && request.forwarded_to == session.node;
-  };
-  for (const auto& waiting : state.requests->those(waits_there)) {
-    note_unknown(state, waiting.token);
-    answer(self, waiting.token, error{errc::not_leader, "the connection from the leader's node broke; retry"});
-  }
 }
 
 void judge_waiting(gateway_pointer self) {
