@@ -3,22 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <ctime>
 #include <map>
 #include <utility>
+
+#include "core/base/units.hpp"
 
 namespace kahuna::backup {
 
 namespace {
 
-// "2026-05-01 12:01:00 UTC"
-std::string date_of(timestamp moment, const char* form) {
-  const auto seconds = static_cast<std::time_t>(unix_ms(moment) / 1000);
-  std::tm parts{};
-  std::array<char, 40> text{};
-  if (::gmtime_r(&seconds, &parts) == nullptr) return {};
-  return {text.data(), std::strftime(text.data(), text.size(), form, &parts)};
-}
+std::string date_of(timestamp moment, const char* form) { return format_utc(unix_ms(moment), form); }
 
 std::string in_words(const std::vector<covered_span>& spans) {
   constexpr auto form = "%Y-%m-%d %H:%M:%S";

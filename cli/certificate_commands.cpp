@@ -1,8 +1,8 @@
 #include "cli/certificate_commands.hpp"
 
 #include <algorithm>
-#include <ctime>
 
+#include "core/base/units.hpp"
 #include "core/routing/addressing.hpp"
 #include "security/certificate_maker.hpp"
 
@@ -31,11 +31,7 @@ security::certificate_order read_node(const std::string& word) {
 }
 
 std::string day_of(std::chrono::system_clock::time_point moment) {
-  const auto seconds = std::chrono::system_clock::to_time_t(moment);
-  std::tm broken{};
-  char text[16] = "";
-  if (::gmtime_r(&seconds, &broken) != nullptr) std::strftime(text, sizeof text, "%Y-%m-%d", &broken);
-  return text;
+  return format_utc(static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(moment)) * 1000, "%Y-%m-%d");
 }
 
 std::string next_step(const security::certificate_order& order, const security::made_certificate& made) {

@@ -7,18 +7,9 @@
 #include <cstdio>
 #include <ctime>
 
+#include "core/base/units.hpp"
+
 namespace kahuna::persistence {
-
-namespace {
-
-std::string time_now() {
-  const auto now = std::time(nullptr);
-  std::tm parts{};
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", ::gmtime_r(&now, &parts))};
-}
-
-}  // namespace
 
 warning_file::warning_file(const std::string& store_path)
     : Logger(rocksdb::InfoLogLevel::WARN_LEVEL), path_(store_path + "/LOG") {}
@@ -26,7 +17,7 @@ warning_file::warning_file(const std::string& store_path)
 void warning_file::Logv(const char* format, va_list arguments) {
   std::array<char, 2048> text{};
   if (std::vsnprintf(text.data(), text.size(), format, arguments) < 0) return;
-  const auto line = time_now() + ' ' + text.data() + '\n';
+  const auto line = format_utc(static_cast<std::uint64_t>(std::time(nullptr)) * 1000, "%FT%TZ ") + text.data() + '\n';
 
   const std::lock_guard guard(lock_);
   const int file = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);

@@ -1,10 +1,10 @@
 #include "shell/cluster_report.hpp"
 
 #include <algorithm>
-#include <ctime>
 #include <filesystem>
 #include <utility>
 
+#include "core/base/units.hpp"
 #include "json/cluster.hpp"
 #include "shell/word_lists.hpp"
 
@@ -15,12 +15,7 @@ namespace {
 std::string decimal(std::uint64_t n) { return std::to_string(n); }
 
 // "2026-05-01 12:00:03 UTC"
-std::string date_of(std::uint64_t unix_ms) {
-  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
-  std::tm parts{};
-  char text[32];
-  return std::string(text, ::gmtime_r(&seconds, &parts) != nullptr ? std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts) : 0);
-}
+std::string date_of(std::uint64_t unix_ms) { return format_utc(unix_ms, "%Y-%m-%d %H:%M:%S UTC"); }
 
 // "36h": in the largest unit that leaves nothing out, so that it can be given again.
 std::string time_of(std::uint64_t ms) {

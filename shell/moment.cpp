@@ -6,6 +6,8 @@
 #include <ctime>
 #include <string>
 
+#include "core/base/units.hpp"
+
 namespace kahuna {
 
 namespace {
@@ -52,13 +54,8 @@ std::optional<std::uint64_t> parse_date_ms(std::string_view written) {
 }
 
 std::string write_date(std::uint64_t unix_ms) {
-  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
-  std::tm parts{};
-  std::array<char, 40> text{};
-  if (::gmtime_r(&seconds, &parts) == nullptr || std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts) == 0)
-    return {};
   const auto digits = std::to_string(1000 + unix_ms % 1000);
-  return std::string(text.data()) + "." + digits.substr(1) + "Z";
+  return format_utc(unix_ms, "%Y-%m-%dT%H:%M:%S.") + digits.substr(1) + "Z";
 }
 
 }  // namespace kahuna

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <ctime>
 #include <limits>
 #include <string>
 #include <utility>
@@ -106,6 +107,14 @@ std::optional<std::uint64_t> parse_bytes(std::string_view text) {
   const auto unit = std::uint64_t{1} << (10 * (letter + 1));
   if (*number > std::numeric_limits<std::uint64_t>::max() / unit) return std::nullopt;
   return *number * unit;
+}
+
+std::string format_utc(std::uint64_t unix_ms, const char* form) {
+  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
+  std::tm parts{};
+  std::array<char, 40> text{};
+  if (::gmtime_r(&seconds, &parts) == nullptr) return {};
+  return {text.data(), std::strftime(text.data(), text.size(), form, &parts)};
 }
 
 }  // namespace kahuna

@@ -20,4 +20,7 @@ std::optional<std::string> doubt_age_limit(std::string_view text);
 // blank may precede the unit.
 std::optional<std::uint64_t> parse_bytes(std::string_view text);
 
+// Formats a Unix time in UTC, in a form of strftime() without names. Empty if the text would be longer than 39 bytes.
+std::string format_utc(std::uint64_t unix_ms, const char* form);
+
 }  // namespace kahuna
