@@ -506,7 +506,7 @@ using data_keeper_handle = caf::typed_actor<
 // A detached actor: what it does waits for the disk.
 using merger_handle = caf::typed_actor<
     caf::reacts_to<merge_everything>,  // answers everything_merged to the cluster
-    caf::replies_to<make_room>::with<bool>,
+    caf::reacts_to<make_room>,         // a request, with an empty answer
     caf::reacts_to<stop>, caf::reacts_to<drain>>;
 
 using transaction_manager_handle = caf::typed_actor<

@@ -77,10 +77,7 @@ merger_handle::behavior_type merger_actor(self_pointer self, std::shared_ptr<mer
         report.bytes_after = settings.data->file_bytes() + settings.log->file_bytes();
         self->send(caf::actor_cast<cluster_handle>(self->current_sender()), report);
       },
-      [=](const make_room& asked) {
-        free_space(self->state, asked.until);
-        return true;
-      },
+      [=](const make_room& asked) { free_space(self->state, asked.until); },
       [=](const stop&) { self->quit(); },
       [=](const drain&) {
         on_tick(self);

@@ -82,7 +82,7 @@ void running_node::implementation::spawn_disk_actors() {
   const auto await_room = [this] {
     const caf::scoped_actor asking(system);
     asking->request(merger, room_wait_max, actors::make_room{std::chrono::steady_clock::now() + room_wait_max})
-        .receive([](bool) {}, [](const caf::error&) {});
+        .receive([] {}, [](const caf::error&) {});
   };
   const auto device = std::make_shared<actors::watched_log_device>(directory->log(), disk.get(), await_room);
   const auto next = std::make_shared<actors::next_log_batch>();

@@ -29,20 +29,22 @@ void erased_space::note(key_range range, std::uint64_t bytes, instant now) {
   part.last = now;
 }
 
-bool erased_space::is_due(const part& p, const measure& bytes_of, bool is_pressed, instant now) {
-  if (p.bytes < bytes_min || (now - p.last < rest && now - p.first < patience)) return false;
-  return p.bytes * (is_pressed ? share_when_pressed : share) >= bytes_of(range_of_prefix(p.range.from.substr(0, prefix_bytes)));
+bool erased_space::is_due(const part& p, const measure& bytes_of, merging what, instant now) {
+  const bool has_waited = what == merging::at_once || now - p.last >= rest || now - p.first >= patience;
+  if (p.bytes < bytes_min || !has_waited) return false;
+  return p.bytes * (what == merging::where_due ? share : share_when_pressed) >=
+         bytes_of(range_of_prefix(p.range.from.substr(0, prefix_bytes)));
 }
 
-bool erased_space::has_due(const measure& bytes_of, bool is_pressed, instant now) const {
+bool erased_space::has_due(const measure& bytes_of, merging what, instant now) const {
   return std::any_of(parts_.begin(), parts_.end(),
-                     [&](const auto& entry) { return is_due(entry.second, bytes_of, is_pressed, now); });
+                     [&](const auto& entry) { return is_due(entry.second, bytes_of, what, now); });
 }
 
-std::vector<erased_space::part> erased_space::take_due(const measure& bytes_of, bool is_pressed, instant now) {
+std::vector<erased_space::part> erased_space::take_due(const measure& bytes_of, merging what, instant now) {
   std::vector<part> due;
   for (auto entry = parts_.begin(); entry != parts_.end();) {
-    if (!is_due(entry->second, bytes_of, is_pressed, now)) {
+    if (!is_due(entry->second, bytes_of, what, now)) {
       ++entry;
       continue;
     }

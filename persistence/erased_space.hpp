@@ -29,10 +29,9 @@ class erased_space {
   // About this many bytes were erased in the range, whose keys share a prefix.
   void note(key_range range, std::uint64_t bytes, instant now);
 
-  // Whether take_due() would return anything. `bytes_of`: a range's size on disk; `is_pressed`: space is short, so a small
-  // share is enough.
+  // Whether take_due() would return anything. `bytes_of`: a range's size on disk.
   using measure = std::function<std::uint64_t(const key_range&)>;
-  bool has_due(const measure& bytes_of, bool is_pressed, instant now) const;
+  bool has_due(const measure& bytes_of, merging what, instant now) const;
   struct part {
     key_range range;
     std::uint64_t bytes = 0;  // erased in it, approximately
@@ -41,12 +40,12 @@ class erased_space {
   };
 
   // The returned parts count as merged; if merging fails, note them again.
-  std::vector<part> take_due(const measure& bytes_of, bool is_pressed, instant now);
+  std::vector<part> take_due(const measure& bytes_of, merging what, instant now);
 
   std::uint64_t bytes() const;
 
  private:
-  static bool is_due(const part& p, const measure& bytes_of, bool is_pressed, instant now);
+  static bool is_due(const part& p, const measure& bytes_of, merging what, instant now);
 
   std::map<std::string, part, std::less<>> parts_;  // by prefix
 };

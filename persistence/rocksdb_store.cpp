@@ -353,14 +353,14 @@ class rocksdb_store final : public ordered_store {
 
   bool is_merge_due(merging what) const override {
     const std::lock_guard guard(erased_lock_);
-    return erased_space_.has_due([&](const key_range& range) { return bytes_of(range); }, what != merging::where_due, due_by(what));
+    return erased_space_.has_due([&](const key_range& range) { return bytes_of(range); }, what, this_instant());
   }
 
   std::optional<error> merge(merging what) override {
     std::vector<erased_space::part> due;
     if (what != merging::everything) {
       const std::lock_guard guard(erased_lock_);
-      due = erased_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what != merging::where_due, due_by(what));
+      due = erased_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what, this_instant());
       if (due.empty()) return std::nullopt;
     }
     // What was erased since the last flush hides nothing in the files yet.
@@ -400,9 +400,6 @@ class rocksdb_store final : public ordered_store {
 
  private:
   static instant this_instant() { return instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch())); }
-
-  // Parts that are due by this instant are merged now.
-  static instant due_by(merging what) { return this_instant() + (what == merging::at_once ? erased_space::rest : duration{}); }
 
   bool is_set(const std::string& property) const {
     std::uint64_t number = 0;
@@ -490,9 +487,10 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.max_background_jobs = 2;
   options.max_open_files = open_tables_max();
   options.info_log = std::make_shared<warning_file>(settings.path);
+  // Without it RocksDB composes lines that are then dropped.
+  options.info_log_level = options.info_log->GetInfoLogLevel();
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
-  options.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
   options.bytes_per_sync = synced_piece_bytes;
   if (settings.room) options.sst_file_manager = settings.room->files();
   // Merges of a log write little: most of what they read is erased.

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <string>
 
@@ -16,10 +17,12 @@ namespace kahuna::testing {
 std::unique_ptr<small_disk> small_disk::mount(const std::filesystem::path& directory, std::size_t bytes) {
   // Once a program: what it mounts from here on nobody else sees.
   static const bool is_apart = ::unshare(CLONE_NEWNS) == 0 && ::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
-  if (!is_apart) return nullptr;
   std::filesystem::create_directories(directory);
   const auto options = "size=" + std::to_string(bytes);
-  if (::mount("none", directory.c_str(), "tmpfs", 0, options.c_str()) != 0) return nullptr;
+  if (!is_apart || ::mount("none", directory.c_str(), "tmpfs", 0, options.c_str()) != 0) {
+    std::puts("  -> skipped: mounting needs a privilege that is missing here");
+    return nullptr;
+  }
   return std::unique_ptr<small_disk>(new small_disk(directory));
 }
 

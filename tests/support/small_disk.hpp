@@ -9,7 +9,7 @@ namespace kahuna::testing {
 
 class small_disk {
  public:
-  // Mounted on the directory, which is made. Nothing where the privilege is missing. The mount is seen by the calling thread and by what
+  // Mounted on the directory, which is made. Nothing, and a message, where the privilege is missing. The mount is seen by the calling thread and by what
   // it starts from then on, and ends with this object, or with the test program.
   static std::unique_ptr<small_disk> mount(const std::filesystem::path& directory, std::size_t bytes);
   ~small_disk();

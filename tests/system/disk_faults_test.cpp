@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 
 #include "core/base/prng.hpp"
 #include "tests/support/cluster_fixture.hpp"
@@ -24,18 +25,16 @@ constexpr milliseconds patience(60'000);
 // What the node has said since its log had so many bytes.
 std::string said_since(const cluster& nodes, int node, std::size_t bytes) { return nodes.log(node).substr(bytes); }
 
-// Of its 192 MiB 48 are kept free, and the node stops below 12.
-std::unique_ptr<small_disk> mount_small_disk(cluster& nodes, int node) {
-  auto disk = small_disk::mount(nodes.data_directory(node), 192 << 20);
-  if (!disk) CAF_MESSAGE("skipped: mounting needs a privilege that is missing here");
-  return disk;
-}
+constexpr std::size_t disk_bytes = 192 << 20;  // of which 48 MiB are kept free; the node stops below 12 MiB
 
 // 2 MiB, as new revisions of the same keys.
-std::vector<kv::set_request> large_sets() {
-  const std::string value(64 << 10, 'v');
+std::vector<kv::set_request> large_sets(const std::function<char()>& next_byte = [] { return 'v'; }) {
   std::vector<kv::set_request> batch;
-  for (int i = 0; i < 32; ++i) batch.push_back(set_of("large-" + std::to_string(i), value));
+  for (int i = 0; i < 32; ++i) {
+    std::string value(64 << 10, '\0');
+    std::ranges::generate(value, next_byte);
+    batch.push_back(set_of("large-" + std::to_string(i), value));
+  }
   return batch;
 }
 
@@ -54,13 +53,7 @@ bool fill_until_it_ends(cluster& nodes, int node) {
   prng dice(1);
   const auto deadline = steady_clock::now() + patience;
   while (nodes.is_running(node) && steady_clock::now() < deadline) {
-    auto batch = large_sets();
-    for (auto& set : batch) {
-      std::string noise(64 << 10, '\0');
-      for (auto& byte : noise) byte = static_cast<char>(dice.below(256));
-      set = set_of(set.key, noise);
-    }
-    static_cast<void>(writer.set_many(std::move(batch)));
+    static_cast<void>(writer.set_many(large_sets([&] { return static_cast<char>(dice.below(256)); })));
     static_cast<void>(nodes.wait_until_caught_up(node, patience));
   }
   return !nodes.is_running(node);
@@ -121,7 +114,7 @@ void fail_syncs(const std::string& folder, const std::vector<std::string>& optio
 CAF_TEST(a node whose disk is full stops and the others go on and nothing is lost) {
   cluster nodes;
   constexpr int victim = 1;
-  const auto disk = mount_small_disk(nodes, victim);
+  const auto disk = small_disk::mount(nodes.data_directory(victim), disk_bytes);
   if (!disk) return;
   nodes.start_all_and_wait();
   register_load load(nodes.endpoints());
@@ -161,7 +154,7 @@ CAF_TEST(a node whose disk is full stops and the others go on and nothing is los
 CAF_TEST(a node with little room goes on while its data fits once it is merged) {
   cluster nodes;
   constexpr int victim = 1;
-  const auto disk = mount_small_disk(nodes, victim);
+  const auto disk = small_disk::mount(nodes.data_directory(victim), disk_bytes);
   if (!disk) return;
   nodes.start_all_and_wait();
   nodes.settled_terms();

@@ -25,9 +25,7 @@ std::vector<std::unique_ptr<small_disk>> mount_all(cluster& nodes) {
   std::vector<std::unique_ptr<small_disk>> disks;
   for (int node = 1; node <= nodes.size(); ++node) {
     disks.push_back(small_disk::mount(nodes.data_directory(node), disk_bytes));
-    if (disks.back()) continue;
-    CAF_MESSAGE("skipped: mounting needs a privilege that is missing here");
-    return {};
+    if (!disks.back()) return {};
   }
   return disks;
 }

@@ -34,10 +34,12 @@ CAF_TEST(a part is due for merging when much of it was erased and it is idle) {
   erased_space space;
   space.note({"aaaa1", "aaaa2"}, 10 * mib, at(10));
   space.note({"aaaa5", "aaaa7"}, 15 * mib, at(20));
-  CAF_CHECK(!space.has_due(all_take(100 * mib), false, at(22)));
-  CAF_CHECK(!space.has_due(all_take(101 * mib), false, at(23)));
-  CAF_CHECK(space.has_due(all_take(101 * mib), true, at(23)));
-  const auto due = space.take_due(all_take(100 * mib), false, at(23));
+  CAF_CHECK(!space.has_due(all_take(100 * mib), merging::where_due, at(22)));
+  CAF_CHECK(!space.has_due(all_take(100 * mib), merging::where_due_when_pressed, at(22)));
+  CAF_CHECK(space.has_due(all_take(101 * mib), merging::at_once, at(20)));
+  CAF_CHECK(!space.has_due(all_take(101 * mib), merging::where_due, at(23)));
+  CAF_CHECK(space.has_due(all_take(101 * mib), merging::where_due_when_pressed, at(23)));
+  const auto due = space.take_due(all_take(100 * mib), merging::where_due, at(23));
   CAF_REQUIRE_EQUAL(due.size(), 1u);
   CAF_CHECK((due[0].range == key_range{"aaaa1", "aaaa7"}));
   CAF_CHECK_EQUAL(due[0].bytes, 25 * mib);
@@ -47,11 +49,11 @@ CAF_TEST(a part is due for merging when much of it was erased and it is idle) {
 CAF_TEST(a busy part is due after a minute and a small one never) {
   erased_space space;
   for (int second = 0; second <= 60; ++second) {
-    CAF_CHECK_EQUAL(space.has_due(all_take(0), true, at(second)), second == 60);
+    CAF_CHECK_EQUAL(space.has_due(all_take(0), merging::where_due_when_pressed, at(second)), second == 60);
     space.note({"aaaa", "aaab"}, mib, at(second));
     space.note({"bbbb", "bbbc"}, 100, at(second));
   }
-  const auto due = space.take_due(all_take(0), true, at(60));
+  const auto due = space.take_due(all_take(0), merging::where_due_when_pressed, at(60));
   CAF_REQUIRE_EQUAL(due.size(), 1u);
   CAF_CHECK((due[0].range == key_range{"aaaa", "aaab"}));
   CAF_CHECK_EQUAL(space.bytes(), 6100u);
