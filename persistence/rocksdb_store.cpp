@@ -59,6 +59,8 @@ constexpr std::size_t ranges_measured = 16;
 constexpr std::size_t buffers_a_file = 2;
 constexpr std::size_t buffers_of_first_level = 8;
 constexpr std::size_t files_merged_max = 10;
+// A shortened log frees its space only when this many new files are merged. RocksDB's 4 would take over 300 MiB for 90 MiB of entries.
+constexpr int newest_log_files_merged = 3;
 
 // While RocksDB itself merges some of the files that are to be merged, the others wait; for so long at a time, and not longer than a minute.
 constexpr std::chrono::milliseconds merge_pause{100};
@@ -506,6 +508,7 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
   if (settings.kept == journal::own) {
     // What is in the log is read by walking along it, and most of it is gone before it comes to be merged.
     options.compression = rocksdb::kNoCompression;
+    options.level0_file_num_compaction_trigger = newest_log_files_merged;
     // Not the data's files: locks and collected history erase a part of each, and merging it soon rewrote the whole first level.
     // erased_space finds what is worth merging there.
     options.table_properties_collector_factories.push_back(

@@ -74,7 +74,8 @@ CAF_TEST(log and data stay bounded while the same keys are overwritten without e
       written += value_bytes;
     }
     if (steady_clock::now() < next_look) continue;
-    next_look = steady_clock::now() + std::chrono::seconds(is_full() ? 5 : 1);
+    // The files are largest at the end of a merge, which takes less than a second.
+    next_look = steady_clock::now() + milliseconds(100);
     ++looks;
     for (int node = 1; node <= nodes.size(); ++node) {
       const auto of = static_cast<std::size_t>(node);
@@ -82,7 +83,7 @@ CAF_TEST(log and data stay bounded while the same keys are overwritten without e
       const auto data = bytes_of(nodes.data_directory(node) / "data");
       log_most[of] = std::max(log_most[of], log);
       data_most[of] = std::max(data_most[of], data);
-      if (is_full() && looks % 12 == 0)
+      if (is_full() && looks % 600 == 0)
         CAF_MESSAGE(std::lround(elapsed_ms(began, steady_clock::now()) / 1000) << " s, " << written / mib << " MiB written: " << nodes.node_name(node)
                                                                                 << " log " << log / mib << " MiB, data " << data / mib << " MiB");
     }
