@@ -123,7 +123,9 @@ void partition_core::take_role(const raft::role_change& change, instant) {
 void partition_core::take_handover(const raft::handover& change) {
   if (!is_leader() || change.term != role_.term || KAHUNA_PLANTED("partition.lease_kept_in_a_handover")) return;
   is_handing_over_ = change.is_under_way;
-  if (is_handing_over_) lease_.reset();
+  if (!is_handing_over_) return;
+  lease_.reset();
+  confirm_writes_by_entry();
 }
 
 void partition_core::take_room(const routing::partition_room& room) {

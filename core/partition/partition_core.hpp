@@ -252,6 +252,7 @@ class partition_core : private participant_host {
   // The reply was computed from applied state: it leaves under the lease, or once a read confirms the leadership.
   void reply_when_read_is_safe(pending_reply reply, instant now);
   void reply_when_applied(proposal_number proposal, pending_reply reply);
+  void confirm_writes_by_entry();
   void deliver(partition_reply reply);
   void release(pending_reply& reply);
   void refuse(pending_reply& reply);

@@ -1,4 +1,7 @@
 // Holds back the partition core's answers until all that they depend on is committed and applied.
+#include <algorithm>
+#include <functional>
+#include <iterator>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -62,6 +65,29 @@ void partition_core::reply_when_applied(proposal_number proposal, pending_reply 
   ++pending_requests_;
   pending_bytes_ += reply.bytes;
   proposals_[proposal - applied_proposals_ - 1].waiting.push_back(std::move(reply));
+}
+
+// A planned move waits for proposals, but not for confirmations: a write that lacks one would end with an unknown outcome. An
+// entry that is proposed now confirms the leadership too.
+void partition_core::confirm_writes_by_entry() {
+  std::vector<pending_reply> writes;
+  const auto take = [&](std::vector<pending_reply>& replies, const auto& is_taken) {
+    const auto taken = std::ranges::stable_partition(replies, std::not_fn(is_taken));
+    std::ranges::move(taken, std::back_inserter(writes));
+    replies.erase(taken.begin(), taken.end());
+  };
+  const auto is_write = [](const pending_reply& reply) { return reply.is_write; };
+  for (auto& [read_id, replies] : reads_under_way_) take(replies, is_write);
+  take(unconfirmed_, is_write);
+  for (auto& proposal : proposals_)
+    take(proposal.waiting, [](const pending_reply& reply) { return reply.is_write && reply.is_to_be_confirmed; });
+  if (writes.empty()) return;
+  KAHUNA_SOMETIMES("partition.write_confirmed_by_an_entry");
+  open_batch();
+  for (auto& reply : writes) {
+    reply.is_to_be_confirmed = false;
+    proposals_.back().waiting.push_back(std::move(reply));
+  }
 }
 
 void partition_core::release(pending_reply& reply) {

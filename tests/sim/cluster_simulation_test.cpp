@@ -69,6 +69,7 @@ const char* const rare_cases[] = {
     "partition.refuses_data",
     "partition.retry_answered_from_the_window",
     "partition.retry_meets_its_first_attempt_under_way",
+    "partition.write_confirmed_by_an_entry",
     "raft.answer_of_an_earlier_life",
     "raft.campaign_put_forward",
     "raft.change_would_lose_the_quorum",

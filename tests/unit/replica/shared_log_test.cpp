@@ -1,5 +1,6 @@
 // Partitions go from their own logs to that of partition 0, and back, with all that they hold.
 #define CAF_SUITE shared_log
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -30,6 +31,7 @@ struct node {
   std::map<partition_id, std::unique_ptr<replica::log_driver>> logs;
 
   duration patience_with_transactions;
+  std::vector<kv::partition_reply> replies;  // to what was committed
 
   explicit node(duration patience = {}) : patience_with_transactions(patience) { start(); }
 
@@ -77,6 +79,7 @@ struct node {
 
   // Gives what has left a log to the other one.
   void pass_on(replica::driver_outputs& outputs) {
+    replies.insert(replies.end(), outputs.replies.begin(), outputs.replies.end());
     for (auto& moving : std::exchange(outputs.moving, {})) {
       const auto to = log_of(moving.what.partition, moving.core->applied_index());
       auto more = logs[to]->carry(std::move(moving), now);
@@ -100,10 +103,11 @@ struct fixture {
     for (const auto p : {p0, p1}) elect(p, term_id{4});
   }
 
-  void elect(partition_id log, term_id term) {
+  // Without a lease each read and each ephemeral write waits for a confirmation.
+  void elect(partition_id log, term_id term, bool has_lease = true) {
     const auto index = next(log);
     leader.take(log, {.role = raft::role_change{raft::role_kind::leader, term, n1, index}});
-    leader.take(log, {.lease = raft::lease_grant{term, now + std::chrono::hours(1)}});
+    if (has_lease) leader.take(log, {.lease = raft::lease_grant{term, now + std::chrono::hours(1)}});
     terms[log] = term;
     commit(log, {{term, index, raft::entry_kind::no_op, {}}});
   }
@@ -152,8 +156,9 @@ struct fixture {
   }
   // `led`: the term in which this node leads the shared log.
   void begin_to_join(term_id led) {
-    const auto outputs = leader.logs[p1]->begin_to_leave({7, led}, now);
+    auto outputs = leader.logs[p1]->begin_to_leave({7, led}, now);
     CAF_REQUIRE(outputs.raft.leaves.has_value());
+    commit(p1, std::move(outputs));
   }
   void join() {
     begin_to_join(terms[p0]);
@@ -222,6 +227,7 @@ struct fixture {
         leader.logs[p1]->take({.committed = {entry}}, now);
       }
       outputs = leader.logs[p1]->take_ready();
+      leader.pass_on(*outputs);
     }
     CAF_REQUIRE_EQUAL(inputs.size(), 1u);
     CAF_CHECK(!std::get<raft::handover_prepared>(inputs.front()).is_declined);
@@ -567,11 +573,7 @@ CAF_TEST(a partition returns to its own log which begins anew) {
 
 CAF_TEST(the answer to a read of an earlier era confirms no later read) {
   join();
-  // Without a lease each read waits for an answer.
-  const auto index = next(p0);
-  terms[p0] = term_id{5};
-  leader.take(p0, {.role = raft::role_change{raft::role_kind::leader, terms[p0], n1, index}});
-  commit(p0, {{terms[p0], index, raft::entry_kind::no_op, {}}});
+  elect(p0, term_id{5}, false);
   const auto read = [&] {
     kv::operations work{{}, timestamp_at(1'700'000'000'000)};
     auto& request = work.requests.emplace_back();
@@ -612,6 +614,21 @@ CAF_TEST(ephemeral keys move with their partition) {
   set_ephemeral("e", "c");
   join();
   CAF_CHECK_EQUAL(get_ephemeral("e"), "2 c");
+}
+
+CAF_TEST(an ephemeral write that waits for its confirmation is acknowledged before a planned move) {
+  for (const auto move : {&fixture::join, &fixture::return_home, &fixture::begin_handover}) {
+    fixture one;
+    const bool is_shared = move == &fixture::return_home;
+    if (is_shared) one.join();
+    one.elect(is_shared ? p0 : p1, term_id{5}, false);
+    CAF_REQUIRE(!one.ask(kv::set_request{.key = "e", .value = "a", .space = kv::durability::ephemeral}).has_value());
+    (one.*move)();
+    const auto reply = std::ranges::find(one.leader.replies, one.asked, &kv::partition_reply::origin);
+    CAF_REQUIRE(reply != one.leader.replies.end());
+    const auto* set = std::get_if<kv::set_response>(&reply->response);
+    CAF_CHECK(set != nullptr && set->is_set);
+  }
 }
 
 CAF_TEST(a late write for the log that a partition has left is refused) {
