@@ -90,6 +90,8 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
     may_be_late_ = false;
   if (verdict.is_ready && state.leaders->is_drained())
     verdict = {false, "this node is drained: it leads nothing until its next start"};
+  // At once, so that `status` agrees with `/ready`.
+  if (verdict.is_ready) note_waiting(verdict);
   return verdict;
 }
 

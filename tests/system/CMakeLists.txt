@@ -87,7 +87,7 @@ system_test(expiry 240)
 system_test(history_setting 180)
 system_test(limits 120)
 system_test(startup 120
-  BESIDE "a data directory of another|from a former cluster|a founder without data|two of three founders")
+  BESIDE "a data directory of another|from a former cluster|a founder without data|two of three founders|has become ready")
 system_test(failover 120)
 system_test(sequence 120)
 system_test(watch 180 BESIDE "every change is told once")

@@ -303,7 +303,25 @@ CAF_TEST(two of three founders serve everything while the third machine is on it
   nodes.start(3);
   CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
   nodes.start_all_and_wait();
-  CAF_CHECK(nodes.run_cli(3, {"--status"}).output.find("healthy") != std::string::npos);
+  // A partition has no leader for a moment while it joins the shared log.
+  nodes.settled_terms();
+  const auto status = nodes.run_cli(3, {"--status"}).output;
+  if (status.find("healthy") == std::string::npos) CAF_ERROR(status);
+}
+
+CAF_TEST(a node that has become ready no longer reports that it is not) {
+  cluster nodes;
+  nodes.start(1);
+  CAF_REQUIRE(eventually(start_patience, [&] { return nodes.log(1).find("not ready") != std::string::npos; }));
+  const auto reports_it = [&] {
+    const auto told = http_get(nodes.http_port(1), "/v1/cluster", milliseconds(2000));
+    CAF_REQUIRE(told.has_value());
+    return told->body.find("not ready") != std::string::npos;
+  };
+  CAF_CHECK(reports_it());
+  nodes.start_all();
+  CAF_REQUIRE(eventually(start_patience, [&] { return nodes.is_ready(1); }));
+  CAF_CHECK(!reports_it());
 }
 
 CAF_TEST(a damaged data directory is refused with status 4) {
