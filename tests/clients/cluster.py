@@ -59,6 +59,8 @@ class Cluster:
             "data-dir": f"{self._folder}/n{number + 1}",
             "initial-cluster": members,
             "partitions": "4",
+            # A busy machine may pause a leader, and ephemeral keys and locks end with an election.
+            "election-timeout": "1000",
             "log-level": "error",
         }
         words = [word for name, value in options.items() for word in (f"--{name}", value)]

@@ -61,7 +61,7 @@ void recorded_load::write_to_etcd() {
   auto& connection = clients_[writers];
   constexpr auto space = kv::durability::etcd;
   for (std::uint64_t number = 1; !is_over_; ++number) {
-    const auto key = "e" + std::to_string(draw.below(10));
+    const auto key = "e" + std::to_string(draw.below(keys));
     const auto value = std::to_string(number);
     if (draw.below(4) == 0) {
       const auto done = connection.erase({.key = key, .space = space});

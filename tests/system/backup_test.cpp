@@ -3,6 +3,7 @@
 #define CAF_SUITE system_backup
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -383,13 +384,14 @@ CAF_TEST(every moment of a cluster under load comes back in another one) {
 
   served other({.nodes = 1, .node_arguments = {"--partitions", "7"}});
   auto reader = connect_or_fail(other.nodes.endpoints());
+  const auto spaces = {kahuna::kv::durability::persistent, kahuna::kv::durability::etcd};
   const auto is_as_of = [&](kahuna::timestamp moment) {
-    for (const auto space : {kahuna::kv::durability::persistent, kahuna::kv::durability::etcd}) {
+    for (const auto space : spaces) {
       recorded_load::state found;
       for (const auto& key : must(reader.scan_by_prefix("", {.space = space})).items)
         if (space != kahuna::kv::durability::etcd || !load.unsure().contains(key.key)) found[key.key] = key.value.str();
       const auto expected = load.at(moment, space);
-      CAF_CHECK_GREATER(expected.size(), 2u);
+      CAF_REQUIRE_GREATER(expected.size(), 2u);
       if (found == expected) continue;
       for (const auto& [key, value] : expected)
         if (!found.contains(key) || found.at(key) != value) CAF_MESSAGE(key << " was " << value);
@@ -399,8 +401,11 @@ CAF_TEST(every moment of a cluster under load comes back in another one) {
   };
   other.cli({"restore", archive});
   CAF_CHECK(is_as_of(last));
-  for (int i = 0; i < 5; ++i) {
+  for (int compared = 0; compared < 5;) {
     const kahuna::timestamp moment{first.value + draw.below(last.value - first.value)};
+    // At first the load has written little.
+    if (std::ranges::any_of(spaces, [&](auto space) { return load.at(moment, space).size() <= 2; })) continue;
+    ++compared;
     const auto as_of = std::to_string(moment.value);
     other.cli({"restore", archive, "by", "prefix", "", "as", "of", as_of, "yes"});
     other.cli({"restore", archive, "etcd", "by", "prefix", "", "as", "of", as_of, "yes"});

@@ -386,6 +386,7 @@ CAF_TEST(every cell of the table through a follower of three) {
   // Patient elections: a leader that a busy machine holds up for 300 ms would rightly take its ephemeral keys along.
   cluster nodes({.nodes = 3, .node_arguments = patient_elections});
   nodes.start_all_and_wait();
+  nodes.settled_terms();
   const auto through = nodes.least_leader();
   for (const bool is_ephemeral : {false, true}) {
     check_table(nodes, through, is_ephemeral, "three/");

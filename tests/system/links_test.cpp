@@ -102,14 +102,15 @@ CAF_TEST(partitions that join the shared log are served while links are cut) {
   cluster nodes({.node_arguments = {"--partitions", "96"}, .network = network});
   nodes.start_all_and_wait();
   nodes.spread_leaders();
+  std::optional<cluster_view> view;
   const auto count_sharing = [&] {
-    const auto view = nodes.view(1);
+    view = nodes.view(1);
     const auto is_sharing = [](const partition_view& p) { return (p.term & routing::shared_term_bit) != 0; };
     return view && view->has_leader_everywhere() ? std::ranges::count_if(view->partitions, is_sharing) : -1;
   };
-  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return count_sharing() == 0; }));
-  const auto before = nodes.view(1);
-  CAF_REQUIRE(before && before->has_leader_everywhere());
+  // Partitions get their own logs back one at a time, a few a second.
+  CAF_REQUIRE(eventually(milliseconds(180'000), [&] { return count_sharing() == 0; }, milliseconds(100)));
+  const auto before = view;
   const int shared = nodes.node_number(before->partitions.front().leader);
   int other = shared % nodes.size() + 1;
   if (auto led = before->led(); led[nodes.node_name(other)] < led[nodes.node_name(other % nodes.size() + 1)]) other = other % nodes.size() + 1;

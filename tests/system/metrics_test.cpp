@@ -32,6 +32,7 @@ double sum(const cluster& nodes, const std::string& name, const std::vector<std:
 CAF_TEST(what was asked is counted by kind and durability and result) {
   cluster nodes;
   nodes.start_all_and_wait();
+  nodes.settled_terms();
   auto kahuna = connect_to(nodes.endpoint(1));
   const auto answered = [&](const std::string& operation, const std::string& durability, const std::string& result) {
     return sum(nodes, "kahuna_operations_total",

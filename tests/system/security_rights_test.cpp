@@ -640,6 +640,7 @@ CAF_TEST(each client can do exactly what was granted) {
 
 CAF_TEST(two users with the same client id are separate clients) {
   secured_cluster all;
+  all.nodes.settled_terms();
   for (const std::string name : {"ann", "bob"}) {
     all.ours.user(name);
     must(client::add_user(all.admin(), name));

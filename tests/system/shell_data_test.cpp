@@ -110,8 +110,9 @@ CAF_TEST(many keys are deleted after a question) {
 
 CAF_TEST(several keys in one command and the history of a key) {
   await_level();
-  CAF_CHECK_EQUAL(said({}, "set h/1 a\nset h/2 b\nget h/1 h/2 h/3\ndelete h/1 h/3\n"),
-                  "r0 set\nr0 set\nr0 h/1 a\nr0 h/2 b\nr-1 h/3 not found\n2 keys\n1 deleted\n");
+  CAF_CHECK_EQUAL(said({}, "set h/1 a\nset h/2 b\n"), "r0 set\nr0 set\n");
+  pause_briefly(milliseconds(2));  // a date names a whole millisecond, which must not include the deletion
+  CAF_CHECK_EQUAL(said({}, "get h/1 h/2 h/3\ndelete h/1 h/3\n"), "r0 h/1 a\nr0 h/2 b\nr-1 h/3 not found\n2 keys\n1 deleted\n");
   CAF_CHECK_EQUAL(cli({"--check", "get", "h/1", "h/2"}).status, 4);
   CAF_CHECK_EQUAL(cli({"--check", "get", "h/2", "h/2"}).status, 0);
   const auto items = json::parse(cli({"--format", "json", "-e", "get h/2 h/1"}).output)["items"];

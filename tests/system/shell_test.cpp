@@ -497,7 +497,13 @@ CAF_TEST(operators see members and leaders and lag) {
   }));
   CAF_CHECK(eventually(milliseconds(10'000), [&] { return ask(2, "--status").value("health", "") == "healthy"; }));
 
+  nodes.settled_terms();
   nodes.kill(3);
+  // Until the election the survivors may name n3 as a leader.
+  CAF_CHECK(eventually(milliseconds(20'000), [&] {
+    const auto seen = nodes.view(1);
+    return seen && seen->has_leader_everywhere() && !seen->led().contains("n3");
+  }));
   CAF_CHECK(eventually(milliseconds(20'000), [&] { return ask(1, "--status").value("health", "") == "degraded"; }));
   const auto status = nodes.run_cli(1, {"--status"});
   CAF_CHECK_EQUAL(status.status, 0);
