@@ -210,6 +210,7 @@ void partition_core::apply(const raft::log_entry& entry, instant now) {
   participant_.take_applied(number);
   keeper_.take_applied(number);
   etcd_->take_applied(number);
+  release_reads_upto(proposal.confirmed_reads_upto);
   for (auto& reply : proposal.waiting) {
     if (!reply.is_to_be_confirmed) {
       release(reply);

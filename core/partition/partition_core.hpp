@@ -172,6 +172,7 @@ class partition_core : private participant_host {
   struct proposal_under_way {
     std::shared_ptr<const write_batch> batch;
     std::vector<pending_reply> waiting;
+    std::uint64_t confirmed_reads_upto = 0;  // by id; they were asked before it was proposed
   };
 
   static constexpr std::size_t request_overhead_bytes = 256;  // of one that waits, beside what it carries
@@ -253,6 +254,7 @@ class partition_core : private participant_host {
   void reply_when_read_is_safe(pending_reply reply, instant now);
   void reply_when_applied(proposal_number proposal, pending_reply reply);
   void confirm_writes_by_entry();
+  void release_reads_upto(std::uint64_t read_id);
   void deliver(partition_reply reply);
   void release(pending_reply& reply);
   void refuse(pending_reply& reply);

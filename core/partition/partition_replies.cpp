@@ -1,7 +1,5 @@
 // Holds back the partition core's answers until all that they depend on is committed and applied.
 #include <algorithm>
-#include <functional>
-#include <iterator>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -70,23 +68,21 @@ void partition_core::reply_when_applied(proposal_number proposal, pending_reply 
 // A planned move waits for proposals, but not for confirmations: a write that lacks one would end with an unknown outcome. An
 // entry that is proposed now confirms the leadership too.
 void partition_core::confirm_writes_by_entry() {
-  std::vector<pending_reply> writes;
-  const auto take = [&](std::vector<pending_reply>& replies, const auto& is_taken) {
-    const auto taken = std::ranges::stable_partition(replies, std::not_fn(is_taken));
-    std::ranges::move(taken, std::back_inserter(writes));
-    replies.erase(taken.begin(), taken.end());
+  const auto has_write = [](const std::vector<pending_reply>& replies) {
+    return std::ranges::any_of(replies, &pending_reply::is_write);
   };
-  const auto is_write = [](const pending_reply& reply) { return reply.is_write; };
-  for (auto& [read_id, replies] : reads_under_way_) take(replies, is_write);
-  take(unconfirmed_, is_write);
-  for (auto& proposal : proposals_)
-    take(proposal.waiting, [](const pending_reply& reply) { return reply.is_write && reply.is_to_be_confirmed; });
-  if (writes.empty()) return;
-  KAHUNA_SOMETIMES("partition.write_confirmed_by_an_entry");
+  const auto confirms_write = [&](const auto& read) { return has_write(read.second); };
+  if (!has_write(unconfirmed_) && std::ranges::none_of(reads_under_way_, confirms_write)) return;
   open_batch();
-  for (auto& reply : writes) {
-    reply.is_to_be_confirmed = false;
-    proposals_.back().waiting.push_back(std::move(reply));
+  // take_ready() gives `unconfirmed_` the next id when it returns the batch.
+  proposals_.back().confirmed_reads_upto = unconfirmed_.empty() ? next_read_id_ - 1 : next_read_id_;
+}
+
+void partition_core::release_reads_upto(std::uint64_t read_id) {
+  while (!reads_under_way_.empty() && reads_under_way_.begin()->first <= read_id) {
+    KAHUNA_SOMETIMES("partition.write_confirmed_by_an_entry");
+    for (auto& reply : reads_under_way_.begin()->second) release(reply);
+    reads_under_way_.erase(reads_under_way_.begin());
   }
 }
 

@@ -631,6 +631,17 @@ CAF_TEST(an ephemeral write that waits for its confirmation is acknowledged befo
   }
 }
 
+CAF_TEST(an ephemeral write is acknowledged once if its confirmation comes before the entry of a move) {
+  elect(p1, term_id{5}, false);
+  CAF_REQUIRE(!ask(kv::set_request{.key = "e", .value = "a", .space = kv::durability::ephemeral}).has_value());
+  auto outputs = leader.logs[p1]->begin_to_leave({7, terms[p0]}, now);
+  leader.take(p1, {.reads = {{1, true, {}}}});
+  const auto count_replies = [&] { return std::ranges::count(leader.replies, asked, &kv::partition_reply::origin); };
+  CAF_CHECK_EQUAL(count_replies(), 1);
+  commit(p1, std::move(outputs));
+  CAF_CHECK_EQUAL(count_replies(), 1);
+}
+
 CAF_TEST(a late write for the log that a partition has left is refused) {
   set_ephemeral("e", "a");
   const auto left = leader.logs[p1]->role_of(p1).term;
