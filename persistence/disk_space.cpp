@@ -4,12 +4,23 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cstdlib>
+
 namespace kahuna::persistence {
 
 std::optional<disk_space> space_of(const std::string& path) {
   struct statvfs status {};
   if (::statvfs(path.c_str(), &status) != 0 || status.f_blocks == 0) return std::nullopt;
-  return disk_space{std::uint64_t{status.f_bavail} * status.f_frsize, std::uint64_t{status.f_blocks} * status.f_frsize};
+  disk_space space{std::uint64_t{status.f_bavail} * status.f_frsize, std::uint64_t{status.f_blocks} * status.f_frsize};
+#ifdef KAHUNA_FAULT_POINTS
+  // For tests, which would find a large disk nearly full with 20 GiB free.
+  if (const char* gib = std::getenv("KAHUNA_TEST_DISK_GIB")) {
+    space.total_bytes = std::min<std::uint64_t>(space.total_bytes, std::strtoull(gib, nullptr, 10) << 30);
+    space.free_bytes = std::min(space.free_bytes, space.total_bytes);
+  }
+#endif
+  return space;
 }
 
 bool spare_file::exists() const { return ::access(path_.c_str(), F_OK) == 0; }

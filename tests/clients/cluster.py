@@ -64,6 +64,8 @@ class Cluster:
             "log-level": "error",
         }
         words = [word for name, value in options.items() for word in (f"--{name}", value)]
+        # A large disk would count as nearly full with 20 GiB free.
+        os.environ["KAHUNA_TEST_DISK_GIB"] = "20"
         # A node must not outlive the test.
         self._processes[number] = subprocess.Popen([self._node, *words], stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
 

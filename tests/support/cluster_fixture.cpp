@@ -14,10 +14,18 @@
 #include "core/replica/era.hpp"
 #include "core/routing/log_state.hpp"
 #include "tests/support/certificates.hpp"
+#include "tests/support/environment_setting.hpp"
 #include "tests/support/socket.hpp"
 #include "tests/support/wire_client.hpp"
 
 namespace kahuna::testing {
+
+namespace {
+
+// The smallest disk on which the stores have their normal sizes. It is nearly full below 4 GiB, however large the real one is.
+const environment_setting disk_size("KAHUNA_TEST_DISK_GIB", "20");
+
+}  // namespace
 
 std::string node_program() { return std::string(KAHUNA_BIN_DIR) + "/kahuna-node"; }
 std::string cli_program() { return std::string(KAHUNA_BIN_DIR) + "/kahuna-cli"; }
