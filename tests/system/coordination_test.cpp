@@ -801,6 +801,8 @@ CAF_TEST(a command at a terminal reads from the keyboard) {
   CAF_CHECK(shell.shows("shell> "));
   shell.type("echo ended with $?\r");
   CAF_CHECK(shell.shows("\nended with 0\r\n"));
+  // Typed earlier, the line would be echoed before the prompt.
+  CAF_CHECK(shell.shows("shell> "));
   shell.type(cli_program() + " lock motd -- sh -c 'echo runs; exec sleep 60'\r");
   CAF_CHECK(shell.shows("\nruns\r\n"));
   shell.type("\x03");
