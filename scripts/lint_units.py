@@ -45,9 +45,13 @@ def names_in(text):
     return found
 
 
-def is_of_system_tests(file):
-    """Their support and that of the simulations name different things alike."""
-    return file.startswith('tests/system/') or os.path.dirname(file) == 'tests/support'
+def side_of(file):
+    """Files of different sides do not compile together."""
+    # They include copies of the library's headers.
+    if re.search(r'^#include [<"]kahuna/', open(file).read(), re.M):
+        return 'users'
+    # Their support and that of the simulations name different things alike.
+    return 'system tests' if file.startswith('tests/system/') or os.path.dirname(file) == 'tests/support' else 'rest'
 
 
 def units_of(texts):
@@ -55,10 +59,10 @@ def units_of(texts):
     units = []
     for source, text in sorted(texts.items(), key=lambda item: -len(item[1])):
         names = names_in(text) if is_in_namespace(text) else set()
-        side = is_of_system_tests(source)
+        side = side_of(source)
         fitting = [unit for unit in units if unit['side'] == side and not unit['names'] & names]
-        # One unit is enough for the system tests, the smaller part.
-        if not fitting or (not side and len(fitting) < CORES and len(units) <= CORES):
+        # One unit is enough for each of the smaller sides.
+        if not fitting or (side == 'rest' and len(fitting) < CORES):
             fitting = [{'side': side, 'names': set(), 'sources': [], 'bytes': 0}]
             units += fitting
         unit = min(fitting, key=lambda u: u['bytes'])
@@ -101,9 +105,9 @@ def main():
     def run(job):
         number, sources = job
         path = f'{FOLDER}/unit_{number}.cpp'
-        side = is_of_system_tests(sources[0])
+        side = side_of(sources[0])
         with open(path, 'w') as unit:
-            unit.write(unit_text(sources, [header for header in headers if is_of_system_tests(header) == side], texts))
+            unit.write(unit_text(sources, [header for header in headers if side_of(header) == side], texts))
         messages = check(path, files, options)
         errors = [message for message in messages if 'clang-diagnostic-error' in message.splitlines()[0]]
         if not errors:
