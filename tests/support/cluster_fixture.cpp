@@ -375,7 +375,8 @@ namespace {
 // Nodes give a partition's indexes in the log that carries it now. Numbers them over all its logs, as core/replica/era.hpp does.
 std::uint64_t index_over_logs(const partition_view& partition, std::uint64_t index) {
   const auto begin = replica::begin_of_era(replica::era_of(term_id{partition.term})).value;
-  return index < begin ? begin + index : index;
+  // While a partition moves, its term may be of the next log already.
+  return replica::era_of(log_index{index}) == 0 ? begin + index : index;
 }
 
 }  // namespace
