@@ -37,11 +37,13 @@ struct fixture {
 #define CHECK_SHOWS(shell, text) \
   if (!(shell).shows(text)) CAF_ERROR("no [" << (text) << "] in\n" << (shell).output())
 
-// Like a person: Enter comes after the shell has shown the rest.
+// Like a person: Enter comes after the shell has shown the rest, and sleeps until there is more.
 void type_by_hand(terminal& shell, const std::string& command) {
   CHECK_SHOWS(shell, "kahuna> ");
   shell.type(command);
   CHECK_SHOWS(shell, command);
+  const auto state = "/proc/" + std::to_string(shell.id()) + "/stat";
+  CAF_CHECK(eventually(milliseconds(10'000), [&] { return read_file(state).find(") S ") != std::string::npos; }));
   shell.type("\r");
 }
 
