@@ -430,7 +430,10 @@ void data_store::checkpoint(const kv::window_changes& windows) {
   changes_.checkpoint();
   for (const auto& window : windows.replaced) {
     auto key = window_key(window.client);
-    auto record = sealed(key, window);
+    // A digest in the log proves that the cluster has its level, though this node may not have heard of that yet. Without its
+    // receipt, a recorded refusal would be repeated as a commit.
+    const bool has_digests = std::ranges::any_of(window.results, [](const kv::write_result& one) { return one.digest != 0; });
+    auto record = encode_record(key, window, std::max(level(), has_digests ? kv::format_level_of_receipts : format_level_first));
     unwritten_.put(family::window, key, std::move(record));
   }
   for (const auto client : windows.forgotten) unwritten_.erase(family::window, window_key(client));
@@ -491,19 +494,32 @@ result<kv::stored_sessions> data_store::load_sessions() const {
   return stored;
 }
 
-result<std::vector<kv::client_window>> data_store::load_windows() const {
-  std::vector<kv::client_window> windows;
+result<kv::client_window> data_store::decode_window(std::string_view key, std::string_view record) const {
+  auto window = decode_record<kv::client_window>(key, record);
+  if (window) return window;
+  return error{errc::data_corrupted, "the request window of partition " + std::to_string(partition_.value) +
+                                         " is damaged: " + window.error().message};
+}
+
+std::optional<error> data_store::walk_windows(const std::function<void(kv::client_window)>& visit) const {
   const auto cursor = unwritten_.cursor(family::window);
   const auto partition_prefix = prefix();
   for (cursor->seek(partition_prefix); cursor->is_valid() && cursor->key().starts_with(partition_prefix); cursor->next()) {
-    auto window = decode_record<kv::client_window>(cursor->key(), cursor->value());
-    if (!window)
-      return error{errc::data_corrupted, "the request window of partition " + std::to_string(partition_.value) +
-                                             " is damaged: " + window.error().message};
-    windows.push_back(std::move(*window));
+    auto window = decode_window(cursor->key(), cursor->value());
+    if (!window) return window.error();
+    visit(std::move(*window));
   }
-  if (auto damage = cursor->damage()) return *damage;
-  return windows;
+  return cursor->damage();
+}
+
+result<std::optional<kv::client_window>> data_store::load_window(std::uint64_t client) const {
+  const auto key = window_key(client);
+  const auto record = unwritten_.get(family::window, key);
+  if (!record) return record.error();
+  if (!*record) return std::optional<kv::client_window>();
+  auto window = decode_window(key, **record);
+  if (!window) return window.error();
+  return std::optional(std::move(*window));
 }
 
 }  // namespace kahuna::persistence

@@ -103,7 +103,9 @@ class data_store final : public kv::partition_store {
   log_index applied_index() const override { return applied_.index; }
   timestamp applied_stamp() const override { return applied_.stamp; }
   std::uint64_t collected_below_ms() const override { return applied_.collected_below_ms; }
-  result<std::vector<kv::client_window>> load_windows() const override;
+  format_level level() const override { return level_->get(); }
+  std::optional<error> walk_windows(const std::function<void(kv::client_window)>& visit) const override;
+  result<std::optional<kv::client_window>> load_window(std::uint64_t client) const override;
   result<kv::stored_transactions> load_transactions() const override;
   result<kv::stored_sessions> load_sessions() const override;
 
@@ -134,6 +136,7 @@ class data_store final : public kv::partition_store {
   void erase_place(bool is_second);
   bool is_empty_place(bool is_second) const;
   std::string window_key(std::uint64_t client) const;
+  result<kv::client_window> decode_window(std::string_view key, std::string_view record) const;
   std::string versions_key(std::string_view key) const;
   std::string transaction_key(char kind, const txn::transaction_id& id) const;
   void remove(const std::vector<kv::removal>& removals);

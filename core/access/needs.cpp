@@ -92,6 +92,7 @@ few_needs needs_of_one(const kv::wanted_lock& lock) {
   return on_key(lock.lock == kv::lock_demand::exclusive ? right::write : right::read, lock.key);
 }
 few_needs needs_of_one(const kv::commit_step&) { return {}; }
+few_needs needs_of_one(const kv::commit_with_receipt&) { return {}; }
 few_needs needs_of_one(const kv::rollback_step&) { return {}; }
 
 // The partition refuses a message that can't be decoded.

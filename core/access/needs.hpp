@@ -73,6 +73,7 @@ few_needs needs_of_one(const kv::participant_request& request);
 few_needs needs_of_one(const kv::etcd_watch_request& request);
 few_needs needs_of_one(const kv::wanted_lock& lock);
 few_needs needs_of_one(const kv::commit_step& step);
+few_needs needs_of_one(const kv::commit_with_receipt& step);
 few_needs needs_of_one(const kv::rollback_step& step);
 
 // For a request whose ranges are in an etcd message.

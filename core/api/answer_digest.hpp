@@ -22,6 +22,9 @@ class answer_digest {
   using is_loading = std::false_type;
 
   explicit answer_digest(std::uint64_t before) : digest_(before) {}
+  // For request_digest.hpp: takes the fields of this class version, and texts by their hashes.
+  using text_hash = std::uint64_t (*)(std::string_view);
+  answer_digest(std::uint64_t before, unsigned class_version, text_hash hash) : digest_(before), class_version_(class_version), hash_(hash) {}
   std::uint64_t value() const { return digest_; }
 
   template <class T>
@@ -35,6 +38,7 @@ class answer_digest {
     for (int byte = 0; byte < 8; ++byte) digest_ = (digest_ ^ (number >> (8 * byte) & 0xFF)) * 1099511628211ull;
   }
   void add_bytes(std::string_view bytes) {
+    if (hash_ != nullptr) return add_number(hash_(bytes));
     add_number(bytes.size());
     for (const char c : bytes) digest_ = (digest_ ^ static_cast<unsigned char>(c)) * 1099511628211ull;
   }
@@ -65,10 +69,12 @@ class answer_digest {
     else if constexpr (std::is_integral_v<T>)
       add_number(static_cast<std::uint64_t>(x));
     else
-      const_cast<T&>(x).serialize(*this, 0);  // which only reads, as is_saving says
+      const_cast<T&>(x).serialize(*this, class_version_);  // which only reads, as is_saving says
   }
 
   std::uint64_t digest_;
+  unsigned class_version_ = 0;
+  text_hash hash_ = nullptr;
 };
 
 // The digest once this answer was heard too; `before`: of those before it, 0 where it is the first.

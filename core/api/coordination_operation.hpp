@@ -277,7 +277,7 @@ struct claim_response {
 
   bool is_locked = false;
   timestamp token{};                   // if locked
-  timestamp opened{};                  // likewise: when the session's part here was opened
+  timestamp opened{};                  // when the session's part here was opened: if locked, or if the part records the refusal
   std::vector<lock_holder> holders{};  // if busy
 
   KAHUNA_FIELDS(claim_response, is_locked, token, opened, holders)

@@ -42,6 +42,7 @@ std::size_t bytes_of(const etcd_write_request& r) { return r.message.size(); }
 std::size_t bytes_of(const etcd_read_request& r) { return r.message.size() + r.after.size(); }
 std::size_t bytes_of(const etcd_watch_request& r) { return r.first.size() + r.range_end.size(); }
 std::size_t bytes_of(const commit_step&) { return 0; }
+std::size_t bytes_of(const commit_with_receipt& r) { return r.receipt.size(); }
 std::size_t bytes_of(const rollback_step&) { return 0; }
 std::size_t bytes_of(const wanted_lock& r) { return sizeof r + r.key.size(); }
 std::size_t bytes_of(const lock_step& r) {

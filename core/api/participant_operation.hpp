@@ -241,6 +241,7 @@ struct transaction_status {
   std::string why;  // reason of an abort, for people
   bool is_repeated = false;  // to a commit: an earlier request had committed it already
   bool is_lock_lost = false;  // reason of an abort; as in a vote
+  shared_bytes receipt{};     // of the earlier request, if it had one
 
   friend bool operator==(const transaction_status&, const transaction_status&) = default;
 
@@ -248,6 +249,7 @@ struct transaction_status {
   void serialize(Archive& archive, unsigned class_version) {
     archive& state& committed& why& is_repeated;
     if (class_version >= 1) archive& is_lock_lost;
+    if (class_version >= 2) archive& receipt;
   }
 };
 

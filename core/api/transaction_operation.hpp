@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <variant>
 #include <vector>
@@ -77,6 +78,8 @@ struct several_step {
 };
 
 inline constexpr std::size_t operations_max = 512;
+// How the refusal of a step begins whose answers would be too large. Its operations can be done in several steps.
+inline constexpr std::string_view step_reads_too_much = "what is read in one step has at most ";
 
 // The order is on the wire: append only.
 class write_request : public std::variant<set_request, delete_request, extend_request, add_request> {
@@ -97,6 +100,17 @@ struct commit_step {
   void serialize(Archive&, unsigned) {}
 };
 
+// Commits, and has the anchor keep `receipt` under the request's identity, even if nothing is written. If a commit is known under
+// that identity, this transaction is rolled back instead, and the answer has the first commit's timestamp and receipt. So a server
+// can run a caller's transaction again for each retry, and at most one run commits (web/api/transactions.cpp).
+struct commit_with_receipt {
+  shared_bytes receipt;  // 1 to receipt_bytes_max; the cluster does not read it
+
+  KAHUNA_FIELDS(commit_with_receipt, receipt)
+};
+
+inline constexpr std::size_t receipt_bytes_max = 17 << 10;
+
 struct rollback_step {
   friend bool operator==(const rollback_step&, const rollback_step&) = default;
 
@@ -108,12 +122,13 @@ struct rollback_step {
 class transaction_step
     : public std::variant<set_request, get_request, exists_request, delete_request, extend_request, get_by_bucket_request,
                           commit_step, rollback_step, lock_step, several_step, write_and_commit_step, add_request,
-                          require_request> {
+                          require_request, commit_with_receipt> {
   KAHUNA_VARIANT(transaction_step)
 };
 
 inline bool is_commit(const transaction_step& step) {
-  return std::holds_alternative<commit_step>(step) || std::holds_alternative<write_and_commit_step>(step);
+  return std::holds_alternative<commit_step>(step) || std::holds_alternative<write_and_commit_step>(step) ||
+         std::holds_alternative<commit_with_receipt>(step);
 }
 
 // Whether it reads history: a fixed revision, or as of a moment. Such a read locks nothing and is not validated.
@@ -155,13 +170,13 @@ void for_each_keyed(const transaction_step& step, Visit visit) {
       step);
 }
 
-// A step of a transaction. Number 1 begins it; a repeated step gets the same answer. The answer is that of the operation,
-// several_response, commit_response, commit_refusal, rollback_response, lock_response, or an error; `aborted` if the
-// transaction is over.
+// A step of a transaction. Number 1 begins it; a repeated step gets the same answer, and another step under its number is refused.
+// The answer is that of the operation, several_response, commit_response, commit_refusal, rollback_response, lock_response, or an
+// error; `aborted` if the transaction is over. A rollback is accepted under any number.
 struct transaction_request {
   static constexpr operation_row row{.name = "transaction"};
   format_level level() const {
-    auto highest = format_level_first;
+    auto highest = std::holds_alternative<commit_with_receipt>(step) ? format_level_of_receipts : format_level_first;
     for_each_keyed(step, [&](const auto& request) { highest = std::max(highest, level_needed_by(request)); });
     return highest;
   }
@@ -176,8 +191,15 @@ struct transaction_request {
 
 struct commit_response {
   timestamp modified;  // the commit timestamp; without writes: a moment at which everything read was true
+  shared_bytes receipt{};  // to a repeated commit_with_receipt: the first one's. Empty: this transaction has committed
 
-  KAHUNA_FIELDS(commit_response, modified)
+  friend bool operator==(const commit_response&, const commit_response&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive& modified;
+    if (class_version >= 1) archive& receipt;
+  }
 };
 
 struct lock_response {

@@ -203,6 +203,10 @@ struct validator {
   }
 
   std::optional<error> operator()(const commit_step&) const { return std::nullopt; }
+  std::optional<error> operator()(const commit_with_receipt& r) const {
+    if (!r.receipt.empty() && r.receipt.size() <= receipt_bytes_max) return std::nullopt;
+    return invalid("a receipt has 1 to " + std::to_string(receipt_bytes_max) + " bytes, not " + std::to_string(r.receipt.size()));
+  }
   std::optional<error> operator()(const rollback_step&) const { return std::nullopt; }
   std::optional<error> operator()(const wanted_lock& r) const {
     if (auto e = validate_name(r.key, "key")) return e;

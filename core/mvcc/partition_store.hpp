@@ -127,7 +127,11 @@ class partition_store : public version_reader {
   virtual log_index applied_index() const = 0;
   virtual timestamp applied_stamp() const = 0;
   virtual std::uint64_t collected_below_ms() const = 0;
-  virtual result<std::vector<client_window>> load_windows() const = 0;
+  // At which the cluster writes its log and its data.
+  virtual format_level level() const = 0;
+  // The request window as of the last checkpoint(): all clients, and one. nullopt: the client is not known.
+  virtual std::optional<error> walk_windows(const std::function<void(client_window)>& visit) const = 0;
+  virtual result<std::optional<client_window>> load_window(std::uint64_t client) const = 0;
   virtual result<stored_transactions> load_transactions() const = 0;
   virtual result<stored_sessions> load_sessions() const = 0;
 };

@@ -11,6 +11,7 @@
 
 #include "core/base/ids.hpp"
 #include "core/api/participant_operation.hpp"
+#include "core/api/request_digest.hpp"
 #include "core/api/version.hpp"
 #include "core/base/fields.hpp"
 
@@ -32,6 +33,8 @@ struct write_result {
   std::int64_t revision = no_revision;
   timestamp modified;
   std::optional<std::int64_t> number{};  // of an `add`: that was answered; none where the key holds no number
+  request_digest digest = 0;             // of the request
+  shared_bytes receipt{};                // of a commit_with_receipt
 
   friend bool operator==(const write_result&, const write_result&) = default;
 
@@ -39,6 +42,7 @@ struct write_result {
   void serialize(Archive& archive, unsigned class_version) {
     archive& sequence& is_accepted& revision& modified;
     if (class_version >= 1) archive& number;
+    if (class_version >= 2) archive& digest& receipt;
   }
 };
 

@@ -38,9 +38,7 @@ std::optional<std::vector<write_batch>> copy_of(const ephemeral_store& keys, con
 void add_copied(ephemeral_legacy& legacy, write_batch batch) {
   legacy.last_stamp = std::max(legacy.last_stamp, batch.stamp);
   for (auto& [key, v] : batch.mutations) legacy.keys->put(key, std::move(v));
-  std::vector<client_window> windows;
-  for (auto& [client, floor, results] : batch.windows) windows.push_back({client, floor, batch.stamp, std::move(results)});
-  legacy.answered.load(std::move(windows));
+  for (auto& [client, floor, results] : batch.windows) legacy.answered.load({client, floor, batch.stamp, std::move(results)});
 }
 
 }  // namespace kahuna::kv

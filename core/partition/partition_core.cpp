@@ -16,6 +16,10 @@ namespace {
 
 // Ephemeral keys forgotten a sweep: at five sweeps a second, a million in ten seconds over 16 partitions.
 constexpr std::size_t keys_forgotten_per_sweep_max = 2'000;
+// A checkpoint is wanted when the answers in memory exceed their bound by this much, but not before this many entries: clients that
+// have so many answers open would bring them back at once.
+constexpr std::size_t window_bytes_above_max = 2 << 20;
+constexpr std::uint32_t wanted_checkpoint_entries_min = 64;
 
 }  // namespace
 
@@ -25,10 +29,8 @@ partition_core::partition_core(partition_id id, partition_options options, parti
       keeper_(*this, participant_, sessions_), feed_(*this, store, transactions_, ephemeral_, participant_, held_), history_(options.history) {
   etcd_ = std::make_unique<etcd_side>(*this);
   clock_.observe(store.applied_stamp());
-  if (auto windows = store.load_windows())
-    window_.load(std::move(*windows));
-  else
-    fail(windows.error());
+  const auto load = [&](client_window window) { window_.load(std::move(window), window_.resident_bytes() < options_.window_bytes_max); };
+  if (auto damage = store.walk_windows(load)) fail(std::move(*damage));
   if (auto transactions = store.load_transactions())
     transactions_.load(std::move(*transactions));
   else
@@ -193,11 +195,12 @@ void partition_core::apply(const raft::log_entry& entry, instant now) {
   if (!is_own) {
     auto batch = decode_(entry.payload.view());
     if (!batch) return fail(batch.error());
-    apply_batch(entry.index, *batch);
+    if (recall_clients(*batch)) apply_batch(entry.index, *batch);
     return;
   }
 
   KAHUNA_CHECK(!proposals_.empty() && proposals_.front().batch != nullptr, entry.index, describe());
+  if (!recall_clients(*proposals_.front().batch)) return;
   auto proposal = std::move(proposals_.front());
   proposals_.pop_front();
   const auto number = ++applied_proposals_;
@@ -220,6 +223,14 @@ void partition_core::apply(const raft::log_entry& entry, instant now) {
     pending_bytes_ -= reply.bytes;
     reply_when_read_is_safe(std::move(reply), now);
   }
+}
+
+// False: a record is damaged, and this replica is out of service.
+bool partition_core::recall_clients(const write_batch& batch) {
+  std::optional<error> damage;
+  for (auto update = batch.windows.begin(); update != batch.windows.end() && !damage; ++update) damage = window_.recall(update->client, store_);
+  if (damage) fail(*damage);
+  return !damage;
 }
 
 void partition_core::apply_batch(log_index index, const write_batch& batch) {
@@ -245,10 +256,15 @@ void partition_core::checkpoint() {
   store_.write_out();
 }
 
+bool partition_core::wants_checkpoint() const {
+  return entries_since_checkpoint_ >= wanted_checkpoint_entries_min && window_.resident_bytes() > options_.window_bytes_max + window_bytes_above_max;
+}
+
 void partition_core::note_checkpoint() {
   if (entries_since_checkpoint_ == 0) return;
   entries_since_checkpoint_ = 0;
   store_.checkpoint(window_.take_changes());
+  if (window_.resident_bytes() > options_.window_bytes_max) window_.shed();
 }
 
 void partition_core::fail(error damage) {

@@ -62,9 +62,11 @@ struct partition_options {
   std::size_t pending_requests_max = 16'384;
   std::size_t pending_bytes_max = 32 << 20;
   std::size_t batch_bytes_max = 1 << 20;    // of one log entry, unless one operation alone is larger
-  std::size_t window_clients_max = 65'536;  // clients that the request window remembers
+  std::size_t window_clients_max = 1 << 22;  // clients that the request window remembers
+  std::size_t window_bytes_max = 2 << 20;    // of their answers in memory after a checkpoint; the store has the others
+  std::size_t ephemeral_window_clients_max = 65'536;
   std::size_t window_results_per_client_max = 4096;
-  std::size_t window_results_max = 1 << 20;  // of all clients
+  std::size_t window_results_max = 1 << 20;  // of all clients in memory
   // Entries from one checkpoint to the next: how far was applied, and the request window, are given to the store then. A restart
   // applies at most as many again, beside what the store had not written out.
   std::uint32_t checkpoint_entries = 1024;
@@ -90,6 +92,8 @@ class partition_core : private participant_host {
 
   // Has the store write out how far was applied, so that a restart after its flush need apply nothing again.
   void checkpoint();
+  // Whether the request window needs one to free memory. The driver decides, since partitions that share a log make theirs together.
+  bool wants_checkpoint() const;
 
   // A part of a joint commit: whether it can be done at this stamp, and then doing it, in the same moment. The anchor's part has the
   // client's identity.
@@ -191,6 +195,7 @@ class partition_core : private participant_host {
 
   void apply(const raft::log_entry& entry, instant now);
   void note_checkpoint();
+  bool recall_clients(const write_batch& batch);
   void apply_batch(log_index index, const write_batch& batch);
   void drop_overlay();
   void fail(error damage);
@@ -209,9 +214,13 @@ class partition_core : private participant_host {
   bool pass_persistent_write(const partition_request& request);
   bool pass_ephemeral_write(const partition_request& request, instant now);
   void write_ephemeral(const partition_request& request, const std::string& key, std::optional<version> effect,
-                       const write_result& result, operation_response response, instant now);
+                       write_result result, operation_response response, instant now);
+  // Brings into memory what the window remembers of the request's client, if the request needs that. Error: data_corrupted.
+  std::optional<error> recall_client(const partition_request& request);
   // Answers a repeated write from the window, or makes it wait for the proposal that carries it; false: it is fresh.
   bool answer_repeated(const partition_request& request);
+  // If `result` belongs to another request with the same number, refuses this one and returns true.
+  bool refuse_reused_number(const partition_request& request, const write_result& result);
   operation_response answer_again(const partition_request& request, const write_result& result) const;
   bool answer_gone(const partition_request& request, const write_result& result);
 

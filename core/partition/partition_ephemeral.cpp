@@ -24,25 +24,30 @@ bool partition_core::pass_ephemeral_write(const partition_request& request, inst
   }
   const auto known = ephemeral_window_.lookup(request.client, request.sequence);
   if (known.what == request_window::verdict::answered) {
+    if (refuse_reused_number(request, known.result)) return false;
     reply_when_read_is_safe(waiting_reply(request.origin, repeated_answer(request.op, known.result), true), now);
     return false;
   }
-  auto refusal = known.what == request_window::verdict::forgotten
-                     ? error{errc::timeout, "the request was answered before, and its answer is forgotten"}
-                     : admit_to_window(ephemeral_window_, request);
+  auto refusal = admit_to_window(ephemeral_window_, request);
+  if (ephemeral_window_.may_have_forgotten(request.issued_at))
+    refusal = error{errc::timeout, "so many clients have written since that the outcome is forgotten; read the key"};
+  if (known.what == request_window::verdict::forgotten)
+    refusal = error{errc::timeout, "the request was answered before, and its answer is forgotten"};
   if (refusal) reply_now(request.origin, std::move(*refusal));
   return !refusal;
 }
 
 void partition_core::write_ephemeral(const partition_request& request, const std::string& key, std::optional<version> effect,
-                                     const write_result& result, operation_response response, instant now) {
+                                     write_result result, operation_response response, instant now) {
   const bool is_accepted = effect.has_value();
   if (is_accepted) {
     ephemeral_.write(key, std::move(*effect), 0, unix_ms(stamp_));
     participant_.note_modified(durability::ephemeral, key, stamp_);
   }
   // As with persistent keys, the refusal of a retry must also hold for attempts that are still on their way.
-  if (is_accepted || request.attempt > 1) ephemeral_window_.note(request.client, request.floor, result, stamp_);
+  result.digest = request.digest;
+  if (is_accepted || request.attempt > 1)
+    ephemeral_window_.note(request.client, request.floor, result, stamp_, options_.ephemeral_window_clients_max);
   reply_when_read_is_safe(waiting_reply(request.origin, std::move(response), is_accepted), now);
 }
 

@@ -154,6 +154,7 @@ bool partition_core::etcd_side::answer_repeated(const partition_request& request
     core_.reply_now(request.origin, forgotten);
     return true;
   }
+  if (core_.refuse_reused_number(request, known.result)) return true;
   KAHUNA_SOMETIMES("etcd.write_repeated");
   core_.reply_now(request.origin, answer_again(request, asked, known.result));
   return true;

@@ -44,6 +44,8 @@ timestamp moment_of(const operation& op) {
 void partition_core::take_operations(operations input, instant now) {
   clock_.observe(input.stamp);
   for (auto& request : input.requests) {
+    // Before allow_for_late_clock() changes it. A manager's request has the digest of its client's.
+    if (!request.is_internal && request.digest == 0) request.digest = digest_of(request.op);
     if (fault_) {
       reply_now(request.origin, *fault_);
     } else if (!is_leader()) {
@@ -113,7 +115,9 @@ std::optional<error> partition_core::admit_to_disk(const partition_request& requ
 
 void partition_core::evaluate(partition_request request, instant now, std::optional<txn::transaction_id> holder) {
   expired_ms_ = 0;
-  if (auto refusal = refuse_guests(request)) {
+  auto refusal = refuse_guests(request);
+  if (!refusal) refusal = recall_client(request);
+  if (refusal) {
     if (holder) participant_.release(*holder);
     return reply_now(request.origin, std::move(*refusal));
   }
@@ -239,13 +243,25 @@ void partition_core::evaluate_write(const partition_request& request, const Requ
   reply_when_certain(current->rests_on, std::move(reply), now);
 }
 
+std::optional<error> partition_core::recall_client(const partition_request& request) {
+  if (!window_.has_shed() || is_for_manager(request.op) || space_of(request.op) == durability::ephemeral) return std::nullopt;
+  const bool is_of_commit = is_internal(request.op) && request.sequence != 0;
+  return is_of_commit || has_kept_answer(request.op) ? window_.recall(request.client, store_) : std::nullopt;
+}
+
+bool partition_core::refuse_reused_number(const partition_request& request, const write_result& result) {
+  if (!is_of_another_request(result, request.digest)) return false;
+  reply_now(request.origin, reused_number());
+  return true;
+}
+
 bool partition_core::answer_repeated(const partition_request& request) {
   if (KAHUNA_PLANTED("partition.request_window_not_consulted")) return false;
   const auto identity = std::pair(request.client, request.sequence);
   if (const auto found = window_overlay_.find(identity); found != window_overlay_.end()) {
     KAHUNA_SOMETIMES("partition.retry_meets_its_first_attempt_under_way");
     const auto& [proposal, result] = found->second;
-    if (answer_gone(request, result)) return true;
+    if (refuse_reused_number(request, result) || answer_gone(request, result)) return true;
     reply_when_applied(proposal, waiting_reply(request.origin, answer_again(request, result), true));
     return true;
   }
@@ -255,7 +271,7 @@ bool partition_core::answer_repeated(const partition_request& request) {
       return false;
     case request_window::verdict::answered:
       KAHUNA_SOMETIMES("partition.retry_answered_from_the_window");
-      if (answer_gone(request, known.result)) return true;
+      if (refuse_reused_number(request, known.result) || answer_gone(request, known.result)) return true;
       // The write is applied, whichever node leads now.
       reply_now(request.origin, answer_again(request, known.result));
       return true;
@@ -307,8 +323,12 @@ void partition_core::remember(const partition_request& request, const write_resu
                              [&](const window_update& u) { return u.client == request.client; });
   if (update == batch.windows.end()) update = batch.windows.insert(update, window_update{request.client, 0, {}});
   update->floor = std::max(update->floor, request.floor);
-  update->results.push_back(result);
-  window_overlay_[{request.client, request.sequence}] = {applied_proposals_ + proposals_.size(), result};
+  auto& kept = update->results.emplace_back(result);
+  // Below that level the entry would not carry the digest to the followers.
+  if (store_.level() >= format_level_of_receipts) kept.digest = request.digest;
+  if (result.is_accepted) kept.receipt = request.receipt;
+  open_batch_bytes_ += kept.receipt.size();
+  window_overlay_[{request.client, request.sequence}] = {applied_proposals_ + proposals_.size(), kept};
   if (!window_.has_client(request.client)) clients_under_way_.insert(request.client);
 }
 

@@ -77,7 +77,7 @@ void partition_core::wake(instant now) {
 
 // If anything prevents the joint commit, a usual commit finds out what to do.
 bool partition_core::can_commit(const partition_request& part, timestamp stamp, instant now) {
-  if (!is_serving() || refuse_guests(part) || admit_to_disk(part)) return false;
+  if (!is_serving() || refuse_guests(part) || admit_to_disk(part) || recall_client(part)) return false;
   const auto& asked = std::get<participant_request>(part.op);
   if (part.sequence != 0) {
     const bool is_fresh = !window_overlay_.contains({part.client, part.sequence}) &&

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/base/check.hpp"
+#include "core/base/planted_bug.hpp"
+#include "core/base/sometimes.hpp"
 #include "core/mvcc/operations/operations.hpp"
 
 namespace kahuna::kv {
@@ -12,18 +14,51 @@ namespace {
 constexpr auto by_sequence = [](const write_result& result, std::uint64_t sequence) { return result.sequence < sequence; };
 
 // Forgetting is spread over entries, so that no single one pays for thousands of idle clients.
-constexpr int forgotten_per_entry_max = 16;
+constexpr std::size_t forgotten_per_entry_max = 16;
+// Releases before format level 6 remember no more clients than this, so all releases forget alike up to here. Beyond it forgetting
+// keeps pace with the new clients of an entry.
+constexpr std::size_t few_clients = 65'536;
 
 constexpr std::uint64_t activity_resolution_ms = 1000;
+// How far a client's estimate of the cluster's clock may be ahead.
+constexpr std::uint64_t clock_margin_ms = 1000;
 
 }  // namespace
 
-void request_window::load(std::vector<client_window> windows) {
-  for (auto& window : windows) {
-    by_activity_.emplace(window.last_active, window.client);
-    results_ += window.results.size();
-    clients_[window.client] = std::move(window);
-  }
+void request_window::load(client_window window, bool is_resident) {
+  by_activity_.emplace(window.last_active, window.client);
+  if (!is_resident) return;
+  count(window, true);
+  clients_[window.client] = std::move(window);
+}
+
+std::optional<error> request_window::recall(std::uint64_t client, const partition_store& store) {
+  if (!has_shed() || clients_.contains(client) || KAHUNA_PLANTED("partition.shed_answers_not_recalled")) return std::nullopt;
+  auto stored = store.load_window(client);
+  if (!stored) return stored.error();
+  // The store keeps a forgotten client until the next checkpoint.
+  if (!*stored || !by_activity_.contains(std::pair((*stored)->last_active, client))) return std::nullopt;
+  KAHUNA_SOMETIMES("partition.answers_recalled");
+  load(std::move(**stored));
+  return std::nullopt;
+}
+
+void request_window::shed() {
+  KAHUNA_CHECK(changed_.empty(), changed_.size());
+  clients_.clear();
+  results_ = 0;
+  receipt_bytes_ = 0;
+}
+
+std::size_t request_window::resident_bytes() const {
+  return clients_.size() * 2 * sizeof(client_window) + results_ * sizeof(write_result) + receipt_bytes_;
+}
+
+void request_window::count(const client_window& window, bool is_added) {
+  std::size_t bytes = 0;
+  for (const auto& result : window.results) bytes += result.receipt.size();
+  results_ = is_added ? results_ + window.results.size() : results_ - window.results.size();
+  receipt_bytes_ = is_added ? receipt_bytes_ + bytes : receipt_bytes_ - bytes;
 }
 
 request_window::lookup_result request_window::lookup(std::uint64_t client, std::uint64_t sequence) const {
@@ -55,7 +90,7 @@ void request_window::apply(const std::vector<window_update>& updates, timestamp 
     take(update.client, update.floor, update.results, stamp);
     changed_.push_back(update.client);
   }
-  forget_overdue(stamp);
+  forget_overdue(stamp, forgotten_per_entry_max + (clients() > few_clients ? 2 * updates.size() : 0));
 }
 
 window_changes request_window::take_changes() {
@@ -72,9 +107,14 @@ window_changes request_window::take_changes() {
   return made;
 }
 
-void request_window::note(std::uint64_t client, std::uint64_t floor, const write_result& result, timestamp stamp) {
+void request_window::note(std::uint64_t client, std::uint64_t floor, const write_result& result, timestamp stamp,
+                          std::size_t clients_max) {
   take(client, floor, {result}, stamp);
-  forget_overdue(stamp);
+  forget_overdue(stamp, forgotten_per_entry_max);
+  if (clients() > clients_max) {
+    forgotten_below_ms_ = unix_ms(by_activity_.begin()->first) + activity_resolution_ms + clock_margin_ms;
+    forget_oldest();
+  }
   changed_.clear();
 }
 
@@ -96,19 +136,27 @@ void request_window::take(std::uint64_t client, std::uint64_t floor, const std::
     const auto place = std::lower_bound(results.begin(), results.end(), result.sequence, by_sequence);
     KAHUNA_CHECK(place == results.end() || place->sequence != result.sequence, client, result.sequence);
     results.insert(place, result);
+    receipt_bytes_ += result.receipt.size();
   }
-  results.erase(results.begin(), std::lower_bound(results.begin(), results.end(), window.floor, by_sequence));
+  const auto kept = std::lower_bound(results.begin(), results.end(), window.floor, by_sequence);
+  for (auto result = results.begin(); result != kept; ++result) receipt_bytes_ -= result->receipt.size();
+  results.erase(results.begin(), kept);
   results_ += results.size();
 }
 
-void request_window::forget_overdue(timestamp stamp) {
-  for (int i = 0; i < forgotten_per_entry_max && has_overdue(stamp); ++i) {
-    const auto client = by_activity_.begin()->second;
-    by_activity_.erase(by_activity_.begin());
-    results_ -= clients_.at(client).results.size();
-    clients_.erase(client);
-    changed_.push_back(client);
-  }
+void request_window::forget_overdue(timestamp stamp, std::size_t most) {
+  for (std::size_t i = 0; i < most && has_overdue(stamp); ++i) forget_oldest();
+}
+
+void request_window::forget_oldest() {
+  const auto client = by_activity_.begin()->second;
+  by_activity_.erase(by_activity_.begin());
+  if (const auto resident = clients_.extract(client)) count(resident.mapped(), false);
+  changed_.push_back(client);
+}
+
+bool is_of_another_request(const write_result& result, request_digest digest) {
+  return are_different(result.digest, digest) && !KAHUNA_PLANTED("partition.other_request_taken_for_retry");
 }
 
 operation_response repeated_answer(const operation& op, const write_result& result) {
@@ -134,7 +182,7 @@ operation_response repeated_answer(const operation& op, const write_result& resu
         } else {
           // Of what else is no write of one key only commits are remembered.
           if (!result.is_accepted) return participant_response(transaction_status{transaction_state::aborted, {}, "it was aborted before", true});
-          return participant_response(transaction_status{transaction_state::committed, result.modified, {}, true});
+          return participant_response(transaction_status{transaction_state::committed, result.modified, {}, true, false, result.receipt});
         }
       },
       op);

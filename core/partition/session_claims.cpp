@@ -32,6 +32,14 @@ bool is_to_be_asked_again(const partition_request& request, const claim_request&
 
 error repeated_claim() { return {errc::unavailable, "the claim was repeated"}; }
 
+// Whether the holder can stem from an earlier copy of this claim. A lock with an expiry may have been prolonged since.
+bool is_same_claim(const record_holder& holder, const claim_request& asked) {
+  const auto& seen = holder.seen;
+  const bool has_same_life =
+      asked.expires_ms == 0 ? seen.expires_at_ms == 0 : seen.expires_at_ms >= expiry_from(asked.expires_ms, seen.token);
+  return has_same_life && seen.mode == asked.mode && seen.note == asked.note && holder.delay_ms == asked.delay_ms;
+}
+
 bool is_done(const session_part& part, std::uint64_t claim) {
   if (claim < part.floor) return true;
   const auto after = std::upper_bound(part.done.begin(), part.done.end(), claim);
@@ -166,12 +174,15 @@ void session_keeper::evaluate(const partition_request& request, const claim_requ
   const auto* found = ahead_.find(session);
   if (found != nullptr && is_done(found->part, asked.number) && !KAHUNA_PLANTED("locks.late_claim_locks")) {
     KAHUNA_SOMETIMES("locks.late_claim_is_done_with");
-    return host_.answer_when_certain(rests_on(session), request.origin, claim_response{}, now);
+    return host_.answer_when_certain(rests_on(session), request.origin, claim_response{false, {}, opened(session, {}), {}},
+                                     now);
   }
   heard(asked.session, now);
-  if (const auto* holder = read->record.find(identity))
+  if (const auto* holder = read->record.find(identity)) {
+    if (!is_same_claim(*holder, asked)) return host_.reply_now(request.origin, reused_number());
     return host_.answer_when_certain(std::max(read->rests_on, rests_on(session)), request.origin,
                                      claim_response{true, holder->seen.token, opened(session, {}), {}}, now);
+  }
 
   // The session would end with the lock's time, and everything else in it too.
   if (found != nullptr && (asked.expires_ms != 0 || found->part.expires_at_ms != 0))
@@ -201,8 +212,9 @@ void session_keeper::evaluate(const partition_request& request, const claim_requ
     if (request.attempt == 1) return answer_busy(claim, read->record, read->rests_on, now);
     if (const auto earlier = take_waiting(asked.key, identity)) host_.reply_now(*earlier, repeated_claim());
     note_done(identity, asked.floor, false, now);
+    heard(asked.session, now);
     return host_.answer_when_applied(rests_on(session), request.origin,
-                                     claim_response{false, {}, {}, seen_holders(read->record)});
+                                     claim_response{false, {}, opened(session, {}), seen_holders(read->record)});
   }
   // A claim with a place needs no new one.
   if (!before && waiting_at_.size() >= waiting_claims_max)

@@ -290,6 +290,7 @@ void log_driver::apply_committed(instant now) {
     committed_.pop_front();
   }
   step_added(now);
+  if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->wants_checkpoint(); })) checkpoint();
   serve_others(now);
   go_on_handing_over(now);
   go_on_leaving(now);

@@ -17,6 +17,8 @@ struct request_identity {
   std::uint32_t attempt = 1;  // how often the client has sent it, this time included
   std::uint64_t floor = 0;    // below it the client waits for no answer that the partition keeps (has_kept_answer)
   timestamp issued_at;        // when the client first sent it, by its estimate of the cluster's clock
+  request_digest digest = 0;  // set by the partition when the request arrives
+  shared_bytes receipt{};     // of a commit_with_receipt: kept with the answer
 };
 
 // A client's operation as it reaches the replica that should lead its partition.

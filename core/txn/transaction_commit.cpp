@@ -70,8 +70,9 @@ std::set<partition_id> transaction_manager_core::participants_of(const transacti
 void transaction_manager_core::start_commit(transaction& t) {
   const auto all = participants_of(t);
   // What was refused is told if what it was judged by proves to be so, as where nothing was to be written.
-  const bool is_writing = !t.refusal && std::any_of(t.keys.begin(), t.keys.end(), [](const auto& entry) { return entry.second.own.has_value(); });
-  if (all.empty()) return finish_committed(t, stamp_, {});
+  const bool has_writes = !t.refusal && std::any_of(t.keys.begin(), t.keys.end(), [](const auto& entry) { return entry.second.own.has_value(); });
+  const bool is_writing = has_writes || !t.commit_identity.receipt.empty();
+  if (all.empty() && !is_writing) return finish_committed(t, stamp_, {});
 
   t.in = is_writing ? phase::preparing : phase::validating;
   const bool has_others = all.size() > all.count(options_.self);
@@ -173,7 +174,7 @@ void transaction_manager_core::took_decision(transaction& t, const transaction_s
   if (status.is_repeated) {
     // Another leader has coordinated and committed it: steps that came late have begun it again here, and what this one had
     // promised to it must not be written a second time.
-    answer(t, commit_response{status.committed});
+    answer(t, commit_response{status.committed, status.receipt});
     t.in = phase::active;
     return abort(t, "it was committed before");
   }
@@ -235,6 +236,7 @@ void transaction_manager_core::forget_transaction(const transaction& t, finished
   const auto id = t.header.id;
   for (const auto token : t.calls) calls_.erase(token);
   kept_bytes_ -= t.kept_bytes();
+  outcome.last_step = t.commit_identity.digest;
   finished_until_.emplace_back(outcome.until, id);
   finished_[id] = std::move(outcome);
   transactions_.erase(id);

@@ -19,6 +19,8 @@ constexpr duration repeat_max = std::chrono::milliseconds(200);
 constexpr std::uint32_t budget_ms_max = 60'000;
 // What is asked for its own sake, beyond any transaction's deadline.
 constexpr duration question_patience = std::chrono::seconds(5);
+// A commit that is refused for load is given up before its client's attempt ends: the client learns that nothing was applied.
+constexpr std::uint32_t overloaded_commits_max = 3;
 constexpr std::size_t finished_max = 100'000;
 // A transaction that an older one waits for has so long to end; less where its client does nothing.
 constexpr duration grace = std::chrono::milliseconds(500);
@@ -220,7 +222,7 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
     case purpose::lookup:
       if (status == nullptr) return reply(asked.asked_by, std::move(response));
       if (!asked.identity) return reply(asked.asked_by, std::move(response));
-      if (status->state == transaction_state::committed) return reply(asked.asked_by, commit_response{status->committed});
+      if (status->state == transaction_state::committed) return reply(asked.asked_by, commit_response{status->committed, status->receipt});
       if (asked.told) return reply(asked.asked_by, *asked.told);
       return reply(asked.asked_by, error{errc::aborted, "the transaction was aborted: " + (asked.why.empty() ? status->why : asked.why)});
     default:
@@ -232,11 +234,12 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
   if (asked.what == purpose::commit) {
     if (status != nullptr) return took_decision(t, *status);
     // Refused before anything was proposed: it can be tried again. Anything else may have been proposed.
-    if (failure != nullptr && failure->code == errc::overloaded && repeat_later(token, asked, *failure)) return;
-    const bool is_read_only = failure != nullptr && failure->code == errc::read_only;
-    if (failure != nullptr && (is_read_only || failure->code == errc::overloaded || failure->code == errc::data_corrupted || failure->code == errc::not_leader)) {
+    const bool is_overloaded = failure != nullptr && failure->code == errc::overloaded;
+    if (is_overloaded && asked.failures < overloaded_commits_max && repeat_later(token, asked, *failure)) return;
+    const bool is_told = is_overloaded || (failure != nullptr && (failure->code == errc::read_only || failure->code == errc::invalid_argument));
+    if (is_told || (failure != nullptr && (failure->code == errc::data_corrupted || failure->code == errc::not_leader))) {
       t.in = phase::active;
-      return abort(t, failure->message, false, is_read_only ? std::optional(response) : std::nullopt);
+      return abort(t, failure->message, false, is_told ? std::optional(response) : std::nullopt);
     }
     answer(t, failure != nullptr ? std::move(response)
                                  : operation_response(error{errc::internal, "a commit was answered with another operation's answer"}));

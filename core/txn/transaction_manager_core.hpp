@@ -5,8 +5,8 @@
 // and those that are go on by the records in the log (docs/transactions.md has the protocol and why it is correct).
 //
 // Invariants:
-//   1. a transaction does one step at a time; a step is answered once to each who asked it, and again when it is repeated. What it writes
-//      it writes as a whole, once all its keys are there, or not at all.
+//   1. a transaction does one step at a time; a step is answered once to each who asked it, and again when it is repeated; another
+//      step under its number is refused. What it writes it writes as a whole, once all its keys are there, or not at all.
 //   2. what is written is asked of the participants only in a commit; until then it is here alone.
 //   3. a commit is proposed only after all other participants of this incarnation have promised, and after that it is not aborted.
 //   4. that a transaction was aborted is told only once it is certain that this partition leads, and of a commit only once it is
@@ -181,6 +181,7 @@ class transaction_manager_core {
     std::string why;
     instant until;
     std::optional<operation_response> told = {};  // to its commit, where that was refused
+    request_digest last_step = 0;
   };
 
   void take_news(manager_news news);

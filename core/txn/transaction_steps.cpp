@@ -41,6 +41,12 @@ bool is_refused(const write_request& write, const operation_response& answer) {
   return !is_absent || !conditions_hold(*deletion, nullptr);
 }
 
+error committed_already() { return {errc::invalid_argument, "the transaction has committed already; begin a new one"}; }
+
+bool is_other_step(request_digest first, request_digest second) {
+  return are_different(first, second) && !KAHUNA_PLANTED("transaction.other_step_taken_for_retry");
+}
+
 bool is_same(const std::optional<version>& a, const std::optional<version>& b) {
   if (!a || !b) return !a && !b;
   return a->revision == b->revision && a->is_tombstone == b->is_tombstone && a->modified == b->modified;
@@ -58,10 +64,14 @@ void transaction_manager_core::take_step(partition_request request) {
     return reply(request.origin, error{errc::invalid_argument, "the transaction is another client's"});
   if (const auto open = transactions_.find(id); open != transactions_.end()) return take_step_of(open->second, request);
 
+  const auto known = finished_.find(id);
+  if (known != finished_.end() && known->second.state == transaction_state::committed) {
+    if (!is_last || is_other_step(known->second.last_step, request.digest)) return reply(request.origin, committed_already());
+    return reply(request.origin, commit_response{known->second.committed});
+  }
   if (is_rollback) return reply(request.origin, rollback_response{});
-  if (const auto known = finished_.find(id); known != finished_.end()) {
+  if (known != finished_.end()) {
     const auto& outcome = known->second;
-    if (is_last && outcome.state == transaction_state::committed) return reply(request.origin, commit_response{outcome.committed});
     if (!is_last) return reply(request.origin, over(outcome.why));
     if (outcome.state == transaction_state::aborted)
       return look_up(id, *term_, request.origin, request, outcome.why, outcome.told);
@@ -82,20 +92,22 @@ void transaction_manager_core::take_step(partition_request request) {
 
 void transaction_manager_core::take_step_of(transaction& t, partition_request& request) {
   const auto& asked = std::get<transaction_request>(request.op);
+  if (std::holds_alternative<rollback_step>(asked.step)) {
+    if (t.in == phase::committing) return reply(request.origin, error{errc::unavailable, "the transaction is committing"});
+    abort(t, "it was rolled back", true);
+    return reply(request.origin, rollback_response{});
+  }
   // The number of a step that was refused as invalid is the next one's too. Where the refused one comes late to another leader, it may
   // be valid there, and begin the transaction: then its answer is not the other's.
   const auto begun_by = t.commit_identity.sequence;
   if (asked.number == t.step_number && request.sequence == begun_by) {
+    if (is_other_step(t.commit_identity.digest, request.digest)) return reply(request.origin, reused_step());
     if (t.answer) return reply(request.origin, *t.answer);
     t.commit_identity.attempt = std::max(t.commit_identity.attempt, request.attempt);
     return t.origins.push_back(request.origin);
   }
   if (asked.number < t.step_number || (asked.number == t.step_number && request.sequence < begun_by))
-    return reply(request.origin, error{errc::unavailable, "a later step has come before"});
-  if (std::holds_alternative<rollback_step>(asked.step) && t.in != phase::committing) {
-    abort(t, "it was rolled back", true);
-    return reply(request.origin, rollback_response{});
-  }
+    return reply(request.origin, outdated_step());
   if (!t.answer) return reply(request.origin, error{errc::unavailable, "the step before is still under way"});
   // What a missing step would have done nobody knows; and what the client has heard of another coordinator does not hold here.
   const bool is_missing = asked.number != t.step_number + 1;
@@ -125,6 +137,7 @@ void transaction_manager_core::begin_step(transaction& t, partition_request& req
   t.stuck_at.reset();
   t.order = wait_order::first;
   t.commit_identity = request;
+  if (const auto* last = std::get_if<commit_with_receipt>(&t.step)) t.commit_identity.receipt = last->receipt;
   KAHUNA_FAULT_POINT("transaction.step_begun");
   if (!line_up(t)) return;
   if (t.missing == 0) return run(t);
@@ -276,7 +289,7 @@ void transaction_manager_core::took_read(transaction& t, const call& asked, read
 
 template <class Step>
 void transaction_manager_core::run_step(transaction& t, const Step& step) {
-  if constexpr (std::is_same_v<Step, commit_step>) {
+  if constexpr (std::is_same_v<Step, commit_step> || std::is_same_v<Step, commit_with_receipt>) {
     start_commit(t);
   } else if constexpr (std::is_same_v<Step, rollback_step>) {
     const auto origins = t.origins;
@@ -443,7 +456,7 @@ void transaction_manager_core::run_several(transaction& t, const several_step& s
   operation_response response = std::move(all);
   if (payload_bytes(response) <= options_.answered_bytes_max) return answer(t, std::move(response));
   take_back(t, std::move(before));
-  answer(t, error{errc::invalid_argument, "what is read in one step has at most " + std::to_string(options_.answered_bytes_max) +
+  answer(t, error{errc::invalid_argument, std::string(step_reads_too_much) + std::to_string(options_.answered_bytes_max) +
                                               " bytes; read it in several steps"});
 }
 

@@ -32,14 +32,15 @@ BOOST_CLASS_VERSION(kahuna::kv::changes_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::key_change, 1)
 BOOST_CLASS_VERSION(kahuna::kv::delete_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::extend_request, 1)
-BOOST_CLASS_VERSION(kahuna::kv::write_result, 1)
+BOOST_CLASS_VERSION(kahuna::kv::write_result, 2)
 BOOST_CLASS_VERSION(kahuna::kv::write_batch, 1)
 BOOST_CLASS_VERSION(kahuna::kv::version, 1)
 BOOST_CLASS_VERSION(kahuna::kv::listed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::observed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
 BOOST_CLASS_VERSION(kahuna::kv::vote, 1)
-BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 1)
+BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 2)
+BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
 
 namespace kahuna::messages {
 
@@ -61,9 +62,11 @@ template <>
 inline constexpr std::array<growth, 2> growths_of<kv::delete_request>{{{1, 0}, {3, 1}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::extend_request>{{{1, 0}, {3, 1}}};
-// `add`.
+// `add`; digests of requests and receipts of commits.
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::write_result>{{{1, 0}, {3, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::write_result>{{{1, 0}, {3, 1}, {6, 2}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::commit_response>{{{1, 0}, {6, 1}}};
 template <>
 inline constexpr std::array<growth, 4> growths_of<kv::operation>{{{1, 10}, {3, 11}, {4, 19}, {5, 26}}};
 template <>
@@ -75,7 +78,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::step_answer>{{{1, 6}, {3, 
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::write_request>{{{1, 3}, {3, 4}}};
 template <>
-inline constexpr std::array<growth, 3> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}}};
+inline constexpr std::array<growth, 4> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}, {6, 14}}};
 // Sessions and locks.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::write_batch>{{{1, 0}, {4, 1}}};
@@ -85,7 +88,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::observed_key>{{{1, 0}, {5,
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::vote>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::transaction_status>{{{1, 0}, {5, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::transaction_status>{{{1, 0}, {5, 1}, {6, 2}}};
 // Keys that stay in their session.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::intended_write>{{{1, 0}, {5, 1}}};

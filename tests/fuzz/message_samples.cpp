@@ -40,7 +40,7 @@ std::vector<kv::operation> transaction_operations() {
       kv::set_request{.key = "k", .value = "v", .restored = kv::restored_version{1'000'000'003, 5000}}};
   for (const kv::transaction_step& step :
        std::vector<kv::transaction_step>{kv::set_request{.key = "k", .value = "v"}, kv::get_by_bucket_request{.bucket = "b"},
-                                         kv::commit_step{}, kv::rollback_step{},
+                                         kv::commit_step{}, kv::commit_with_receipt{"r"}, kv::rollback_step{},
                                          kv::lock_step{{{kv::durability::ephemeral, "e", kv::lock_demand::shared}, {.key = "k"}}},
                                          kv::several_step{{kv::wanted_lock{.key = "k"}, kv::get_request{.key = "k"}, kv::set_request{.key = "k", .value = "v"}}},
                                          kv::write_and_commit_step{{kv::delete_request{.key = "k"}, kv::extend_request{.key = "l", .expires_ms = 300}}},

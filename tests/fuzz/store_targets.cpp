@@ -12,6 +12,7 @@
 #include "persistence/record.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
+#include "tests/support/stored_windows.hpp"
 
 namespace kahuna::fuzz {
 
@@ -106,7 +107,7 @@ void fuzz_data_store(std::string_view input) {
     return true;
   });
   KAHUNA_CHECK(!failure || failure->code == errc::data_corrupted);
-  const auto windows = data.load_windows();
+  const auto windows = testing::stored_windows(data);
   KAHUNA_CHECK(windows ? windows->size() <= filled.records : windows.error().code == errc::data_corrupted);
 }
 

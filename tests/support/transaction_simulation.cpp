@@ -142,6 +142,7 @@ void transaction_simulation::open(group& g, replica& r) {
   r.store = std::move(*opened);
   kv::partition_options options;
   options.checkpoint_entries = 7;
+  options.window_bytes_max = 0;  // each checkpoint drops the request window's answers from memory
   r.core = std::make_unique<kv::partition_core>(g.id, options, *r.store,
                                                 [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });
   catch_up(g, r);

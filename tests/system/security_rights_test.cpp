@@ -305,6 +305,7 @@ std::vector<std::pair<std::string, make_step>> steps() {
       {"step-extend", extend},
       {"step-get_by_bucket", [](const asking&) { return kv::get_by_bucket_request{.bucket = "t/b"}; }},
       {"step-commit", [](const asking&) { return kv::commit_step{}; }},
+      {"step-commit-with-receipt", [](const asking&) { return kv::commit_with_receipt{"r"}; }},
       {"step-rollback", [](const asking&) { return kv::rollback_step{}; }},
       {"step-lock-shared", [=](const asking& a) { return kv::lock_step{{lock(kv::lock_demand::shared)(a)}}; }},
       {"step-lock-exclusive", [=](const asking& a) { return kv::lock_step{{lock(kv::lock_demand::exclusive)(a)}}; }},

@@ -2,7 +2,7 @@
 // with a new cluster.
 //
 // The last two need released programs: KAHUNA_OLD_BIN=DIR has those of commit 0294701, KAHUNA_OLD_BIN_2=DIR to
-// KAHUNA_OLD_BIN_4=DIR those of format levels 2 to 4 (docs/testing.md). KAHUNA_TRIAL_GROWTH (messages/codec/trial_growth.hpp)
+// KAHUNA_OLD_BIN_5=DIR those of format levels 2 to 5 (docs/testing.md). KAHUNA_TRIAL_GROWTH (messages/codec/trial_growth.hpp)
 // adds fields to the nodes' classes.
 #define CAF_SUITE system_upgrade
 #include "caf/test/unit_test.hpp"
@@ -275,6 +275,8 @@ CAF_TEST(a cluster of format level 3 is upgraded node by node under load) { chec
 
 CAF_TEST(a cluster of format level 4 is upgraded node by node under load) { check_upgrade(4); }
 
+CAF_TEST(a cluster of format level 5 is upgraded node by node under load) { check_upgrade(5); }
+
 CAF_TEST(a watch is told when keys from before the upgrade expire) {
   const auto old = old_folder(3);
   if (old.empty()) return;
@@ -294,4 +296,5 @@ CAF_TEST(released clients work with a new cluster) {
   check_released_client(2);
   check_released_client(3);
   check_released_client(4);
+  check_released_client(5);
 }

@@ -5,7 +5,10 @@ kahuna_test(unit_kv
     ${CMAKE_CURRENT_SOURCE_DIR}/kv/late_clock_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/kv/list_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/kv/request_route_test.cpp
+    ${CMAKE_CURRENT_SOURCE_DIR}/kv/request_digest_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/kv/request_window_test.cpp
+    ${CMAKE_CURRENT_SOURCE_DIR}/kv/retries_test.cpp
+    ${CMAKE_CURRENT_SOURCE_DIR}/kv/transaction_retries_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/kv/version_cache_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/kv/partition_core_test.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/kv/ephemeral_store_test.cpp

@@ -8,6 +8,7 @@
 #include "tests/support/cluster_simulation/moment_reader.hpp"
 #include "tests/support/cluster_simulation/node.hpp"
 #include "tests/support/cluster_simulation/replica.hpp"
+#include "tests/support/stored_windows.hpp"
 
 namespace kahuna::testing {
 
@@ -28,6 +29,8 @@ kahuna::replica::carried_partition replica::carried_settings() {
     // Partition 0 says from where its log is replayed, for all that it carries: log_driver writes that down.
     options.checkpoint_entries = id_ == kahuna::replica::shared_log ? std::numeric_limits<std::uint32_t>::max()
                                                                     : static_cast<std::uint32_t>(world_.options.checkpoint_entries);
+    // In half of the runs each checkpoint drops the request window's answers from memory.
+    if (world_.options.checkpoint_entries % 2 != 0) options.window_bytes_max = 0;
     options.history.revisions_max = static_cast<std::uint64_t>(world_.options.revisions_max);
     options.history_held_for = moment_reader::held_for;
     auto made = std::make_unique<kv::partition_core>(
@@ -92,7 +95,7 @@ std::uint64_t replica::state_digest() {
     return true;
   });
   KAHUNA_CHECK(!damage);
-  const auto windows = store_->load_windows();
+  const auto windows = testing::stored_windows(*store_);
   KAHUNA_CHECK(windows.has_value());
   for (const auto& window : *windows) put(messages::encode(window));
   const auto transactions = store_->load_transactions();

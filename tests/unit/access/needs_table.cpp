@@ -93,6 +93,7 @@ const std::vector<row<kv::transaction_step>> step_rows{
     {kv::extend_request{.key = "k"}, "write on key k", "writer editor admin"},
     {kv::get_by_bucket_request{.bucket = "b"}, "read on bucket b", "reader editor admin"},
     {kv::commit_step{}, "", everybody},
+    {kv::commit_with_receipt{"r"}, "", everybody},
     {kv::rollback_step{}, "", everybody},
     {kv::lock_step{{{.key = "k"}, {.key = "l", .lock = kv::lock_demand::shared}}}, "write on key k, read on key l",
      "editor admin"},

@@ -67,9 +67,7 @@ CAF_TEST(a window that was stored and loaded answers the same) {
     for (const auto client_id : changes.forgotten) stored.erase(client_id);
   }
   request_window loaded;
-  std::vector<client_window> windows;
-  for (const auto& [client, one] : stored) windows.push_back(one);
-  loaded.load(std::move(windows));
+  for (const auto& [client, one] : stored) loaded.load(one);
   for (std::uint64_t client = 1; client <= 6; ++client)
     for (std::uint64_t s = 1; s < sequence + 2; ++s) {
       CAF_REQUIRE(window.lookup(client, s).what == loaded.lookup(client, s).what);

@@ -383,6 +383,19 @@ CAF_TEST(the bytes of each record are what they were) {
   CAF_CHECK_EQUAL(response_of(kv::add_response{true, 4, timestamp{9}, -300}), "0e00010809d704");
 }
 
+CAF_TEST(digests and receipts are written from format level 6 on) {
+  const kv::write_result result{4, true, kv::no_revision, timestamp{9}, std::nullopt, 300, "r"};
+  CAF_CHECK_EQUAL(hex(encode(result, 5)), "010401010900");
+  CAF_CHECK_EQUAL(hex(encode(result, 6)), "020401010900ac020172");
+  const kv::commit_response committed{timestamp{9}, "r"};
+  CAF_CHECK_EQUAL(hex(encode(committed, 5)), "0009");
+  CAF_CHECK_EQUAL(hex(encode(committed, 6)), "01090172");
+  const kv::transaction_status status{kv::transaction_state::committed, timestamp{9}, {}, true, false, "r"};
+  CAF_CHECK_EQUAL(hex(encode(status, 5)), "010109000100");
+  CAF_CHECK_EQUAL(hex(encode(status, 6)), "0201090001000172");
+  CAF_CHECK_EQUAL(hex(encode(kv::transaction_step{kv::commit_with_receipt{"r"}}, 6)), "0d000172");
+}
+
 CAF_TEST(the bytes of logins and rights are what they were) {
   CAF_CHECK_EQUAL(hex(encode(login{"ann", "n"})), "0003616e6e016e");
   CAF_CHECK_EQUAL(hex(encode(challenge{"nm", "s", 15})), "00026e6d01730f");

@@ -8,6 +8,7 @@
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 #include "persistence/record.hpp"
+#include "tests/support/stored_windows.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
@@ -185,7 +186,7 @@ CAF_TEST(partitions share a store and nothing else) {
   const auto other = open(partition_id{2});
   CAF_CHECK(!other->latest("k")->has_value());
   CAF_CHECK(other->applied_index() == log_index{0});
-  CAF_CHECK(other->load_windows()->empty());
+  CAF_CHECK(testing::stored_windows(*other)->empty());
   const auto neighbour = open(partition_id{0});
   std::size_t seen = 0;
   CAF_CHECK(!neighbour->walk_keys("", "", timestamp{100}, [&](std::string_view, const version*) -> data_store::step {
@@ -197,7 +198,7 @@ CAF_TEST(partitions share a store and nothing else) {
 
 CAF_TEST(the applied index goes with its effects) {
   apply({{"k", made(0, "a")}});
-  CAF_REQUIRE(!store->load_windows()->size());
+  CAF_REQUIRE(!testing::stored_windows(*store)->size());
   store->write_out();
   CAF_REQUIRE(!disk->flush());
   apply({{"k", made(1, "b")}});
@@ -213,7 +214,7 @@ CAF_TEST(windows are replaced and forgotten) {
   apply({}, {{7, 2, timestamp{2}, {{2, true, 1, timestamp{2}}}}}, {8});
   store->write_out();
   reopen();
-  const auto windows = store->load_windows();
+  const auto windows = testing::stored_windows(*store);
   CAF_REQUIRE_EQUAL(windows->size(), 1u);
   CAF_CHECK((windows->at(0) == kv::client_window{7, 2, timestamp{2}, {{2, true, 1, timestamp{2}}}}));
 }
@@ -312,7 +313,7 @@ CAF_TEST(a snapshot takes the place of the state at once or not at all) {
     CAF_CHECK(!(*target->latest("own")).has_value());
     CAF_CHECK(target->applied_index() == at.at.index);
     CAF_CHECK(target->snapshot() == at);
-    CAF_CHECK_EQUAL(target->load_windows()->size(), 1u);
+    CAF_CHECK_EQUAL(testing::stored_windows(*target)->size(), 1u);
     CAF_CHECK(contents(*other, 1).find("own") == std::string::npos);
     std::swap(store, target);
     CAF_CHECK_EQUAL(walk(""), walked);
