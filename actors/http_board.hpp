@@ -2,11 +2,13 @@
 // HTTP port reports them to clients, and checks the names that browsers ask for.
 #pragma once
 
+#include <cstdio>
 #include <map>
 #include <mutex>
 #include <string>
 #include <vector>
 
+#include "core/routing/formation.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::actors {
@@ -24,6 +26,13 @@ class http_board {
     std::map<node_id, place> next;
     for (const auto& member : map.members) next[member.id] = {member.name, member.address, url_of(member.id)};
     places_ = std::move(next);
+    identity_ = identity_of(map);
+  }
+
+  // Tells this cluster from all others, also from one that was formed with the same options.
+  std::string identity() const {
+    const std::lock_guard guard(mutex_);
+    return identity_;
   }
 
   // A node has reported its URL. The URL of a member that is down is kept.
@@ -45,6 +54,15 @@ class http_board {
   }
 
  private:
+  // The time of formation is appended once it is known. Its lowest bits are left out, since changes of the map count into them.
+  static std::string identity_of(const routing::partition_map& map) {
+    const unsigned long long id = map.cluster_id, formed = routing::formed_at_ms(map.version) >> 6;
+    char text[40];
+    const int size = formed == 0 ? std::snprintf(text, sizeof text, "%016llx", id)
+                                 : std::snprintf(text, sizeof text, "%016llx-%010llx", id, formed);
+    return {text, static_cast<std::size_t>(size)};
+  }
+
   std::string url_of(node_id node) const {
     const auto known = places_.find(node);
     return known != places_.end() ? known->second.url : std::string();
@@ -52,6 +70,7 @@ class http_board {
 
   mutable std::mutex mutex_;
   std::map<node_id, place> places_;
+  std::string identity_;
 };
 
 }  // namespace kahuna::actors

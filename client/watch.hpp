@@ -58,6 +58,10 @@ struct watch_query {
   watch_order order = watch_order::partition;
   std::chrono::milliseconds every{
       0};  // the shortest time between an answer and the next request, which then brings more at once
+  // The first batch comes as soon as the watch has begun, even without changes: it has the position.
+  bool with_beginning = false;
+  // How often an idle watch hears from its leaders, for watch_batch::complete_at. 0: every 25 s, which is also the longest.
+  std::chrono::milliseconds heartbeat{0};
 };
 
 struct watch_batch {
@@ -72,6 +76,8 @@ struct watch_batch {
   // not. The watch continues to try.
   bool has_begun = true;
   std::optional<error> held_up{};
+  // Everything that the leaders had acknowledged when they answered at this time has been reported. nullopt: that was never so.
+  std::optional<std::chrono::steady_clock::time_point> complete_at{};
 };
 
 // Errors of next(): invalid_argument, permission_denied, unauthenticated; history_collected, if the changes after `after` are

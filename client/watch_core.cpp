@@ -81,6 +81,8 @@ std::optional<error> watch_core::find_wrong() const {
     return wrong("a watch needs exactly one key, bucket, prefix or lock; " + std::to_string(ranges) + " are given");
   if (query_.every < std::chrono::milliseconds(0))
     return wrong("`every` is negative; give a time of 0 or more, or leave it out");
+  if (query_.heartbeat < std::chrono::milliseconds(0))
+    return wrong("`heartbeat` is negative; give a time of 0 or more, or leave it out");
   if (!query_.after) return std::nullopt;
   if (query_.with_state) return wrong("a watch begins with the state or after a position; leave one of them out");
   const auto terms = query_.after->terms.size();
@@ -146,6 +148,10 @@ bool watch_core::is_early(instant when, instant now) {
   return true;
 }
 
+std::uint32_t watch_core::wait_ms() const {
+  return static_cast<std::uint32_t>((query_.heartbeat.count() != 0 ? std::min(query_.heartbeat, wait) : wait).count());
+}
+
 kv::changes_request watch_core::request_of(std::size_t index) const {
   const auto& p = parts_[index];
   kv::changes_request request;
@@ -183,7 +189,7 @@ std::optional<kv::operation> watch_core::wanted_to_begin(std::size_t index, inst
     request.with_state = is_state_due_ && (!is_list() || is_ephemeral());
   } else {
     request.until = moment_;
-    request.wait_ms = static_cast<std::uint32_t>(wait.count());
+    request.wait_ms = wait_ms();
   }
   return request;
 }
@@ -211,13 +217,13 @@ std::optional<kv::operation> watch_core::wanted_changes(std::size_t index, insta
     if (!is_early(std::max(from, p.paused_until), now)) {
       p.closed_at = now;
       request.until = until;
-      request.wait_ms = static_cast<std::uint32_t>(wait.count());
+      request.wait_ms = wait_ms();
       return request;
     }
   }
   if (p.asked != 0 || is_early(std::max(p.ask_from, p.paused_until), now)) return std::nullopt;
   // Changes that exist already are answered at once, so only the next request waits.
-  if (!p.has_more && !p.is_until_refused) request.wait_ms = static_cast<std::uint32_t>(wait.count());
+  if (!p.has_more && !p.is_until_refused) request.wait_ms = wait_ms();
   return request;
 }
 
@@ -287,6 +293,8 @@ void watch_core::take_changes(part& p, kv::changes_response answer, instant now)
   p.term = answer.term;
   const bool is_idle = p.is_waiting && answer.changes.empty() && answer.upto == p.upto;
   if (is_idle) p.paused_until = now + idle_pause;
+  if (!answer.has_more) p.last_complete = {answer.upto, now};
+  if (!p.first_complete) p.first_complete = p.last_complete;
   if (phase_ == phase::beginning) {
     // Changes up to the common moment are in the state, or older than the watch.
     if (p.upto == timestamp{} && is_state_due_) hold(p, std::move(answer.changes));
@@ -297,6 +305,21 @@ void watch_core::take_changes(part& p, kv::changes_response answer, instant now)
   p.upto = answer.upto;
   p.has_more = answer.has_more;
   if (!p.has_more) p.ask_from = now + query_.every;
+  note_complete(p);
+}
+
+// A busy part of an ordered watch always holds some changes, so its newest answer is seldom given out as a whole.
+void watch_core::note_complete(part& p) {
+  for (auto* answer : {&p.first_complete, &p.last_complete})
+    if (*answer && (p.held.empty() || p.held.front().modified > (*answer)->upto))
+      p.complete_at = std::exchange(*answer, std::nullopt)->at;
+  if (!p.first_complete) p.first_complete = p.last_complete;
+}
+
+std::optional<std::chrono::steady_clock::time_point> watch_core::complete_at() const {
+  const auto oldest = std::ranges::min_element(parts_, {}, &part::complete_at)->complete_at;
+  if (!oldest) return std::nullopt;
+  return std::chrono::steady_clock::time_point(oldest->time_since_epoch());
 }
 
 void watch_core::hold(part& p, std::vector<kv::key_change> changes) {
@@ -412,10 +435,14 @@ std::optional<result<watch_batch>> watch_core::take_one() {
   std::optional<watch_batch> batch;
   if (phase_ == phase::listing) batch = take_state();
   if (phase_ == phase::following && !batch) batch = is_ordered() ? take_resolved() : take_from_one_part();
+  const bool is_beginning_due = query_.with_beginning && !is_anything_told_ && phase_ == phase::following && !failure_;
+  if (!batch && is_beginning_due && std::ranges::all_of(parts_, &part::has_answered)) batch.emplace();
   if (!batch) return failure_ ? std::optional<result<watch_batch>>(*failure_) : std::nullopt;
   batch->is_reset = std::exchange(is_reset_due_, false);
   batch->position = position();
   batch->is_current = is_current();
+  if (phase_ == phase::following) std::ranges::for_each(parts_, note_complete);
+  batch->complete_at = complete_at();
   is_anything_told_ = true;
   return std::move(*batch);
 }
@@ -514,6 +541,7 @@ std::optional<result<watch_batch>> watch_core::take_synced() {
   sync_ = sync_phase::none;
   gathered_.position = position();
   gathered_.is_current = true;
+  gathered_.complete_at = complete_at();
   return std::exchange(gathered_, {});
 }
 
@@ -539,6 +567,7 @@ watch_batch watch_core::standing() const {
   watch_batch batch;
   batch.position = position();
   batch.is_current = is_current();
+  batch.complete_at = complete_at();
   for (const auto& p : parts_) {
     if (p.has_answered) continue;
     batch.has_begun = false;

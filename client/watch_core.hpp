@@ -95,6 +95,15 @@ class watch_core {
     bool is_until_refused = false;
     instant hold_from{};  // when to ask next that its history is kept
 
+    struct complete_answer {
+      timestamp upto{};
+      instant at{};
+    };
+    // The oldest and the newest answer without more to follow, of which some changes may still be held.
+    std::optional<complete_answer> first_complete{};
+    std::optional<complete_answer> last_complete{};
+    std::optional<instant> complete_at{};  // of the newest such answer that was given out
+
     std::string listed_to{};
     bool is_listed = false;
 
@@ -122,6 +131,9 @@ class watch_core {
   bool is_full(const part& p) const;
 
   void take_changes(part& p, kv::changes_response answer, instant now);
+  static void note_complete(part& p);
+  std::optional<std::chrono::steady_clock::time_point> complete_at() const;
+  std::uint32_t wait_ms() const;
   void take_page(part& p, kv::list_response page);
   void take_clock(part& p, const kv::operation_response& answer, instant now);
   void take_failure(part& p, error failure, instant now);

@@ -67,6 +67,7 @@ web::api::api_settings running_node::implementation::api_settings() const {
       if (!place.url.empty()) reached.push_back({std::move(place.node), std::move(place.url)});
     return reached;
   };
+  settings.identity = [places = http_places] { return places->identity(); };
   settings.value_bytes_max = static_cast<std::uint32_t>(options.max_value_size);
   return settings;
 }

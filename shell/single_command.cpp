@@ -66,6 +66,25 @@ struct reason_against {
   }
 };
 
+// Names the commands that only read, so that a new command counts as a change until it is listed here.
+struct only_reads {
+  bool operator()(const kv::statement& asked) const { return std::visit(*this, asked.what); }
+  bool operator()(const kv::several_keys_command& several) const { return !several.is_deletion; }
+  bool operator()(const kv::undo_command& undo) const { return !undo.is_confirmed; }
+  bool operator()(const access_order& order) const { return std::holds_alternative<access::show_access>(order.what); }
+  bool operator()(const operator_command& order) const {
+    using enum inspection;
+    return order.what == cluster || order.what == status || order.what == partition || order.what == settings;
+  }
+  template <class Command>
+  bool operator()(const Command&) const {
+    return std::is_same_v<Command, kv::get_request> || std::is_same_v<Command, kv::exists_request> ||
+           std::is_same_v<Command, kv::list_command> || std::is_same_v<Command, kv::ttl_command> ||
+           std::is_same_v<Command, kv::holders_command> || std::is_same_v<Command, kv::history_command> ||
+           std::is_same_v<Command, kv::locks_command> || std::is_same_v<Command, kv::sessions_command>;
+  }
+};
+
 std::optional<error> refusal_of(const request& asked) {
   if (const auto* many = unconfirmed_deletion(asked)) return not_confirmed(*many);
   const auto* statement = std::get_if<kv::statement>(&asked);
@@ -115,6 +134,9 @@ void submit_command(client::client& connection, std::string_view text, const sin
   const auto began = std::chrono::steady_clock::now();
   auto asked = std::get<request>(std::move(what.parsed));
   if (auto why = refusal_of(asked)) return tell(to_answer(asked, std::move(*why), began));
+  if (options.is_read_only && !std::visit(only_reads{}, asked))
+    return tell(to_answer(
+        asked, error{errc::permission_denied, "this command could change something, and changes are not allowed"}, began));
   bound(asked, options.keys_max);
   // The pending answer keeps the runner alive.
   const auto runner = std::make_shared<command_runner>(connection, nullptr, runner_context{.self = options.self});

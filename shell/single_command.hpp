@@ -29,6 +29,7 @@ struct single_command_options {
   std::string self{};  // the client's user; "" on an open cluster
   std::uint32_t keys_max =
       0;  // the longest list that a command without a limit returns, with a note if more follow; 0: no bound
+  bool is_read_only = false;  // commands that could change something are refused with permission_denied
 };
 
 struct command_reply {

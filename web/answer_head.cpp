@@ -47,6 +47,7 @@ std::string answer_head(int status, const fields& head, const answer_framing& fr
   if (framing.how == answer_framing::body::sized) put_line(out, "Content-Length", std::to_string(framing.bytes));
   if (framing.how == answer_framing::body::chunked) put_line(out, "Transfer-Encoding", "chunked");
   if (!framing.is_kept_alive) put_line(out, "Connection", "close");
+  if (framing.is_kept_alive && framing.is_for_1_0) put_line(out, "Connection", "keep-alive");
   out += "\r\n";
   return out;
 }

@@ -11,7 +11,7 @@ namespace kahuna::web {
 
 struct answer_framing {
   enum class body : std::uint8_t {
-    none,     // 204, 304
+    none,     // 204, 304, and an answer to HEAD whose length is not known
     sized,    // Content-Length
     chunked,  // pieces, each with its length
     to_end,   // until the connection closes: for HTTP/1.0
@@ -19,6 +19,7 @@ struct answer_framing {
   body how = body::sized;
   std::size_t bytes = 0;  // of the sized body
   bool is_kept_alive = true;
+  bool is_for_1_0 = false;  // callers of HTTP/1.0 wait for the connection's end unless they are told that it stays
 };
 
 // `date`: from http_date(). `added`: further fields. Replaces control characters in values by spaces, so that no value can end

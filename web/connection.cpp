@@ -15,13 +15,19 @@ namespace {
 // The first byte of a TLS handshake; no request begins with it.
 constexpr char tls_handshake = 22;
 
-// How much to ignore from a caller that continues to send after its last answer.
-constexpr std::size_t ignored_bytes_max = 256 * 1024;
+// How much to ignore from a caller that continues to send after its last answer. Many callers read a refusal only when they
+// have sent the whole body, and closing earlier would reset the connection (RFC 9112, section 9.6).
+constexpr std::size_t ignored_bytes_max = 64 << 20;
 
 // Longer pieces are not copied into their chunk.
 constexpr std::size_t copied_bytes_max = 16 * 1024;
 
 const refusal too_many_bodies{503, "this node holds too many unanswered request bodies; retry"};
+
+// An EventSource never connects again after a status other than 200.
+bool is_from_event_source(const request& asked) {
+  return asked.method == "GET" && asked.head.find("Accept").value_or("").starts_with("text/event-stream");
+}
 
 }  // namespace
 
@@ -235,6 +241,10 @@ bool connection::hold_body(std::size_t bytes) {
 void connection::admit() {
   admitted_ = keeper_.admit(reader_.asked(), stream_.tls() != nullptr);
   if (admitted_.refused) return refuse(*admitted_.refused);
+  // Probes of load balancers often lack it, and are served all the same.
+  const auto& head = reader_.asked();
+  if (reader_.takes_chunks() && !head.head.find("Host") && admitted_.by != nullptr && !admitted_.by->is_for_any_site(head))
+    return refuse({400, "Host is missing; HTTP/1.1 requires it in every request"});
   const bool is_awaited = reader_.is_awaiting_continue();
   if (reader_.allow_body(admitted_.body_bytes_max) == request_reader::state::body && is_awaited)
     stream_.send("HTTP/1.1 100 Continue\r\n\r\n");
@@ -261,6 +271,7 @@ void connection::serve() {
   ++requests_;
   asked.from = known_caller();
   is_body_sent_ = asked.method != "HEAD";
+  is_for_event_source_ = is_from_event_source(asked);
   phase_ = phase::serving;
   auto* by = admitted_.by;
   if (by == nullptr) return answer(204, {}, {});
@@ -276,7 +287,10 @@ void connection::serve() {
 
 // Also ends the connection: the next bytes may belong to the same request.
 void connection::refuse(const refusal& why) {
-  if (phase_ == phase::reading) is_body_sent_ = reader_.asked().method != "HEAD";
+  if (phase_ == phase::reading) {
+    is_body_sent_ = reader_.asked().method != "HEAD";
+    is_for_event_source_ = is_from_event_source(reader_.asked());
+  }
   phase_ = phase::serving;
   is_kept_alive_ = false;
   fields head{{"Content-Type", "application/json"}};
@@ -292,6 +306,7 @@ void connection::put_head(int status, const fields& head, answer_framing framing
                            (stream_.tls() != nullptr && keeper_.is_outdated(*stream_.tls()));
   is_kept_alive_ = is_kept_alive_ && !is_to_close;
   framing.is_kept_alive = is_kept_alive_;
+  framing.is_for_1_0 = !takes_chunks_;
   if (status == 204 || status == 304) {
     framing.how = answer_framing::body::none;
     is_body_sent_ = false;
@@ -302,7 +317,12 @@ void connection::put_head(int status, const fields& head, answer_framing framing
 void connection::answer(int status, const fields& head, std::string body) {
   if (phase_ != phase::serving) return;
   const turn one(*this);
-  put_head(status, head, {answer_framing::body::sized, body.size()});
+  if (is_for_event_source_ && (status == 429 || status == 503 || status == 504))
+    return answer(200, {{"Content-Type", "text/event-stream"}, {"Cache-Control", "no-store"}},
+                  "retry: 1000\ndata: " + body + '\n');
+  // A door that answers HEAD without a body does not know the length that GET would have.
+  const bool is_length_known = is_body_sent_ || !body.empty();
+  put_head(status, head, {is_length_known ? answer_framing::body::sized : answer_framing::body::none, body.size()});
   if (is_body_sent_) stream_.send(std::move(body));
   finish();
 }

@@ -185,6 +185,7 @@ class connection final : private http2_carrier {
   bool is_kept_alive_ = false;
   bool takes_chunks_ = false;
   bool is_chunked_ = false;
+  bool is_for_event_source_ = false;
   bool is_body_sent_ = false;
 };
 

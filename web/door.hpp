@@ -28,6 +28,9 @@ class door {
   // Whether pages of any site may request it, under any name of this host: only if it reveals no data.
   virtual bool is_for_any_site(const request& head) const = 0;
 
+  // Adds the header fields that all its answers have.
+  virtual void add_common_fields(fields&) const {}
+
   // The door must identify the caller. Exceptions are answered with 500.
   virtual void serve(std::shared_ptr<exchange> asking) = 0;
 

@@ -20,6 +20,18 @@ using boost::system::error_code;
 
 std::string_view text_of(boost_text text) { return {text.data(), text.size()}; }
 
+// Takes the scheme and the host off a whole URL (RFC 9112, section 3.2.2), and returns the host. nullopt: it is no such URL.
+std::optional<std::string> take_authority(std::string_view& written) {
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (!is_same_name(written.substr(0, scheme.size()), scheme)) continue;
+    const auto authority = written.substr(scheme.size(), written.find_first_of("/?", scheme.size()) - scheme.size());
+    if (authority.empty() || authority.find_first_of("@#") != std::string_view::npos) return std::nullopt;
+    written.remove_prefix(scheme.size() + authority.size());
+    return std::string(authority);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 class request_reader::parser final : public http::basic_parser<true> {
@@ -48,7 +60,9 @@ class request_reader::parser final : public http::basic_parser<true> {
   void on_request_impl(http::verb, boost_text method, boost_text written, int version, error_code& ec) override {
     asked_.method = text_of(method);
     is_1_1 = version == 11;
-    auto read = read_target(text_of(written));
+    auto path = text_of(written);
+    authority_ = take_authority(path);
+    auto read = authority_ && !path.starts_with('/') ? read_target('/' + std::string(path)) : read_target(path);
     if (!read)
       return refuse(400, "the target is not a path; it must begin with /, with two hexadecimal digits after each %", ec);
     asked_.asks_for = std::move(*read);
@@ -72,7 +86,8 @@ class request_reader::parser final : public http::basic_parser<true> {
         return refuse(417, "100-continue is the only supported expectation", ec);
       is_awaiting_continue = is_1_1;
     }
-    asked_.head.add(std::string(text_of(name)), std::string(text_of(value)));
+    asked_.head.add(std::string(text_of(name)),
+                    known == http::field::host && authority_ ? *authority_ : std::string(text_of(value)));
   }
 
   std::size_t on_body_impl(boost_text body, error_code&) override {
@@ -88,6 +103,7 @@ class request_reader::parser final : public http::basic_parser<true> {
   void on_finish_impl(error_code&) override {}
 
   request& asked_;
+  std::optional<std::string> authority_;  // of a whole URL; it counts in place of Host
 };
 
 request_reader::request_reader() = default;

@@ -152,6 +152,7 @@ admission server::admit(const request& head, bool is_over_tls) {
     admitted.body_bytes_max = one->body_bytes_max(head);
     if (one->is_for_any_site(head)) return admitted;
     admitted.added = sharing_fields(options_.origins, head);
+    one->add_common_fields(admitted.added);
     admitted.refused = check_origin(options_.origins, head, is_over_tls);
     const auto busy = connections_.size() - waiting_.size();
     if (!admitted.refused && busy >= options_.connections_max - options_.connections_max / 8)

@@ -97,6 +97,8 @@ system_test(rolling_restart 120)
 system_test(http_api 120)
 target_sources(system_http_api PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/web_caller.cpp)
 target_link_libraries(system_http_api PRIVATE kahuna_web_api kahuna_system_support)
+system_test(http_retries 120)
+system_test(http_rules 120)
 system_test(etcd 120)
 target_link_libraries(system_etcd PRIVATE kahuna_core_etcd kahuna_json kahuna_system_support)
 system_test(service 60)
@@ -185,8 +187,8 @@ target_compile_definitions(system_client_library PRIVATE
 # measures times, rates or the use of the processor.
 foreach(test
     audit_log backup bad_addresses benchmark_history bucket client_library contract_product contract_table crash damaged_files
-    differential disks_in_turn etcd expiry history_setting limits membership moved_members own_rejoin pause rolling_restart
-    security_certificates security_rights session shell_data transaction_anomaly transaction_fault_points transaction_faults
+    differential disks_in_turn etcd expiry history_setting http_retries http_rules limits membership moved_members own_rejoin pause
+    rolling_restart security_certificates security_rights session shell_data transaction_anomaly transaction_fault_points transaction_faults
     transaction_shell)
   set_tests_properties(system_${test} PROPERTIES RUN_SERIAL FALSE)
 endforeach()

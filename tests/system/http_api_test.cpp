@@ -55,6 +55,7 @@ std::vector<documented_call> documented_calls(const std::string& name) {
 std::string timeless(std::string text) {
   text = std::regex_replace(text, std::regex("\"elapsed_ms\":[0-9.]+"), "\"elapsed_ms\":T");
   text = std::regex_replace(text, std::regex("\"session\":\"[0-9a-f]{16}"), "\"session\":\"S");
+  text = std::regex_replace(text, std::regex("\"age_ms\":[0-9]+"), "\"age_ms\":T");
   text = std::regex_replace(text, std::regex("\"c\":[0-9]+"), "\"c\":C");
   return std::regex_replace(text, std::regex("[0-9]{13,}"), "N");
 }

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::string_view description_path = "/v1/openapi.json";
 constexpr std::string_view login_path = "/v1/login";
+constexpr std::string_view cluster_field = "Kahuna-Cluster";
 // The longest body of a transaction or command, not counting its values, and of all requests without values.
 constexpr std::size_t body_bytes_besides_values = 1 << 20;
 
@@ -57,8 +58,18 @@ std::size_t api_door::body_bytes_max(const request& head) const {
 
 bool api_door::is_for_any_site(const request& head) const { return head.path() == description_path; }
 
+void api_door::add_common_fields(fields& head) const {
+  if (auto own = identity(); !own.empty()) head.add(std::string(cluster_field), std::move(own));
+}
+
 void api_door::serve(std::shared_ptr<exchange> asking) {
   const auto& asked = asking->asked();
+  // The caller may know the identity from before the cluster's time of formation was appended.
+  if (const auto meant = asked.head.find(cluster_field); meant && !identity().starts_with(*meant)) {
+    const error why{errc::invalid_argument,
+                    "this node belongs to another cluster than Kahuna-Cluster names; use another address"};
+    return answer(*asking, 421, object_of(why));
+  }
   auto match = find_route(asked.method, asked.path());
   if (match.found == nullptr) {
     const error why{errc::invalid_argument, "this path accepts " + match.methods};
@@ -91,7 +102,10 @@ void api_door::serve_for(const std::shared_ptr<exchange>& asking, const route_ma
 
 void api_door::serve_as(const std::shared_ptr<exchange>& asking, const route_match& match, std::shared_ptr<asker> by) {
   if (match.found->serve == nullptr) return tell_places(*asking);
-  match.found->serve(std::make_shared<call>(asking, std::string(match.rest), std::move(by), thread_, lasting_));
+  const auto name = asking->asked().asks_for.find("name");
+  if (name && !match.rest.empty())
+    return refuse(*asking, {errc::invalid_argument, "name: the path has a name already; give only one of them"});
+  match.found->serve(std::make_shared<call>(asking, std::string(name.value_or(match.rest)), std::move(by), thread_, lasting_));
 }
 
 void api_door::tell_places(exchange& asking) const {
@@ -100,6 +114,7 @@ void api_door::tell_places(exchange& asking) const {
     for (const auto& place : settings_.places()) items.push_back({{"node", place.node}, {"url", place.url}});
   json::value object;
   object["status"] = "found";
+  if (auto own = identity(); !own.empty()) object["cluster"] = std::move(own);
   object["count"] = items.size();
   object["items"] = std::move(items);
   answer(asking, 200, object);

@@ -36,6 +36,7 @@ struct api_settings {
   std::string certs{};                                // the folder of the node's certificate; empty: the node is open
   std::function<known_users()> users{};               // empty: an open cluster
   std::function<std::vector<node_place>()> places{};  // of all nodes that are known to serve it; may be empty
+  std::function<std::string()> identity{};            // of the cluster, for Kahuna-Cluster; may be empty
   std::optional<single_user> alone{};                 // then `cluster`, `certs` and `users` are not used
   std::uint32_t value_bytes_max = 1 << 20;
 };
@@ -49,10 +50,12 @@ class api_door final : public door {
   bool takes(const request& head) const override;
   std::size_t body_bytes_max(const request& head) const override;
   bool is_for_any_site(const request& head) const override;
+  void add_common_fields(fields& head) const override;
   void serve(std::shared_ptr<exchange> asking) override;
   void drain() override { lasting_->end_all(); }
 
  private:
+  std::string identity() const { return settings_.identity ? settings_.identity() : std::string(); }
   void log_in(const std::shared_ptr<exchange>& asking);
   void serve_for(const std::shared_ptr<exchange>& asking, const route_match& match,
                  const std::optional<messages::act_for>& who);

@@ -81,9 +81,9 @@ json::value object_of(const error& why) {
 
 result<request_identity> identity_in(std::string_view field) {
   const auto wrong = [](std::string_view part) {
-    return invalid(
-        "Kahuna-Request: " + std::string(part) +
-        " is missing or wrong; write client=16 hexadecimal digits, number=1 and, where they apply, floor=, age= and try=");
+    return invalid("Kahuna-Request: " + std::string(part) +
+                   " is missing or wrong; write client=16 hexadecimal digits, number=1 and, where they apply, floor=, age=, "
+                   "try= and since=");
   };
   request_identity identity;
   const auto client = part_of(field, "client");
@@ -107,6 +107,8 @@ result<request_identity> identity_in(std::string_view field) {
     return wrong("age");
   if (!read("try", 1'000'000, [&](std::uint64_t tries) { identity.tries = std::max(1u, static_cast<std::uint32_t>(tries)); }))
     return wrong("try");
+  if (!read("since", unix_ms(timestamp{~std::uint64_t{0}}), [&](std::uint64_t since_ms) { identity.since_ms = since_ms; }))
+    return wrong("since");
   return identity;
 }
 
@@ -212,14 +214,18 @@ bool call::is_refused() {
 // --- the cluster --------------------------------------------------------------------------------------------------
 
 void call::submit(kv::operation op, std::function<void(kv::operation_response)> done) {
-  if (identity_ && (kv::is_write(op) || kv::is_claim(op))) {
-    const auto& [client, number, floor, tries, age] = *identity_;
-    return submit_as({client, number, floor, tries, age}, std::move(op), std::move(done));
-  }
+  if (identity_ && (kv::is_write(op) || kv::is_claim(op)))
+    return submit_as({identity_->client, identity_->number, identity_->floor}, std::move(op), std::move(done));
   cluster().submit(std::move(op), {.timeout = patience_}, here<kv::operation_response>(std::move(done)));
 }
 
-void call::submit_as(const client::request_origin& origin, kv::operation op, std::function<void(kv::operation_response)> done) {
+void call::submit_as(client::request_origin origin, kv::operation op, std::function<void(kv::operation_response)> done) {
+  if (identity_) {
+    // A proxy may send even a first try twice. Partitions record the refusal of a second try, so that no late copy is applied
+    // after it. For a claim that record opens a part of its session, which only the caller can renew: so it decides.
+    origin.tries = std::max(identity_->tries, kv::is_write(op) ? 2u : 1u);
+    origin.age = identity_->age;
+  }
   cluster().submit(std::move(op), {.timeout = patience_, .origin = origin}, here<kv::operation_response>(std::move(done)));
 }
 

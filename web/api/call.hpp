@@ -35,6 +35,7 @@ struct request_identity {
   std::uint64_t floor = 0;
   std::uint32_t tries = 1;
   std::chrono::milliseconds age{0};  // since the first try
+  std::uint64_t since_ms = 0;        // Unix time by the caller's clock, the same in all tries; 0: not given
 
   friend bool operator==(const request_identity&, const request_identity&) = default;
 };
@@ -112,7 +113,8 @@ class call : public std::enable_shared_from_this<call> {
   }
   // Uses the request's own identity if it is a write and has one.
   void submit(kv::operation op, std::function<void(kv::operation_response)> done);
-  void submit_as(const client::request_origin& origin, kv::operation op, std::function<void(kv::operation_response)> done);
+  // Sends a request under this client and number, with the tries and the age of the caller's.
+  void submit_as(client::request_origin origin, kv::operation op, std::function<void(kv::operation_response)> done);
   partition_id partition_of(const std::string& key);
   std::vector<partition_id> partitions();
 

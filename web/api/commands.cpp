@@ -30,8 +30,14 @@ void serve_history(const call_pointer& asking) {
 }
 
 void serve_command(const call_pointer& asking) {
+  if (asking->identity() && asking->identity()->tries > 1)
+    asking->wrong(
+        {errc::invalid_argument,
+         "Kahuna-Request: a repeated command would run twice; find out whether it has run, and send it as a new one"});
+  if (asking->is_refused()) return;
   cli::submit_command(
-      asking->cluster(), asking->with().take_body(), {.self = asking->user(), .keys_max = keys_of_command_max},
+      asking->cluster(), asking->with().take_body(),
+      {.self = asking->user(), .keys_max = keys_of_command_max, .is_read_only = asking->flag("read_only")},
       [asking](const cli::command_reply& reply) {
         const auto status = reply.failure() ? status_of(*reply.failure()) : 200;
         const bool is_text = asking->accepts("text/plain");

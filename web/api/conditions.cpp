@@ -4,6 +4,8 @@
 #include <charconv>
 #include <string_view>
 
+#include "web/answer_head.hpp"
+
 namespace kahuna::web::api {
 
 namespace {
@@ -68,5 +70,15 @@ known_revisions known_revisions_of(const fields& head) {
   }
   return known;
 }
+
+bool has_version(const fields& head, std::int64_t revision, timestamp modified, bool is_ephemeral) {
+  const auto known = known_revisions_of(head);
+  if (known.is_any) return true;
+  if (is_ephemeral || !known.contains(revision)) return false;
+  const auto since = head.find("If-Modified-Since");
+  return !since || *since == modification_date(modified);
+}
+
+std::string modification_date(timestamp modified) { return http_date(static_cast<std::int64_t>(unix_ms(modified) / 1000)); }
 
 }  // namespace kahuna::web::api

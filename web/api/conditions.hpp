@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/errc.hpp"
+#include "core/base/ids.hpp"
 #include "web/request.hpp"
 
 namespace kahuna::web::api {
@@ -35,5 +36,12 @@ struct known_revisions {
 
 // Ignores unknown tags, so the value is sent again.
 known_revisions known_revisions_of(const fields& head);
+
+// Whether a reader has this version of a key, so that 304 is the answer. A forgotten key counts its revisions from 0 again, so
+// the revision alone proves nothing if the key is ephemeral, or if the reader's If-Modified-Since is not this version's time.
+bool has_version(const fields& head, std::int64_t revision, timestamp modified, bool is_ephemeral);
+
+// The value of Last-Modified.
+std::string modification_date(timestamp modified);
 
 }  // namespace kahuna::web::api

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "web/api/routes.hpp"
+#include "web/api/schemas.hpp"
 
 namespace kahuna::web::api {
 
@@ -29,7 +30,7 @@ const std::vector<route_example>& examples() {
       {"GET", "/v1/watch", "-N 'localhost:4871/v1/watch?key=app/limit&state&for=1s'",
        R"({"status":"is","key":"app/limit","value":"10","revision":0,"modified":"117669005913030658"})"
        "\n"
-       R"({"status":"current","modified":"117669005913030658","position":"117669005913030658"})"
+       R"({"status":"current","modified":"117669005913030658","position":"117669005913030658","age_ms":0})"
        "\n"
        R"({"status":"finished","count":0})"
        "\n"},
@@ -63,7 +64,7 @@ const std::vector<route_example>& examples() {
        R"({"op":"count","status":"found","count":2,"elapsed_ms":0.4})"},
       {"GET", "/v1/status", "localhost:4871/v1/status", ""},
       {"GET", "/v1/nodes", "localhost:4871/v1/nodes",
-       R"({"status":"found","count":1,"items":[{"node":"n1","url":"http://127.0.0.1:4871"}]})"},
+       R"({"status":"found","cluster":"bf6148a4265d54c6-068832c4f1","count":1,"items":[{"node":"n1","url":"http://127.0.0.1:4871"}]})"},
       {"POST", "/v1/login", R"(-d '{"user":"ann","password":"correct horse battery"}' https://n1.example:4871/v1/login)",
        R"({"token":"…","until":1763860000123})"},
       {"GET", "/v1/openapi.json", "localhost:4871/v1/openapi.json", ""},
@@ -95,26 +96,6 @@ const std::vector<route>& node_routes() {
   return all;
 }
 
-// A field of a body in JSON.
-struct body_field {
-  std::string_view path;
-  std::string_view name;
-  std::string_view type;
-  std::string_view about;
-};
-constexpr body_field body_fields[] = {
-    {"/v1/transaction", "operations", "array",
-     "objects with op: get, exists, set, delete, extend or add with a key, or require with a lock and its token"},
-    {"/v1/transaction", "commit", "boolean", "false: the transaction continues with the next request"},
-    {"/v1/transaction", "rollback", "boolean", "ends the transaction without changes"},
-    {"/v1/transaction", "transaction", "string", "from the last answer, to continue it"},
-    {"/v1/transaction", "timeout", "string", "how long it may last: at most 10m, 5s by default"},
-    {"/v1/transaction", "locking", "string", "pessimistic or optimistic"},
-    {"/v1/sessions/{session}", "parts", "array", "the `part` of each answer for its keys and locks, to notice a partial loss"},
-    {"/v1/login", "user", "string", "the name of the user"},
-    {"/v1/login", "password", "string", "the user's password"},
-};
-
 json::value schema_of(parameter_kind kind) {
   using enum parameter_kind;
   json::value schema;
@@ -144,7 +125,7 @@ std::vector<parameter> fields_of_head(const route& of) {
   if (is_key && is_read) fields.push_back({"If-None-Match", text, "304 while the key has this revision: \"3\""});
   if (is_key && !is_read) fields.push_back({"If-Match", text, "only if the key has this revision: \"3\"; or *: if it exists"});
   if (is_key && of.method == "PUT") fields.push_back({"If-None-Match", text, "*: only if the key does not exist"});
-  if (!is_read && (is_key || of.path == "/v1/locks/{name}"))
+  if (!is_read && (is_key || of.path == "/v1/locks/{name}" || of.path == "/v1/transaction"))
     fields.push_back(
         {"Kahuna-Request", text, "identifies the request, so that repetitions are applied once: client=…, number=…"});
   return fields;
@@ -163,14 +144,7 @@ json::value body_of(const route& of) {
   if (of.body == body_kind::value)
     return content_of("application/octet-stream", object_with({{"type", "string"}, {"format", "binary"}}));
   if (of.body == body_kind::text) return content_of(text_type, object_with({{"type", "string"}}));
-  auto properties = json::value::object();
-  for (const auto& field : body_fields) {
-    if (field.path != of.path) continue;
-    auto schema = object_with({{"type", field.type}, {"description", field.about}});
-    if (field.type == "array") schema["items"] = json::value::object();
-    properties[std::string(field.name)] = std::move(schema);
-  }
-  return content_of(json_type, object_with({{"type", "object"}, {"properties", std::move(properties)}}));
+  return content_of(json_type, schema_named(body_schema_of(of.path)));
 }
 
 json::value parameters_of(const route& of) {
@@ -225,9 +199,10 @@ json::value answer_of(const route& of, std::string_view status) {
   if (status == "304" || of.method == "HEAD") return answer;
   const auto types = types_of_answer(of);
   for (const auto type : types) {
-    const bool is_object = type == json_type;
-    auto schema = object_with({{"type", is_object ? "object" : "string"}});
-    if (is_object && of.serve != nullptr) schema = object_with({{"$ref", "#/components/schemas/Answer"}});
+    auto schema = object_with({{"type", type == json_type ? "object" : "string"}});
+    const auto name = answer_schema_of(of.method, of.path);
+    // Each line of a watch is a Change.
+    if (!name.empty() && type == types.front()) schema = schema_named(name);
     if (is_done || type == types.front()) answer["content"][std::string(type)] = object_with({{"schema", std::move(schema)}});
   }
   if (const auto* example = example_of(of); is_done && example != nullptr && !example->answer.empty())
@@ -242,8 +217,7 @@ json::value answers_of(const route& of) {
     all[std::string(rest.substr(0, end))] = answer_of(of, rest.substr(0, end));
     rest.remove_prefix(std::min(end + 1, rest.size()));
   }
-  all["default"] = object_with(
-      {{"description", "an error"}, {"content", content_of(json_type, object_with({{"$ref", "#/components/schemas/Error"}}))}});
+  all["default"] = object_with({{"description", "an error"}, {"content", content_of(json_type, schema_named("Error"))}});
   return all;
 }
 
@@ -282,13 +256,6 @@ json::value describe_routes() {
     }
     paths[std::string(one.path)][method] = std::move(operation);
   }
-  const auto string = object_with({{"type", "string"}});
-  const auto answer =
-      object_with({{"type", "object"}, {"properties", object_with({{"status", string}})}, {"required", {"status"}}});
-  const auto error = object_with(
-      {{"type", "object"},
-       {"properties", object_with({{"status", string}, {"code", string}, {"applied", string}, {"message", string}})},
-       {"required", {"status", "code", "applied", "message"}}});
   const auto schemes = object_with({{"token", object_with({{"type", "http"}, {"scheme", "bearer"}})},
                                     {"password", object_with({{"type", "http"}, {"scheme", "basic"}})}});
   auto who = json::value::array();
@@ -300,8 +267,7 @@ json::value describe_routes() {
        {"info", object_with({{"title", "Kahuna"}, {"version", "1"}, {"description", "A distributed key/value store"}})},
        {"security", std::move(who)},
        {"paths", std::move(paths)},
-       {"components",
-        object_with({{"schemas", object_with({{"Answer", answer}, {"Error", error}})}, {"securitySchemes", schemes}})}});
+       {"components", object_with({{"schemas", describe_schemas()}, {"securitySchemes", schemes}})}});
 }
 
 }  // namespace kahuna::web::api

@@ -17,6 +17,17 @@ void put_state(fields& head, std::int64_t revision, timestamp modified, std::uin
   if (expires_at_ms != 0) head.add("Kahuna-Expires", std::to_string(expires_at_ms));
 }
 
+// Adds what caches need besides: they must ask each time, and send the date back with the tag.
+void put_validators(fields& head, timestamp modified) {
+  head.add("Last-Modified", modification_date(modified));
+  head.add("Cache-Control", "no-cache");
+}
+
+template <class Response>
+bool is_known_to(call& asking, const Response& found) {
+  return has_version(asking.asked().head, found.revision, found.modified, asking.space() == kv::durability::ephemeral);
+}
+
 json::value object_about(const call& asking) {
   json::value object;
   json::put_bytes(object, "key", asking.rest());
@@ -77,14 +88,15 @@ void serve_get(const call_pointer& asking) {
     const auto as_object = [&] {
       auto object = object_about(*asking);
       json::put_answer(object, answer);
+      if (answer.is_of_session) object["session"] = true;
       return object;
     };
     if (!answer.is_found) return asking->answer(404, as_object());
     fields head;
     put_state(head, answer.revision, answer.modified, answer.expires_at_ms);
+    put_validators(head, answer.modified);
     head.set_lines("Vary: Accept\r\n");
-    if (known_revisions_of(asking->asked().head).contains(answer.revision))
-      return asking->with().answer(304, std::move(head), "");
+    if (is_known_to(*asking, answer)) return asking->with().answer(304, std::move(head), "");
     if (asking->accepts("application/json")) return asking->answer(200, as_object(), std::move(head));
     // Keeps browsers from guessing the value's type, and from running it.
     head.set_lines(
@@ -102,9 +114,10 @@ void serve_head(const call_pointer& asking) {
   if (asking->is_refused()) return;
   asking->ask(exists, [asking](const kv::exists_response& answer) {
     fields head;
-    if (answer.is_found) put_state(head, answer.revision, answer.modified, answer.expires_at_ms);
-    const bool is_known = answer.is_found && known_revisions_of(asking->asked().head).contains(answer.revision);
-    asking->with().answer(is_known ? 304 : answer.is_found ? 200 : 404, std::move(head), "");
+    if (!answer.is_found) return asking->with().answer(404, std::move(head), "");
+    put_state(head, answer.revision, answer.modified, answer.expires_at_ms);
+    put_validators(head, answer.modified);
+    asking->with().answer(is_known_to(*asking, answer) ? 304 : 200, std::move(head), "");
   });
 }
 

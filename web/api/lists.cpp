@@ -9,6 +9,7 @@
 #include "client/prefix_reading.hpp"
 #include "web/api/list_rows.hpp"
 #include "web/api/services.hpp"
+#include "web/api/tickets.hpp"
 
 namespace kahuna::web::api {
 
@@ -105,9 +106,20 @@ struct listing : std::enable_shared_from_this<listing> {
     next();
   }
 
+  // Kahuna-As-Of lets the caller continue a list that was cut off, or cut by its limit, in the same state.
+  fields head_of(std::string media_type) const {
+    fields head{{"Content-Type", std::move(media_type)}, {"Vary", "Accept"}};
+    const auto moment = bucket != nullptr ? bucket->request.as_of : reading->moment();
+    if (moment != timestamp{})
+      head.add("Kahuna-As-Of", std::to_string(moment.value));
+    else if (bucket != nullptr && bucket->request.space == kv::durability::persistent &&
+             bucket->request.view.visible != timestamp{})
+      head.add("Kahuna-As-Of", to_ticket(bucket->request.view));
+    return head;
+  }
+
   void put(std::string text, std::function<void()> taken) {
-    if (!std::exchange(has_begun, true))
-      asking->with().begin(200, {{"Content-Type", "application/x-ndjson"}, {"Vary", "Accept"}});
+    if (!std::exchange(has_begun, true)) asking->with().begin(200, head_of("application/x-ndjson"));
     asking->with().write(std::move(text), std::move(taken));
   }
 
@@ -124,7 +136,7 @@ struct listing : std::enable_shared_from_this<listing> {
     auto text = json::to_line(end);
     text.pop_back();
     text += ",\"items\":[" + body + (rows.has_more() ? "],\"more\":true}\n" : "]}\n");
-    asking->with().answer(200, {{"Content-Type", "application/json"}, {"Vary", "Accept"}}, std::move(text));
+    asking->with().answer(200, head_of("application/json"), std::move(text));
   }
 
   void fail(const error& why) {
@@ -148,7 +160,9 @@ struct listing : std::enable_shared_from_this<listing> {
 }  // namespace
 
 void serve_list(const call_pointer& asking) {
-  const auto as_of = asking->when("as_of");
+  const bool may_have_view = asking->has("bucket") && asking->space() == kv::durability::persistent;
+  const auto view = may_have_view ? view_in(asking->text("as_of")) : std::nullopt;
+  const auto as_of = view ? moment{} : asking->when("as_of");
   list_form form;
   form.prefix = asking->text("prefix");
   form.after = asking->text("after");
@@ -169,8 +183,12 @@ void serve_list(const call_pointer& asking) {
     if (bucket.ends_with('/')) bucket.pop_back();
     list->bucket = std::make_shared<bucket_pages>();
     list->bucket->asking = asking;
-    list->bucket->request = {
-        .bucket = std::move(bucket), .space = asking->space(), .after = form.after, .limit = wanted, .as_of = as_of.stamp};
+    list->bucket->request = {.bucket = std::move(bucket),
+                             .space = asking->space(),
+                             .after = form.after,
+                             .limit = wanted,
+                             .view = view.value_or(kv::read_view{}),
+                             .as_of = as_of.stamp};
   } else {
     const bool is_after_folder = form.with_folders && form.after.starts_with(form.prefix) &&
                                  form.after.size() > form.prefix.size() && form.after.ends_with('/');

@@ -8,9 +8,9 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
-#include <random>
 #include <utility>
 
+#include "client/machine.hpp"
 #include "core/api/claim_wait.hpp"
 #include "core/api/validation.hpp"
 #include "security/client_number.hpp"
@@ -27,11 +27,6 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds wait_max{50'000};
 constexpr std::int64_t unconfirmed_ms = kv::session_ttl_ms_default;
-
-std::uint64_t draw_number() {
-  static std::random_device device;
-  return std::max<std::uint64_t>(1, (static_cast<std::uint64_t>(device()) << 32) | device());
-}
 
 void answer_lock(call& asking, int status, cli::outcome what, const std::string& part = {}) {
   auto object = json_of_outcome(std::move(what), {}, asking.rest());
@@ -75,24 +70,30 @@ struct claiming : std::enable_shared_from_this<claiming> {
     asking->ask(request, [self = shared_from_this()](kv::claim_response answer) {
       if (self->has_left || self->has_stopped) return;
       if (answer.is_locked) return self->locked(answer);
-      if (self->asking->thread().now() < self->deadline) return self->ask();
-      self->answer_busy(std::move(answer.holders));
+      // A refusal that its session has recorded is final.
+      if (answer.opened == timestamp{} && self->asking->thread().now() < self->deadline) return self->ask();
+      self->answer_busy(std::move(answer));
     });
   }
 
-  void answer_busy(std::vector<kv::lock_holder> holders) {
-    if (!holders.empty()) return answer_lock(*asking, 423, cli::busy_answer{std::move(holders)});
+  // Returns the session's part that the caller has to renew; "": none.
+  std::string part_of(const kv::claim_response& answer) const {
+    if (is_timed() || answer.opened == timestamp{}) return {};
+    return to_ticket(session_part{asking->partition_of(asking->rest()), answer.opened});
+  }
+
+  void answer_busy(kv::claim_response answer) {
+    auto part = part_of(answer);
+    if (!answer.holders.empty()) return answer_lock(*asking, 423, cli::busy_answer{std::move(answer.holders)}, part);
     // The refusal of a claim that has waited does not name the holders.
-    asking->ask(kv::holders_request{request.key}, [self = shared_from_this()](kv::holders_response now) {
-      answer_lock(*self->asking, 423, cli::busy_answer{std::move(now.holders)});
-    });
+    asking->ask(kv::holders_request{request.key},
+                [self = shared_from_this(), part = std::move(part)](kv::holders_response now) {
+                  answer_lock(*self->asking, 423, cli::busy_answer{std::move(now.holders)}, part);
+                });
   }
 
   void locked(const kv::claim_response& answer) {
-    if (!is_timed()) {
-      const session_part part{asking->partition_of(asking->rest()), answer.opened};
-      return answer_lock(*asking, 200, cli::locked_answer{answer.token, {}}, to_ticket(part));
-    }
+    if (!is_timed()) return answer_lock(*asking, 200, cli::locked_answer{answer.token, {}}, part_of(answer));
     if (expires.count() <= unconfirmed_ms) return answer_lock(*asking, 200, cli::locked_answer{answer.token, {}});
     asking->ask(
         kv::relock_request{request.key, answer.token, expires.count()},
@@ -144,13 +145,13 @@ void serve_lock(const call_pointer& asking) {
     if (!session) return asking->fail(session.error());
     request.session = *session;
     // Random numbers are far above counted ones.
-    request.number = identity ? identity->number : draw_number() | (std::uint64_t{1} << 63);
+    request.number = identity ? identity->number : client::random_number() | (std::uint64_t{1} << 63);
     request.floor = identity ? identity->floor : 0;
   } else {
     request.expires_ms = claim->expires.count() <= kv::expires_ms_max ? std::min(claim->expires.count(), unconfirmed_ms)
                                                                       : claim->expires.count();
-    const auto number =
-        identity ? security::client_number("lock " + std::to_string(identity->number), identity->client) : draw_number();
+    const auto number = identity ? security::client_number("lock " + std::to_string(identity->number), identity->client)
+                                 : client::random_number();
     request.session = {number, kv::session_ttl_ms_default, {}};
     request.number = request.floor = 1;
   }

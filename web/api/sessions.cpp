@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <random>
 #include <utility>
 #include <vector>
 
+#include "client/machine.hpp"
 #include "json/elements.hpp"
 #include "web/api/answers.hpp"
 #include "web/api/services.hpp"
@@ -75,13 +75,11 @@ std::optional<kv::session_reference> named_session(call& asking) {
 }  // namespace
 
 void serve_new_session(const call_pointer& asking) {
-  static std::random_device device;
   const auto ttl = asking->time("ttl", std::chrono::milliseconds(kv::session_ttl_ms_default));
   if (ttl.count() < kv::session_ttl_ms_min || ttl.count() > kv::session_ttl_ms_max)
     asking->wrong({errc::invalid_argument, "ttl: expected 1s to 10m"});
   if (asking->is_refused()) return;
-  const auto number = std::max<std::uint64_t>(1, (static_cast<std::uint64_t>(device()) << 32) | device());
-  asking->answer(200, session_object("open", {number, static_cast<std::uint32_t>(ttl.count()), {}}));
+  asking->answer(200, session_object("open", {client::random_number(), static_cast<std::uint32_t>(ttl.count()), {}}));
 }
 
 void serve_renewal(const call_pointer& asking) {

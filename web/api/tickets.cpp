@@ -134,6 +134,18 @@ result<std::vector<client::watch_position>> positions_in(std::string_view ticket
   return positions;
 }
 
+std::string to_ticket(const kv::read_view& view) {
+  return std::to_string(view.visible.value) + '-' + std::to_string(view.judged_ms);
+}
+
+std::optional<kv::read_view> view_in(std::string_view ticket) {
+  const auto [stamp, time] = halves_of(ticket);
+  const auto visible = number_in<std::uint64_t>(stamp), judged_ms = number_in<std::uint64_t>(time);
+  // A year and a month are no view.
+  if (!visible || !judged_ms || kv::moment_of(*visible).value != *visible) return std::nullopt;
+  return kv::read_view{timestamp{*visible}, *judged_ms};
+}
+
 std::string to_ticket(const open_transaction& transaction) { return to_base64url(messages::encode(transaction)); }
 
 result<open_transaction> transaction_in(std::string_view ticket) {

@@ -3,6 +3,7 @@
 //   session      5f2c9a0be1d7c344-30000      its number, and its TTL in ms
 //   part         3-117669005913030658        of a session: the partition, and when it was opened there
 //   position     117669005913030658          of a watch; several, or of several partitions: see position_ticket
+//   view         117669005913030658-1795486540  of a bucket's list: the stamp that it sees, and the Unix ms for expiries
 //   transaction  base64url of what the next step needs
 #pragma once
 
@@ -37,6 +38,10 @@ result<session_part> part_in(std::string_view ticket);
 std::string to_ticket(const std::vector<client::watch_position>& positions);
 // `watches`: how many are expected. A single moment counts for all.
 result<std::vector<client::watch_position>> positions_in(std::string_view ticket, std::size_t watches);
+
+std::string to_ticket(const kv::read_view& view);
+// nullopt: it is none, but perhaps a moment.
+std::optional<kv::read_view> view_in(std::string_view ticket);
 
 // A transaction that stays open between two requests.
 struct open_transaction {

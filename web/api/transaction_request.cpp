@@ -1,7 +1,9 @@
 #include "web/api/transaction_request.hpp"
 
+#include <limits>
 #include <utility>
 
+#include "core/api/request_digest.hpp"
 #include "core/api/validation.hpp"
 #include "json/answers.hpp"
 #include "web/api/json_fields.hpp"
@@ -64,6 +66,21 @@ kv::step_operation read_keyed(json_fields& fields, const std::string& op) {
   return add;
 }
 
+bucket_reading read_bucket(json_fields& fields) {
+  fields.allow({"op", "bucket", "bucket_base64", "ephemeral", "after", "after_base64", "limit", "page"});
+  auto bucket = fields.bytes("bucket");
+  if (!bucket) fields.wrong("bucket is missing");
+  if (bucket && bucket->ends_with('/')) bucket->pop_back();
+  const auto limit = fields.number("limit");
+  if (limit && (*limit < 1 || *limit > std::numeric_limits<std::uint32_t>::max()))
+    fields.wrong("limit: expected 1 to 4294967295");
+  return {{.bucket = std::move(bucket).value_or(""),
+           .space = fields.flag("ephemeral") ? kv::durability::ephemeral : kv::durability::persistent,
+           .after = fields.bytes("after").value_or(""),
+           .limit = static_cast<std::uint32_t>(limit.value_or(0))},
+          fields.flag("page")};
+}
+
 result<transaction_order::operation> read_operation(std::string_view text, std::size_t place) {
   json_fields fields(text, "operation " + std::to_string(place));
   const auto op = fields.text("op");
@@ -77,8 +94,11 @@ result<transaction_order::operation> read_operation(std::string_view text, std::
     read = std::move(require);
   } else if (op == "get" || op == "exists" || op == "set" || op == "delete" || op == "extend" || op == "add") {
     read = read_keyed(fields, op);
+  } else if (op == "get by bucket") {
+    read = read_bucket(fields);
   } else {
-    fields.wrong("op: expected get, exists, set, delete, extend, add or require, found " + (op.empty() ? "nothing" : op));
+    fields.wrong("op: expected get, get by bucket, exists, set, delete, extend, add or require, found " +
+                 (op.empty() ? "nothing" : op));
   }
   if (fields.failure()) return *fields.failure();
   return read;
@@ -133,6 +153,11 @@ std::vector<kv::transaction_step> steps_of(const std::vector<transaction_order::
       steps.emplace_back(*require);
       continue;
     }
+    if (const auto* reading = std::get_if<bucket_reading>(&operation)) {
+      flush();
+      steps.emplace_back(reading->first_page);
+      continue;
+    }
     const auto& keyed = std::get<kv::step_operation>(operation);
     const auto more = kv::payload_bytes(std::vector<kv::step_operation>{keyed});
     if (together.operations.size() == kv::operations_max || (bytes != 0 && bytes + more > kv::step_bytes_above_values)) flush();
@@ -143,20 +168,37 @@ std::vector<kv::transaction_step> steps_of(const std::vector<transaction_order::
   return steps;
 }
 
-json::value object_of(const transaction_order::operation& asked, const kv::step_answer* answer) {
+std::uint64_t digest_of(const transaction_order& order) {
+  std::uint64_t digest = order.goes_on ? order.goes_on->heard : 0;
+  for (auto& step : steps_of(order.operations))
+    digest = (digest << 32) | kv::digest_of(kv::transaction_request{{}, 1, digest, std::move(step)});
+  return digest;
+}
+
+json::value result_of(const kv::step_operation& asked, const kv::step_answer& answer) {
   json::value object;
-  if (const auto* require = std::get_if<kv::require_request>(&asked)) {
-    json::put_bytes(object, "name", kv::lock_name(require->key));
-    object["status"] = "required";
-    return object;
-  }
-  std::visit([&](const auto& request) { json::put_bytes(object, "key", request.key); }, std::get<kv::step_operation>(asked));
-  if (answer != nullptr)
-    std::visit(
-        [&](const auto& given) {
-          if constexpr (!std::is_same_v<std::decay_t<decltype(given)>, kv::lock_response>) json::put_answer(object, given);
-        },
-        *answer);
+  std::visit([&](const auto& request) { json::put_bytes(object, "key", request.key); }, asked);
+  std::visit(
+      [&](const auto& given) {
+        if constexpr (!std::is_same_v<std::decay_t<decltype(given)>, kv::lock_response>) json::put_answer(object, given);
+      },
+      answer);
+  return object;
+}
+
+json::value result_of(const kv::require_request& asked) {
+  json::value object;
+  json::put_bytes(object, "name", kv::lock_name(asked.key));
+  object["status"] = "required";
+  return object;
+}
+
+json::value result_of(const bucket_reading& asked, const kv::list_response& list) {
+  json::value object;
+  json::put_bytes(object, "bucket", asked.first_page.bucket);
+  const bool has_more = !list.continue_after.empty();
+  json::put_list(object, list.items, has_more, json::item_values::shown);
+  if (has_more) json::put_bytes(object, "continue_after", list.continue_after);
   return object;
 }
 

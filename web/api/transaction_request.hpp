@@ -16,9 +16,15 @@
 
 namespace kahuna::web::api {
 
+struct bucket_reading {
+  kv::get_by_bucket_request first_page;
+  bool is_one_page = false;
+};
+
 struct transaction_order {
-  // In written order. Each required lock is a step of its own; all operations between two of them form one step.
-  using operation = std::variant<kv::step_operation, kv::require_request>;
+  // In written order. Each required lock and each page of a bucket is a step of its own; the operations between two of them
+  // form one step.
+  using operation = std::variant<kv::step_operation, kv::require_request, bucket_reading>;
   std::vector<operation> operations{};
   std::optional<open_transaction> goes_on{};  // continues this one of an earlier request
   kv::locking_mode locking = kv::locking_mode::pessimistic;
@@ -30,10 +36,16 @@ struct transaction_order {
 // Error: invalid_argument.
 result<transaction_order> read_transaction_order(std::string_view body);
 
+// Of a bucket only the first page is among them.
 std::vector<kv::transaction_step> steps_of(const std::vector<transaction_order::operation>& operations);
 
-// With the key's name.
-json::value object_of(const transaction_order::operation& asked, const kv::step_answer* answer);
+// Tells a retry of the request from a different request.
+std::uint64_t digest_of(const transaction_order& order);
+
+// The results of operations, each with the name of its key, lock or bucket.
+json::value result_of(const kv::step_operation& asked, const kv::step_answer& answer);
+json::value result_of(const kv::require_request& asked);
+json::value result_of(const bucket_reading& asked, const kv::list_response& list);
 
 // Whether a write was not done, so that the transaction must not commit. Deleting an absent key counts as done.
 bool is_refused(const kv::step_answer& answer);

@@ -2,15 +2,25 @@
 //
 // Sends the same requests to the transaction's anchor as the client library (client/transaction.cpp). The caller gets the state
 // for the next step as a string, and sends it back to any node.
+//
+// A request that has operations, commits, and carries Kahuna-Request may run many times, also at several nodes at once. Each
+// run ends by offering its answer to the anchor as a receipt, under the same identity: with its writes if it succeeded, and
+// alone if it failed. The anchor takes the first offer, and gives that receipt to all later ones (docs/transactions.md).
 #include <algorithm>
+#include <deque>
+#include <iterator>
 #include <memory>
-#include <random>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "client/machine.hpp"
 #include "core/api/answer_digest.hpp"
+#include "core/api/request_digest.hpp"
 #include "json/answers.hpp"
+#include "security/client_number.hpp"
 #include "shell/moment.hpp"
+#include "web/api/receipts.hpp"
 #include "web/api/services.hpp"
 #include "web/api/transaction_request.hpp"
 
@@ -18,10 +28,9 @@ namespace kahuna::web::api {
 
 namespace {
 
-std::uint64_t draw() {
-  static std::random_device device;
-  return std::max<std::uint64_t>(1, (static_cast<std::uint64_t>(device()) << 32) | device());
-}
+constexpr std::size_t results_bytes_max = 64 << 20;
+// The number of each commit with a receipt. It is above those of all steps.
+constexpr std::uint64_t receipt_sequence = std::uint64_t{1} << 32;
 
 std::string_view first_key_of(const kv::transaction_step& step) {
   std::string_view first;
@@ -31,99 +40,200 @@ std::string_view first_key_of(const kv::transaction_step& step) {
   return kv::is_lock_key(first) ? kv::lock_name(first) : first;
 }
 
+// Transaction numbers are below 2^63.
+std::uint64_t random_transaction_number() { return client::random_number() >> 1; }
+
+// A transaction continues only for the client that began it; here each transaction has a client number of its own.
+txn::transaction_id id_for(const std::optional<request_identity>& identity, bool has_receipt) {
+  if (!identity || (!has_receipt && identity->since_ms == 0)) return {timestamp_at(unix_now_ms()), client::random_number(), 1};
+  const auto owner = security::client_number("transaction " + std::to_string(identity->number), identity->client);
+  // Every try names the same transaction, so that a lost answer leaves none that holds locks.
+  if (!has_receipt) return {timestamp_at(identity->since_ms), owner, 1};
+  // Each try counts as older than the one before, whose node may have died: it need not wait for that one's locks.
+  const auto since_ms =
+      identity->since_ms != 0 ? identity->since_ms : unix_now_ms() - static_cast<std::uint64_t>(identity->age.count());
+  const auto earlier_ms = std::min<std::uint64_t>(since_ms, std::uint64_t{identity->tries - 1} * 1000);
+  return {timestamp_at(since_ms - earlier_ms), owner, random_transaction_number()};
+}
+
+// Whether the caller may send the same request again, and get another answer.
+bool is_passing(errc code) { return code == errc::unavailable || code == errc::overloaded || is_outcome_unknown(code); }
+
 struct transacting : std::enable_shared_from_this<transacting> {
+  using taker = std::function<void(const kv::operation_response&)>;
+
   transacting(call_pointer by, transaction_order wanted)
-      : asking(std::move(by)), order(std::move(wanted)), steps(steps_of(order.operations)) {
+      : asking(std::move(by)),
+        order(std::move(wanted)),
+        has_receipt(asking->identity() && order.is_commit && !order.is_rollback && !order.operations.empty()) {
+    std::ranges::move(steps_of(order.operations), std::back_inserter(steps));
+    if (has_receipt) digest = digest_of(order);
     if (order.goes_on) {
       open = *order.goes_on;
       return;
     }
-    open.header.id = {timestamp_at(unix_now_ms()), draw(), 1};
+    open.header.id = id_for(asking->identity(), has_receipt);
     open.header.locking = order.locking;
     open.header.timeout_ms = static_cast<std::uint32_t>(order.timeout.count());
   }
 
+  // --- steps
+
   void go_on() {
-    if (next < steps.size())
-      return ask(steps[next++], [self = shared_from_this()](const kv::operation_response& response) { self->take(response); });
-    if (order.is_rollback) return end(kv::rollback_step{});
-    if (!order.is_commit) return answer("open");
-    const auto refused =
-        std::find_if(answers.begin(), answers.end(), [](const kv::step_answer& one) { return is_refused(one); });
-    refused == answers.end() ? end(kv::commit_step{}) : end(kv::rollback_step{});
+    if (!steps.empty())
+      return ask(steps.front(), [self = shared_from_this()](const kv::operation_response& response) { self->take(response); });
+    if (order.is_rollback) return end(kv::rollback_step{}, "rolled back");
+    if (!order.is_commit) return asking->answer(200, object_saying("open"));
+    if (!has_receipt) return refused ? end(kv::rollback_step{}, "not committed") : end(kv::commit_step{}, "committed");
+    refused ? record_failure(412, object_saying("not committed")) : offer(200, object_saying("committed"));
   }
 
-  void ask(const kv::transaction_step& step, std::function<void(const kv::operation_response&)> then) {
-    if (!std::exchange(open.is_begun, true)) open.header.anchor = asking->partition_of(std::string(first_key_of(step)));
-    auto taken = [self = shared_from_this(), then = std::move(then)](const kv::operation_response& response) {
-      const auto* failure = std::get_if<error>(&response);
-      // The anchor refused the step.
-      if (failure == nullptr || failure->code != errc::invalid_argument) {
-        ++self->open.steps;
-        self->open.heard = kv::digest_of(self->open.heard, response);
-      }
-      then(response);
-    };
-    // A transaction continues only for the client that began it; here each transaction has a client number of its own.
-    const client::request_origin owner{open.header.id.client, open.steps + 1, open.steps + 1};
-    asking->submit_as(owner, kv::transaction_request{open.header, open.steps + 1, open.heard, step}, std::move(taken));
+  void ask(const kv::transaction_step& step, taker then) {
+    if (!std::exchange(open.is_begun, true)) {
+      const auto* list = std::get_if<kv::get_by_bucket_request>(&step);
+      open.header.anchor = asking->partition_of(list != nullptr ? list->bucket + "/k" : std::string(first_key_of(step)));
+    }
+    const std::uint64_t number = open.steps + 1;
+    const auto sequence = std::holds_alternative<kv::commit_with_receipt>(step) ? receipt_sequence : number;
+    asking->submit_as({open.header.id.client, sequence, number},
+                      kv::transaction_request{open.header, open.steps + 1, open.heard, step}, std::move(then));
   }
 
   void take(const kv::operation_response& response) {
-    if (const auto* failure = std::get_if<error>(&response)) return fail(*failure);
+    const auto step = std::move(steps.front());
+    steps.pop_front();
+    if (const auto* failure = std::get_if<error>(&response)) return split(step, *failure) ? go_on() : fail(*failure);
+    ++open.steps;
+    open.heard = kv::digest_of(open.heard, response);
+    results_bytes += kv::payload_bytes(response);
+    if (results_bytes > results_bytes_max)
+      return fail({errc::invalid_argument, "the results are longer than 64 MiB; read less in one request"});
     if (const auto* several = std::get_if<kv::several_response>(&response))
-      answers.insert(answers.end(), several->answers.begin(), several->answers.end());
+      take_answers(several->answers);
+    else if (const auto* page = std::get_if<kv::list_response>(&response))
+      take_page(*page);
+    else if (const auto* require = std::get_if<kv::require_request>(&step))
+      results.push_back(result_of(*require));
     go_on();
   }
 
-  // After an invalid step, a transaction from an earlier request stays open, as in the shell.
-  void fail(const error& why) {
+  // Replaces a step that has read too much, and so was not taken, by its two halves. False: the failure has another cause.
+  bool split(const kv::transaction_step& step, const error& why) {
+    const auto* several = std::get_if<kv::several_step>(&step);
+    if (several == nullptr || several->operations.size() < 2 || !why.message.starts_with(kv::step_reads_too_much)) return false;
+    const auto& all = several->operations;
+    const auto middle = all.begin() + static_cast<std::ptrdiff_t>(all.size() / 2);
+    steps.emplace_front(kv::several_step{{middle, all.end()}});
+    steps.emplace_front(kv::several_step{{all.begin(), middle}});
+    return true;
+  }
+
+  void take_answers(const std::vector<kv::step_answer>& answers) {
+    for (const auto& answer : answers) {
+      if (!refused && is_refused(answer)) refused = results.size();
+      results.push_back(result_of(std::get<kv::step_operation>(order.operations.at(results.size())), answer));
+    }
+  }
+
+  void take_page(const kv::list_response& page) {
+    const auto& reading = std::get<bucket_reading>(order.operations.at(results.size()));
+    list.items.insert(list.items.end(), page.items.begin(), page.items.end());
+    list.continue_after = page.continue_after;
+    auto next = reading.first_page;
+    if (reading.is_one_page || page.continue_after.empty() || (next.limit != 0 && list.items.size() >= next.limit))
+      return results.push_back(result_of(reading, std::exchange(list, {})));
+    next.after = page.continue_after;
+    next.view = page.view;
+    if (next.limit != 0) next.limit -= static_cast<std::uint32_t>(list.items.size());
+    steps.emplace_front(std::move(next));
+  }
+
+  // --- the end
+
+  void fail(error why) {
+    if (has_receipt && !is_passing(why.code)) {
+      // Another try has overtaken this one, and the two can't both go on.
+      if (why == kv::outdated_step()) why = {errc::aborted, "another request has continued the transaction; begin it again"};
+      return record_failure(status_of(why.code), object_of(why));
+    }
+    // After an invalid step, a transaction from an earlier request stays open, as in the shell: unless this request has taken
+    // other steps, since the caller's string is outdated then. A late copy of a first request must not end its transaction.
     const bool is_over = why.code != errc::invalid_argument && why.code != errc::data_corrupted;
-    if (!is_over && (order.is_commit || !order.goes_on)) roll_back();
+    const bool is_copy = why == kv::outdated_step() || why == kv::reused_step();
+    const bool is_resumable = order.goes_on && order.goes_on->steps == open.steps;
+    if (!is_over && (order.is_commit || (!is_resumable && !is_copy))) roll_back();
     asking->fail(why);
   }
 
   void roll_back() {
-    if (open.is_begun) ask(kv::rollback_step{}, [](const kv::operation_response&) {});
+    ask(kv::rollback_step{}, [](const kv::operation_response&) {});
   }
 
-  void end(const kv::transaction_step& last) {
-    const bool is_commit = kv::is_commit(last);
-    if (!open.is_begun) return answer(is_commit ? "committed" : "rolled back");
-    ask(last, [self = shared_from_this(), is_commit](const kv::operation_response& response) {
+  void end(const kv::transaction_step& last, std::string_view status) {
+    if (!open.is_begun) return asking->answer(200, object_saying(status));
+    ask(last, [self = shared_from_this(), status](const kv::operation_response& response) {
       if (const auto* failure = std::get_if<error>(&response)) return self->asking->fail(*failure);
-      if (const auto* committed = std::get_if<kv::commit_response>(&response)) self->modified = committed->modified;
-      self->answer(is_commit ? "committed" : self->order.is_rollback ? "rolled back" : "not committed");
+      const auto* committed = std::get_if<kv::commit_response>(&response);
+      self->answer(status == "not committed" ? 412 : 200, self->object_saying(status),
+                   committed != nullptr ? committed->modified : timestamp{});
     });
   }
 
-  void answer(std::string_view status) {
+  // Another try may have committed, or may be about to. So the failure is offered too, by a transaction without operations.
+  void record_failure(int status, json::value object) {
+    roll_back();
+    open.header.id.number = random_transaction_number();
+    open.header.timeout_ms = kv::transaction_timeout_ms_default;
+    open.steps = 0;
+    open.heard = 0;
+    offer(status, std::move(object));
+  }
+
+  void offer(int status, json::value object) {
+    const auto run = client::random_number();
+    const kv::commit_with_receipt commit{make_receipt(digest, run, status, object)};
+    ask(commit, [self = shared_from_this(), run, status, object = std::move(object)](const kv::operation_response& response) {
+      const auto committed = client::answer_as<kv::commit_response>(response);
+      if (!committed) return self->asking->fail(committed.error());
+      if (committed->receipt.empty()) return self->answer(status, object, committed->modified);
+      const auto first = receipt_in(committed->receipt.view());
+      if (!first) return self->asking->fail(first.error());
+      if (first->run == run) return self->answer(status, object, committed->modified);
+      if (first->request != self->digest) return self->asking->fail(kv::reused_number());
+      self->answer(static_cast<int>(first->status), json::value::parse(first->answer), committed->modified);
+    });
+  }
+
+  // Takes the results.
+  json::value object_saying(std::string_view status) {
     json::value object;
     object["status"] = status;
-    if (modified != timestamp{}) json::put_modified(object, modified);
-    auto results = json::value::array();
-    std::optional<std::size_t> refused;
-    std::size_t answered = 0;
-    for (std::size_t i = 0; i < order.operations.size(); ++i) {
-      const bool is_keyed = std::holds_alternative<kv::step_operation>(order.operations[i]);
-      const auto* given = is_keyed && answered < answers.size() ? &answers[answered++] : nullptr;
-      if (given != nullptr && !refused && is_refused(*given)) refused = i;
-      results.push_back(object_of(order.operations[i], given));
-    }
-    const bool is_refusal = status == "not committed";
-    if (is_refusal) object["refused"] = refused.value_or(0);
+    if (status == "not committed") object["refused"] = *refused;
     if (status == "open") object["transaction"] = to_ticket(open);
     object["results"] = std::move(results);
-    asking->answer(is_refusal ? 412 : 200, object);
+    return object;
+  }
+
+  // The commit timestamp follows the status.
+  void answer(int status, json::value object, timestamp modified) {
+    if (status != 200 || modified == timestamp{}) return asking->answer(status, object);
+    json::value stamped;
+    stamped["status"] = nullptr;
+    json::put_modified(stamped, modified);
+    for (auto& [name, field] : object.items()) stamped[name] = std::move(field);
+    asking->answer(status, stamped);
   }
 
   call_pointer asking;
   const transaction_order order;
-  const std::vector<kv::transaction_step> steps;
-  std::size_t next = 0;
+  const bool has_receipt;
+  std::uint64_t digest = 0;                // of the order, if it has a receipt
+  std::deque<kv::transaction_step> steps;  // not answered yet
   open_transaction open;
-  std::vector<kv::step_answer> answers;  // to operations on keys
-  timestamp modified{};
+  json::value results = json::value::array();  // one for each operation so far
+  std::size_t results_bytes = 0;
+  kv::list_response list;              // the pages so far of the bucket that is being read
+  std::optional<std::size_t> refused;  // the place of the first write that was not done
 };
 
 }  // namespace

@@ -1,12 +1,17 @@
 // Reports changes as they happen: GET /v1/watch.
 //
 // A stream has one or more watches of the client library, each with a cli::watch_report. Asks for the next pages once the
-// caller has taken the last ones. The position has a moment for each watch, from which any node can continue.
+// caller has taken the last ones. The position has a moment for each watch, from which any node can continue. It is sent
+// at the beginning, with the last change of each batch, and with each heartbeat.
+#include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "client/watch_core.hpp"
 #include "shell/watch_command.hpp"
 #include "web/api/answers.hpp"
 #include "web/api/services.hpp"
@@ -19,9 +24,12 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::size_t watches_max = 16;
-constexpr milliseconds look_period{1000};
+constexpr milliseconds look_period_max{1000};
+constexpr milliseconds heartbeat_min{500};
 // After a longer silence, callers consider the connection dead.
-constexpr milliseconds silence_max{10'000};
+constexpr milliseconds heartbeat_max{10'000};
+// How late a leader's answer may be before the watch counts as waiting.
+constexpr milliseconds answer_delay_max{1500};
 
 std::optional<kv::watched_kind> kind_of(std::string_view parameter) {
   if (parameter == "key") return kv::watched_kind::key;
@@ -31,24 +39,44 @@ std::optional<kv::watched_kind> kind_of(std::string_view parameter) {
   return std::nullopt;
 }
 
+// `heartbeat`: 0 for the library's own.
+client::watch_query stream_query_of(const kv::watch_command& wanted, milliseconds heartbeat) {
+  auto query = cli::query_of(wanted);
+  query.with_beginning = true;
+  query.heartbeat = heartbeat;
+  return query;
+}
+
 struct watched {
-  watched(kv::watch_command what, client::client& cluster)
-      : wanted(std::move(what)), report(wanted), reading(cluster.watch(cli::query_of(wanted))), position(wanted.from) {}
+  watched(kv::watch_command what, milliseconds heartbeat, client::client& cluster)
+      : wanted(std::move(what)),
+        report(wanted),
+        reading(cluster.watch(stream_query_of(wanted, heartbeat))),
+        position(wanted.from) {}
 
   kv::watch_command wanted;
   cli::watch_report report;
   client::watch reading;
-  timestamp position;     // everything up to it was reported; 0: nothing yet
+  timestamp position;  // everything up to it was reported; 0: nothing yet
+  std::optional<std::chrono::steady_clock::time_point> complete_at;
   bool is_asked = false;  // for the next page
+  bool has_begun = false;
+  // The next page is on its way from the client's thread to the server's. The watch's own position is past it already.
+  std::shared_ptr<std::atomic<bool>> is_page_coming = std::make_shared<std::atomic<bool>>(false);
 };
 
 struct watch_stream : std::enable_shared_from_this<watch_stream> {
-  watch_stream(call_pointer by, std::uint64_t changes_max, milliseconds longest)
+  watch_stream(call_pointer by, std::uint64_t changes_max, milliseconds longest, milliseconds wanted_heartbeat)
       : asking(std::move(by)),
         limit(changes_max),
         for_time(longest),
+        heartbeat(wanted_heartbeat),
         is_events(asking->accepts("text/event-stream")),
         began(asking->thread().now()) {}
+
+  void add(kv::watch_command wanted) {
+    all.push_back(std::make_unique<watched>(std::move(wanted), heartbeat, asking->cluster()));
+  }
 
   milliseconds now() const { return std::chrono::duration_cast<milliseconds>(asking->thread().now() - began); }
 
@@ -64,15 +92,18 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   void read(std::size_t number) {
     if (is_over || std::exchange(all[number]->is_asked, true)) return;
     // Callbacks run while the watch is locked, so it can't be ended there.
-    all[number]->reading.submit_next([self = shared_from_this(), number](result<client::watch_batch> batch) {
-      self->asking->thread().post([self, number, batch = std::move(batch)]() mutable {
-        self->all[number]->is_asked = false;
-        if (self->is_over) return;
-        if (batch) return self->tell(number, std::move(*batch), true);
-        if (batch.error().code == errc::history_collected && self->is_state_wanted) return self->begin_anew(number);
-        self->fail(batch.error());
-      });
-    });
+    all[number]->reading.submit_next(
+        [self = shared_from_this(), number, is_coming = all[number]->is_page_coming](result<client::watch_batch> batch) {
+          *is_coming = true;
+          self->asking->thread().post([self, number, batch = std::move(batch)]() mutable {
+            self->all[number]->is_asked = false;
+            *self->all[number]->is_page_coming = false;
+            if (self->is_over) return;
+            if (batch) return self->tell(number, std::move(*batch), true);
+            if (batch.error().code == errc::history_collected && self->is_state_wanted) return self->begin_anew(number);
+            self->fail(batch.error());
+          });
+        });
   }
 
   // The changes since its position are no longer known: the state replaces them.
@@ -80,8 +111,8 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     auto wanted = all[number]->wanted;
     wanted.from = {};
     wanted.with_state = true;
-    all[number] = std::make_unique<watched>(std::move(wanted), asking->cluster());
-    write(text_of(number, cli::reset_answer{}), [self = shared_from_this(), number] { self->read(number); });
+    all[number] = std::make_unique<watched>(std::move(wanted), heartbeat, asking->cluster());
+    write(text_of(number, cli::reset_answer{}, false), [self = shared_from_this(), number] { self->read(number); });
   }
 
   // `is_page`: ask for the next page afterwards.
@@ -89,12 +120,17 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     auto& from = *all[number];
     const auto upto = batch.position.stamps.empty() ? timestamp{} : batch.position.moment();
     if (batch.is_reset) from.position = {};
+    from.complete_at = batch.complete_at;
+    from.has_begun = from.has_begun || (is_page && upto != timestamp{});
+    const auto changes_came = batch.changes.size() + (batch.is_reset ? 1 : 0);
+    auto outcomes = from.report.take(std::move(batch), now());
+    // The limit may have cut the batch.
+    const bool is_whole = upto != timestamp{} && outcomes.size() >= changes_came;
+    if (is_whole) from.position = upto;
     std::string lines;
-    for (auto& line : from.report.take(std::move(batch), now())) {
-      if (const auto* current = std::get_if<cli::current_answer>(&line)) from.position = current->upto;
-      lines += text_of(number, std::move(line));
-    }
-    if (upto != timestamp{}) from.position = upto;
+    for (auto& line : outcomes) lines += text_of(number, std::move(line), is_whole && &line == &outcomes.back());
+    const bool have_all_begun = std::ranges::all_of(all, [](const auto& one) { return one->has_begun; });
+    if (!is_beginning_told && have_all_begun && !is_at_limit()) lines += sign_of_life();
     const auto go_on = [self = shared_from_this(), number, is_page] {
       if (is_page) self->read(number);
     };
@@ -105,20 +141,35 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     if (is_at_end()) finish();
   }
 
-  std::string text_of(std::size_t number, cli::outcome line) {
+  // `is_last`: of a whole batch, so that the position holds after this line.
+  std::string text_of(std::size_t number, cli::outcome line, bool is_last) {
     const bool is_current = std::holds_alternative<cli::current_answer>(line);
     const auto& wanted = all[number]->wanted;
     const bool is_lock = wanted.kind == kv::watched_kind::lock;
     auto object = json_of_outcome(std::move(line), {}, is_lock ? std::optional(wanted.name) : std::nullopt);
-    if (is_current && has_position()) object["position"] = position();
+    if (is_last && has_position()) object["position"] = position();
+    if (is_current && has_position()) note_sign(object);
     if (all.size() > 1) object["of"] = number;
-    return framed(object, is_current);
+    return framed(object);
   }
 
-  std::string framed(const json::value& object, bool is_current) const {
+  std::string framed(const json::value& object) const {
     auto text = json::to_line(object) + '\n';
     if (!is_events) return text;
-    return (is_current && has_position() ? "id: " + position() + '\n' : std::string()) + "data: " + text + '\n';
+    return (object.contains("position") ? "id: " + position() + '\n' : std::string()) + "data: " + text + '\n';
+  }
+
+  // How long ago everything that the leaders had was reported; nullopt: never.
+  std::optional<milliseconds> age() const {
+    const auto oldest = (*std::ranges::min_element(all, {}, [](const auto& one) { return one->complete_at; }))->complete_at;
+    if (!oldest) return std::nullopt;
+    return std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - *oldest);
+  }
+
+  void note_sign(json::value& object) {
+    if (const auto since = age()) object["age_ms"] = since->count();
+    is_beginning_told = is_beginning_told || has_position();
+    signed_at = now();
   }
 
   bool has_position() const {
@@ -135,29 +186,39 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     for (const auto& one : all) sum += one->report.changes();
     return sum;
   }
-  bool is_at_end() const { return (limit != 0 && changes() >= limit) || (for_time.count() != 0 && now() >= for_time); }
+  bool is_at_limit() const { return limit != 0 && changes() >= limit; }
+  bool is_at_end() const { return is_at_limit() || (for_time.count() != 0 && now() >= for_time); }
+
+  milliseconds sign_period() const { return heartbeat.count() != 0 ? heartbeat : heartbeat_max; }
+  milliseconds look_period() const { return std::min(look_period_max, sign_period() / 4); }
 
   // Also reports that nothing has changed.
   void look_later() {
-    const auto left = for_time.count() != 0 ? std::max(for_time - now(), milliseconds(0)) : look_period;
-    timer = asking->thread().after(std::min(left, look_period), [self = shared_from_this()] { self->look(); });
+    const auto left = for_time.count() != 0 ? std::max(for_time - now(), milliseconds(0)) : look_period();
+    timer = asking->thread().after(std::min(left, look_period()), [self = shared_from_this()] { self->look(); });
   }
 
   void look() {
-    for (std::size_t i = 0; i < all.size() && !is_over; ++i)
-      if (all[i]->is_asked) tell(i, all[i]->reading.standing(), false);
+    for (std::size_t i = 0; i < all.size() && !is_over; ++i) {
+      if (!all[i]->is_asked) continue;
+      auto standing = all[i]->reading.standing();
+      if (!*all[i]->is_page_coming) tell(i, std::move(standing), false);
+    }
     if (is_over) return;
     if (is_at_end()) return finish();
-    if (now() - written_at >= silence_max) write(sign_of_life(), {});
+    if (now() + look_period() - signed_at > sign_period()) write(sign_of_life(), {});
     look_later();
   }
 
-  // Without a position, a partition has not answered yet, perhaps for lack of a leader.
-  std::string sign_of_life() const {
-    if (!has_position()) return framed({{"status", "waiting"}}, false);
-    auto object = json_of_outcome(cli::current_answer{all.front()->position});
-    object["position"] = position();
-    return framed(object, true);
+  // `waiting`: a partition has not answered in time, perhaps for lack of a leader, or the watch is still catching up.
+  std::string sign_of_life() {
+    const auto since = age();
+    const auto answer_period = heartbeat.count() != 0 ? heartbeat : client::watch_core::wait;
+    const bool is_current = has_position() && since && *since <= answer_period + answer_delay_max;
+    auto object = is_current ? json_of_outcome(cli::current_answer{all.front()->position}) : json::value{{"status", "waiting"}};
+    if (has_position()) object["position"] = position();
+    note_sign(object);
+    return framed(object);
   }
 
   void write(std::string text, std::function<void()> taken) {
@@ -165,13 +226,12 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
       asking->with().begin(200, {{"Content-Type", is_events ? "text/event-stream" : "application/x-ndjson"},
                                  {"Cache-Control", "no-store"},
                                  {"X-Accel-Buffering", "no"}});
-    written_at = now();
     asking->with().write(std::move(text), std::move(taken));
   }
 
   void finish() {
     if (is_over) return;
-    write(framed(json_of_outcome(cli::watched_answer{changes(), false}), false), {});
+    write(framed(json_of_outcome(cli::watched_answer{changes(), false})), {});
     asking->with().end();
     stop();
   }
@@ -189,7 +249,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     if (!has_begun) {
       asking->fail(why);
     } else {
-      write(framed(object_of(why), false), {});
+      write(framed(object_of(why)), {});
       asking->with().end();
     }
     stop();
@@ -204,12 +264,14 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   call_pointer asking;
   const std::uint64_t limit;
   const milliseconds for_time;
+  const milliseconds heartbeat;  // 0: not given
   const bool is_events;
   const executor::clock::time_point began;
   std::vector<std::unique_ptr<watched>> all;
   executor::timer timer;
   bool is_state_wanted = false;
-  milliseconds written_at{0};
+  milliseconds signed_at{0};  // of the last `current` or `waiting`
+  bool is_beginning_told = false;
   bool has_begun = false;
   bool is_over = false;
 };
@@ -247,10 +309,13 @@ void serve_watch(const call_pointer& asking) {
     }
   }
   const auto longest = asking->time("for");
+  const auto heartbeat = asking->time("heartbeat");
+  if (asking->has("heartbeat") && (heartbeat < heartbeat_min || heartbeat > heartbeat_max))
+    asking->wrong({errc::invalid_argument, "heartbeat: expected 500ms to 10s"});
   if (asking->is_refused()) return;
-  const auto stream = std::make_shared<watch_stream>(asking, common.limit, longest);
+  const auto stream = std::make_shared<watch_stream>(asking, common.limit, longest, heartbeat);
   stream->is_state_wanted = common.with_state;
-  for (auto& one : wanted) stream->all.push_back(std::make_unique<watched>(std::move(one), asking->cluster()));
+  for (auto& one : wanted) stream->add(std::move(one));
   stream->start();
 }
 
