@@ -7,6 +7,7 @@ endif()
 # Runs a Python program that may import the modules of this folder.
 set(in_python ${CMAKE_COMMAND} -E env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} PYTHONDONTWRITEBYTECODE=1 ${Python3_EXECUTABLE})
 add_subdirectory(python)
+add_subdirectory(conformance)
 if(NOT NODE_PROGRAM)
   return()
 endif()

@@ -50,6 +50,16 @@ class Cluster:
     def addresses(self) -> list[str]:
         return [f"http://127.0.0.1:{port}" for port in self._http]
 
+    @property
+    def native_addresses(self) -> list[str]:
+        return [f"127.0.0.1:{port}" for port in self._listen]
+
+    def exit_status(self, number: int) -> int | None:
+        """None while the node runs."""
+        process = self._processes[number]
+        assert process is not None
+        return process.poll()
+
     def start(self, number: int) -> None:
         members = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(self._listen))
         options = {

@@ -1,0 +1,299 @@
+// The driver of the C++ library (../README.md). Each call runs on a thread of its own.
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <future>
+#include <iostream>
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "client/client.hpp"
+#include "client/election.hpp"
+
+namespace {
+
+using namespace kahuna;
+using json = nlohmann::json;
+using std::chrono::milliseconds;
+
+void say(const json& line) {
+  static std::mutex mutex;
+  const std::lock_guard guard(mutex);
+  std::cout << line.dump(-1, ' ', false, json::error_handler_t::replace) << std::endl;
+}
+
+// Errors travel as exceptions in this program, as they do in the other drivers.
+template <class T>
+T value_of(result<T> answer) {
+  if (!answer) throw answer.error();
+  return std::move(*answer);
+}
+
+json describe(const error& failure) {
+  return {{"code", to_string(failure.code)},
+          {"applied", is_outcome_unknown(failure.code) ? "unknown" : "no"},
+          {"message", failure.message}};
+}
+
+std::string text_of(timestamp stamp) { return std::to_string(stamp.value); }
+
+template <class Entry>
+json entry_of(const std::string& key, const Entry& entry) {
+  return {{"key", key}, {"value", entry.value.str()}, {"revision", entry.revision}, {"modified", text_of(entry.modified)}};
+}
+
+json found(const std::string& key, const kv::get_response& answer) { return answer.is_found ? entry_of(key, answer) : json(); }
+
+template <class Response>
+json written(const Response& answer) {
+  return {{"done", answer.is_done()}, {"revision", answer.revision}, {"modified", text_of(answer.modified)}};
+}
+
+json leader_of(const std::optional<kv::lock_holder>& holder) {
+  return holder ? json{{"value", holder->note}, {"token", text_of(holder->token)}} : json();
+}
+
+kv::set_request set_of(const json& call) {
+  kv::set_request request{.key = call.at("key"), .value = call.at("value").get<std::string>()};
+  request.if_absent = call.value("if_absent", false);
+  request.if_present = call.value("if_present", false);
+  if (call.contains("if_value")) request.if_value = call.at("if_value").get<std::string>();
+  if (call.contains("if_revision")) request.if_revision = call.at("if_revision").get<std::int64_t>();
+  return request;
+}
+
+milliseconds time_in(const json& call, const char* field) { return milliseconds(call.value(field, 0)); }
+
+client::lock_options lock_options_of(const json& call) {
+  return {.wait = time_in(call, "wait_ms"), .note = call.at("value"), .expires = time_in(call, "expires_ms")};
+}
+
+// Objects that calls share, by the id of the call that made them.
+template <class T>
+class registry {
+ public:
+  std::shared_ptr<T> put(const json& id, std::shared_ptr<T> object) {
+    const std::lock_guard guard(mutex_);
+    return objects_[id] = std::move(object);
+  }
+  std::shared_ptr<T> at(const json& id) {
+    const std::lock_guard guard(mutex_);
+    return objects_.at(id);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::map<std::uint64_t, std::shared_ptr<T>> objects_;
+};
+
+// The lines that the runner sends to a call under way.
+class inbox {
+ public:
+  void put(json line) {
+    const std::lock_guard guard(mutex_);
+    lines_.push_back(std::move(line));
+    filled_.notify_one();
+  }
+  json take() {
+    std::unique_lock guard(mutex_);
+    filled_.wait(guard, [&] { return !lines_.empty(); });
+    auto line = std::move(lines_.front());
+    lines_.pop_front();
+    return line;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable filled_;
+  std::deque<json> lines_;
+};
+
+class driver {
+ public:
+  void take(json line) {
+    if (line.contains("to")) return inboxes_.at(line.at("to"))->put(line);
+    inboxes_.put(line.at("id"), std::make_shared<inbox>());
+    running_.remove_if([](const auto& call) { return call.wait_for(milliseconds(0)) == std::future_status::ready; });
+    running_.push_back(std::async(std::launch::async, [this, call = std::move(line)] { answer(call); }));
+  }
+
+ private:
+  // Any other exception is a defect of the runner or of this program, and ends it.
+  void answer(const json& call) noexcept {
+    try {
+      say({{"id", call.at("id")}, {"result", perform(call)}});
+    } catch (const error& failure) {
+      say({{"id", call.at("id")}, {"error", describe(failure)}});
+    }
+  }
+
+  static void tell(const json& call, const char* event, json data = {}) {
+    say({{"id", call.at("id")}, {"event", event}, {"data", std::move(data)}});
+  }
+
+  json perform(const json& call) {
+    const std::string op = call.at("op");
+    if (op == "connect") return connect(call);
+    if (op == "is_sure") return held_.at(call.at("held"))->is_sure();
+    if (op == "unlock") {
+      value_of(held_.at(call.at("held"))->unlock());
+      return {};
+    }
+    auto& db = *clients_.at(call.at("client"));
+    if (op == "close") {
+      db.close();
+      return {};
+    }
+    if (op == "get") return found(call.at("key"), value_of(db.get({.key = call.at("key")})));
+    if (op == "set") return written(value_of(db.set(set_of(call))));
+    if (op == "delete") return written(value_of(db.erase({.key = call.at("key")})));
+    if (op == "add") return value_of(db.add({.key = call.at("key")})).number;
+    if (op == "transaction") return transact(db, call);
+    if (op == "watch") return watch(db, call);
+    if (op == "lock") return hold(call, db.lock(call.at("name"), lock_options_of(call)));
+    client::election election(db, {.name = call.at("name"), .value = call.value("value", "")});
+    if (op == "campaign") return hold(call, election.campaign(time_in(call, "wait_ms")));
+    if (op == "leader") return leader_of(value_of(election.leader()));
+    if (op != "observe") throw error{errc::invalid_argument, "the driver has no operation " + op};
+    const auto observing = election.observe([&](const auto& holder) { tell(call, "leader", leader_of(holder)); });
+    inboxes_.at(call.at("id"))->take();
+    return {};
+  }
+
+  json connect(const json& call) {
+    client::client_options options;
+    call.at("addresses").get_to(options.endpoints);
+    options.timeout = options.connect_timeout = time_in(call, "timeout_ms");
+    clients_.put(call.at("id"), std::make_shared<client::client>(value_of(client::client::connect(options))));
+    return {};
+  }
+
+  json hold(const json& call, result<client::held_lock> taken) {
+    return text_of(held_.put(call.at("id"), std::make_shared<client::held_lock>(value_of(std::move(taken))))->token());
+  }
+
+  json transact(client::client& db, const json& call) {
+    client::transaction_options options;
+    options.locking = call.at("locking") == "optimistic" ? kv::locking_mode::optimistic : kv::locking_mode::pessimistic;
+    options.timeout = time_in(call, "timeout_ms");
+    bool is_raised = false;
+    const auto body = [&](client::transaction& t) -> std::optional<error> {
+      tell(call, "attempt");
+      for (;;) {
+        const auto order = inboxes_.at(call.at("id"))->take();
+        const std::string then = order.at("then");
+        is_raised = then == "raise";
+        if (is_raised) return error{errc::invalid_argument, "the body failed on purpose"};
+        if (then == "return") {
+          for (const auto& step : order.at("steps")) t.set_at_commit(set_of(step));
+          return std::nullopt;
+        }
+        try {
+          tell(call, "results", run_steps(t, order.at("steps")));
+        } catch (const error& failure) {
+          if (then != "catch") return failure;
+          tell(call, "caught", describe(failure));
+        }
+      }
+    };
+    const auto committed = db.run_transaction(body, options);
+    if (is_raised) return "raised";
+    value_of(committed);
+    return "committed";
+  }
+
+  // A transaction takes one call at a time. Gets and sets that are made at once go into one call.
+  json run_steps(client::transaction& t, const json& steps) {
+    auto results = json::array();
+    std::vector<kv::step_operation> together;
+    const auto flush = [&] {
+      if (together.empty()) return;
+      for (const auto& one : value_of(t.run(std::exchange(together, {})))) {
+        const auto* got = std::get_if<kv::get_response>(&one);
+        results.push_back(got != nullptr ? found(steps.at(results.size()).at("key"), *got) : json());
+      }
+    };
+    for (const auto& step : steps) {
+      const std::string op = step.at("op");
+      if (op == "get") {
+        together.emplace_back(kv::get_request{.key = step.at("key")});
+      } else if (op == "set") {
+        together.emplace_back(set_of(step));
+      } else {
+        flush();
+        results.push_back(op == "list" ? list(t, step) : require(t, step));
+      }
+    }
+    flush();
+    return results;
+  }
+
+  static json list(client::transaction& t, const json& step) {
+    auto entries = json::array();
+    for (const auto& item : value_of(t.get_by_bucket(step.at("bucket"))).items) entries.push_back(entry_of(item.key, item));
+    return entries;
+  }
+
+  json require(client::transaction& t, const json& step) {
+    if (const auto lost = t.require(*held_.at(step.at("held")))) throw *lost;
+    return {};
+  }
+
+  json watch(client::client& db, const json& call) {
+    client::watch_query query;
+    (call.contains("bucket") ? query.bucket : query.prefix) = call.value("bucket", call.value("prefix", ""));
+    query.with_state = call.at("state");
+    query.order = client::watch_order::all;
+    auto changes = db.watch(query);
+    auto reading = std::async(std::launch::async, [&] { follow(changes, call); });
+    const bool is_cancelled = inboxes_.at(call.at("id"))->take().contains("cancel");
+    changes.stop();
+    if (!is_cancelled) reading.get();
+    return {};
+  }
+
+  void follow(client::watch& changes, const json& call) {
+    for (bool has_begun = false;;) {
+      const auto batch = has_begun ? changes.next() : changes.next(milliseconds(20));
+      if (!batch) {
+        inboxes_.at(call.at("id"))->put(json::object());
+        throw batch.error();
+      }
+      if (batch->is_reset) tell(call, "change", {{"kind", "reset"}});
+      for (const auto& change : batch->changes) {
+        constexpr const char* kinds[] = {"set", "deleted", "expired", "is"};
+        auto told = entry_of(change.key, change);
+        told["kind"] = kinds[static_cast<std::size_t>(change.kind)];
+        tell(call, "change", std::move(told));
+      }
+      if (batch->position.stamps.empty()) continue;
+      if (!std::exchange(has_begun, true)) tell(call, "begun");
+      if (call.at("current")) tell(call, "change", {{"kind", "current"}, {"modified", text_of(batch->position.moment())}});
+    }
+  }
+
+  // Locks end before their clients, and calls before both.
+  registry<client::client> clients_;
+  registry<client::held_lock> held_;
+  registry<inbox> inboxes_;
+  std::list<std::future<void>> running_;
+};
+
+}  // namespace
+
+int main() {
+  // Other threads write to std::cout, which a tied std::cin would flush.
+  std::cin.tie(nullptr);
+  say({{"protocol", "native"}, {"cancels", json::array()}, {"has_mirror", false}, {"retries_after_close", false}});
+  driver calls;
+  for (std::string line; std::getline(std::cin, line);) calls.take(json::parse(line));
+}
