@@ -1,201 +1,218 @@
 // One key: its value and its history. Saving never overwrites changes that the user has not seen.
 
+import { bytesOf, readable, textOf } from './bytes.js';
 import { differences } from './differences.js';
-import { foldersOf } from './keys.js';
-import { Question, allowChanges, moment, problem, table, timeLeft, timeOf } from './parts.js';
-import { Load, db, state, tell } from './server.js';
-import { commandIn, inSpace } from './spaces.js';
+import { editor } from './editor.js';
+import { Load, loaded } from './load.js';
+import { byOwnClock, readKey, writeKey } from './one_key.js';
+import { allowChanges, focus, foldersOf, link, moment, nameOf, preview, problem, table, timeLeft, timeOf } from './parts.js';
+import { Question } from './question.js';
+import { db, explain, state, tell } from './server.js';
+import { commandIn, inSpace, ownerIn } from './spaces.js';
 import { Undo } from './undo.js';
+import { Value, shownMax } from './value.js';
 
-const editedMax = 256 * 1024;
+/** @typedef {import('./one_key.js').Entry} Entry */
 
-const asJson = text => {
-  try {
-    return JSON.stringify(JSON.parse(text), null, 2);
-  } catch {
-    return null;
-  }
-};
+/** @param {string | undefined} space @returns {string} Only the program that opened a session can attach a key to it. */
+const detaching = space => `This key belongs to a ${ownerIn(space)} of another program, and is deleted when that ends. `
+  + `A value that is written here detaches it, so that the key stays after its program has ended. This cannot be undone.`;
 
-const asHex = bytes => [...bytes.slice(0, 64 * 1024)].map((byte, i) => byte.toString(16).padStart(2, '0') + (i % 16 === 15 ? '\n' : ' ')).join('');
-
-const isText = bytes => {
-  try {
-    new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    return true;
-  } catch {
-    return false;
-  }
-};
-
-function download(name, bytes) {
-  const link = document.createElement('a');
-  link.href = URL.createObjectURL(new Blob([bytes]));
-  link.download = name.split('/').at(-1) || 'value';
-  link.click();
-  URL.revokeObjectURL(link.href);
-}
-
-export const Key = {
+const KeyPage = {
   oninit({ state: own, attrs }) {
-    own.question = new Question();
-    own.form = 'text';
-    own.compared = null; // a revision from the history
-    this.read(own, attrs);
+    Object.assign(own, {
+      place: { name: attrs.name, space: attrs.space },
+      entry: new Load(),
+      history: new Load(),
+      question: new Question(() => this.refresh(own)),
+      compared: null, // the commit timestamp of a change in the history
+      conflict: null, // {base, theirs}
+      outcome: null, // of the last change: {key, text, undo}
+      outcomes: 0,
+      error: '',
+      isBusy: false,
+      isUndoing: false,
+    });
+    tell([commandIn(attrs.space, 'get'), bytesOf(attrs.name)]);
+    this.refresh(own);
   },
 
-  onbeforeupdate({ state: own, attrs }, old) {
-    if (attrs.name !== old.attrs.name || attrs.space !== old.attrs.space) this.read(own, attrs);
-  },
-
-  read(own, { name, space }) {
-    own.entry = new Load();
-    own.history = new Load();
-    own.draft = null; // {text, base: Entry or null}
-    own.conflict = null;
-    own.undoable = null;
-    own.isUndoing = false;
-    tell([commandIn(space, 'get'), name]);
-    this.refresh(own, { name, space });
-  },
-
-  refresh(own, { name, space }) {
+  refresh(own) {
+    const { name, space } = own.place;
     // Ephemeral keys have no history.
     if (space !== 'ephemeral') own.history.run(() => db().history(name, inSpace(space)));
-    return own.entry.run(() => db().get(name, inSpace(space)));
+    own.entry.run(() => readKey(own.place));
   },
 
-  /** Writes the value only if the key is still as in `base`, and keeps its remaining time. */
-  async save(own, attrs, value, base) {
-    const condition = base ? { ifRevision: base.revision } : { ifAbsent: true };
-    const expires = base?.expires ? Math.max(1, base.expires - Date.now()) : undefined;
-    tell([commandIn(attrs.space, 'set'), attrs.name, typeof value === 'string' && value.length < 200 ? value : 'VALUE', ...(base ? ['cmprev', base.revision] : ['nx'])]);
-    const done = await db().set(attrs.name, value, { ...condition, expires, ...inSpace(attrs.space) });
-    if (!done.done) {
-      const theirs = await db().get(attrs.name, inSpace(attrs.space));
-      own.conflict = { base, theirs, mine: value };
-      return;
-    }
-    own.undoable = { before: base, revision: done.revision };
-    own.draft = null;
-    own.conflict = null;
-    await this.refresh(own, attrs);
+  /** @param {object} own @param {string} text @param {object | null} [undo] What writeKey() returned for the change. */
+  report(own, text, undo = null) {
+    Object.assign(own, { outcome: { key: ++own.outcomes, text, undo }, error: '' });
   },
 
-  async undo(own, attrs) {
-    const { before, revision } = own.undoable;
-    const space = inSpace(attrs.space);
-    const outcome = revision === null
-      ? await db().set(attrs.name, before.value, { ifAbsent: true, ...space })
-      : before
-        ? await db().set(attrs.name, before.value, { ifRevision: revision, ...space, expires: before.expires ? Math.max(1, before.expires - Date.now()) : undefined })
-        : await db().delete(attrs.name, { ifRevision: revision, ...space });
-    own.entry.error = outcome.done ? '' : 'The key was changed again meanwhile, so nothing was undone.';
-    const { error } = own.entry;
-    own.undoable = null;
-    await this.refresh(own, attrs);
-    own.entry.error = error;
+  /** @param {object} own @param {object} written What writeKey() returned. Throws if there was a conflict. */
+  finish(own, written) {
+    if (written.status === 'conflict') throw new Error('Nothing was changed, because the key was changed meanwhile. Look at it again.');
+    own.entry.data = written.now;
+    if (written.status === 'equal') this.report(own, written.now ? 'The key has this value already.' : 'The key is gone already.');
+    else this.report(own, 'Done.', written.before?.hasSession ? null : written);
   },
 
-  async remove(own, attrs, entry) {
-    tell([commandIn(attrs.space, 'delete'), attrs.name, 'cmprev', entry.revision]);
-    const done = await db().delete(attrs.name, { ifRevision: entry.revision, ...inSpace(attrs.space) });
-    if (!done.done) throw new Error('The key was changed meanwhile, so it was not deleted. Reload it.');
-    own.undoable = { before: entry, revision: null };
-    await this.refresh(own, attrs);
+  async save(own) {
+    const { draft } = editor;
+    const written = await writeKey(own.place, editor.value(), draft.base);
+    own.conflict = written.status === 'conflict' ? { base: draft.base, theirs: written.now } : null;
+    if (own.conflict) return;
+    if (editor.draft === draft) editor.draft = null;
+    this.finish(own, written);
   },
 
-  attempt(own, work) {
-    work.catch(error => { own.entry.error = error.message; }).finally(() => m.redraw());
+  async undo(own) {
+    const { before, now } = own.outcome.undo;
+    if (!now && before.expires !== null && before.expires <= Date.now())
+      return this.report(own, 'Nothing was undone, because the key would have expired by now.');
+    const written = await writeKey(own.place, before?.value ?? null, now, before?.expires);
+    if (written.status === 'conflict') return this.report(own, 'The key was changed again meanwhile, so nothing was undone.');
+    own.entry.data = written.now;
+    this.report(own, 'The change was undone.');
   },
 
-  editor(own, attrs, entry) {
-    const { draft } = own;
-    const before = draft.base?.text ?? '';
-    return m('form', { onsubmit: event => { event.preventDefault(); this.attempt(own, this.save(own, attrs, draft.text, draft.base)); } }, [
-      m('textarea', { value: draft.text, spellcheck: false, 'aria-label': `value of ${attrs.name}`, oninput: event => { draft.text = event.target.value; }, oncreate: ({ dom }) => dom.focus() }),
-      m('h2', 'What changes'),
-      differences(before, draft.text),
-      m('.row', [m('button.main', { disabled: Boolean(entry) && draft.text === before }, 'Save'), m('button', { type: 'button', onclick: () => { own.draft = null; } }, 'Cancel')]),
-    ]);
+  async attempt(own, work) {
+    Object.assign(own, { isBusy: true, error: '' });
+    await work().catch(error => { own.error = explain(error); });
+    own.isBusy = false;
+    this.refresh(own);
+    m.redraw();
   },
 
-  conflictView(own, attrs) {
-    const { base, theirs, mine } = own.conflict;
-    const text = entry => (entry ? entry.text : '(deleted)');
+  /** @param {object} own @param {Entry} entry */
+  askToDelete(own, entry) {
+    const { name, space } = own.place;
+    const text = `${name} will be deleted.${entry.hasSession ? ` It belongs to a ${ownerIn(space)}, so this cannot be undone.` : ''}`;
+    own.question.ask(text, async () => this.finish(own, await writeKey(own.place, null, entry)), { button: 'Delete' });
+  },
+
+  /** @param {object} own @param {object} change From the history. */
+  askToRestore(own, change) {
+    const entry = own.entry.data;
+    const expiresThen = byOwnClock(change.expires);
+    const expires = entry ? entry.expires : expiresThen > Date.now() ? expiresThen : null;
+    const text = `${own.place.name} will get the value of revision ${change.revision} again. `
+      + (entry?.hasSession ? detaching(own.place.space) : `It will ${expires ? `expire ${timeLeft(expires)}` : 'never expire'}.`);
+    own.question.ask(text, async () => this.finish(own, await writeKey(own.place, change.value, entry, expires)), { button: 'Restore' });
+  },
+
+  editorView(own) {
+    const { name, space } = own.place;
+    const hasSession = Boolean(editor.draft.base?.hasSession);
+    const saveDraft = async () => editor.draft && this.save(own);
+    const save = () => (hasSession ? own.question.ask(detaching(space), saveDraft, { button: 'Detach and save' })
+      : this.attempt(own, saveDraft));
+    const cancel = () => {
+      editor.draft = null;
+      Object.assign(own, { conflict: null, error: '', wantsFocus: true });
+    };
+    return [
+      hasSession && m('p.warn', `Saving detaches this key from its ${ownerIn(space)}.`),
+      editor.view({ name, isBusy: own.isBusy, save, cancel }),
+    ];
+  },
+
+  conflictView(own) {
+    const { base, theirs } = own.conflict;
+    const column = (title, text) => m('div', [m('h2', title), m('pre.difference', text)]);
+    const textIn = entry => (entry ? readable(entry.value) : '(absent)');
+    const keep = () => {
+      editor.draft.base = theirs;
+      own.conflict = null;
+      document.querySelector('textarea').focus();
+    };
     return m('.sheet.error', { role: 'alert' }, [
       m('p', 'Nothing was written: the key was changed while you edited it.'),
-      m('.three', [
-        m('div', [m('h2', 'When you began'), m('pre.difference', text(base))]),
-        m('div', [m('h2', 'Now'), m('pre.difference', text(theirs))]),
-        m('div', [m('h2', 'Yours'), m('pre.difference', mine)]),
-      ]),
+      m('.three', [column('When you began', textIn(base)), column('Now', textIn(theirs)), column('Yours', editor.draft.text)]),
       m('.row', [
-        m('button', { onclick: () => { own.draft = { text: mine, base: theirs }; own.conflict = null; } }, 'Keep editing your text'),
-        m('button', { onclick: () => this.read(own, attrs) }, 'Drop yours'),
+        m('button', { onclick: keep, oncreate: focus }, 'Keep editing your text'),
+        m('button', { onclick: () => { editor.draft = null; Object.assign(own, { conflict: null, wantsFocus: true }); } }, 'Drop yours'),
       ]),
     ]);
   },
 
-  value(own, attrs, entry) {
-    const large = entry.value.length > editedMax;
-    const readable = isText(entry.value);
-    const forms = [readable && 'text', readable && asJson(entry.text) !== null && 'json', 'hex'].filter(Boolean);
-    const form = forms.includes(own.form) ? own.form : forms[0];
-    return [
-      m('.row', [
-        forms.map(name => m('button', { 'aria-pressed': String(form === name), disabled: form === name, onclick: () => { own.form = name; } }, name)),
-        m('button', { onclick: () => download(attrs.name, entry.value) }, 'Download'),
-        state.mayChange && readable && !large && m('button.main', { onclick: () => { own.draft = { text: entry.text, base: entry }; } }, 'Edit'),
-        state.mayChange && m('button.danger', {
-          onclick: () => own.question.ask(`${attrs.name} will be deleted.`, () => this.remove(own, attrs, entry), { button: 'Delete' }),
-        }, 'Delete'),
-      ]),
-      large
-        ? m('p', `${entry.value.length} bytes are too many to show; download the value instead.`)
-        : m('pre.difference', form === 'hex' ? asHex(entry.value) : form === 'json' ? asJson(entry.text) : entry.text),
-    ];
+  outcomeView(own) {
+    const { key, text, undo } = own.outcome;
+    const button = { disabled: !state.mayChange || own.isBusy, onclick: () => this.attempt(own, () => this.undo(own)), oncreate: focus };
+    return [m('.sheet.row', { key, role: 'status', tabindex: -1, oncreate: undo ? undefined : focus }, [
+      m('span', text),
+      undo && m('button', button, 'Undo'),
+    ])];
   },
 
-  view({ state: own, attrs }) {
-    const entry = own.entry.data;
-    const changes = own.history.data ?? [];
+  /** @param {object} own @param {Entry | null} entry @returns {object} */
+  entryView(own, entry) {
+    const { name, space } = own.place;
+    const oncreate = ({ dom }) => {
+      if (own.wantsFocus) dom.focus();
+      own.wantsFocus = false;
+    };
+    const edit = text => m('button.main', { onclick: () => { editor.open(entry); own.outcome = null; }, oncreate }, text);
+    const isEditable = () => entry.value.length <= shownMax && textOf(entry.value) !== null;
+    const owner = space === 'etcd' ? 'a lease' : link(`/sessions?prefix=${encodeURIComponent(name)}`, 'a session');
+    return m('.sheet', [
+      m('p.faint', !entry ? 'This key does not exist.' : [
+        `revision ${entry.revision}`,
+        entry.modified && [', set ', moment(timeOf(entry.modified))],
+        (entry.expires || !entry.hasSession) && `, expires ${timeLeft(entry.expires)}`,
+        entry.hasSession && [', ends with ', owner],
+      ]),
+      editor.draft ? this.editorView(own) : !entry ? state.mayChange && edit('Create it') : m(Value, { name, value: entry.value }, [
+        state.mayChange && isEditable() && edit('Edit'),
+        state.mayChange && m('button.danger', { onclick: () => this.askToDelete(own, entry) }, 'Delete'),
+      ]),
+    ]);
+  },
+
+  /** @param {object} own @param {object[]} changes @returns {object} */
+  historyView(own, changes) {
     const compared = changes.find(change => change.modified === own.compared);
+    return m('.sheet', [
+      table(['when', 'what', 'revision', 'value', ''], changes.map(change => m('tr', { key: String(change.modified) }, [
+        m('td', moment(timeOf(change.modified))),
+        m('td', change.kind),
+        m('td', change.revision ?? ''),
+        m('td.cut.mono', preview(change.value)),
+        m('td', m('.row', change.value !== null && own.entry.readAt && [
+          m('button', { onclick: () => { own.compared = change === compared ? null : change.modified; } }, 'Compare'),
+          state.mayChange && m('button', { onclick: () => this.askToRestore(own, change) }, 'Restore'),
+        ])),
+      ]))),
+      compared && [
+        m('p', `From revision ${compared.revision} to the present value:`),
+        differences(readable(compared.value), own.entry.data ? readable(own.entry.data.value) : ''),
+      ],
+    ]);
+  },
+
+  view({ state: own }) {
+    const { name, space } = own.place;
+    const hasHistory = space !== 'ephemeral';
     return [
-      m('.row.between', [m('h1', [foldersOf(attrs.name, attrs.space), attrs.name.split('/').at(-1)]), allowChanges()]),
-      problem(own.entry.error),
+      m('.row.between', [m('h1', [foldersOf(name, space), nameOf(name.split('/').at(-1))]), allowChanges()]),
+      problem(own.error),
       own.question.view(),
-      own.undoable && m('.sheet.row', ['Done.', m('button', { onclick: () => this.attempt(own, this.undo(own, attrs)) }, 'Undo')]),
-      own.conflict && this.conflictView(own, attrs),
-      m('.sheet', [
-        entry
-          ? m('p.faint', [`revision ${entry.revision}, set `, moment(timeOf(entry.modified)), `, expires ${timeLeft(entry.expires)}`])
-          : m('p.faint', own.entry.isLoading ? 'Reading …' : 'This key does not exist.'),
-        own.draft ? this.editor(own, attrs, entry) : entry ? this.value(own, attrs, entry)
-          : state.mayChange && !own.entry.isLoading && m('button.main', { onclick: () => { own.draft = { text: '', base: null }; } }, 'Create it'),
+      own.outcome && this.outcomeView(own),
+      own.conflict && editor.draft && this.conflictView(own),
+      loaded(own.entry, entry => this.entryView(own, entry)),
+      m('.row.between', [
+        m('h2', 'History'),
+        state.mayChange && hasHistory && m('button', { onclick: () => { own.isUndoing = !own.isUndoing; } }, 'Bring back …'),
       ]),
-      m('.row.between', [m('h2', 'History'), state.mayChange && attrs.space !== 'ephemeral' && m('button', { onclick: () => { own.isUndoing = !own.isUndoing; } }, 'Bring back …')]),
-      state.mayChange && own.isUndoing && m(Undo, {
-        space: attrs.space,
-        ranges: { [attrs.name]: ['key', attrs.name] }, written: () => this.refresh(own, attrs), close: () => { own.isUndoing = false; },
+      own.isUndoing && m(Undo, {
+        space, ranges: { [name]: ['undo', name] }, settled: () => this.refresh(own), close: () => { own.isUndoing = false; },
       }),
-      problem(own.history.error),
-      attrs.space === 'ephemeral' ? m('p.faint', 'Ephemeral keys have no history.') : m('.sheet', [
-        table(['when', 'what', 'revision', 'value', ''], changes.map(change => m('tr', { key: String(change.modified) }, [
-          m('td', moment(timeOf(change.modified))),
-          m('td', change.kind),
-          m('td', change.revision ?? ''),
-          m('td.cut.mono', change.text?.slice(0, 200) ?? ''),
-          m('td', m('.row', change.value !== null && [
-            m('button', { onclick: () => { own.compared = own.compared === change.modified ? null : change.modified; } }, 'Compare'),
-            state.mayChange && m('button', {
-              onclick: () => own.question.ask(`${attrs.name} will get the value of revision ${change.revision} again.`,
-                () => this.save(own, attrs, change.value, entry), { button: 'Restore' }),
-            }, 'Restore'),
-          ])),
-        ]))),
-        compared && [m('p', `From revision ${compared.revision} to the present value:`), differences(compared.text, entry?.text ?? '')],
-      ]),
+      hasHistory ? loaded(own.history, changes => this.historyView(own, changes)) : m('p.faint', 'Ephemeral keys have no history.'),
     ];
   },
+};
+
+/** Each key has a page of its own, so that a question or an answer about one key never appears with another. */
+export const Key = {
+  view: ({ attrs: { name = '', space } }) => [m(KeyPage, { key: `${space} ${name}`, name, space })],
 };

@@ -1,40 +1,38 @@
 // Folders of keys, and lists of them.
 
-import { Question, allowChanges, moment, problem, table, timeLeft, timeOf } from './parts.js';
-import { Load, read, run, state, tell } from './server.js';
-import { choice, commandIn, inSpace } from './spaces.js';
+import { bytesOf, escaped, fieldOf, hexOf, textOf } from './bytes.js';
+import { withPrefix } from './command_line.js';
+import { KeyCount } from './key_count.js';
+import { load, loaded } from './load.js';
+import {
+  addressOf, allowChanges, bound, foldersOf, linkToKey, moment, nameOf, preview, problem, submits, table, timeLeft, timeOf,
+} from './parts.js';
+import { Question } from './question.js';
+import { ask, explain, read, run, state, tell } from './server.js';
+import { choice, commandIn, inSpace, ownerIn } from './spaces.js';
 import { Undo } from './undo.js';
 
 const pageSize = 1000;
+let lists = 0;
 
-export const linkToKey = (key, space) =>
-  m('a', { href: `/key?name=${encodeURIComponent(key)}${space ? `&space=${space}` : ''}`, oncreate: m.route.link, onupdate: m.route.link }, key);
-
-/** The folders above a key or a prefix. */
-export function foldersOf(name, space) {
-  const parts = name.split('/').slice(0, -1);
-  const up = [['all keys', ''], ...parts.map((part, i) => [part || '(empty)', `${parts.slice(0, i + 1).join('/')}/`])];
-  return up.map(([text, prefix]) => {
-    const query = m.buildQueryString({ ...(prefix ? { prefix } : {}), ...(space ? { space } : {}) });
-    return [m('a', { href: `/keys?${query}`, oncreate: m.route.link, onupdate: m.route.link }, text), ' / '];
+/**
+ * Reads the page that follows a list, and returns the longer list. Its `id` tells it from other readings of the same keys.
+ * @param {{prefix?: string, contains?: string, space?: string}} attrs @param {{id: number, items: object[]}} [list]
+ * @returns {Promise<{id: number, items: object[], more?: boolean}>}
+ */
+async function nextPage({ prefix, contains, space }, { id, items } = { id: ++lists, items: [] }) {
+  const query = { limit: pageSize, prefix, contains, folders: !contains, after: items.at(-1)?.name, ...inSpace(space) };
+  const answer = await ask('v1/keys', { query });
+  const added = answer.items.map(item => {
+    const folder = fieldOf(item, 'folder');
+    const name = folder ?? fieldOf(item, 'key');
+    return { ...item, name, id: `${id} ${hexOf(name, '')}`, isFolder: folder !== null, value: preview(fieldOf(item, 'value')) };
   });
-}
-
-function page(prefix, contains, space, after) {
-  const query = { limit: pageSize, ...inSpace(space) };
-  if (prefix) query.prefix = prefix;
-  if (contains) query.contains = contains;
-  else query.folders = true;
-  if (after) query.after = after;
-  return read('v1/keys', query);
+  return { id, items: [...items, ...added], more: answer.more };
 }
 
 export const Keys = {
   oninit({ state: own, attrs }) {
-    own.load = new Load();
-    own.question = new Question();
-    own.contains = attrs.contains ?? '';
-    own.name = '';
     this.open(own, attrs);
   },
 
@@ -42,84 +40,94 @@ export const Keys = {
     if (['prefix', 'contains', 'space'].some(name => attrs[name] !== old.attrs[name])) this.open(own, attrs);
   },
 
-  open(own, { prefix = '', contains = '', space }) {
-    own.items = [];
-    tell([commandIn(space, 'keys'), ...(prefix ? [prefix] : [])]);
-    this.more(own, { prefix, contains, space });
-  },
-
-  async more(own, { prefix = '', contains = '', space }) {
-    const last = own.items.at(-1);
-    const answer = await own.load.run(() => page(prefix, contains, space, last && (last.folder ?? last.key)));
-    if (answer && !own.load.error) own.items = [...own.items, ...answer.items];
+  open(own, attrs) {
+    const list = load(() => nextPage(attrs));
+    const refresh = () => list.run(() => nextPage(attrs));
+    const contains = attrs.contains ?? '';
+    Object.assign(own, { list, refresh, question: new Question(refresh), contains, name: '', error: '', isUndoing: false });
+    // No command searches in names.
+    tell(contains ? null : withPrefix(commandIn(attrs.space, 'keys'), attrs.prefix));
   },
 
   go(attrs, change) {
-    const given = Object.entries({ ...attrs, ...change }).filter(([, value]) => value);
-    m.route.set('/keys', Object.fromEntries(given));
+    m.route.set(addressOf('/keys', { ...attrs, ...change }));
   },
 
-  deleteAll(own, attrs) {
-    const prefix = attrs.prefix;
-    own.counting = true;
-    run([commandIn(attrs.space, 'count'), prefix]).then(({ count }) => {
-      own.question.ask(`${count} keys begin with ${prefix}. All of them will be deleted.`, async () => {
-        await run([commandIn(attrs.space, 'delete by prefix'), prefix, 'yes'], { timeout: 60_000 });
-        this.open(own, attrs);
-      }, { typed: count, button: 'Delete' });
-    }, error => { own.load.error = error.message; }).finally(() => {
-      own.counting = false;
-      m.redraw();
-    });
+  async deleteAll(own, { prefix, space }) {
+    const { question } = own;
+    Object.assign(own, { isCounting: true, error: '' });
+    try {
+      const { count } = await read([commandIn(space, 'count'), bytesOf(prefix)], { timeout: 60_000 });
+      question.ask(`${count} keys begin with ${prefix}. All of them will be deleted.`,
+        () => run([commandIn(space, 'delete by prefix'), bytesOf(prefix), 'yes'], { timeout: 60_000 }), { typed: count, button: 'Delete' });
+    } catch (error) {
+      own.error = explain(error);
+    }
+    own.isCounting = false;
+    m.redraw();
+  },
+
+  /** @param {object} attrs @param {object} item @returns {object} */
+  row(attrs, item) {
+    if (!item.isFolder) {
+      return m('tr', { key: item.id }, [
+        m('td.name', linkToKey(item.name, attrs.space)),
+        m('td.cut.mono', item.value),
+        m('td', item.revision),
+        m('td', moment(timeOf(item.modified))),
+        m('td.whole', [item.expires && timeLeft(item.expires), item.session && m('div', `with its ${ownerIn(attrs.space)}`)]),
+      ]);
+    }
+    const prefix = textOf(item.name);
+    return m('tr', { key: item.id }, [
+      m('td.name', prefix === null ? nameOf(escaped(item.name))
+        : m('button.link', { onclick: () => this.go(attrs, { prefix }) }, nameOf(prefix.slice(attrs.prefix?.length)))),
+      m('td[colspan=4]', m(KeyCount, { prefix: item.name, space: attrs.space })),
+    ]);
+  },
+
+  /** @param {object} own @param {object} attrs @param {object} list @returns {object} */
+  listView(own, attrs, list) {
+    const { prefix = '', contains, space } = attrs;
+    return m('.sheet', [
+      table(['name', 'value', 'revision', 'set', 'expires'], list.items.map(item => this.row(attrs, item)), 'No keys here.'),
+      list.more && m('.row', [
+        m('button', { onclick: () => own.list.isLoading || own.list.run(() => nextPage(attrs, list)) }, `Show ${pageSize} more`),
+        !contains && m('span.faint', ['In all: ', [m(KeyCount, { key: list.id, prefix: bytesOf(prefix), space })]]),
+      ]),
+    ]);
   },
 
   view({ state: own, attrs }) {
-    const prefix = attrs.prefix ?? '';
+    const { prefix = '', space } = attrs;
     return [
       m('.row.between', [
-        m('h1', foldersOf(prefix, attrs.space)),
-        m('.row', [
-          choice(attrs.space, space => this.go(attrs, { space, prefix: '' })),
-          allowChanges(),
-        ]),
+        m('h1', [foldersOf(prefix, space), nameOf(prefix.split('/').at(-1))]),
+        m('.row', [choice(space, chosen => this.go(attrs, { space: chosen, prefix: '' })), allowChanges()]),
       ]),
-      m('form.row', { onsubmit: event => { event.preventDefault(); this.go(attrs, { contains: own.contains }); } }, [
-        m('input.wide', { type: 'search', placeholder: 'names that contain …', value: own.contains, 'aria-label': 'text in names', oninput: event => { own.contains = event.target.value; } }),
+      m('form.row', submits(() => this.go(attrs, { contains: own.contains })), [
+        m('input.wide', { type: 'search', placeholder: 'names that contain …', 'aria-label': 'text in names', ...bound(own, 'contains') }),
         m('button', 'Find'),
       ]),
-      state.mayChange && m('form.row', {
-        onsubmit: event => { event.preventDefault(); m.route.set('/key', { name: prefix + own.name, ...(attrs.space ? { space: attrs.space } : {}) }); },
-      }, [
-        m('span.mono', prefix),
-        m('input.wide', { placeholder: 'a new key', required: true, 'aria-label': 'name of a new key', oninput: event => { own.name = event.target.value; } }),
+      state.mayChange && m('form.row', submits(() => m.route.set(addressOf('/key', { name: prefix + own.name, space }))), [
+        m('span.mono', nameOf(prefix)),
+        m('input.wide', { placeholder: 'a new key', required: true, 'aria-label': 'name of a new key', ...bound(own, 'name') }),
         m('button', 'Create'),
-        prefix && m('button.danger', { type: 'button', disabled: own.counting, onclick: () => this.deleteAll(own, attrs) }, 'Delete all below …'),
-        attrs.space !== 'ephemeral' && m('button', { type: 'button', onclick: () => { own.isUndoing = !own.isUndoing; } }, 'Bring back …'),
+        prefix && m('button.danger', { type: 'button', onclick: () => own.isCounting || this.deleteAll(own, attrs) },
+          own.isCounting ? 'Counting …' : 'Delete all below …'),
+        space !== 'ephemeral' && m('button', { type: 'button', onclick: () => { own.isUndoing = !own.isUndoing; } }, 'Bring back …'),
       ]),
-      state.mayChange && own.isUndoing && attrs.space !== 'ephemeral' && [m(Undo, {
-        key: prefix,
-        space: attrs.space,
+      own.isUndoing && m(Undo, {
+        space,
         ranges: prefix.endsWith('/')
-          ? { [`all keys below ${prefix}`]: ['prefix', prefix], [`the keys directly in ${prefix}`]: ['bucket', prefix] }
-          : { [prefix ? `all keys that begin with ${prefix}` : 'all keys']: ['prefix', prefix] },
-        written: () => this.open(own, attrs),
+          ? { [`all keys below ${prefix}`]: ['undo by prefix', prefix], [`the keys directly in ${prefix}`]: ['undo by bucket', prefix] }
+          : { [prefix ? `all keys that begin with ${prefix}` : 'all keys']: ['undo by prefix', prefix] },
+        settled: own.refresh,
         close: () => { own.isUndoing = false; },
-      })],
+      }),
       own.question.view(),
-      problem(own.load.error),
-      m('.sheet', [
-        table(['name', 'value', 'revision', 'set', 'expires'], own.items.map(item => item.folder !== undefined
-          ? m('tr', { key: `f${item.folder}` }, [
-            m('td', m('button.link', { onclick: () => this.go(attrs, { prefix: item.folder }) }, item.folder.slice(prefix.length))), m('td[colspan=4]')])
-          : m('tr', { key: `k${item.key}` }, [
-            m('td', linkToKey(item.key, attrs.space)),
-            m('td.cut.mono', item.value === undefined ? '(bytes)' : item.value.slice(0, 200)),
-            m('td', item.revision),
-            m('td', moment(timeOf(item.modified))),
-            m('td', item.expires ? timeLeft(item.expires) : ''),
-          ])), own.load.isLoading ? 'Reading …' : 'No keys here.'),
-        own.load.data?.more && m('p', m('button', { disabled: own.load.isLoading, onclick: () => this.more(own, attrs) }, `Show ${pageSize} more`)),
-      ]),
+      problem(own.error),
+      loaded(own.list, list => this.listView(own, attrs, list)),
     ];
   },
 };

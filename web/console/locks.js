@@ -1,46 +1,44 @@
-// The locks that are held or claimed, and one of them followed as its holders change.
+// The locks that are held or claimed.
 
-import { Question, allowChanges, moment, problem, span, table, timeLeft } from './parts.js';
-import { Load, db, run, state, tell } from './server.js';
+import { bytesOf } from './bytes.js';
+import { withPrefix } from './command_line.js';
+import { load, loaded } from './load.js';
+import { allowChanges, bound, moment, nameOf, span, submits, table, timeLeft } from './parts.js';
+import { Question } from './question.js';
+import { db, run, state, tell } from './server.js';
 
 const shownMax = 1000;
-const lookEvery = 2000;
 
-export const noteOf = ({ note }) => note || m('span.faint', 'no note');
+const noteOf = ({ note }) => (note ? nameOf(note) : m('span.faint', 'no note'));
 
 const kindOf = ({ shared, of }) => (shared ? ' (shared)' : of ? ` (one of ${of})` : '');
 
 export const Locks = {
   oninit({ state: own, attrs }) {
-    Object.assign(own, { question: new Question(), load: new Load(), prefix: attrs.prefix ?? attrs.name ?? '' });
+    Object.assign(own, { question: new Question(() => own.locks.run()), prefix: attrs.prefix ?? attrs.name ?? '' });
     this.read(own);
-    own.timer = setInterval(() => document.hidden || this.look(own), lookEvery);
-  },
-
-  onremove({ state: own }) {
-    clearInterval(own.timer);
   },
 
   read(own) {
-    own.shown = own.prefix;
-    tell(['locks', ...(own.shown ? [own.shown] : [])]);
-    return this.look(own);
-  },
-
-  look(own) {
-    return own.load.run(() => db().locks({ prefix: own.shown, limit: shownMax }));
+    const { prefix } = own;
+    tell(withPrefix('locks', prefix));
+    Object.assign(own, { shown: prefix, locks: load(() => db().locks({ prefix, limit: shownMax })) });
   },
 
   release(own, lock, holder) {
-    own.question.ask(`${holder.note || 'The holder'} will lose ${lock.name} and may not notice at once, so two programs may use what it protects.`,
-      () => run(['unlock', lock.name, holder.token]).then(() => this.read(own)), { typed: lock.name, button: 'Release' });
+    const text = `${holder.note || 'The holder'} will lose ${lock.name} and may not notice at once, `
+      + 'so two programs may use what it protects.';
+    own.question.ask(text, async () => {
+      const { status } = await run(['unlock', bytesOf(lock.name), holder.token]);
+      if (status !== 'unlocked') throw new Error('Nothing was released, because this holder does not have the lock any more.');
+    }, { typed: lock.name, button: 'Release' });
   },
 
   row(own, lock) {
     const until = lock.freeFrom && `closed for ${span(lock.freeFrom - Date.now())}`;
     return m('tr', { key: lock.name }, [
-      m('td.mono', lock.name),
-      m('td', lock.holders.length === 0 ? m('span.faint', until || 'free') : lock.holders.map(holder => m('div', [
+      m('td.name.mono', nameOf(lock.name)),
+      m('td.name', lock.holders.length === 0 ? m('span.faint', until || 'free') : lock.holders.map(holder => m('div', [
         noteOf(holder), kindOf(holder), ' since ', moment(new Date(holder.since)),
         holder.expires ? `, ends ${timeLeft(holder.expires)}` : '',
         state.mayChange && [' ', m('button.danger', { onclick: () => this.release(own, lock, holder) }, 'Release')],
@@ -53,18 +51,18 @@ export const Locks = {
   },
 
   view({ state: own }) {
-    const locks = own.load.data;
+    const empty = `No lock${own.shown ? ` that begins with ${own.shown}` : ''} is held.`;
     return [
       m('.row.between', [m('h1', 'Locks'), allowChanges()]),
-      m('form.row', { onsubmit: event => { event.preventDefault(); this.read(own); } }, [
-        m('input.wide', { value: own.prefix, placeholder: 'all', 'aria-label': 'beginning of their names', oninput: event => { own.prefix = event.target.value; } }),
+      m('form.row', submits(() => this.read(own)), [
+        m('input.wide', { placeholder: 'all', 'aria-label': 'beginning of their names', ...bound(own, 'prefix') }),
         m('button.main', 'Show'),
       ]),
-      problem(own.load.error),
       own.question.view(),
-      m('.sheet', !locks ? m('p.faint', 'Asking …')
-        : table(['lock', 'held by', 'waiting'], locks.map(lock => this.row(own, lock)), `No lock${own.shown ? ` that begins with ${own.shown}` : ''} is held.`)),
-      locks?.length === shownMax && m('p.faint', `The first ${shownMax}. Enter the beginning of a name to see others.`),
+      loaded(own.locks, locks => [
+        m('.sheet', table(['lock', 'held by', 'waiting'], locks.map(lock => this.row(own, lock)), empty)),
+        locks.length === shownMax && m('p.faint', `The first ${shownMax}. Enter the beginning of a name to see others.`),
+      ], { isPolled: true }),
     ];
   },
 };

@@ -1,5 +1,6 @@
 // Pieces that several views share.
 
+import { escaped, textOf } from './bytes.js';
 import { state } from './server.js';
 
 export const problem = text => (text ? m('.sheet.error', { role: 'alert' }, text) : null);
@@ -26,51 +27,65 @@ export const timeOf = modified => (modified === null ? null : new Date(Number(Bi
 export const moment = date => {
   if (!date) return '';
   const isToday = date.toDateString() === new Date().toDateString();
-  return m('time', { title: date.toISOString(), datetime: date.toISOString() }, isToday ? date.toLocaleTimeString() : date.toLocaleString());
+  const exact = date.toISOString();
+  return m('time', { title: exact, datetime: exact }, isToday ? date.toLocaleTimeString() : date.toLocaleString());
 };
 
 export const timeLeft = expires => (expires ? `in ${span(expires - Date.now())}` : 'never');
 
-/** Asks before an action that cannot be undone. With `typed`, the user must enter that text first. */
-export class Question {
-  #asked = null;
+const nameMax = 60;
 
-  ask(text, action, { typed = null, button = 'Do it' } = {}) {
-    this.#asked = { text, action, typed, button, written: '', error: '', isRunning: false };
-  }
-
-  view() {
-    const asked = this.#asked;
-    if (!asked) return null;
-    const run = async event => {
-      event.preventDefault();
-      asked.isRunning = true;
-      try {
-        await asked.action();
-        this.#asked = null;
-      } catch (error) {
-        asked.error = error.message;
-        asked.isRunning = false;
-      }
-      m.redraw();
-    };
-    return m('form.sheet', { onsubmit: run, role: 'alertdialog', 'aria-label': asked.text }, [
-      m('p', asked.text),
-      asked.typed === null
-        ? null
-        : m('p', m('label', ['To continue, type ', m('strong', asked.typed), ': ',
-          m('input', { oninput: event => { asked.written = event.target.value; }, oncreate: ({ dom }) => dom.focus() })])),
-      problem(asked.error),
-      m('.row', [
-        m('button.main', { disabled: asked.isRunning || (asked.typed !== null && asked.written !== String(asked.typed)) }, asked.button),
-        m('button', { type: 'button', onclick: () => { this.#asked = null; } }, 'Cancel'),
-      ]),
-    ]);
-  }
+/** @param {string} name @returns {string} The name, without its middle if it is long. Similar names mostly differ at their ends. */
+export function shortened(name) {
+  const letters = [...name];
+  return letters.length <= nameMax ? name : `${letters.slice(0, nameMax / 2).join('')}…${letters.slice(-nameMax / 3).join('')}`;
 }
 
-export const allowChanges = () =>
-  m('label', m('input[type=checkbox]', { checked: state.mayChange, onchange: event => { state.mayChange = event.target.checked; } }), ' Allow changes');
+/** @param {string} name @returns {object} The shortened name. Its tooltip has all of it. */
+export const nameOf = name => m('span', { title: name }, shortened(name));
+
+/** @param {Uint8Array | null} value @returns {string} The beginning of a value, for a table. */
+export const preview = value => (value === null ? '' : (textOf(value) ?? escaped(value.subarray(0, 200))).slice(0, 200));
+
+/** @param {string} path @param {Record<string, string | undefined>} parameters @returns {string} The address of a view. */
+export function addressOf(path, parameters) {
+  const query = m.buildQueryString(Object.fromEntries(Object.entries(parameters).filter(([, value]) => value)));
+  return query ? `${path}?${query}` : path;
+}
+
+/** @param {string} href @param {any} text @param {object} [attributes] @returns {object} A link to a view. */
+export const link = (href, text, attributes) => m('a', { href, oncreate: m.route.link, onupdate: m.route.link, ...attributes }, text);
+
+/**
+ * Links to a key. A name that is not UTF-8 has no link, because an address cannot hold it.
+ * @param {string | Uint8Array} key In a string, the client has replaced such bytes with U+FFFD. @param {string} [space] @returns {object}
+ */
+export function linkToKey(key, space) {
+  const name = typeof key === 'string' ? key : textOf(key);
+  if (name === null || (name === key && name.includes('\ufffd'))) return nameOf(name ?? escaped(key));
+  return link(addressOf('/key', { name, space }), shortened(name), { title: name });
+}
+
+/** The folders above a key or a prefix. */
+export function foldersOf(name, space) {
+  const parts = name.split('/').slice(0, -1);
+  const up = [['all keys', ''], ...parts.map((part, i) => [part || '(empty)', `${parts.slice(0, i + 1).join('/')}/`])];
+  return up.map(([text, prefix]) => [link(addressOf('/keys', { prefix, space }), shortened(text)), ' / ']);
+}
+
+/** @param {{dom: HTMLElement}} created An element that takes the keyboard focus when it appears. */
+export const focus = ({ dom }) => dom.focus();
+
+/** @param {object} object @param {string} name @returns {object} The attributes of an input that edits this property. */
+export const bound = (object, name) => ({ value: object[name], oninput: event => { object[name] = event.target.value; } });
+
+/** @param {() => void} work @returns {object} The attributes of a form that does this when it is submitted. */
+export const submits = work => ({ onsubmit: event => { event.preventDefault(); work(); } });
+
+export const allowChanges = () => m('label', [
+  m('input[type=checkbox]', { checked: state.mayChange, onchange: event => { state.mayChange = event.target.checked; } }),
+  ' Allow changes',
+]);
 
 /** A component, so that it is drawn after the view that sets the command. */
 export const CommandLine = {

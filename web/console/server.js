@@ -1,9 +1,22 @@
 // Requests to the cluster, the login, and the command of kahuna-cli that does the same as the last action.
 
+import { hexOf, isPrintable } from './bytes.js';
 import { errorOf } from './client/errors.js';
-import { Unauthenticated, connect } from './client/kahuna.js';
+import { PermissionDenied, Unauthenticated, Unavailable, connect } from './client/kahuna.js';
+import { argumentsOf, wordsOf } from './command_line.js';
 
-const tokenName = 'kahuna-token';
+/** @typedef {import('./command_line.js').Command} Command */
+/** @typedef {Record<string, string | number | boolean | Uint8Array | undefined>} Query */
+/** @typedef {{query?: Query, body?: string, type?: string, accept?: string, timeout?: number, changes?: boolean}} Request */
+
+// A proxy may serve several clusters under different paths, so each path has its own token.
+const home = new URL('.', location.href);
+const tokenName = `kahuna-token:${home.pathname}`;
+
+// The node's own timeout of 5 s comes first, because its error says more.
+const timeoutMs = 7000;
+// Linux limits one argument of a program to 128 KiB, and a character takes up to 3 bytes.
+const lineMax = 40_000;
 
 // `kahuna-cli console` prints an address with a key after the #.
 const key = new URLSearchParams(location.hash.slice(1)).get('key');
@@ -15,87 +28,147 @@ if (key) {
 export const state = {
   needsLogin: false,
   whyLogin: '',
-  line: '', // of kahuna-cli
+  line: '', // the arguments of kahuna-cli, quoted for a POSIX shell
   mayChange: false,
 };
 
-const open = () => connect(location.origin, { token: localStorage.getItem(tokenName) ?? undefined });
-let client = open();
+/** A request got no answer, or one that is not a node's own, such as a proxy's error page. */
+export class NoAnswer extends Unavailable {}
 
-export const db = () => client;
+const token = () => localStorage.getItem(tokenName) ?? undefined;
+let opened = null; // {token, client}
+
+export function db() {
+  if (!opened || opened.token !== token()) opened = { token: token(), client: connect(home.href, { token: token() }) };
+  return opened.client;
+}
+
+export const isLoggedIn = () => token() !== undefined;
 
 export async function login(user, password) {
-  const response = await fetch('v1/login', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ user, password }) });
-  const answer = await response.json();
-  if (!response.ok) throw new Unauthenticated(answer.message);
+  localStorage.removeItem(tokenName);
+  const answer = await ask('v1/login', { type: 'application/json', body: JSON.stringify({ user, password }) });
   localStorage.setItem(tokenName, answer.token);
-  client = open();
   state.needsLogin = false;
 }
 
+/** Loads the page again, so that the next user sees nothing that this one has read or typed. */
 export function logout() {
   localStorage.removeItem(tokenName);
-  client = open();
-  state.needsLogin = true;
+  location.reload();
 }
 
-export const isLoggedIn = () => localStorage.getItem(tokenName) !== null;
-
-export const quoted = word => (/^[\w./:@%+=,-]+$/.test(word) ? word : `"${word.replace(/[\\"]/g, '\\$&').replace(/\n/g, '\\n')}"`);
-
-/** Shows the command that does the same in a shell. */
-export function tell([name, ...words]) {
-  state.line = [name, ...words.map(String).map(quoted)].join(' ');
+/** @param {Error} error @returns {string} The error in words. Shows the login form if the error asks for a login. */
+export function explain(error) {
+  if (error instanceof Unauthenticated && !state.needsLogin)
+    Object.assign(state, { needsLogin: true, whyLogin: isLoggedIn() ? error.message : '' });
+  return error.message;
 }
 
-function who() {
-  const token = localStorage.getItem(tokenName);
-  return token ? { Authorization: `Bearer ${token}` } : {};
+/** @type {(word: string) => string} Quotes a word for a POSIX shell. zsh expands a word that begins with "=". */
+export const quoted = word => (/^[\w./:@%+,-][\w./:@%+=,-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** @param {Command | string | null} command Is shown as a line for a shell. A string is a line of the command language. */
+export function tell(command) {
+  const words = command === null ? [] : typeof command === 'string' ? ['-e', command] : argumentsOf(command);
+  const line = words.map(quoted).join(' ');
+  state.line = line.length <= lineMax && isPrintable(line) ? line : '';
 }
 
-/** Returns the output of kahuna-cli for a command line. */
-export async function print(line) {
-  const response = await fetch('v1/command', { method: 'POST', headers: { Accept: 'text/plain', ...who() }, body: line });
-  return { text: await response.text(), isError: !response.ok };
+/** @param {string} path @param {Request} request @returns {Promise<{response: Response, text: string}>} */
+async function exchange(path, { query = {}, body, type, accept = 'application/json', timeout = timeoutMs, changes = false }) {
+  const encoded = value => (value instanceof Uint8Array ? hexOf(value, '%') : encodeURIComponent(value));
+  const pairs = Object.entries(query).filter(([, value]) => value).map(([name, value]) => `${name}=${encoded(value)}`);
+  const headers = { Accept: accept, ...(type && { 'Content-Type': type }), ...(isLoggedIn() && { Authorization: `Bearer ${token()}` }) };
+  const signal = AbortSignal.timeout(timeout);
+  try {
+    const response = await fetch(new URL(pairs.length ? `${path}?${pairs.join('&')}` : path, home),
+      { method: body === undefined ? 'GET' : 'POST', headers, body, signal, cache: 'no-store', redirect: 'manual' });
+    return { response, text: await response.text() };
+  } catch {
+    // A browser does not say whether the request was sent.
+    const why = signal.aborted ? `The node did not answer within ${timeout / 1000} s.` : 'The connection to the node failed.';
+    throw new NoAnswer(why, changes ? 'unknown' : 'no');
+  }
 }
 
-/** Returns the object that a path answers with. */
-export async function read(path, query) {
-  const response = await fetch(`${path}?${new URLSearchParams(query)}`, { cache: 'no-store', headers: who() });
-  const answer = await response.json();
-  if (!response.ok) throw errorOf(answer, response.status);
+// Whether the header field Kahuna-Cluster of a node's answers arrives here. A proxy may remove it.
+let areAnswersMarked = false;
+
+/** @param {Response} response @param {string} text @param {boolean} [changes] @returns {any} The node's object. Throws its errors. */
+function objectIn(response, text, changes) {
+  let answer = null;
+  try {
+    answer = JSON.parse(text);
+  } catch {
+    // The answer is not a node's own.
+  }
+  const isError = answer?.status === 'error' && typeof answer.code === 'string' && typeof answer.applied === 'string';
+  // A node also answers "not found" with 404.
+  const isResult = response.ok ? typeof (answer?.status ?? answer?.token) === 'string' && answer.status !== 'error'
+    : response.status === 404 && answer?.status === 'not found';
+  if (!isError && !isResult) {
+    const what = response.type === 'opaqueredirect' ? 'A redirect' : `An answer with status ${response.status}`;
+    throw new NoAnswer(`${what} came that is not from a node, but probably from a proxy.`, changes ? 'unknown' : 'no');
+  }
+  areAnswersMarked = response.headers.has('Kahuna-Cluster');
+  if (isError) throw errorOf(answer, response.status);
   return answer;
 }
 
-/** Runs a command of the shell. */
-export function run(words, options) {
-  tell(words);
-  return client.command(words.map(String), options);
+/** @param {string} path @param {Request} [request] Is sent once. @returns {Promise<any>} The object that the node answers with. */
+export async function ask(path, request = {}) {
+  const { response, text } = await exchange(path, request);
+  return objectIn(response, text, request.changes);
 }
 
-/** A request whose outcome is shown: `data`, or `error` in words. */
-export class Load {
-  data = null;
-  error = '';
-  isLoading = false;
-  #newest = 0;
-
-  async run(work) {
-    const number = ++this.#newest;
-    this.isLoading = true;
-    try {
-      const data = await work();
-      if (number !== this.#newest) return this.data;
-      this.data = data;
-      this.error = '';
-    } catch (error) {
-      if (error instanceof Unauthenticated) Object.assign(state, { needsLogin: true, whyLogin: isLoggedIn() ? error.message : '' });
-      if (number === this.#newest) this.error = error.message;
-    } finally {
-      if (number === this.#newest) this.isLoading = false;
-      // After the caller has processed the answer.
-      setTimeout(m.redraw);
-    }
-    return this.data;
+/**
+ * Makes a change, if changes are allowed. Every request that could change something is sent from here.
+ * @template T @param {Command | string | null} command The equivalent command. @param {() => Promise<T>} send @returns {Promise<T>}
+ */
+export async function change(command, send) {
+  if (!state.mayChange) throw new PermissionDenied('Changes are not allowed. Check "Allow changes" first.');
+  tell(command);
+  try {
+    return await send();
+  } catch (error) {
+    if (error.applied !== 'no')
+      error.message = `The outcome is unknown: the change may have been made. Check that before you repeat it.\n${error.message}`;
+    throw error;
   }
+}
+
+/**
+ * @param {Command | string} command @param {boolean} changes If false, the node refuses commands that could change something.
+ * @param {{timeout?: number, password?: string}} [options] @returns {Request}
+ */
+function requestFor(command, changes, { timeout, password } = {}) {
+  const isLine = typeof command === 'string';
+  return {
+    query: { read_only: !changes, timeout },
+    type: isLine ? 'text/plain' : 'application/json',
+    body: isLine ? command : JSON.stringify({ command: wordsOf(command), password }),
+    timeout: timeoutMs + (timeout ?? 0),
+    changes,
+  };
+}
+
+/** @param {Command} command A command that only reads. @param {{timeout?: number}} [options] @returns {Promise<any>} */
+export const read = (command, options) => ask('v1/command', requestFor(command, false, options));
+
+/** Runs a command that changes something. */
+export const run = (command, options) => change(command, () => ask('v1/command', requestFor(command, true, options)));
+
+/** Returns the output of kahuna-cli for a command line. */
+export function print(line) {
+  const request = { ...requestFor(line, state.mayChange), accept: 'text/plain', timeout: 10 * 60_000 };
+  const send = async () => {
+    const { response, text } = await exchange('v1/command', request);
+    const isOutput = response.headers.get('Content-Type') === 'text/plain; charset=utf-8'
+      && (response.headers.has('Kahuna-Cluster') || (!areAnswersMarked && response.status < 500));
+    // Errors that come before the command is read, such as that of a login, are objects.
+    if (!isOutput) objectIn(response, text, request.changes);
+    return { text, isError: !response.ok, isDenied: response.status === 403 };
+  };
+  return request.changes ? change(null, send) : send();
 }

@@ -1,48 +1,42 @@
 // The open sessions, with the keys and locks that end with them.
 
-import { linkToKey } from './keys.js';
-import { moment, problem, span, table } from './parts.js';
-import { Load, db, tell } from './server.js';
+import { withPrefix } from './command_line.js';
+import { load, loaded } from './load.js';
+import { bound, linkToKey, moment, nameOf, span, submits, table } from './parts.js';
+import { db, tell } from './server.js';
 
-const lookEvery = 2000;
+const heads = ['session', 'since', 'last heard', 'keys', 'locks'];
+
+/** @param {object} session @returns {object} */
+const row = session => m('tr', { key: session.id }, [
+  m('td.mono', session.id),
+  m('td', moment(new Date(session.since))),
+  m('td', { class: session.silent > session.ttl / 2 ? 'warn' : '' }, `${span(session.silent)} ago, ends after ${span(session.ttl)}`),
+  m('td.name', session.keys.map(key => m('div', linkToKey(key)))),
+  m('td.name', session.locks.map(lock => m('div.mono', nameOf(lock)))),
+]);
 
 export const Sessions = {
   oninit({ state: own, attrs }) {
-    Object.assign(own, { load: new Load(), prefix: attrs.prefix ?? '' });
+    own.prefix = attrs.prefix ?? '';
     this.read(own);
-    own.timer = setInterval(() => document.hidden || this.look(own), lookEvery);
-  },
-
-  onremove({ state: own }) {
-    clearInterval(own.timer);
   },
 
   read(own) {
-    own.shown = own.prefix;
-    tell(['sessions', ...(own.shown ? [own.shown] : [])]);
-    return this.look(own);
-  },
-
-  look(own) {
-    return own.load.run(() => db().sessions({ prefix: own.shown }));
+    const { prefix } = own;
+    tell(withPrefix('sessions', prefix));
+    own.empty = prefix ? `No session has a key or a lock that begins with ${prefix}.` : 'No session is open.';
+    own.sessions = load(() => db().sessions({ prefix }));
   },
 
   view({ state: own }) {
-    const sessions = own.load.data;
     return [
       m('h1', 'Sessions'),
-      m('form.row', { onsubmit: event => { event.preventDefault(); this.read(own); } }, [
-        m('input.wide', { value: own.prefix, placeholder: 'all', 'aria-label': 'beginning of the names of their keys and locks', oninput: event => { own.prefix = event.target.value; } }),
+      m('form.row', submits(() => this.read(own)), [
+        m('input.wide', { placeholder: 'all', 'aria-label': 'beginning of the names of their keys and locks', ...bound(own, 'prefix') }),
         m('button.main', 'Show'),
       ]),
-      problem(own.load.error),
-      m('.sheet', !sessions ? m('p.faint', 'Asking …') : table(['session', 'since', 'last heard', 'keys', 'locks'], sessions.map(session => m('tr', { key: session.id }, [
-        m('td.mono', session.id),
-        m('td', moment(new Date(session.since))),
-        m('td', { class: session.silent > session.ttl / 2 ? 'warn' : '' }, `${span(session.silent)} ago, ends after ${span(session.ttl)}`),
-        m('td', session.keys.map(key => m('div', linkToKey(key)))),
-        m('td', session.locks.map(lock => m('div.mono', lock))),
-      ])), 'No session is open.')),
+      loaded(own.sessions, sessions => m('.sheet', table(heads, sessions.map(row), own.empty)), { isPolled: true }),
     ];
   },
 };

@@ -1,15 +1,16 @@
 // The command language of kahuna-cli.
 
-import { print, quoted, state } from './server.js';
+import { allowChanges, bound, focus, submits } from './parts.js';
+import { explain, print, state, tell } from './server.js';
 
 const linesMax = 200;
-const said = []; // {line, answer, isError}; kept while other views are shown
+const said = []; // {line, answer, isError, hint}; kept while other views are shown
 const typed = []; // earlier commands, for the arrow keys
 
 export const Shell = {
   oninit({ state: own }) {
     Object.assign(own, { line: '', back: 0, isRunning: false });
-    state.line = '';
+    tell(null);
   },
 
   async enter(own) {
@@ -21,10 +22,12 @@ export const Shell = {
     said.push(entry);
     if (said.length > linesMax) said.shift();
     try {
-      const { text, isError } = await print(line);
-      Object.assign(entry, { answer: text, isError });
+      const isReadOnly = !state.mayChange;
+      const { text, isError, isDenied } = await print(line);
+      const hint = isDenied && isReadOnly && 'Commands that change something need "Allow changes".';
+      Object.assign(entry, { answer: text, isError, hint });
     } catch (error) {
-      Object.assign(entry, { answer: error.message, isError: true });
+      Object.assign(entry, { answer: explain(error), isError: true });
     }
     own.isRunning = false;
     m.redraw();
@@ -38,16 +41,26 @@ export const Shell = {
   },
 
   view({ state: own }) {
+    const example = line => [m('button.link.mono', { onclick: () => { own.line = line; } }, line), ' '];
+    const exchange = ({ line, answer, isError, hint }) => m('div', [
+      m('div.mono', [m('span.faint', 'kahuna> '), line]),
+      m('pre', { class: isError ? 'bad' : '' }, answer),
+      hint && m('div.faint', hint),
+    ]);
+    // Other parts of the page are redrawn regularly, which must not move what the user has scrolled to.
+    const onupdate = ({ dom }) => {
+      if (own.last !== said.at(-1) || own.lastAnswer !== said.at(-1)?.answer) dom.scrollTop = dom.scrollHeight;
+      Object.assign(own, { last: said.at(-1), lastAnswer: said.at(-1)?.answer });
+    };
     return [
-      m('h1', 'Shell'),
+      m('.row.between', [m('h1', 'Shell'), allowChanges()]),
       m('.sheet', [
-        m('.answers', { onupdate: ({ dom }) => { dom.scrollTop = dom.scrollHeight; }, 'aria-live': 'polite' },
-          said.length === 0 ? m('p.faint', ['Try ', ['help', 'keys', `set ${quoted('app/limit')} 10`].map(line => [m('button.link.mono', { onclick: () => { own.line = line; } }, line), ' '])])
-            : said.map(({ line, answer, isError }) => m('div', [m('div.mono', [m('span.faint', 'kahuna> '), line]), m('pre', { class: isError ? 'bad' : '' }, answer)]))),
-        m('form.row', { onsubmit: event => { event.preventDefault(); this.enter(own); } }, [
+        m('.answers', { oncreate: onupdate, onupdate, 'aria-live': 'polite' },
+          said.length === 0 ? m('p.faint', ['Try ', ['help', 'keys', 'get app/limit'].map(example)]) : said.map(exchange)),
+        m('form.row', submits(() => this.enter(own)), [
           m('input.wide.mono', {
-            value: own.line, placeholder: 'get app/limit', 'aria-label': 'command', autocomplete: 'off', autocapitalize: 'off', spellcheck: false,
-            oninput: event => { own.line = event.target.value; }, onkeydown: event => this.keydown(own, event), oncreate: ({ dom }) => dom.focus(),
+            placeholder: 'get app/limit', 'aria-label': 'command', autocomplete: 'off', autocapitalize: 'off', spellcheck: false,
+            ...bound(own, 'line'), onkeydown: event => this.keydown(own, event), oncreate: focus,
           }),
           m('button.main', { disabled: own.isRunning }, 'Run'),
         ]),

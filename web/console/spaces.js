@@ -11,3 +11,9 @@ export const commandIn = (space, name) => spaces.find(([id]) => id === (space ??
 export const choice = (space, choose) =>
   m('select', { 'aria-label': 'which keys', value: space ?? '', onchange: event => choose(event.target.value || undefined) },
     spaces.map(([id, name]) => m('option', { value: id }, name)));
+
+/** @param {string | undefined} space @returns {string} What a key of that space can end with. */
+export const ownerIn = space => (space === 'etcd' ? 'lease' : 'session');
+
+/** @param {string | undefined} space @returns {boolean} */
+export const isSpace = space => spaces.some(([id]) => id === (space ?? ''));

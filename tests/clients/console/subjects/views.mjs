@@ -1,0 +1,156 @@
+// What the views show, and that they fit the window.
+
+import assert from 'node:assert/strict';
+
+import { allow, button, keyView, open, pictures, question, save, sees, show, undo } from '../browser.mjs';
+import { command, entry, get, http, set } from '../nodes.mjs';
+
+const isOnScreen = locator => locator.evaluate(element => element.getBoundingClientRect().right <= innerWidth);
+
+export default {
+  async 'markup in names and values is text'() {
+    const markup = '<img src=x onerror=alert(1)>';
+    await set(markup, `<script>alert("${markup}")</script>`);
+    const page = await open('');
+    await sees(page, 'healthy: every node answers');
+    await page.getByRole('link', { name: 'Keys' }).click();
+    await page.getByRole('link', { name: markup }).click();
+    await sees(page, '<script>alert(');
+  },
+
+  async 'all keys of a folder are deleted after their number is typed'() {
+    await set('services/a', '1');
+    await set('services/b', '2');
+    const page = await open('/keys?prefix=services%2F', { mayChange: true });
+    await page.getByRole('button', { name: 'Delete all below' }).click();
+    await sees(page, '2 keys begin with services/');
+    assert.ok(await button(question(page), 'Delete').isDisabled());
+    await question(page).getByRole('textbox').fill('2');
+    await button(question(page), 'Delete').click();
+    await sees(page, 'No keys here.');
+  },
+
+  async '"Bring back" shows the differences, then writes them'() {
+    const { modified } = await set('limits/a', '1');
+    await set('limits/a', '2');
+    await set('limits/b', '3');
+    const page = await open('/keys?prefix=limits%2F', { mayChange: true });
+    await page.getByRole('button', { name: 'Bring back' }).click();
+    await page.getByLabel('moment').fill(modified);
+    await button(page, 'Show differences').click();
+    await button(page, 'Write these 2 changes').waitFor();
+    assert.equal(await get('limits/a'), '2');
+    await set('limits/a', '4');
+    await button(page, 'Write these 2 changes').click();
+    await sees(page, 'Some keys were changed meanwhile');
+    await button(page, 'Write these 2 changes').click();
+    await sees(page, '2 keys are as they were then');
+    assert.equal(await get('limits/a'), '1');
+    assert.equal((await entry('limits/b')).status, 'not found');
+  },
+
+  async "the keys of etcd's clients are shown and edited"() {
+    await set('etcd/one', 'before', 'etcd');
+    const page = await open('/keys', { mayChange: true });
+    await page.getByLabel('which keys').selectOption('etcd');
+    await page.getByRole('button', { name: 'etcd/' }).click();
+    await page.getByRole('link', { name: 'etcd/one' }).click();
+    await button(page, 'Edit').click();
+    await page.getByLabel('value of etcd/one').fill('after');
+    await save(page);
+    assert.equal(await get('etcd/one', 'etcd'), 'after');
+    await page.getByRole('cell', { name: 'before' }).waitFor();
+    await undo(page);
+    assert.equal(await get('etcd/one', 'etcd'), 'before');
+  },
+
+  async 'changes, locks and sessions are listed'() {
+    const page = await open('/live');
+    await sees(page, 'Nothing has changed yet.');
+    await set('app/live', 'news');
+    await page.getByRole('link', { name: 'app/live' }).waitFor();
+    await http('PUT', 'locks/jobs%2Freport?ex=1h&note=worker-1');
+    const { session } = await http('POST', 'sessions?ttl=10m');
+    await set('services/c', '3', `session=${session}`);
+    await show(page, '/locks');
+    await sees(page, 'worker-1');
+    await show(page, '/sessions');
+    await page.getByRole('link', { name: 'services/c' }).waitFor();
+  },
+
+  async 'JSON is indented without rounding its numbers'() {
+    await set('player', '{"id":76561198000000000123}');
+    const page = await open(keyView('player'));
+    await button(page, 'json').click();
+    await sees(page, '"id": 76561198000000000123');
+  },
+
+  async 'any name can be opened and edited'() {
+    const page = await open('/keys', { mayChange: true });
+    for (const name of ['markup/..', '/a//b', 'true', 'a+b %41?&#=é']) {
+      await command('set', name, `of ${name}`);
+      await show(page, keyView(name));
+      await page.locator('pre', { hasText: `of ${name}` }).waitFor();
+      await button(page, 'Edit').click();
+      await page.locator('textarea').fill('edited');
+      await save(page);
+      assert.equal((await command('get', name)).value, 'edited');
+    }
+  },
+
+  async 'folders have their number of keys, and a long list continues after a name that is not UTF-8'() {
+    const sets = names => names.map(key => ({ op: 'set', key, value: 'v' }));
+    const numbered = Array.from({ length: 997 }, (_, i) => `many/k${1000 + i}`);
+    const operations = sets([...numbered, 'many/a/1', 'many/a/2', 'many/a/deep/3', 'many/b/1', 'many/z']);
+    await http('POST', 'transaction', JSON.stringify({ operations, timeout: '30s' }));
+    await command('set', Buffer.from('many/l\xff', 'latin1'), 'v');
+    const page = await open('/keys?prefix=many%2F');
+    const rows = page.locator('tbody tr');
+    await rows.filter({ hasText: /^a\/3 keys$/ }).waitFor();
+    await rows.filter({ hasText: /^b\/1 key$/ }).waitFor();
+    await sees(page, 'many/l\\xff');
+    await page.getByText('In all:').scrollIntoViewIfNeeded();
+    await sees(page, 'In all: 1,003 keys');
+    await page.getByText('Show 1000 more').click();
+    await sees(page, 'many/z');
+    assert.equal(await rows.count(), 1001);
+  },
+
+  async 'an open cluster is said to be open'() {
+    const page = await open('/access');
+    await sees(page, 'Everybody may do everything');
+    await show(page, '/cluster');
+    await sees(page, 'healthy: every node answers');
+    await sees(page, 'Everybody may do everything');
+  },
+
+  async 'a long name leaves the values on the screen'() {
+    await set(`long/${'n'.repeat(400)}`, 'its value');
+    for (const width of [1280, 390]) {
+      const page = await open('/keys?prefix=long%2F', { width });
+      assert.ok(await isOnScreen(page.getByRole('cell', { name: 'its value' })), `at ${width} pixels`);
+    }
+  },
+
+  async 'the state of a node is on a narrow screen'() {
+    const page = await open('/cluster', { width: 390 });
+    assert.ok(await isOnScreen(page.getByRole('cell', { name: 'active' }).first()));
+  },
+
+  async 'no view is wider than its window'() {
+    const name = `wide/${'n'.repeat(400)}`;
+    await set(name, 'v'.repeat(400));
+    const views = [['/cluster', 'Partitions'], ['/keys?prefix=wide%2F', 'vvv'], [keyView(name), 'revision 0'], ['/live', 'Nothing has'],
+      ['/locks', /held/], ['/sessions', /last heard|No session/], ['/access', 'logs in by'], ['/shell', 'Try']];
+    for (const [size, width, colorScheme] of [['wide', 1280, 'light'], ['narrow', 390, 'dark']]) {
+      const page = await open('/cluster', { width, colorScheme });
+      await allow(page).check();
+      for (const [view, text] of views) {
+        await show(page, view);
+        await sees(page, text);
+        assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${view} is wider than ${width} pixels`);
+        await page.screenshot({ path: `${pictures}/${size}-${view.match(/\w+/)[0]}.png` });
+      }
+    }
+  },
+};
