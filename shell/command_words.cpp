@@ -145,7 +145,11 @@ std::string in_plain_words(const kv::syntax_error& wrong, std::string_view line)
 
 bool is_value_from_input(const std::vector<std::string>& words, const request& asked) {
   const auto* statement = std::get_if<kv::statement>(&asked);
-  return statement != nullptr && kv::set_of(statement->what) != nullptr && words.size() > 2 && words[2] == "-";
+  const auto* set = statement != nullptr ? kv::set_of(statement->what) : nullptr;
+  if (set == nullptr) return false;
+  // The value follows `set KEY` or `etcd set KEY`.
+  const std::size_t place = set->space == kv::durability::etcd ? 3 : 2;
+  return words.size() > place && words[place] == "-";
 }
 
 }  // namespace kahuna::cli

@@ -162,6 +162,8 @@ CAF_TEST(every command may stand there as plain words) {
   CAF_CHECK_EQUAL(raw.timeout.count(), 2000);
   CAF_CHECK(good({"set", "cert", "-"}).is_value_from_input);
   CAF_CHECK(!good({"set", "cert", "--", "--"}).is_value_from_input);
+  CAF_CHECK(good({"etcd", "set", "cert", "-"}).is_value_from_input);
+  CAF_CHECK(!good({"etcd", "set", "-", "v"}).is_value_from_input);
   CAF_CHECK(good({"-e", "set a 1", "get", "a b"}).commands == (std::vector<std::string>{"set a 1", "get \"a b\""}));
   const auto help = parse_options({"set", "--help"});
   CAF_REQUIRE(std::holds_alternative<help_request>(help));
