@@ -368,10 +368,10 @@ CAF_TEST(a refused step that comes late to another leader is not taken for the n
   // The other way round the late one changes nothing.
   ++header.id.number;
   const auto next = first_step(keys[1], 13);
-  CAF_CHECK_EQUAL(outcome(first_step(keys[0], 12)), "unavailable");
+  CAF_CHECK_EQUAL(outcome(first_step(keys[0], 12)), "invalid_argument");
   find(keys[1], at(0, "7"));
   CAF_CHECK_EQUAL(std::get<add_response>(replies.at(next)).number, 8);
-  CAF_CHECK_EQUAL(outcome(first_step(keys[0], 12)), "unavailable");
+  CAF_CHECK_EQUAL(outcome(first_step(keys[0], 12)), "invalid_argument");
   CAF_CHECK_EQUAL(std::get<add_response>(replies.at(first_step(keys[1], 13))).number, 8);
 }
 
