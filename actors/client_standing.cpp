@@ -67,7 +67,10 @@ void client_standing::make_own(kv::operation& op) const {
   if (step == nullptr) return;
   auto& client = step->transaction.id.client;
   client = number_of(client);
-  if (rights_.may_write_nothing()) step->transaction.locking = kv::locking_mode::optimistic;
+  if (!rights_.may_write_nothing()) return;
+  step->transaction.locking = kv::locking_mode::optimistic;
+  // A receipt would take room on the disks, and a transaction without writes can be repeated without one.
+  if (std::holds_alternative<kv::commit_with_receipt>(step->step)) step->step = kv::commit_step{};
 }
 
 user_losses::user_losses(const access::access_record& found) {

@@ -21,6 +21,9 @@ constexpr std::chrono::milliseconds failure_pause_max{1'000};
 // The pause after an empty answer that came earlier than expected.
 constexpr std::chrono::milliseconds idle_pause{20};
 
+// Keeps a node's answer from overflowing the clock.
+constexpr std::uint64_t held_back_ms_max = std::uint64_t{1} << 32;
+
 std::size_t bytes_of_change(const kv::key_change& change) {
   const auto previous = change.previous && change.previous->value ? change.previous->value->size() : 0;
   return change.key.size() + change.value.size() + previous;
@@ -293,7 +296,8 @@ void watch_core::take_changes(part& p, kv::changes_response answer, instant now)
   p.term = answer.term;
   const bool is_idle = p.is_waiting && answer.changes.empty() && answer.upto == p.upto;
   if (is_idle) p.paused_until = now + idle_pause;
-  if (!answer.has_more) p.last_complete = {answer.upto, now};
+  if (!answer.has_more)
+    p.last_complete = {answer.upto, now - std::chrono::milliseconds(std::min(answer.held_back_ms, held_back_ms_max))};
   if (!p.first_complete) p.first_complete = p.last_complete;
   if (phase_ == phase::beginning) {
     // Changes up to the common moment are in the state, or older than the watch.

@@ -154,8 +154,16 @@ struct changes_response {
   term_id term{};         // for ephemeral keys
   bool is_reset = false;  // for ephemeral keys: `after` was from another leadership, whose keys may be gone
   bool has_more = false;  // changes after `upto` may follow
+  // An undecided transaction holds back the changes of so long a time, which follow `upto`.
+  std::uint64_t held_back_ms = 0;
 
-  KAHUNA_FIELDS(changes_response, changes, upto, oldest, term, is_reset, has_more)
+  friend bool operator==(const changes_response&, const changes_response&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive& changes& upto& oldest& term& is_reset& has_more;
+    if (class_version >= 1) archive& held_back_ms;
+  }
 };
 
 // --- sessions -----------------------------------------------------------------------------------------------------

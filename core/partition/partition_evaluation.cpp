@@ -19,6 +19,9 @@ namespace {
 // Older requests are refused, since the window may soon forget them. Half the retention, since clocks differ.
 constexpr std::uint64_t request_age_ms_max = request_window::retention_ms / 2;
 
+// Enough for the answer to a few deletions, which make room.
+constexpr std::size_t receipt_bytes_on_full_disks_max = 1024;
+
 bool is_for_manager(const operation& op) {
   if (std::holds_alternative<transaction_request>(op)) return true;
   const auto* asked = std::get_if<participant_request>(&op);
@@ -98,8 +101,12 @@ std::optional<error> partition_core::admit_to_window(const request_window& windo
   const bool is_known = window.has_client(request.client) || clients_under_way_.contains(request.client);
   if (is_known && request.sequence == request.floor) return std::nullopt;
   const bool is_client_full = window.results_of(request.client, request.floor) >= options_.window_results_per_client_max;
+  // Replicas of older releases would not forget more clients at the same pace.
+  const auto clients_max = store_.level() >= format_level_of_receipts
+                               ? options_.window_clients_max
+                               : std::min(options_.window_clients_max, request_window::few_clients);
   const bool is_full = window.results() >= options_.window_results_max ||
-                       (!is_known && window.clients() + clients_under_way_.size() >= options_.window_clients_max);
+                       (!is_known && window.clients() + clients_under_way_.size() >= clients_max);
   if (!is_client_full && (!is_full || window.has_overdue(clock_.last()))) return std::nullopt;
   return error{errc::overloaded, "partition " + std::to_string(id_.value) +
                                      " remembers too many answers that clients have not confirmed; retry after 1000 ms"};
@@ -107,7 +114,8 @@ std::optional<error> partition_core::admit_to_window(const request_window& windo
 
 std::optional<error> partition_core::admit_to_disk(const partition_request& request) const {
   if (auto refusal = refuse_write(request)) return refusal;
-  if (room_.takes_data || request.is_internal || !adds_data(request.op) || KAHUNA_PLANTED("partition.full_disks_take_data"))
+  const bool is_large = adds_data(request.op) || request.receipt.size() > receipt_bytes_on_full_disks_max;
+  if (room_.takes_data || request.is_internal || !is_large || KAHUNA_PLANTED("partition.full_disks_take_data"))
     return std::nullopt;
   return error{errc::read_only, "the disks of most nodes that hold partition " + std::to_string(id_.value) +
                                     " are full, so that it takes no more data; delete keys, or give the nodes more room"};

@@ -15,9 +15,6 @@ constexpr auto by_sequence = [](const write_result& result, std::uint64_t sequen
 
 // Forgetting is spread over entries, so that no single one pays for thousands of idle clients.
 constexpr std::size_t forgotten_per_entry_max = 16;
-// Releases before format level 6 remember no more clients than this, so all releases forget alike up to here. Beyond it forgetting
-// keeps pace with the new clients of an entry.
-constexpr std::size_t few_clients = 65'536;
 
 constexpr std::uint64_t activity_resolution_ms = 1000;
 // How far a client's estimate of the cluster's clock may be ahead.

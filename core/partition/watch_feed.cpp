@@ -103,6 +103,8 @@ void watch_feed::reply(std::uint64_t origin, result<changes_response> response, 
   if (!response) return host_.reply_now(origin, response.error());
   told_ += response->changes.size();
   response->term = term_;
+  const bool is_held_back = !response->has_more && response->upto != timestamp{} && response->upto < newest();
+  if (is_held_back) response->held_back_ms = unix_ms(host_.last_stamp()) - unix_ms(response->upto);
   send(origin, std::move(*response), now);
 }
 

@@ -67,8 +67,12 @@ void transaction_manager_core::take_step(partition_request request) {
   const auto known = finished_.find(id);
   if (known != finished_.end() && known->second.state == transaction_state::committed) {
     if (!is_last || is_other_step(known->second.last_step, request.digest)) return reply(request.origin, committed_already());
+    // Only the receipt shows whether this is the request that has committed it.
+    if (std::holds_alternative<commit_with_receipt>(asked.step)) return look_up(id, *term_, request.origin, request);
     return reply(request.origin, commit_response{known->second.committed});
   }
+  if (is_rollback && known != finished_.end() && known->second.state == transaction_state::pending)
+    return reply(request.origin, error{errc::timeout, "the transaction may have committed; repeat its commit to find out"});
   if (is_rollback) return reply(request.origin, rollback_response{});
   if (known != finished_.end()) {
     const auto& outcome = known->second;
@@ -101,7 +105,9 @@ void transaction_manager_core::take_step_of(transaction& t, partition_request& r
   // be valid there, and begin the transaction: then its answer is not the other's.
   const auto begun_by = t.commit_identity.sequence;
   if (asked.number == t.step_number && request.sequence == begun_by) {
-    if (is_other_step(t.commit_identity.digest, request.digest)) return reply(request.origin, reused_step());
+    // All commits with receipts have one digest, so what came before them is compared too.
+    const bool follows_other_steps = std::holds_alternative<commit_with_receipt>(asked.step) && !t.answer && asked.heard != t.told;
+    if (follows_other_steps || is_other_step(t.commit_identity.digest, request.digest)) return reply(request.origin, reused_step());
     if (t.answer) return reply(request.origin, *t.answer);
     t.commit_identity.attempt = std::max(t.commit_identity.attempt, request.attempt);
     return t.origins.push_back(request.origin);

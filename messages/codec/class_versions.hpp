@@ -29,6 +29,7 @@ BOOST_CLASS_VERSION(kahuna::routing::partition_map, 4)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::changes_request, 1)
+BOOST_CLASS_VERSION(kahuna::kv::changes_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::key_change, 1)
 BOOST_CLASS_VERSION(kahuna::kv::delete_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::extend_request, 1)
@@ -106,6 +107,9 @@ template <>
 inline constexpr std::array<growth, 2> growths_of<kv::set_request>{{{1, 0}, {5, 1}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::changes_request>{{{4, 0}, {5, 1}}};
+// How long changes are held back.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::changes_response>{{{4, 0}, {6, 1}}};
 
 namespace detail {
 

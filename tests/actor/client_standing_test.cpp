@@ -119,6 +119,14 @@ CAF_TEST(transactions of users without write rights are optimistic) {
   CAF_CHECK(std::get<kv::transaction_request>(step).transaction.locking == kv::locking_mode::pessimistic);
 }
 
+CAF_TEST(users without write rights store no receipts) {
+  auto commit = step_of(said);
+  commit.step = kv::commit_with_receipt{"r"};
+  kv::operation step = commit;
+  client_standing(by_certificate("ann"), said, record_with(reader())).make_own(step);
+  CAF_CHECK(std::holds_alternative<kv::commit_step>(std::get<kv::transaction_request>(step).step));
+}
+
 CAF_TEST(until all nodes know that a right was lost all open transactions of its user end) {
   auto ann = reader();
   const auto before = record_with(ann);

@@ -71,7 +71,7 @@ void fuzz_transaction_order(std::string_view input) {
   }
   const auto steps = web::api::steps_of(read->operations);
   KAHUNA_CHECK(steps.size() <= read->operations.size(), steps.size());
-  for (const auto& operation : read->operations) web::api::object_of(operation, nullptr);
+  KAHUNA_CHECK(web::api::digest_of(*read) == web::api::digest_of(*web::api::read_transaction_order(input)));
 }
 
 std::vector<std::string> transaction_orders() {

@@ -221,10 +221,13 @@ CAF_TEST(a watch says when its node has no majority and an event source is told 
   cluster nodes({3, {"--partitions", "2"}});
   nodes.start_all_and_wait();
   line_stream stream(nodes.http_port(1), "prefix=w/&heartbeat=500ms");
+  const auto position = stream.next_saying("current").at("position").get<std::string>();
   for (int i = 0; i < 4; ++i) CAF_CHECK_LESS_OR_EQUAL(stream.next_saying("current").at("age_ms").get<int>(), 2'000);
   nodes.kill(2);
   nodes.kill(3);
   CAF_CHECK_GREATER_OR_EQUAL(stream.next_saying("waiting").at("age_ms").get<int>(), 2'000);
+  line_stream continued(nodes.http_port(1), "prefix=w/&heartbeat=500ms&from=" + position);
+  for (int i = 0; i < 4; ++i) CAF_CHECK_EQUAL(continued.next()["status"], "waiting");
   const auto refused = curl(nodes.http_port(1), "-H 'Accept: text/event-stream' h/v1/keys/k?timeout=100ms");
   CAF_CHECK_EQUAL(refused.status, 200);
   CAF_CHECK(refused.body.starts_with("retry: 1000\ndata: {\"status\":\"error\",\"code\":\"unavailable\""));

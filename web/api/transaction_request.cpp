@@ -172,6 +172,8 @@ std::uint64_t digest_of(const transaction_order& order) {
   std::uint64_t digest = order.goes_on ? order.goes_on->heard : 0;
   for (auto& step : steps_of(order.operations))
     digest = (digest << 32) | kv::digest_of(kv::transaction_request{{}, 1, digest, std::move(step)});
+  for (const auto& operation : order.operations)
+    if (const auto* reading = std::get_if<bucket_reading>(&operation)) digest = 3 * digest + (reading->is_one_page ? 1 : 0);
   return digest;
 }
 

@@ -59,6 +59,8 @@ txn::transaction_id id_for(const std::optional<request_identity>& identity, bool
 // Whether the caller may send the same request again, and get another answer.
 bool is_passing(errc code) { return code == errc::unavailable || code == errc::overloaded || is_outcome_unknown(code); }
 
+error continued_by_another() { return {errc::aborted, "another request has continued the transaction; begin it again"}; }
+
 struct transacting : std::enable_shared_from_this<transacting> {
   using taker = std::function<void(const kv::operation_response&)>;
 
@@ -152,8 +154,8 @@ struct transacting : std::enable_shared_from_this<transacting> {
 
   void fail(error why) {
     if (has_receipt && !is_passing(why.code)) {
-      // Another try has overtaken this one, and the two can't both go on.
-      if (why == kv::outdated_step()) why = {errc::aborted, "another request has continued the transaction; begin it again"};
+      // Another try has overtaken this one, or a late copy of a step that was split has taken the place of its half.
+      if (why == kv::outdated_step() || (why == kv::reused_step() && !order.goes_on)) why = continued_by_another();
       return record_failure(status_of(why.code), object_of(why));
     }
     // After an invalid step, a transaction from an earlier request stays open, as in the shell: unless this request has taken
@@ -194,12 +196,18 @@ struct transacting : std::enable_shared_from_this<transacting> {
     const kv::commit_with_receipt commit{make_receipt(digest, run, status, object)};
     ask(commit, [self = shared_from_this(), run, status, object = std::move(object)](const kv::operation_response& response) {
       const auto committed = client::answer_as<kv::commit_response>(response);
+      // The anchor may not have got the commit, and would keep the locks.
+      if (!committed && committed.error().code == errc::unavailable) self->roll_back();
       if (!committed) return self->asking->fail(committed.error());
       if (committed->receipt.empty()) return self->answer(status, object, committed->modified);
       const auto first = receipt_in(committed->receipt.view());
       if (!first) return self->asking->fail(first.error());
       if (first->run == run) return self->answer(status, object, committed->modified);
-      if (first->request != self->digest) return self->asking->fail(kv::reused_number());
+      // The receipt of a longer transaction is kept under the transaction's own identity, whichever request has ended it.
+      const auto other = !self->order.goes_on   ? kv::reused_number()
+                         : first->status == 200 ? kv::reused_step()
+                                                : continued_by_another();
+      if (first->request != self->digest) return self->asking->fail(other);
       self->answer(static_cast<int>(first->status), json::value::parse(first->answer), committed->modified);
     });
   }

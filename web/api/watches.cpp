@@ -22,6 +22,7 @@ namespace kahuna::web::api {
 namespace {
 
 using std::chrono::milliseconds;
+using optional_time = std::optional<std::chrono::steady_clock::time_point>;
 
 constexpr std::size_t watches_max = 16;
 constexpr milliseconds look_period_max{1000};
@@ -58,7 +59,7 @@ struct watched {
   cli::watch_report report;
   client::watch reading;
   timestamp position;  // everything up to it was reported; 0: nothing yet
-  std::optional<std::chrono::steady_clock::time_point> complete_at;
+  optional_time complete_at;
   bool is_asked = false;  // for the next page
   bool has_begun = false;
   // The next page is on its way from the client's thread to the server's. The watch's own position is past it already.
@@ -124,6 +125,9 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     from.has_begun = from.has_begun || (is_page && upto != timestamp{});
     const auto changes_came = batch.changes.size() + (batch.is_reset ? 1 : 0);
     auto outcomes = from.report.take(std::move(batch), now());
+    // The report says `current` after each quiet second, also while the watch is cut off. After the state it is always true.
+    if (!is_page && !is_recent(from.complete_at))
+      std::erase_if(outcomes, [](const auto& line) { return std::holds_alternative<cli::current_answer>(line); });
     // The limit may have cut the batch.
     const bool is_whole = upto != timestamp{} && outcomes.size() >= changes_came;
     if (is_whole) from.position = upto;
@@ -159,15 +163,22 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     return (object.contains("position") ? "id: " + position() + '\n' : std::string()) + "data: " + text + '\n';
   }
 
-  // How long ago everything that the leaders had was reported; nullopt: never.
-  std::optional<milliseconds> age() const {
-    const auto oldest = (*std::ranges::min_element(all, {}, [](const auto& one) { return one->complete_at; }))->complete_at;
-    if (!oldest) return std::nullopt;
-    return std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - *oldest);
+  // When everything that the leaders had was last reported; nullopt: never.
+  optional_time complete_at() const {
+    return (*std::ranges::min_element(all, {}, [](const auto& one) { return one->complete_at; }))->complete_at;
+  }
+
+  static milliseconds time_since(std::chrono::steady_clock::time_point then) {
+    return std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - then);
+  }
+
+  bool is_recent(optional_time then) const {
+    const auto answer_period = heartbeat.count() != 0 ? heartbeat : client::watch_core::wait;
+    return then && time_since(*then) <= answer_period + answer_delay_max;
   }
 
   void note_sign(json::value& object) {
-    if (const auto since = age()) object["age_ms"] = since->count();
+    if (const auto then = complete_at()) object["age_ms"] = time_since(*then).count();
     is_beginning_told = is_beginning_told || has_position();
     signed_at = now();
   }
@@ -212,9 +223,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
 
   // `waiting`: a partition has not answered in time, perhaps for lack of a leader, or the watch is still catching up.
   std::string sign_of_life() {
-    const auto since = age();
-    const auto answer_period = heartbeat.count() != 0 ? heartbeat : client::watch_core::wait;
-    const bool is_current = has_position() && since && *since <= answer_period + answer_delay_max;
+    const bool is_current = has_position() && is_recent(complete_at());
     auto object = is_current ? json_of_outcome(cli::current_answer{all.front()->position}) : json::value{{"status", "waiting"}};
     if (has_position()) object["position"] = position();
     note_sign(object);

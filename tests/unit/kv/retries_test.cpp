@@ -173,4 +173,23 @@ CAF_TEST(ephemeral writes of new clients go on and a forgotten one is not applie
   CAF_CHECK_EQUAL(answer(origin), "timeout");
 }
 
+CAF_TEST(a watch is told for how long an undecided transaction has held its changes back) {
+  done(set("b/first", "1"), 1, 1);
+  const changes_request asked{.kind = watched_kind::bucket, .name = "b", .after = store->applied_stamp(), .watch = 1};
+  const auto held_back_ms = [&] {
+    const auto sent = ask(asked);
+    for (int i = 0; i < 3 && !is_answered(sent); ++i, now += std::chrono::seconds(2)) {
+      step(sweep{timestamp_at(wall)});
+      commit();
+    }
+    return std::get<changes_response>(replies.at(sent)).held_back_ms;
+  };
+  CAF_CHECK_EQUAL(held_back_ms(), 0u);
+  demand(participant_prepare{{}, {write_of("b/promised", "1")}});
+  commit();
+  wall += 3'000;
+  done(set("b/later", "1"), 1, 2);
+  CAF_CHECK_GREATER_OR_EQUAL(held_back_ms(), 3'000u);
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
