@@ -37,17 +37,25 @@ install_packages() {
     [[ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" == installed ]] || missing+=("$package")
   done
   ((${#missing[@]})) || return 0
-  local as_root=()
-  if ((EUID != 0)); then
-    command -v sudo >/dev/null ||
-      die 2 "packages are missing and neither root nor sudo is at hand; as root: apt-get install ${missing[*]}"
-    as_root=(sudo)
-  fi
+  ((EUID == 0)) || command -v sudo >/dev/null ||
+    die 2 "packages are missing and neither root nor sudo is at hand; as root: apt-get install ${missing[*]}"
   say "installing ${missing[*]}"
+  apt_as_root update
+  apt_as_root install -y --no-install-recommends "${missing[@]}"
+}
+
+apt_as_root() {
+  local as_root=()
+  ((EUID == 0)) || as_root=(sudo)
   # A fresh system may be installing its updates at this moment.
-  local patience=(-o DPkg::Lock::Timeout=120)
-  "${as_root[@]}" apt-get "${patience[@]}" update -q >&2
-  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get "${patience[@]}" install -q -y --no-install-recommends "${missing[@]}" >&2
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=120 "$@" >&2
+}
+
+# Installs Python, node and npm, unless the machine has them from elsewhere.
+install_script_languages() {
+  command -v python3 >/dev/null || install_packages python3
+  command -v node >/dev/null || install_packages nodejs
+  command -v npm >/dev/null || install_packages npm
 }
 
 # configure PRESET [CMAKE ARGUMENT…]: into build/PRESET, quietly unless it fails.

@@ -14,3 +14,6 @@ endif()
 set(in_node ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/in_node.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin ${NODE_PROGRAM})
 add_subdirectory(javascript)
 add_subdirectory(console)
+add_test(NAME client_examples
+  COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin ${NODE_PROGRAM})
+set_tests_properties(client_examples PROPERTIES LABELS system TIMEOUT 300 COST 300 PROCESSORS 3)

@@ -16,22 +16,30 @@ import urllib.request
 claims: list[socket.socket] = []  # the ports of this program, by the names that free_port() in tests/support/process.cpp uses
 
 
+def claim_port(port: int) -> bool:
+    claim = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    try:
+        claim.bind(f"\0kahuna-test-port-{port}")
+        with socket.socket() as trial:
+            trial.bind(("127.0.0.1", port))
+    except OSError:
+        claim.close()
+        return False
+    claims.append(claim)
+    return True
+
+
+def free_ports_in_a_row(count: int) -> int:
+    """Returns the first of them."""
+    while True:
+        first = random.randrange(10000, 30000)
+        if all(claim_port(port) for port in range(first, first + count)):
+            return first
+
+
 def free_ports(count: int) -> list[int]:
     """Ports that no other test takes while this one runs, also while their nodes are down."""
-    found: list[int] = []
-    while len(found) < count:
-        port = random.randrange(10000, 30000)
-        claim = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-        try:
-            claim.bind(f"\0kahuna-test-port-{port}")
-            with socket.socket() as trial:
-                trial.bind(("127.0.0.1", port))
-        except OSError:
-            claim.close()
-            continue
-        claims.append(claim)
-        found.append(port)
-    return found
+    return [free_ports_in_a_row(1) for _ in range(count)]
 
 
 class Cluster:
