@@ -9,7 +9,7 @@ from collections import Counter
 from typing import Any, Awaitable, Callable
 
 from http_messages import Json
-from nodes import NODES, PATIENCE, Nodes, Violation
+from nodes import NODES, PATIENCE, Nodes
 
 LOAD_MIN = 2.0  # seconds
 AFTER_KILL_MIN = 0.5
@@ -93,7 +93,7 @@ class Seed:
             if self.violations or kills and not missing and time.monotonic() > max(began + LOAD_MIN, kills[0][0] + AFTER_KILL_MIN):
                 break
             if time.monotonic() > began + PATIENCE:
-                raise Violation(f"too little succeeded in {PATIENCE:.0f} s: {missing or 'no node was killed'}")
+                self.violations.append(f"too little succeeded in {PATIENCE:.0f} s: {missing or 'no node was killed'}")
             await asyncio.sleep(0.1)
         for at, node in kills:
             self.trace.append(f"{int(at * 1e6) - self._origin // 1000:>9} n{node + 1} was killed")

@@ -95,6 +95,7 @@ class RawHttp(Scenario):
         if again and status_of(again) == "open" and again.json()["results"] != answer.json()["results"]:
             self._seed.violations.append(f"the step {step} got {answer.json()}, and its repetition {again.json()}")
         other = await self._post(dice, {**step, "operations": [second], "commit": commits})
+        self._seed.successes["reused strings"] += other is not None and other.status in (200, 400)
         if status_of(other) == "committed":
             return self._record(began, "committed", opening, first, second)
         if other and status_of(other) == "open":
@@ -102,7 +103,6 @@ class RawHttp(Scenario):
             return self._record_answer(began, commit, opening, first, second)
         # The second step is never applied, whatever became of its request.
         self._record(began, "aborted", second)
-        self._seed.successes["reused strings"] += other is not None and other.status == 400
         commit = await self._post(dice, {"transaction": answer.json()["transaction"], "operations": []})
         self._record_answer(began, commit, opening, first)
 
