@@ -6,11 +6,15 @@
 `kahuna.aio` has the same for asyncio.
 """
 
-from ._blocking import BlockingHeld as Held
-from ._blocking import BlockingKept as Kept
-from ._blocking import BlockingSession as Session
-from ._blocking import Client, Transaction, connect
-from .answers import Change, Entry, LockState, SessionState, Written
+from ._blocking import Client, connect
+from ._blocking_parts import BlockingElection as Election
+from ._blocking_parts import BlockingHeld as Held
+from ._blocking_parts import BlockingKept as Kept
+from ._blocking_parts import BlockingSession as Session
+from ._blocking_parts import BlockingWatch as Watch
+from ._blocking_parts import Transaction
+from ._mirror import BlockingMirror as Mirror
+from .answers import Change, Entry, Leader, LockState, SessionState, Written
 from .errors import (
     Aborted,
     Busy,
@@ -35,14 +39,17 @@ __all__ = [
     "Client",
     "ConditionFailed",
     "DataCorrupted",
+    "Election",
     "Entry",
     "Held",
     "HistoryCollected",
     "InvalidArgument",
     "KahunaError",
     "Kept",
+    "Leader",
     "LockState",
     "Lost",
+    "Mirror",
     "Overloaded",
     "PermissionDenied",
     "ReadOnly",
@@ -52,6 +59,7 @@ __all__ = [
     "Transaction",
     "Unauthenticated",
     "Unavailable",
+    "Watch",
     "Written",
     "connect",
 ]

@@ -2,251 +2,22 @@
 
 from __future__ import annotations
 
-import select
-import socket
-import ssl
-import threading
+import inspect
 from types import TracebackType
-from typing import Any, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, TypeVar
+from typing import Callable, Iterable, Iterator, TypeVar
 
+from ._arguments import NOT_GIVEN, NotGiven, Value
+from ._blocking_parts import BlockingElection, BlockingHeld, BlockingKept, BlockingSession, BlockingWatch, Transaction, iterate, unwrap
 from ._client import AsyncClient, Changes, Locks, Names, Sessions, Words
-from ._core import NOT_GIVEN, Answer, NotGiven, Value, make_options
-from ._sessions import Held, Kept, Session
+from ._mirror import BlockingMirror, OnChange
+from ._nodes import make_options
+from ._requests import Answer
+from ._sessions import DEFAULT_TTL
+from ._sockets import SocketTransport, run
 from ._transaction import AsyncTransaction
 from .answers import Change, Entry, Written
 
 T = TypeVar("T")
-
-
-def run(work: Awaitable[T]) -> T:
-    steps = work.__await__()
-    try:
-        next(steps)
-    except StopIteration as end:
-        result: T = end.value
-        return result
-    raise RuntimeError("a coroutine of another library was awaited in a program without asyncio; use kahuna.aio")
-
-
-def iterate(items: AsyncIterator[T]) -> Iterator[T]:
-    try:
-        while True:
-            try:
-                item = run(items.__anext__())
-            except StopAsyncIteration:
-                return
-            yield item
-    finally:
-        run(items.aclose())  # type: ignore[attr-defined]
-
-
-class SocketStream:
-    def __init__(self, connected: socket.socket) -> None:
-        self._socket = connected
-
-    async def write(self, data: bytes, seconds: float) -> None:
-        self._socket.settimeout(max(seconds, 0.001))
-        self._socket.sendall(data)
-
-    async def read(self, seconds: float) -> bytes:
-        self._socket.settimeout(max(seconds, 0.001))
-        return self._socket.recv(64 * 1024)
-
-    def is_idle(self) -> bool:
-        poll = select.poll()
-        poll.register(self._socket, select.POLLIN)
-        return not poll.poll(0)
-
-    def close(self) -> None:
-        self._socket.close()
-
-
-class Cancelled(Exception):
-    pass
-
-
-class Thread:
-    def __init__(self, work: Coroutine[Any, Any, None], ended: threading.Event) -> None:
-        self._ended = ended
-        self._thread = threading.Thread(target=self._run, args=(work,), name="kahuna", daemon=True)
-        self._thread.start()
-
-    def _run(self, work: Coroutine[Any, Any, None]) -> None:
-        sleeping.ended = self._ended
-        try:
-            run(work)
-        except Cancelled:
-            pass
-
-    def cancel(self) -> None:
-        self._ended.set()
-
-
-sleeping = threading.local()  # `ended`: the event that cancels this thread
-
-
-class SocketTransport:
-    async def open(self, host: str, port: int, tls: ssl.SSLContext | None, seconds: float) -> SocketStream:
-        connected = socket.create_connection((host, port), max(seconds, 0.001))
-        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        try:
-            return SocketStream(tls.wrap_socket(connected, server_hostname=host) if tls else connected)
-        except BaseException:
-            connected.close()
-            raise
-
-    async def sleep(self, seconds: float) -> None:
-        ended: threading.Event | None = getattr(sleeping, "ended", None)
-        if (ended or threading.Event()).wait(seconds):
-            raise Cancelled
-
-    def spawn(self, work: Coroutine[Any, Any, None]) -> Thread:
-        return Thread(work, threading.Event())
-
-
-class Lasting:
-    """Ends with its `with` block."""
-
-    def __init__(self, work: Any) -> None:
-        self._work = work
-
-    def end(self) -> None:
-        run(self._work.end())
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        run(self._work.__aexit__(kind, error, trace))
-
-
-class BlockingSession(Lasting):
-    """Renewed by a thread. When it ends, its locks are released and its keys deleted."""
-
-    _work: Session
-
-    def __enter__(self) -> BlockingSession:
-        return self
-
-    @property
-    def id(self) -> str:
-        return self._work.id
-
-    @property
-    def is_sure(self) -> bool:
-        """Whether the session certainly lives."""
-        return self._work.is_sure
-
-    def check(self) -> None:
-        """Raises `Lost` unless the session certainly lives."""
-        self._work.check()
-
-
-class BlockingHeld(Lasting):
-    """A lock that is held, until it is released or lost."""
-
-    _work: Held
-
-    def __enter__(self) -> BlockingHeld:
-        return self
-
-    @property
-    def name(self) -> str:
-        return self._work.name
-
-    @property
-    def token(self) -> int:
-        """Greater than the tokens of all earlier holders, so other systems can refuse writes of former holders."""
-        return self._work.token
-
-    @property
-    def is_sure(self) -> bool:
-        """Whether no other program can have the lock now."""
-        return self._work.is_sure
-
-    def check(self) -> None:
-        """Raises `Lost` unless the lock is certainly held."""
-        self._work.check()
-
-    def extend(self, expires: float) -> None:
-        """Makes a lock taken with `expires` expire after this many seconds."""
-        run(self._work.extend(expires))
-
-    def release(self) -> None:
-        """Raises `Lost` if it was no longer held."""
-        run(self._work.end())
-
-
-class BlockingKept(Lasting):
-    """A key that exists as long as this program runs. It is set again after its session was lost."""
-
-    _work: Kept
-
-    def __enter__(self) -> BlockingKept:
-        return self
-
-    @property
-    def key(self) -> str:
-        return self._work.key
-
-
-class Transaction:
-    """Reads see the state at one moment, and the transaction's own writes. Other programs see nothing before the commit.
-
-    A write whose condition does not hold raises `ConditionFailed`, which ends the transaction without changes, unless its body
-    catches that.
-    """
-
-    def __init__(self, work: AsyncTransaction) -> None:
-        self._work = work
-
-    def get(self, key: str, *, ephemeral: bool = False) -> Entry | None:
-        return run(self._work.get(key, ephemeral=ephemeral))
-
-    def exists(self, key: str, *, ephemeral: bool = False) -> bool:
-        return run(self._work.exists(key, ephemeral=ephemeral))
-
-    def set(
-        self,
-        key: str,
-        value: Value,
-        *,
-        expires: float | None = None,
-        if_absent: bool = False,
-        if_present: bool = False,
-        if_revision: int | NotGiven = NOT_GIVEN,
-        if_value: Value | NotGiven = NOT_GIVEN,
-        ephemeral: bool = False,
-    ) -> Written:
-        return run(
-            self._work.set(
-                key,
-                value,
-                expires=expires,
-                if_absent=if_absent,
-                if_present=if_present,
-                if_revision=if_revision,
-                if_value=if_value,
-                ephemeral=ephemeral,
-            )
-        )
-
-    def extend(self, key: str, expires: float, *, ephemeral: bool = False) -> Written:
-        return run(self._work.extend(key, expires, ephemeral=ephemeral))
-
-    def delete(
-        self,
-        key: str,
-        *,
-        if_revision: int | NotGiven = NOT_GIVEN,
-        if_value: Value | NotGiven = NOT_GIVEN,
-        ephemeral: bool = False,
-    ) -> Written:
-        return run(self._work.delete(key, if_revision=if_revision, if_value=if_value, ephemeral=ephemeral))
-
-    def add(self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False) -> int:
-        return run(self._work.add(key, by, maximum=maximum, ephemeral=ephemeral))
-
-    def require(self, held: BlockingHeld) -> None:
-        """Lets the transaction commit only if the lock is still held."""
-        run(self._work.require(held._work))
 
 
 class Client:
@@ -262,7 +33,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Ends the client's session: releases its locks and deletes its kept keys."""
+        """Ends all watches, mirrors, waiting calls of lock(), sessions and connections. The client can be used again afterwards."""
         run(self._work.close())
 
     # --- keys
@@ -306,7 +77,7 @@ class Client:
                 key,
                 value,
                 expires=expires,
-                session=session._work if session else None,
+                session=unwrap(session),
                 if_absent=if_absent,
                 if_present=if_present,
                 if_revision=if_revision,
@@ -391,15 +162,16 @@ class Client:
         previous: bool = False,
         latest: bool = False,
         current: bool = False,
+        waiting: bool = False,
         ephemeral: bool = False,
         etcd: bool = False,
-    ) -> Iterator[Change]:
-        """Tells each change once, without a gap, until the loop is left.
+    ) -> BlockingWatch[Change]:
+        """Returns once the watch has begun. From then on it reports each change once, without a gap.
 
-        `state` begins with what exists. `current` also reports when everything up to now was reported. Deletions whose history
-        is no longer kept are found by comparing states.
+        `state` begins with what exists. `current` also reports when everything up to now was reported, and `waiting` when the watch is
+        cut off. Deletions whose history is no longer kept are found by comparing states.
         """
-        return iterate(
+        return BlockingWatch(
             self._work.watch(
                 key=key,
                 bucket=bucket,
@@ -410,10 +182,17 @@ class Client:
                 previous=previous,
                 latest=latest,
                 current=current,
+                waiting=waiting,
                 ephemeral=ephemeral,
                 etcd=etcd,
             )
         )
+
+    def mirror(self, prefix: str, *, ephemeral: bool = False, etcd: bool = False, on_change: OnChange | None = None) -> BlockingMirror:
+        """Loads the keys under `prefix`, and keeps them up to date. `on_change` gets the changes of each later batch, in a thread."""
+        if inspect.iscoroutinefunction(on_change):
+            raise TypeError("on_change is a coroutine function; use kahuna.aio, or leave out async")
+        return run(self._work._mirror(BlockingMirror, prefix, ephemeral, etcd, on_change))
 
     # --- locks and sessions
 
@@ -433,11 +212,18 @@ class Client:
 
         The lock is held while the client's session lives. With `expires` it is held for that time, even if this program ends.
         """
-        given = session._work if session else None
-        work = self._work.lock(name, wait=wait, note=note, shared=shared, of=of, delay=delay, expires=expires, session=given)
+        work = self._work.lock(name, wait=wait, note=note, shared=shared, of=of, delay=delay, expires=expires, session=unwrap(session))
         return BlockingHeld(run(work))
 
-    def session(self, ttl: float = 10.0) -> BlockingSession:
+    def election(self, name: str, value: str = "") -> BlockingElection:
+        """An election of one leader among the programs that campaign. Observers see the leader's `value`."""
+        return BlockingElection(self._work.election(name, value))
+
+    def elect(self, name: str, value: str = "", wait: float | None = None) -> BlockingHeld:
+        """The short form of `election(name, value).campaign(wait)`."""
+        return self.election(name, value).campaign(wait)
+
+    def session(self, ttl: float = DEFAULT_TTL) -> BlockingSession:
         """Opens another session. When it ends, or was not renewed for `ttl` s, its locks are released and its keys deleted."""
         return BlockingSession(run(self._work.session(ttl)))
 
@@ -462,7 +248,11 @@ class Client:
         """
 
         async def step(work: AsyncTransaction) -> T:
-            return body(Transaction(work))
+            result = body(Transaction(work))
+            if inspect.iscoroutine(result):
+                result.close()
+                raise TypeError("the transaction's body is a coroutine function; use kahuna.aio, or leave out async")
+            return result
 
         return run(self._work.transaction(step, timeout=timeout, locking=locking))
 

@@ -2,31 +2,36 @@
 
 from __future__ import annotations
 
-import json
-from typing import Any, AsyncIterator, Awaitable, Callable, List, Sequence, TypeVar, Union
+import functools
+from typing import AsyncIterator, Awaitable, Callable, Iterable, List, Sequence, TypeVar, Union
 
 from . import errors
-from ._core import (
+from ._arguments import (
     NOT_GIVEN,
-    Answer,
     Condition,
-    Core,
     NotGiven,
-    Options,
     Value,
+    check_name,
+    check_texts,
     flag,
-    key_path,
     milliseconds,
-    now,
-    parse,
+    operation,
     time_left,
     time_left_or_never,
     to_bytes,
 )
-from ._http import Parameters, Request, Transport
-from ._sessions import Held, Kept, OwnSession, Pending, Session, open_session, take_lock
-from ._transaction import AsyncTransaction, run_transaction
-from ._watch import follow
+from ._core import Core
+from ._election import Election
+from ._lists import list_keys
+from ._locks import Claimant, Held
+from ._mirror import M, Mirror, OnChange
+from ._nodes import Options
+from ._own_session import Kept, OwnSession
+from ._requests import Answer, Effect, Parameters, Request
+from ._sessions import DEFAULT_TTL, Pending, Session, open_session
+from ._transaction import AsyncTransaction, run_transaction, write_in_transaction
+from ._transport import Event, Transport, now
+from ._watch import Watch, start_watch
 from .answers import Change, Entry, LockState, SessionState, Written
 
 T = TypeVar("T")
@@ -36,18 +41,42 @@ Locks = List[LockState]
 Sessions = List[SessionState]
 Words = List[str]
 
+FOUND = ("found", "not found")
+CLEANUPS_AWAITED_FOR = 1.0
+
 
 class AsyncClient:
     """Reads and writes keys, follows changes, holds locks. Any number of tasks may share one."""
 
     def __init__(self, transport: Transport, options: Options) -> None:
         self._core = Core(transport, options)
-        self._own = OwnSession(self._core)
+        self._own_session = OwnSession(self._core)
 
     async def close(self) -> None:
-        """Ends the client's session: releases its locks and deletes its kept keys."""
-        await self._own.close()
-        self._core.close()
+        """Ends all watches, mirrors, waiting calls of lock(), sessions and connections. The client can be used again afterwards."""
+        local = self._core.local
+        self._own().forget_kept()
+        with local.mutex:
+            closing, local.closing = local.closing, Event()
+            feeds, sessions = [*local.feeds], [*local.sessions]
+            local.sessions.clear()
+        closing.set()
+        for feed in feeds:
+            feed.close()
+        try:
+            for session in sessions:
+                if not session.is_over:
+                    await session.end()
+            # The program may end next.
+            local.resume_jobs()
+            await local.wait_for_all(local.cleanups, now() + min(CLEANUPS_AWAITED_FOR, self._core.options.timeout))
+            await self._core.transport.wait(0.0)  # tasks notice that they are to end
+        finally:
+            for session in sessions:
+                if not session.is_over:
+                    session.end_in_background()
+            local.is_closed = True
+            local.close_connections()
 
     # --- keys
 
@@ -62,27 +91,18 @@ class AsyncClient:
         timeout: float | None = None,
     ) -> Entry | None:
         """`etcd`, here and in other methods: the key is one of etcd clients."""
-        query: Parameters = {"at": revision, "as_of": as_of, "etcd": flag(etcd), **self._common(ephemeral, timeout)}
-        status, head, body = await self._core.ask(Request("GET", key_path(key), query), timeout)
-        if status == 200:
-            expires = head.get("kahuna-expires")
-            return Entry(
-                key, body, int(head["etag"].strip('W/"')), int(head.get("kahuna-modified", 0)), int(expires) / 1000 if expires else None
-            )
-        answer = parse(body)
-        if answer.get("status") == "not found":
-            return None
-        raise errors.error_of(answer, status)
+        reply = await self._core.ask(self._about("GET", key, FOUND, {"at": revision, "as_of": as_of}, ephemeral, etcd, timeout), timeout)
+        if reply.answer:
+            return Entry.of(reply.answer) if reply.status == "found" else None
+        head = reply.response.head
+        expires = int(head["kahuna-expires"]) / 1000 if head.get("kahuna-expires") else None
+        return Entry(key, bytes(reply.response.body), int(head["etag"].strip('W/"')), int(head["kahuna-modified"]), expires)
 
     async def exists(
         self, key: str, *, as_of: str | int | None = None, ephemeral: bool = False, etcd: bool = False, timeout: float | None = None
     ) -> bool:
-        query: Parameters = {"as_of": as_of, "etcd": flag(etcd), **self._common(ephemeral, timeout)}
-        status, head, _ = await self._core.ask(Request("HEAD", key_path(key), query), timeout)
-        if status not in (200, 404):
-            # The answer to HEAD has no body: GET tells the reason.
-            return await self.get(key, as_of=as_of, ephemeral=ephemeral, etcd=etcd, timeout=timeout) is not None
-        return status == 200
+        reply = await self._core.ask(self._about("HEAD", key, FOUND, {"as_of": as_of}, ephemeral, etcd, timeout), timeout)
+        return reply.status == "found"
 
     async def set(
         self,
@@ -100,27 +120,27 @@ class AsyncClient:
         timeout: float | None = None,
     ) -> Written:
         """A key set with a `session` is deleted when the session ends."""
-        query: Parameters = {
-            "ex": time_left(expires),
-            "session": session.id if session else None,
-            "etcd": flag(etcd),
-            **self._common(ephemeral, timeout),
-        }
+        check_session(session)
         condition = Condition(if_absent, if_present, if_revision, if_value)
-        sent = now()
-        request = condition.put(Request("PUT", key_path(key), query, body=to_bytes(value)))
-        _, answer = await self._write_once(request, ephemeral, timeout)
-        if session:
-            session.attach(answer, sent)
-        return Written.of(answer, answer["status"] == "set")
+        if not condition.fits_in_query and not session and not etcd:
+            one = operation("set", key, ephemeral, condition.fields_of_set(value, expires))
+            answer = await write_in_transaction(self._core, one, timeout)
+            return Written.of(answer, answer["status"] == "set")
+        query: Parameters = {"ex": time_left(expires), "session": session.id if session else None}
+        request = condition.put(self._about("PUT", key, ("set", "not set"), query, ephemeral, etcd, timeout))
+        request.body = to_bytes(value)
+        write = functools.partial(self._core.write, request, timeout, is_ephemeral=ephemeral)
+        reply = await (session.carry(write) if session else write())
+        return Written.of(reply.answer, reply.status == "set")
 
     async def extend(
         self, key: str, expires: float, *, if_revision: int | NotGiven = NOT_GIVEN, ephemeral: bool = False, timeout: float | None = None
     ) -> Written:
         """Makes the key expire after this many seconds; 0: never."""
-        query: Parameters = {"ex": time_left_or_never(expires), **self._common(ephemeral, timeout)}
-        request = Condition(if_revision=if_revision).put(Request("PATCH", key_path(key), query))
-        return await self._write(request, "extended", ephemeral, timeout)
+        query: Parameters = {"ex": time_left_or_never(expires)}
+        request = self._about("PATCH", key, ("extended", "not extended", "not found"), query, ephemeral, False, timeout)
+        reply = await self._core.write(Condition(if_revision=if_revision).put(request), timeout, is_ephemeral=ephemeral)
+        return Written.of(reply.answer, reply.status == "extended")
 
     async def delete(
         self,
@@ -133,20 +153,24 @@ class AsyncClient:
         timeout: float | None = None,
     ) -> Written:
         condition = Condition(if_revision=if_revision, if_value=if_value)
-        request = condition.put(Request("DELETE", key_path(key), {"etcd": flag(etcd), **self._common(ephemeral, timeout)}))
-        return await self._write(request, "deleted", ephemeral, timeout)
+        if condition.fits_in_query or etcd:
+            request = self._about("DELETE", key, ("deleted", "not deleted", "not found"), {}, ephemeral, etcd, timeout)
+            answer = (await self._core.write(condition.put(request), timeout, is_ephemeral=ephemeral)).answer
+        else:
+            answer = await write_in_transaction(self._core, operation("delete", key, ephemeral, condition.fields()), timeout)
+        return Written.of(answer, answer["status"] == "deleted")
 
     async def add(
         self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False, timeout: float | None = None
     ) -> int | None:
         """The sum, or None if it would exceed `maximum`. An absent key counts as 0."""
-        query: Parameters = {"add": by, "max": maximum, **self._common(ephemeral, timeout)}
-        _, answer = await self._write_once(Request("PATCH", key_path(key), query), ephemeral, timeout)
-        return int(answer["value"]) if answer["status"] == "added" else None
+        request = self._about("PATCH", key, ("added", "not added"), {"add": by, "max": maximum}, ephemeral, False, timeout)
+        reply = await self._core.write(request, timeout, is_ephemeral=ephemeral)
+        return int(reply.answer["value"]) if reply.status == "added" else None
 
     # --- many keys
 
-    async def list(
+    def list(
         self,
         *,
         prefix: str | None = None,
@@ -160,36 +184,17 @@ class AsyncClient:
         timeout: float | None = None,
     ) -> AsyncIterator[Entry]:
         """Yields the keys in the order of their names. Holds only a few at a time in memory."""
+        check_texts(prefix=prefix, bucket=bucket, contains=contains, after=after)
         query: Parameters = {"prefix": prefix, "bucket": bucket, "contains": contains, "after": after, "limit": limit, "as_of": as_of}
-        query["etcd"] = flag(etcd)
-        request = Request("GET", "/v1/keys", {**query, **self._common(ephemeral, timeout)}, {"Accept": "application/x-ndjson"})
-        patience = self._core.options.timeout if timeout is None else timeout
-        response, give_back = await self._core.open(request, timeout)
-        try:
-            if response.status != 200:
-                raise errors.error_of(parse(await response.read(patience)), response.status)
-            async for line in response.lines(patience):
-                answer = parse(line)
-                if answer.get("status") == "error":
-                    raise errors.error_of(answer, 500)
-                if "status" in answer:
-                    break
-                yield Entry.of(answer)
-            else:
-                raise errors.Unavailable("the list was cut off; read it again")
-            await response.read(patience)
-        except OSError as broken:
-            raise errors.Unavailable(f"the list was cut off: {broken}; read it again") from broken
-        finally:
-            give_back()
+        return list_keys(self._core, {**query, **self._common(ephemeral, etcd, timeout)}, timeout)
 
     async def history(
         self, key: str, *, limit: int = 20, before: int | None = None, etcd: bool = False, timeout: float | None = None
     ) -> Changes:
         """The last changes of a key, latest first."""
-        query: Parameters = {"limit": limit, "before": before, "etcd": flag(etcd), **self._common(False, timeout)}
-        _, answer = await self._core.ask_json(Request("GET", key_path(key, "history"), query), timeout)
-        return [Change.from_answer(item) for item in answer.get("items", ())]
+        query: Parameters = {"limit": limit, "before": before, **self._common(False, etcd, timeout)}
+        request = Request.about("GET", "history", check_name(key), FOUND, query)
+        return [Change.from_answer(item) for item in (await self._core.ask(request, timeout)).answer.get("items", ())]
 
     # --- changes
 
@@ -205,27 +210,32 @@ class AsyncClient:
         previous: bool = False,
         latest: bool = False,
         current: bool = False,
+        waiting: bool = False,
         ephemeral: bool = False,
         etcd: bool = False,
-    ) -> AsyncIterator[Change]:
-        """Tells each change once, without a gap, until the loop is left.
+    ) -> Watch[Change]:
+        """Reports each change once, without a gap, from this call on. Later calls of this client wait until it has begun.
 
-        `state` begins with what exists. `current` also reports when everything up to now was reported. Deletions whose history
-        is no longer kept are found by comparing states.
+        `state` begins with what exists. `current` also reports when everything up to now was reported, and `waiting` when the watch is
+        cut off. Deletions whose history is no longer kept are found by comparing states.
         """
         given = {"key": key, "bucket": bucket, "prefix": prefix, "lock": lock}
-        things: list[tuple[str, str | int | None]] = [
-            (kind, name) for kind, names in given.items() for name in ([names] if isinstance(names, str) else names or ())
-        ]
+        things = [(kind, name) for kind, names in given.items() for name in names_in(kind, names)]
         if not things:
             raise errors.InvalidArgument("nothing to watch; give key=, bucket=, prefix= or lock=")
-        options: list[tuple[str, str | int | None]] = [
-            ("previous", flag(previous)),
-            ("latest", flag(latest)),
-            ("ephemeral", flag(ephemeral)),
-            ("etcd", flag(etcd)),
-        ]
-        return follow(self._core, things, options, since, state, current)
+        options: Parameters = {"previous": flag(previous), "latest": flag(latest), "ephemeral": flag(ephemeral), "etcd": flag(etcd)}
+        return start_watch(self._core, things, options, lambda changes: changes, state=state, since=since, current=current, waiting=waiting)
+
+    def mirror(self, prefix: str, *, ephemeral: bool = False, etcd: bool = False, on_change: OnChange | None = None) -> Pending[Mirror]:
+        """Loads the keys under `prefix`, and keeps them up to date. `on_change` gets the changes of each later batch."""
+        return Pending(self._mirror(Mirror, prefix, ephemeral, etcd, on_change))
+
+    async def _mirror(self, kind: type[M], prefix: str, ephemeral: bool, etcd: bool, on_change: OnChange | None) -> M:
+        if not isinstance(prefix, str):
+            raise TypeError(f'prefix is a str, not {type(prefix).__name__}; give "" for all keys')
+        if on_change is not None and not callable(on_change):
+            raise TypeError(f"on_change is a function that takes a list of changes, not {type(on_change).__name__}")
+        return await kind(self._core, prefix, {"ephemeral": flag(ephemeral), "etcd": flag(etcd)}, on_change).load()
 
     # --- locks and sessions
 
@@ -246,33 +256,45 @@ class AsyncClient:
         The lock is held while the client's session lives. With `expires` it is held for that time, even if this program ends.
         """
 
-        async def given() -> Session:
-            assert session is not None
-            session.check()
-            return session
+        async def take() -> Held:
+            check_texts(note=note)
+            check_session(session)
+            query: Parameters = {"note": note, "shared": flag(shared), "of": of, "delay": None if delay is None else milliseconds(delay)}
+            return await Claimant(self._own(), name, wait, query, expires, session).take()
 
-        query: Parameters = {"note": note, "shared": flag(shared), "of": of, "delay": milliseconds(delay)}
-        session_of = None if expires is not None else given if session else self._own.current
-        return Pending(take_lock(self._core, name, session_of, wait, query, expires))
+        return Pending(take())
 
-    def session(self, ttl: float = 10.0) -> Pending[Session]:
+    def election(self, name: str, value: str = "") -> Election:
+        """An election of one leader among the programs that campaign. Observers see the leader's `value`."""
+        return Election(self._core, self.lock, name, value)
+
+    def elect(self, name: str, value: str = "", wait: float | None = None) -> Pending[Held]:
+        """The short form of `election(name, value).campaign(wait)`."""
+        return self.election(name, value).campaign(wait)
+
+    def session(self, ttl: float = DEFAULT_TTL) -> Pending[Session]:
         """Opens another session. When it ends, or was not renewed for `ttl` s, its locks are released and its keys deleted."""
         return Pending(open_session(self._core, ttl))
 
     async def locks(self, prefix: str = "", *, after: str | None = None, limit: int | None = None) -> Locks:
         """The locks that are held or claimed, in the order of their names."""
-        query: Parameters = {"prefix": prefix, "after": after, "limit": limit}
-        _, answer = await self._core.ask_json(Request("GET", "/v1/locks", query))
-        return [LockState.of(item) for item in answer["items"]]
+        check_texts(prefix=prefix, after=after)
+        reply = await self._core.ask(Request("GET", "/v1/locks", FOUND, {"prefix": prefix, "after": after, "limit": limit}))
+        return [LockState.of(item) for item in reply.answer["items"]]
 
     async def sessions(self, prefix: str = "") -> Sessions:
         """The open sessions of all clients, oldest first. With `prefix`, only those with keys or locks under it."""
-        _, answer = await self._core.ask_json(Request("GET", "/v1/sessions", {"prefix": prefix}))
-        return [SessionState.of(item) for item in answer["items"]]
+        check_texts(prefix=prefix)
+        reply = await self._core.ask(Request("GET", "/v1/sessions", FOUND, {"prefix": prefix}))
+        return [SessionState.of(item) for item in reply.answer["items"]]
 
     def keep(self, key: str, value: Value, *, ephemeral: bool = False) -> Pending[Kept]:
         """Sets a key that exists as long as this program runs."""
-        return Pending(self._own.keep(key, value, ephemeral))
+
+        async def work() -> Kept:
+            return await self._own().keep(check_name(key), to_bytes(value), ephemeral)
+
+        return Pending(work())
 
     # --- everything else
 
@@ -283,34 +305,48 @@ class AsyncClient:
 
         `locking`: "pessimistic" or "optimistic".
         """
-        return await run_transaction(self._core, body, self._core.options.timeout if timeout is None else timeout, locking)
+        return await run_transaction(self._core, body, self._core.seconds(timeout), locking)
 
     async def command(self, command: str | Words, *, password: str | None = None, timeout: float | None = None) -> Answer:
         """Runs a command of kahuna-cli, given as a line or as words. Sends it only once, since it may change something."""
-        words = {"command": command, **({"password": password} if password else {})}
-        body = command.encode() if isinstance(command, str) else json.dumps(words).encode()
-        head: dict[str, str] = {} if isinstance(command, str) else {"Content-Type": "application/json"}
-        query: Parameters = {"timeout": milliseconds(timeout)}
-        _, answer = await self._core.ask_json(Request("POST", "/v1/command", query, head, body), timeout, is_once=True)
-        return answer
+        request = Request("POST", "/v1/command", (), {"timeout": None if timeout is None else milliseconds(timeout)}, effect=Effect.ONCE)
+        if not isinstance(command, str):
+            request.with_json({"command": command, **({"password": password} if password else {})})
+        elif password:
+            raise errors.InvalidArgument('a password goes with a command that is given as words; write the command as a list')
+        else:
+            request.body = command.encode()
+        return (await self._core.ask(request, timeout)).answer
 
     async def status(self) -> Answer:
         """The state of the cluster, as the commands `status` and `cluster` report it."""
-        return (await self._core.ask_json(Request("GET", "/v1/status")))[1]
+        return (await self._core.ask(Request("GET", "/v1/status", FOUND))).answer
 
     # --- parts
 
-    def _common(self, ephemeral: bool, timeout: float | None) -> Parameters:
-        seconds = self._core.options.timeout if timeout is None else timeout
-        # The node answers before the client's time is up.
-        return {"ephemeral": flag(ephemeral), "timeout": min((milliseconds(seconds) or 0) * 95 // 100 + 1, 60_000)}
+    def _own(self) -> OwnSession:
+        local = self._core.local
+        with local.mutex:
+            if self._own_session.local is not local:
+                self._own_session = OwnSession(self._core)
+            return self._own_session
 
-    async def _write(self, request: Request, done: str, ephemeral: bool, timeout: float | None) -> Written:
-        _, answer = await self._write_once(request, ephemeral, timeout)
-        return Written.of(answer, answer.get("status") == done)
+    def _common(self, ephemeral: bool, etcd: bool, timeout: float | None) -> Parameters:
+        return {"ephemeral": flag(ephemeral), "etcd": flag(etcd), "timeout": self._core.node_timeout(timeout)}
 
-    async def _write_once(self, request: Request, ephemeral: bool, timeout: float | None) -> tuple[int, Answer]:
-        # A new leader does not remember requests for ephemeral keys, so those with an unknown outcome are not repeated.
-        if ephemeral:
-            return await self._core.ask_json(request, timeout, is_once=True)
-        return await self._core.write(request, timeout)
+    def _about(
+        self, method: str, key: str, expects: Sequence[str], query: Parameters, ephemeral: bool, etcd: bool, timeout: float | None
+    ) -> Request:
+        return Request.about(method, "keys", check_name(key), expects, {**query, **self._common(ephemeral, etcd, timeout)})
+
+
+def check_session(session: Session | None) -> None:
+    if session is not None and not isinstance(session, Session):
+        raise TypeError(f"session is what session() of this kind of client has returned, not {type(session).__name__}")
+
+
+def names_in(kind: str, names: Names) -> Words:
+    found = [] if names is None else [*names] if isinstance(names, Iterable) and not isinstance(names, (str, bytes)) else [names]
+    if not all(isinstance(name, str) for name in found):
+        raise TypeError(f"{kind} is a str or a list of them, not {names!r}; convert it")
+    return [str(name) for name in found]

@@ -1,489 +1,324 @@
-"""Sends requests to the cluster: chooses the node, logs in, repeats requests, and gives them identities."""
+"""Sends requests to the cluster: queues them, chooses the node, logs in, and repeats them."""
 
 from __future__ import annotations
 
-import base64
-import json
+import contextlib
 import os
-import random
-import secrets
 import ssl
-import time
-from dataclasses import dataclass, field
-from enum import Enum
-from numbers import Real
-from threading import Lock as Mutex
-from typing import Any, Callable, Iterable, Mapping, Union
+from typing import Iterator
 
 from . import errors
-from ._http import Connection, Endpoint, Malformed, Request, Response, Transport, encode_text
-
-Value = Union[bytes, str]
-Answer = dict[str, Any]
+from ._arguments import check_seconds, milliseconds
+from ._http import Connection, Malformed, Response, encode_request
+from ._local import Home, Lane, Local, depth
+from ._nodes import Nodes, Options
+from ._requests import Effect, Foreign, Identity, Reply, Request, answer_in, parse
+from ._transport import NEVER, Event, Pauses, Stopped, Transport, now
 
 TOKEN_RENEWED_AFTER = 6 * 3600.0
-PAUSE_FIRST, PAUSE_LAST = 0.01, 1.0
 CONNECT_MAX = 2.0
-IDLE_CONNECTIONS_MAX = 64
-NODES_KNOWN_FOR = 60.0
 LEARNING_MAX = 1.0
-TIME_LEFT_MAX = 1e9
+BODY_MAX = 64 << 20  # a node reads that much of a request that it refuses, so that its answer arrives
 
-
-def now() -> float:
-    """A clock that runs while the machine sleeps, as the time limits on other nodes do."""
-    boot = getattr(time, "CLOCK_BOOTTIME", None)
-    return time.monotonic() if boot is None else time.clock_gettime(boot)
-
-
-def to_bytes(value: Value) -> bytes:
-    if isinstance(value, str):
-        return value.encode()
-    if isinstance(value, (bytes, bytearray, memoryview)):
-        return bytes(value)
-    raise errors.InvalidArgument(f"a value is bytes or str, not {type(value).__name__}; convert it with str() or json.dumps()")
-
-
-def check_seconds(seconds: float) -> None:
-    if not isinstance(seconds, Real):
-        raise TypeError(f"a time is a number of seconds, not {type(seconds).__name__}; write 60 for a minute")
-
-
-def milliseconds(seconds: float | None) -> int | None:
-    if seconds is None:
-        return None
-    check_seconds(seconds)
-    return max(0, round(seconds * 1000))
-
-
-def time_left(expires: float | None, otherwise: str = "leave it out for a key that never expires") -> int | None:
-    """The milliseconds until something expires."""
-    if expires is None:
-        return None
-    check_seconds(expires)
-    if not expires > 0:
-        raise ValueError(f"expires is the time left in seconds, above 0; {otherwise}")
-    if expires > TIME_LEFT_MAX:
-        raise ValueError("expires is the time left in seconds, but this looks like a Unix time; subtract time.time()")
-    return milliseconds(expires) or 1
-
-
-def time_left_or_never(expires: float) -> int | None:
-    return 0 if expires == 0 else time_left(expires, "0 for a key that never expires")
-
-
-def flag(is_on: bool) -> str | None:
-    return "true" if is_on else None
-
-
-@dataclass
-class Numbers:
-    """Numbers the writes, so that the cluster recognizes repetitions."""
-
-    client: str = field(default_factory=lambda: secrets.token_hex(8))
-    _last: int = 0
-    _open: set[int] = field(default_factory=set)
-    _guard: Any = field(default_factory=Mutex)
-
-    def begin(self) -> int:
-        with self._guard:
-            self._last += 1
-            self._open.add(self._last)
-            return self._last
-
-    def end(self, number: int) -> None:
-        with self._guard:
-            self._open.discard(number)
-
-    def floor(self) -> int:
-        with self._guard:
-            return min(self._open, default=self._last + 1)
-
-
-@dataclass
-class Identity:
-    """One write with all its repetitions."""
-
-    number: int
-    began: float = field(default_factory=now)
-    tries: int = 0
-
-    def head(self, numbers: Numbers) -> dict[str, str]:
-        self.tries += 1
-        age = milliseconds(now() - self.began)
-        text = f"client={numbers.client}, number={self.number}, floor={numbers.floor()}, age={age}, try={self.tries}"
-        return {"Kahuna-Request": text}
-
-
-class Pauses:
-    """Growing pauses of up to a second, random so that clients do not retry all at once."""
-
-    def __init__(self, transport: Transport) -> None:
-        self._transport = transport
-        self.reset()
-
-    def reset(self) -> None:
-        self._next = PAUSE_FIRST
-
-    def last_at_least(self, seconds: float) -> None:
-        self._next = max(self._next, seconds)
-
-    async def take(self, most: float = PAUSE_LAST) -> None:
-        await self._transport.sleep(min(self._next * random.uniform(0.5, 1.0), max(0.0, most)))
-        self._next = min(self._next * 2, PAUSE_LAST)
-
-
-@dataclass
-class Options:
-    endpoints: list[Endpoint]
-    timeout: float
-    user: str | None
-    password: str | None
-    tls: ssl.SSLContext | None
-    discover: bool = True
-
-
-def make_options(
-    endpoints: str | Iterable[str],
-    user: str | None,
-    password: str | None,
-    ca: str | None,
-    cert: str | tuple[str, str] | None,
-    timeout: float,
-    discover: bool,
-) -> Options:
-    texts = endpoints.split(",") if isinstance(endpoints, str) else list(endpoints)
-    nodes = [Endpoint.of(text.strip()) for text in texts]
-    if not nodes:
-        raise ValueError("no endpoint; give one as http://HOST:PORT")
-    tls = None
-    if any(node.is_tls for node in nodes):
-        tls = ssl.create_default_context(cafile=ca)
-        if cert:
-            tls.load_cert_chain(*((cert,) if isinstance(cert, str) else cert))
-    elif ca or cert:
-        raise ValueError("certificates are given, but the endpoints begin with http://; write https://")
-    return Options(nodes, timeout, user, password, tls, discover)
+# Another try may succeed.
+TRANSIENT = (errors.Unavailable, errors.Overloaded, errors.RequestTimeout)
 
 
 class Core:
-    """Sends requests to any node that answers, until their time is up."""
+    """What all calls of a client share."""
 
     def __init__(self, transport: Transport, options: Options) -> None:
         self.transport = transport
         self.options = options
-        self.numbers = Numbers()
-        self._process = os.getpid()
-        self._nodes = list(options.endpoints)
-        random.shuffle(self._nodes)
-        self._learned: set[Endpoint] = set()  # those of them that no option names
-        self._learn_at = 0.0
-        self._idle: dict[Endpoint, list[Connection]] = {}
-        self._token: str | None = None
-        self._token_since = 0.0
+        self.nodes = Nodes(options)
+        self.token: str | None = None
+        self.token_since = 0.0
+        self._locals = {os.getpid(): Local(transport)}
 
-    def look_for_fork(self) -> None:
-        """Starts afresh in a forked child, which must not use its parent's connections, numbers or sessions."""
-        if self._process == os.getpid():
-            return
-        self._process = os.getpid()
-        self._idle = {}
-        self.numbers = Numbers()
+    @property
+    def local(self) -> Local:
+        process = os.getpid()
+        if process not in self._locals:
+            self._locals.setdefault(process, Local(self.transport))
+            for ancestor in self._locals.copy().keys() - {process}:
+                if forked := self._locals.pop(ancestor, None):
+                    forked.close_connections()
+        return self._locals[process]
 
-    def close(self) -> None:
-        idle, self._idle = self._idle, {}
-        for connections in idle.values():
-            for connection in connections:
-                connection.close()
+    def seconds(self, timeout: float | None) -> float:
+        return self.options.timeout if timeout is None else check_seconds(timeout)
 
-    # --- connections
-
-    def _pass_over(self, node: Endpoint) -> None:
-        if len(self._nodes) > 1 and self._nodes[0] == node:
-            self._nodes = [*self._nodes[1:], node]
-
-    def _is_dropped(self, node: Endpoint) -> bool:
-        """Drops a learned node, whose address may be reachable only from other nodes. False: the program named it."""
-        if node not in self._learned:
-            return False
-        self._learned.discard(node)
-        self._nodes.remove(node)
-        self._learn_at = now() + LEARNING_MAX
-        return True
-
-    async def _learn(self, from_node: Endpoint) -> None:
-        """Asks for the addresses of the other nodes, in case the known ones fail."""
-        if not self.options.discover or now() < self._learn_at:
-            return
-        self._learn_at = now() + NODES_KNOWN_FOR
-        try:
-            head = await self._who(from_node, LEARNING_MAX)
-            connection = await self._connect(from_node, LEARNING_MAX)
-            try:
-                response = await connection.ask(Request("GET", "/v1/nodes").encode(from_node, head), False, LEARNING_MAX)
-                answer = parse(await response.read(LEARNING_MAX))
-            except BaseException:
-                connection.close()
-                raise
-            self.keep(from_node, connection)
-            found = {Endpoint.of(item["url"]) for item in answer.get("items", ()) if item.get("url")}
-        except (OSError, ValueError, errors.KahunaError):
-            return
-        # Passwords must not be sent without TLS.
-        found = {node for node in found if node.is_tls == from_node.is_tls} - set(self.options.endpoints)
-        news = [node for node in found if node not in self._learned]
-        random.shuffle(news)
-        self._nodes = [node for node in self._nodes if node in found or node not in self._learned] + news
-        self._learned = found
-
-    async def _connect(self, node: Endpoint, seconds: float) -> Connection:
-        idle = self._idle.get(node, [])
-        while idle:
-            connection = idle.pop()
-            if connection.is_idle():
-                return connection
-            connection.close()
-        tls = self.options.tls if node.is_tls else None
-        return Connection(await self.transport.open(node.host, node.port, tls, min(seconds, CONNECT_MAX)))
-
-    def keep(self, node: Endpoint, connection: Connection) -> None:
-        idle = self._idle.setdefault(node, [])
-        if connection.is_reusable and len(idle) < IDLE_CONNECTIONS_MAX:
-            idle.append(connection)
-        else:
-            connection.close()
-
-    # --- login
-
-    async def _who(self, node: Endpoint, seconds: float) -> dict[str, str]:
-        user, password = self.options.user, self.options.password
-        if user is None or password is None:
-            return {}
-        if self._token is None or now() - self._token_since > TOKEN_RENEWED_AFTER:
-            body = json.dumps({"user": user, "password": password}).encode()
-            connection = await self._connect(node, seconds)
-            try:
-                login = Request("POST", "/v1/login", body=body, head={"Content-Type": "application/json"})
-                response = await connection.ask(login.encode(node, {}), False, seconds)
-                answer = parse(await response.read(seconds))
-            except BaseException:
-                connection.close()
-                raise
-            self.keep(node, connection)
-            if response.status != 200:
-                raise errors.error_of(answer, response.status)
-            self._token, self._token_since = str(answer["token"]), now()
-        return {"Authorization": f"Bearer {self._token}"}
-
-    # --- requests
-
-    async def open(
-        self, request: Request, seconds: float | None = None, identity: Identity | None = None, is_once: bool = False
-    ) -> tuple[Response, Callable[[], None]]:
-        """Repeats the request until an answer is final. Also returns the function that gives its connection back.
-
-        Requests that change something have an `identity`, or are sent `is_once`: then an unknown outcome ends them.
-        """
-        self.look_for_fork()
-        seconds = self.options.timeout if seconds is None else seconds
-        deadline = now() + seconds
-        pauses = Pauses(self.transport)
-        applied = "no"
-        why: errors.KahunaError = errors.RequestTimeout("no node answered in time", applied)
-        while (left := deadline - now()) > 0:
-            node = self._nodes[0]
-            # A node that hangs must leave time for the next one.
-            patience = max(left / 2, min(left, 1.0))
-            if request.waits:
-                patience = min(left, request.waits + self.options.timeout / 2)
-            if len(self._nodes) == 1 or is_once:
-                patience = left
-            connection = None
-            is_sent = False
-            try:
-                head = await self._who(node, patience)
-                if identity:
-                    head.update(identity.head(self.numbers))
-                connection = await self._connect(node, patience)
-                is_sent = True
-                response = await connection.ask(request.encode(node, head), request.method == "HEAD", patience)
-            except Malformed:
-                if connection:
-                    connection.close()
-                raise
-            except OSError as broken:
-                if connection:
-                    connection.close()
-                elif self._is_dropped(node):
-                    continue
-                if isinstance(broken, ssl.SSLCertVerificationError):
-                    raise errors.Unauthenticated(f"{node.authority}: {broken.verify_message}; check ca=") from broken
-                if is_sent and (identity or is_once):
-                    applied = "unknown"
-                why = errors.unanswered(f"{node.authority}: {str(broken) or type(broken).__name__}", applied)
-                if is_sent and is_once:
-                    raise why from broken
-                self._pass_over(node)
-            except errors.KahunaError as refused:
-                if not isinstance(refused, (errors.Overloaded, errors.Unavailable)):
-                    raise
-                why = refused
-                self._pass_over(node)
-            except BaseException:
-                if connection:
-                    connection.close()
-                raise
-            else:
-                used = connection
-
-                def give_back() -> None:
-                    self.keep(node, used)
-
-                is_stale_login = response.status == 401 and self._token is not None
-                if response.status not in (429, 503, 504) and not is_stale_login:
-                    await self._learn(node)
-                    return response, give_back
-                try:
-                    answer = parse(await response.read(patience))
-                except OSError:
-                    answer = {}
-                give_back()
-                why = errors.error_of(answer, response.status)
-                if is_stale_login:
-                    is_new = now() - self._token_since < 1.0
-                    self._token = None
-                    if is_new:
-                        raise why
-                    continue
-                if why.applied == "unknown":
-                    applied = "unknown"
-                    if is_once:
-                        raise why
-                if response.status != 504:
-                    self._pass_over(node)
-                elif deadline - now() < seconds / 10:
-                    break  # too little time for another try, whose error would tell less
-                if response.status == 429:
-                    pauses.last_at_least(0.1)
-            await pauses.take(deadline - now())
-        raise why if why.applied == applied else errors.unanswered(str(why), applied)
+    def node_timeout(self, timeout: float | None = None) -> int:
+        """The parameter `timeout`, with which the node answers before the client's time is up."""
+        return min(milliseconds(self.seconds(timeout)) * 95 // 100 + 1, 60_000)
 
     async def ask(
-        self, request: Request, seconds: float | None = None, identity: Identity | None = None, is_once: bool = False
-    ) -> tuple[int, Mapping[str, str], bytes]:
-        deadline = now() + (self.options.timeout if seconds is None else seconds)
-        pauses = Pauses(self.transport)
-        cut_off: errors.KahunaError | None = None
-        while True:
+        self, request: Request, timeout: float | None = None, lane: Lane = Lane.CALLS, identity: Identity | None = None, stop: Event = NEVER
+    ) -> Reply:
+        """Repeats the request until a node's answer is final, or the time is up. Raises a `KahunaError`, or `Stopped`.
+
+        If the answer comes as lines, the caller closes the response.
+        """
+        seconds = max(self.seconds(timeout), 0.001)
+        if len(request.body) > BODY_MAX:
+            raise errors.InvalidArgument(f"the request has {len(request.body)} bytes, more than any node accepts; store smaller values")
+        local, called = self.local, now()
+        local.resume_jobs()
+        home = local.home()
+        if lane.is_call:
+            local.is_closed = False
+            if local.starting and not await local.wait_for_all(local.starting, called + seconds, stop) and not stop.is_set:
+                raise errors.Unavailable("a watch of this client has not begun in time, so the call that follows it was not sent")
+        tries = Tries(self, local, home, request, identity, stop)
+        if lane.size is None:
+            reply = await tries.run(called + seconds, seconds)
+        else:
+            gate = home.gate((lane, depth.get() if lane is Lane.CALLS else 0), lane.size)
+            deadline = await home.take_turn(gate, seconds, called, stop)
             try:
-                response, give_back = await self.open(request, max(deadline - now(), 0.001), identity, is_once)
-            except errors.KahunaError as error:
-                if cut_off and error.applied != cut_off.applied:
-                    raise errors.unanswered(str(error), cut_off.applied) from error
-                raise
-            try:
-                return response.status, response.head, await response.read(max(deadline - now(), 0.001))
-            except OSError as broken:
-                cut_off = errors.unanswered(f"the answer was cut off: {broken}", "unknown" if identity or is_once else "no")
-                if is_once or now() >= deadline:
-                    raise cut_off from broken
+                home.asking(tries)
+                reply = await tries.run(deadline, seconds)
             finally:
-                give_back()
-            await pauses.take(deadline - now())
+                home.asked(tries, tries.is_answered)
+                gate.leave()
+        if lane is not Lane.RENEWALS and self.nodes.begin_learning():
+            await tries.learn()
+        return reply
 
-    async def ask_json(
-        self, request: Request, seconds: float | None = None, identity: Identity | None = None, is_once: bool = False
-    ) -> tuple[int, Answer]:
-        """Raises the server's errors; statuses such as "not found" are answers."""
-        status, _, body = await self.ask(request, seconds, identity, is_once)
-        answer = parse(body)
-        if status >= 400 and answer.get("status", "error") == "error":
-            raise errors.error_of(answer, status)
-        return status, answer
-
-    async def write(self, request: Request, seconds: float | None = None) -> tuple[int, Answer]:
+    async def write(self, request: Request, timeout: float | None = None, lane: Lane = Lane.CALLS, is_ephemeral: bool = False) -> Reply:
         """A write that is applied once, even if it is sent repeatedly."""
-        self.look_for_fork()
-        identity = Identity(self.numbers.begin())
+        # A new leader does not remember requests for ephemeral keys, so those with an unknown outcome are not repeated.
+        request.effect = Effect.ONCE if is_ephemeral else Effect.REPEATABLE
+        identity = Identity(self.local.lasting if lane is Lane.BACKGROUND else self.local.writes)
         try:
-            return await self.ask_json(request, seconds, identity)
+            return await self.ask(request, timeout, lane, identity)
         finally:
-            self.numbers.end(identity.number)
+            identity.end()
 
 
-def parse(body: bytes) -> Answer:
-    if not body:
-        return {}
-    try:
-        answer = json.loads(body)
-    except ValueError as broken:
-        raise Malformed("the answer is not JSON; give a node's http port, 4871 unless set") from broken
-    return answer if isinstance(answer, dict) else {}
+class Stranger(Exception):
+    """A learned address does not lead to this cluster."""
 
 
-def check_name(name: str) -> str:
-    if not isinstance(name, str):
-        raise TypeError(f"the name of a key or lock is a str, not {type(name).__name__}; convert it")
-    if not name:
-        raise errors.InvalidArgument("the name is empty; it has 1 to 4,096 bytes")
-    return name
+class Tries:
+    """The tries of one request. Once the outcome of one is unknown, so is that of the request, whatever later ones are told."""
 
+    def __init__(self, core: Core, local: Local, home: Home, request: Request, identity: Identity | None, stop: Event) -> None:
+        self.is_answered = False
+        self._core, self._local, self._home, self._nodes = core, local, home, core.nodes
+        self._request, self._identity, self._stop = request, identity, stop
+        self._applied = identity.applied if identity else "no"
+        self._node = core.nodes.choose()
+        self._why: errors.KahunaError | None = None  # the last try has failed
+        self._is_sent = False  # of the present try
+        self._token: str | None = None  # that it was sent with
+        self._has_logged_in = False
 
-def key_path(key: str, of: str = "keys") -> str:
-    return f"/v1/{of}/{encode_text(check_name(key))}"
+    async def run(self, deadline: float, seconds: float) -> Reply:
+        pauses = Pauses(self._core.transport, self._stop)
+        try:
+            while not self._stop.is_set and (left := deadline - now()) > 0:
+                self._node, self._is_sent, self._token = self._nodes.choose(), False, None
+                try:
+                    reply = await self._try(self._patience(left), deadline)
+                    self.is_answered = True
+                    return reply
+                except Stranger:
+                    self._nodes.drop(self._node)
+                    continue
+                except errors.KahunaError as refused:  # first, since a RequestTimeout is an OSError too
+                    self._take_refusal(refused)
+                    if isinstance(refused, errors.Overloaded):
+                        pauses.last_at_least(0.1)
+                    if isinstance(refused, errors.RequestTimeout) and deadline - now() < seconds / 10:
+                        break  # too little time for another try, whose error would tell less
+                except OSError as broken:
+                    if not self._stop.is_set:
+                        self._take_break(broken)
+                if self._request.effect is Effect.ONCE and self._applied == "unknown":
+                    break
+                await pauses.take(deadline - now())
+            if self._stop.is_set:
+                raise Stopped
+            raise self._final(self._why or errors.Unavailable("no node answered in time"))
+        finally:
+            # Its traceback refers to this object, and the cycle would keep the connections of a client that is dropped.
+            self._why = None
 
+    def _take_refusal(self, refused: errors.KahunaError) -> None:
+        """Raises the error, unless another try may succeed."""
+        self._why = refused
+        is_foreign = isinstance(refused, Foreign)
+        if is_foreign or refused.applied == "unknown":
+            self._doubt()
+        if isinstance(refused, errors.Unauthenticated) and self._token and not self._has_logged_in:
+            if self._core.token == self._token:
+                self._core.token = None
+        elif is_foreign and self._nodes.is_learned(self._node):
+            self._nodes.drop(self._node)
+        elif self._is_final(refused):
+            self.is_answered = not is_foreign
+            try:
+                raise self._final(refused)
+            finally:
+                del refused  # as in run()
+        elif not isinstance(refused, errors.RequestTimeout):
+            self._nodes.pass_over(self._node)
 
-class NotGiven(Enum):
-    """The type of a condition that is left out. None is refused: it would overwrite another program's value."""
+    def _take_break(self, broken: OSError) -> None:
+        node = self._node
+        if self._nodes.is_learned(node) and not self._is_sent:
+            # The address may be reachable only from other nodes.
+            return self._nodes.rest(node)
+        if isinstance(broken, ssl.SSLCertVerificationError):
+            raise self._final(errors.Unauthenticated(f"{node.authority}: {broken.verify_message}; check ca=")) from broken
+        self._doubt()
+        self._why = errors.unanswered(f"{node.authority}: {str(broken) or type(broken).__name__}", self._applied)
+        self._why.__cause__ = broken
+        self._nodes.pass_over(node)
 
-    NOT_GIVEN = "not given"
+    def _patience(self, left: float) -> float:
+        """A node that hangs must leave time for the next one."""
+        if self._request.waits_until is not None:
+            return min(left, max(self._request.waits_until - now(), 0.0) + self._core.options.timeout / 2)
+        is_last = self._request.effect is Effect.ONCE or not self._nodes.has_choice
+        return min(left if is_last else max(left / 2, min(left, 1.0)), self._request.patience_max)
 
+    def _doubt(self) -> None:
+        if self._is_sent and self._request.effect is not Effect.NONE:
+            self._applied = "unknown"
+            if self._identity:
+                self._identity.applied = "unknown"
 
-NOT_GIVEN = NotGiven.NOT_GIVEN
+    def _is_final(self, error: errors.KahunaError) -> bool:
+        if isinstance(error, errors.Overloaded) and self._request.is_over_if_overloaded:
+            return self._is_sent and self._applied == "no"
+        return not isinstance(error, TRANSIENT)
 
+    def _final(self, error: errors.KahunaError) -> errors.KahunaError:
+        # A node says "aborted" only if no try has committed the transaction.
+        return error if isinstance(error, errors.Aborted) and self._is_sent else errors.with_applied(error, self._applied)
 
-@dataclass(frozen=True)
-class Condition:
-    """The conditions of a write."""
+    # --- one try
 
-    if_absent: bool = False
-    if_present: bool = False
-    if_revision: int | NotGiven = NOT_GIVEN
-    if_value: Value | NotGiven = NOT_GIVEN
+    async def _try(self, patience: float, deadline: float) -> Reply:
+        head = await self._credentials(patience, deadline)
+        connection = await self._connect(patience)
+        if self._identity:
+            head["Kahuna-Request"] = self._identity.next_try()
+        self._is_sent = True
+        return await self._exchange(connection, self._request, head, patience, deadline)
 
-    def __post_init__(self) -> None:
-        for name in ("if_revision", "if_value"):
-            if getattr(self, name) is None:
-                raise ValueError(f"{name} is None; for a key that must not exist use if_absent=True, for no condition leave {name} out")
+    async def _exchange(self, connection: Connection, request: Request, head: dict[str, str], patience: float, deadline: float) -> Reply:
+        node, sent = self._node, now()
+        is_learned = self._nodes.is_learned(node)
+        if is_learned:
+            head["Kahuna-Cluster"] = str(self._nodes.cluster)
+        response = await self._response(connection, request, head, patience, deadline)
+        is_open = not response.is_complete
+        try:
+            self._nodes.heard(node, response.head.get("kahuna-cluster"))
+            if is_learned and response.status == 421 and (request.method == "HEAD" or parse(response.body).get("applied") == "no"):
+                raise Stranger
+            reply = Reply(node, response, answer_in(response, request), sent)
+            is_open = False
+            return reply
+        finally:
+            if is_open:
+                connection.close()
+            elif response.is_complete:
+                self._give_back(response)
 
-    def put(self, request: Request) -> Request:
-        if self.if_absent:
-            request.head["If-None-Match"] = "*"
-        if self.if_revision is not NOT_GIVEN:
-            request.head["If-Match"] = f'"{self.if_revision}"'
-        elif self.if_present:
-            request.head["If-Match"] = "*"
-        if self.if_value is not NOT_GIVEN:
-            assert isinstance(request.query, dict)
-            request.query["cmp"] = to_bytes(self.if_value).decode(errors="surrogateescape")
-        return request
+    async def _response(self, connection: Connection, request: Request, head: dict[str, str], patience: float, deadline: float) -> Response:
+        with self._using(connection):
+            data = encode_request(request.method, self._node, request.target(), {**head, **request.head}, request.body)
+            response = await connection.ask(data, request.method == "HEAD", patience, deadline)
+            ahead = request.read_ahead if response.status == 200 else None
+            while not response.is_complete and (ahead is None or b"\n" not in response.body):
+                await response.read_more(patience, deadline)
+            try:
+                while not response.is_complete and ahead and len(response.body) < ahead:
+                    await response.read_more(patience, deadline)
+            except OSError:
+                connection.close()  # the caller takes the lines that have come, and then notices it
+            return response
 
-    def fields(self) -> Answer:
-        """The conditions as named in transactions."""
-        given: Answer = {}
-        if self.if_absent:
-            given["nx"] = True
-        if self.if_present:
-            given["xx"] = True
-        if self.if_revision is not NOT_GIVEN:
-            given["cmprev"] = self.if_revision
-        if self.if_value is not NOT_GIVEN:
-            put_bytes(given, "cmp", to_bytes(self.if_value))
-        return given
+    @contextlib.contextmanager
+    def _using(self, connection: Connection) -> Iterator[None]:
+        try:
+            with self._stop.calling(connection.close):
+                yield
+        except BaseException:
+            connection.close()
+            raise
 
+    def _give_back(self, response: Response) -> None:
+        # If the stop is not set yet, it will not close the connection. After 413 the request may not have been read to its end.
+        if response.is_last or response.status == 413 or self._stop.is_set or self._local.is_closed:
+            response.connection.close()
+        else:
+            response.is_given_back = True
+            self._home.keep(self._node, response.connection)
 
-def put_bytes(answer: Answer, name: str, value: bytes) -> None:
-    try:
-        answer[name] = value.decode()
-    except UnicodeDecodeError:
-        answer[f"{name}_base64"] = base64.b64encode(value).decode()
+    async def _connect(self, patience: float) -> Connection:
+        node = self._node
+        if connection := self._home.idle_connection(node):
+            return connection
+        is_learned = self._nodes.is_learned(node)
+        seconds = min(patience, LEARNING_MAX if is_learned else CONNECT_MAX)
+        tls = self._core.options.tls if node.is_tls else None
+        try:
+            connection = Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop))
+        except UnicodeError as wrong:
+            raise OSError("this is not the name of a host") from wrong
+        if not is_learned:
+            return connection
+        # Each new connection is checked, since the address may have been given to another machine. No credentials are sent before.
+        response = await self._response(connection, Request("GET", "/v1/nodes", ()), {}, seconds, now() + seconds)
+        cluster = response.head.get("kahuna-cluster") or parse(response.body).get("cluster")
+        if not self._nodes.is_own(cluster):
+            connection.close()
+            raise Stranger() if cluster or response.status < 500 else Malformed("the address does not serve requests")
+        if not response.is_last:
+            return connection
+        connection.close()
+        return Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop))
+
+    async def _credentials(self, patience: float, deadline: float) -> dict[str, str]:
+        core, options = self._core, self._core.options
+        if options.user is None or options.password is None:
+            return {}
+        token = core.token
+        if token is None or now() - core.token_since > TOKEN_RENEWED_AFTER:
+            token = await self._log_in(token, patience, deadline)
+        self._token = token
+        return {"Authorization": f"Bearer {token}"}
+
+    async def _log_in(self, outdated: str | None, patience: float, deadline: float) -> str:
+        """Checking a password is slow, so calls share one login."""
+        core, gate, until = self._core, self._home.gate("login"), now() + patience
+        if not await gate.enter(lambda: until, self._stop):
+            raise TimeoutError("no answer to the login in time")
+        try:
+            token = core.token
+            if token is None or token == outdated:
+                login = Request("POST", "/v1/login", ()).with_json({"user": core.options.user, "password": core.options.password})
+                token = str((await self._exchange(await self._connect(patience), login, {}, patience, deadline)).answer["token"])
+                core.token, core.token_since = token, now()
+            self._has_logged_in = True
+            return token
+        finally:
+            gate.leave()
+
+    async def learn(self) -> None:
+        """Asks the node that has answered for the addresses of the others, in case the known ones fail."""
+        deadline = now() + LEARNING_MAX
+        try:
+            head = await self._credentials(LEARNING_MAX, deadline)
+            request = Request("GET", "/v1/nodes", ("found",))
+            reply = await self._exchange(await self._connect(LEARNING_MAX), request, head, LEARNING_MAX, deadline)
+            self._nodes.learn(self._node, reply.answer)
+        except (OSError, Stopped, Stranger, *TRANSIENT):
+            self._nodes.learn_soon()
+        except (ValueError, errors.KahunaError):
+            pass

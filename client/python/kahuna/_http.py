@@ -1,46 +1,15 @@
-"""HTTP/1.1 requests over any transport.
-
-The client is written once, as coroutines over a `Transport`. The asyncio transport suspends them. The blocking one never does,
-so that running such a coroutine is one call (`_blocking.run`).
-"""
+"""HTTP/1.1 over any transport."""
 
 from __future__ import annotations
 
-import ssl
-from dataclasses import dataclass, field
-from http.client import parse_headers
-from io import BytesIO
-from typing import Any, AsyncIterator, Coroutine, Dict, List, Mapping, Protocol, Tuple, Union
+from dataclasses import dataclass
+from typing import Mapping
 from urllib.parse import quote, urlsplit
 
+from ._transport import FOREVER, Stream, now
+
 HEAD_MAX = 64 * 1024
-
-Parameter = Union[str, int, None]  # None: left out
-Parameters = Dict[str, Parameter]
-
-
-class Stream(Protocol):
-    """A connection. Every call raises an OSError when it breaks or when `seconds` are over."""
-
-    async def write(self, data: bytes, seconds: float) -> None: ...
-
-    async def read(self, seconds: float) -> bytes: ...  # b"": the other end has closed it
-
-    def is_idle(self) -> bool: ...  # open, and with nothing to read
-
-    def close(self) -> None: ...
-
-
-class Task(Protocol):
-    def cancel(self) -> Any: ...
-
-
-class Transport(Protocol):
-    async def open(self, host: str, port: int, tls: ssl.SSLContext | None, seconds: float) -> Stream: ...
-
-    async def sleep(self, seconds: float) -> None: ...
-
-    def spawn(self, work: Coroutine[Any, Any, None]) -> Task: ...  # runs beside the caller until it ends or is cancelled
+LAST_WORDS_MAX = 0.2  # seconds to wait for an answer after the request could not be written
 
 
 @dataclass(frozen=True)
@@ -48,158 +17,158 @@ class Endpoint:
     host: str
     port: int
     is_tls: bool
+    path: str  # under which a proxy serves the API, without a final slash
 
     @staticmethod
     def of(text: str) -> Endpoint:
         parts = urlsplit(text if "://" in text else f"http://{text}")
-        if parts.scheme not in ("http", "https") or not parts.hostname or parts.path not in ("", "/"):
+        if parts.scheme not in ("http", "https") or not parts.hostname or parts.query or parts.fragment:
             raise ValueError(f"{text!r} is not the address of a node; expected http://HOST:PORT or https://HOST:PORT")
-        return Endpoint(parts.hostname, parts.port or 4871, parts.scheme == "https")
+        path = quote(parts.path.rstrip("/"), safe="/%:@!$&'()*+,;=")
+        return Endpoint(parts.hostname, parts.port or 4871, parts.scheme == "https", path)
 
     @property
     def authority(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
-def no_parameters() -> Parameters:
-    return {}
-
-
-@dataclass
-class Request:
-    method: str
-    path: str  # encoded
-    query: Union[Parameters, List[Tuple[str, Parameter]]] = field(default_factory=no_parameters)
-    head: dict[str, str] = field(default_factory=dict)
-    body: bytes = b""
-    waits: float = 0.0  # seconds that the node may wait before it answers
-
-    def encode(self, to: Endpoint, more_head: Mapping[str, str]) -> bytes:
-        pairs = self.query if isinstance(self.query, list) else self.query.items()
-        query = "&".join(f"{name}={encode_text(str(value), '')}" for name, value in pairs if value is not None)
-        lines = [f"{self.method} {self.path}{'?' if query else ''}{query} HTTP/1.1", f"Host: {to.authority}"]
-        lines += [f"{name}: {value}" for name, value in {**more_head, **self.head}.items()]
-        if self.body or self.method in ("PUT", "POST", "PATCH"):
-            lines.append(f"Content-Length: {len(self.body)}")
-        return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n" + self.body
-
-
 def encode_text(text: str, safe: str = "/") -> str:
     return quote(text, safe=safe, errors="surrogateescape")
 
 
+def encode_request(method: str, to: Endpoint, target: str, head: Mapping[str, str], body: bytes) -> bytes:
+    lines = [f"{method} {to.path}{target} HTTP/1.1", f"Host: {to.authority}", *(f"{name}: {value}" for name, value in head.items())]
+    if body or method in ("PUT", "POST", "PATCH"):
+        lines.append(f"Content-Length: {len(body)}")
+    return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n" + body
+
+
 class Malformed(OSError):
-    """The peer does not speak HTTP/1.1 as nodes do."""
+    """What came is not an answer of a node. The request has fared as over a broken connection."""
 
 
-class Response:
-    """An answer whose head has arrived. Its body is read once, either whole or line by line."""
-
-    def __init__(self, connection: Connection, status: int, head: Mapping[str, str], has_body: bool) -> None:
-        self.status = status
-        self.head = head
-        self._connection = connection
-        self._is_chunked = has_body and head.get("transfer-encoding", "").lower() == "chunked"
-        self._left = int(head.get("content-length", 0)) if has_body and not self._is_chunked else 0
-        self._is_done = not has_body or (not self._is_chunked and self._left == 0)
-
-    async def _piece(self, seconds: float) -> bytes:
-        """The next bytes of the body; b"" at its end."""
-        if self._is_done:
-            return b""
-        at = self._connection
-        if self._is_chunked and self._left == 0:
-            self._left = int((await at.line(seconds)).split(b";")[0], 16)
-            if self._left == 0:
-                while await at.line(seconds):
-                    pass
-                self._is_done = True
-                return b""
-        piece = await at.some(self._left, seconds)
-        self._left -= len(piece)
-        if self._left == 0:
-            if self._is_chunked:
-                await at.line(seconds)
-            else:
-                self._is_done = True
-        return piece
-
-    async def read(self, seconds: float) -> bytes:
-        pieces = []
-        while piece := await self._piece(seconds):
-            pieces.append(piece)
-        self.release()
-        return b"".join(pieces)
-
-    async def lines(self, seconds: float) -> AsyncIterator[bytes]:
-        """Yields lines as they arrive; waits up to `seconds` for each."""
-        begun = b""
-        while piece := await self._piece(seconds):
-            *whole, begun = (begun + piece).split(b"\n")
-            for line in whole:
-                yield line
-        if begun:
-            yield begun
-        self.release()
-
-    def release(self) -> None:
-        """Returns the connection for later requests, if the answer was read completely."""
-        if self._is_done and self.head.get("connection", "").lower() != "close":
-            self._connection.is_reusable = True
-        else:
-            self._connection.close()
+def number_in(text: str | bytes, base: int = 10) -> int:
+    try:
+        if (number := int(text, base)) >= 0:
+            return number
+    except ValueError:
+        pass
+    raise Malformed("the answer is not valid HTTP; give a node's http port, 4871 unless set")
 
 
 class Connection:
     def __init__(self, stream: Stream) -> None:
-        self._stream = stream
-        self._read = bytearray()
-        self.is_reusable = False
+        self.stream = stream
+        self.received = bytearray()
+        self.used_at = now()
 
-    async def ask(self, data: bytes, is_head: bool, seconds: float) -> Response:
-        self.is_reusable = False
-        await self._stream.write(data, seconds)
+    async def ask(self, request: bytes, is_head: bool, silence_max: float, deadline: float) -> Response:
+        """Returns once the head of the answer has arrived."""
+        try:
+            await self.stream.write(request, silence_max)
+        except OSError:
+            # A node that refuses a large request answers before it has read all of it.
+            response = await self._response(is_head, LAST_WORDS_MAX, now() + LAST_WORDS_MAX)
+            response.is_last = True
+            return response
+        return await self._response(is_head, silence_max, deadline)
+
+    async def _response(self, is_head: bool, silence_max: float, deadline: float) -> Response:
         while True:
-            status_line = (await self.line(seconds)).split(b" ", 2)
-            if len(status_line) < 2 or not status_line[0].startswith(b"HTTP/1."):
+            while (end := self.received.find(b"\r\n\r\n")) < 0 and b"HTTP/1.".startswith(self.received[:7]):
+                if len(self.received) > HEAD_MAX:
+                    raise Malformed("the head of the answer is too long")
+                if not await self.receive(silence_max, deadline):
+                    raise ConnectionResetError("the node closed the connection")
+            if not self.received.startswith(b"HTTP/1."):
                 raise Malformed("the port does not speak HTTP; give a node's http port, 4871 unless set")
-            lines = []
-            while line := await self.line(seconds):
-                lines.append(line)
-            status = int(status_line[1])
+            first, *lines = self.received[:end].decode("latin-1").split("\r\n")
+            del self.received[: end + 4]
+            status = number_in(first[9:12])
             if status >= 200:
-                break
-        head = parse_headers(BytesIO(b"".join(line + b"\r\n" for line in lines) + b"\r\n"))
-        has_body = not is_head and status not in (204, 304)
-        return Response(self, status, {name.lower(): value for name, value in head.items()}, has_body)
+                head = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+                response = Response(self, status, head, has_body=not is_head and status not in (204, 304))
+                response.is_last |= first.startswith("HTTP/1.0")
+                return response
 
-    async def _fill(self, seconds: float) -> None:
-        data = await self._stream.read(seconds)
-        if not data:
-            raise ConnectionResetError("the node closed the connection")
-        self._read += data
-
-    async def line(self, seconds: float) -> bytes:
-        while (end := self._read.find(b"\r\n")) < 0:
-            if len(self._read) > HEAD_MAX:
-                raise Malformed("the head of the answer is too long")
-            await self._fill(seconds)
-        line = bytes(self._read[:end])
-        del self._read[: end + 2]
-        return line
-
-    async def some(self, most: int, seconds: float) -> bytes:
-        if not self._read:
-            await self._fill(seconds)
-        piece = bytes(self._read[:most])
-        del self._read[:most]
-        return piece
+    async def receive(self, silence_max: float, deadline: float) -> bool:
+        """False: the other end has closed the connection."""
+        left = deadline - now()
+        # A little longer, so that a program that was paused still takes what has arrived meanwhile.
+        if left < -silence_max:
+            raise TimeoutError("no answer in time")
+        data = await self.stream.read(max(min(silence_max, left), 0.001))
+        self.received += data
+        return bool(data)
 
     def is_idle(self) -> bool:
-        return self.is_reusable and not self._read and self._stream.is_idle()
+        return not self.received and self.stream.is_idle()
 
     def close(self) -> None:
-        self.is_reusable = False
-        self._stream.close()
+        self.stream.close()
 
 
+class Response:
+    """An answer whose head has arrived. A read that is cancelled loses nothing."""
+
+    def __init__(self, connection: Connection, status: int, head: Mapping[str, str], has_body: bool) -> None:
+        self.connection = connection
+        self.status = status
+        self.head = head
+        self.body = bytearray()  # what has arrived, and was not taken as lines
+        self._is_chunked = has_body and "chunked" in head.get("transfer-encoding", "").lower()
+        self._is_in_trailer = False
+        self.is_given_back = False
+        # Without a length, a body that was cut off looks like a complete one.
+        self.has_length = not has_body or self._is_chunked or "content-length" in head
+        self._left = number_in(head.get("content-length", "0")) if has_body and not self._is_chunked else 0
+        self.is_complete = self.has_length and not self._is_chunked and self._left == 0
+        self.is_last = not self.has_length or "close" in head.get("connection", "").lower()
+
+    async def read_more(self, silence_max: float, deadline: float = FOREVER) -> None:
+        if self.is_complete or self._decode():
+            return
+        if await self.connection.receive(silence_max, deadline):
+            self._decode()
+        elif self.has_length:
+            raise ConnectionResetError("the answer was cut off")
+        else:
+            self.is_complete = True
+
+    def close(self) -> None:
+        """Closes the connection, unless it was given back."""
+        if not self.is_given_back:
+            self.connection.close()
+
+    def take_lines(self) -> list[bytes]:
+        """Removes the complete lines from the body."""
+        end = self.body.rfind(b"\n") + 1
+        lines = bytes(self.body[:end]).splitlines()
+        del self.body[:end]
+        return lines
+
+    def _decode(self) -> bool:
+        """Moves what the connection has received to the body. False: there was nothing to move."""
+        received = self.connection.received
+        before = len(received)
+        while received and not self.is_complete:
+            if self._left or not self.has_length:
+                count = min(self._left, len(received)) if self.has_length else len(received)
+                self.body += received[:count]
+                del received[:count]
+                if self.has_length:
+                    self._left -= count
+                    self.is_complete = self._left == 0 and not self._is_chunked
+                continue
+            if (end := received.find(b"\r\n")) < 0:
+                if len(received) > HEAD_MAX:
+                    raise Malformed("the head of a chunk is too long")
+                break
+            line = bytes(received[:end])
+            del received[: end + 2]
+            if self._is_in_trailer:
+                self.is_complete = not line
+            elif line:
+                self._left = number_in(line.split(b";")[0], 16)
+                self._is_in_trailer = self._left == 0
+        return len(received) != before

@@ -1,18 +1,25 @@
-"""Sessions, and the locks and keys attached to them."""
+"""Sessions, and what all things have in common that a `with` block ends."""
 
 from __future__ import annotations
 
-import os
+from threading import RLock
 from types import TracebackType
 from typing import Any, Awaitable, Callable, Generator, Generic, TypeVar
 
 from . import errors
-from ._core import Core, Identity, Value, flag, key_path, milliseconds, now, time_left, to_bytes
-from ._http import Parameters, Request, Task
+from ._arguments import milliseconds
+from ._core import Core
+from ._local import Lane
+from ._requests import Answer, Numbers, Reply, Request
+from ._transport import FOREVER, NEVER, Event, now
 
 T = TypeVar("T", bound="Ending")
 
-WAIT_MAX = 50.0
+DEFAULT_TTL = 10.0
+# This share of a time limit is relied on, since the clocks of two machines may run at different speeds.
+SURE_SHARE = 0.98
+# A cluster that comes back gives each session a full TTL. For this long after the TTL it is still told of a session's end.
+END_REPEATED_FOR = 60.0
 
 
 class Ending:
@@ -52,254 +59,244 @@ class Pending(Generic[T]):
             await self._entered.__aexit__(kind, error, trace)
 
 
+class Farewell:
+    """A release or deletion. If it fails or is cancelled, it goes on in the background, and the program may also repeat it."""
+
+    def __init__(
+        self, core: Core, work: Callable[[Lane], Awaitable[None]], is_needed: Callable[[], bool], then: Callable[[], None]
+    ) -> None:
+        self.is_done = False
+        self._local, self._work, self._is_needed, self._then = core.local, work, is_needed, then
+        self._is_in_background = False
+
+    async def run(self) -> None:
+        if self.is_done:
+            return
+        try:
+            await self._try(Lane.LOCKS)
+        except BaseException:
+            self.run_in_background()
+            raise
+
+    def run_in_background(self) -> None:
+        if not self.is_done and not self._is_in_background:
+            self._is_in_background = True
+            self._local.clean_up(lambda: self._try(Lane.BACKGROUND), lambda: not self.is_done and self._is_needed(), self._finish)
+
+    async def _try(self, lane: Lane) -> None:
+        await self._work(lane)
+        self._finish()
+
+    def _finish(self) -> None:
+        self.is_done = True
+        self._then()
+
+
 class Session(Ending):
     """Renewed automatically. When it ends, its locks are released and its keys deleted."""
 
-    def __init__(self, core: Core, identifier: str, ttl: float, lost: Callable[[], Awaitable[None]] | None = None) -> None:
+    # A session has a part in each partition where it is used, and lives only while all do. A part lives for a TTL after the sending of the
+    # last request that it has answered. A part that expires unnoticed would make the session unusable in its partition, so after a use
+    # whose answer names no part, renewals ask all partitions for a while.
+
+    def __init__(self, core: Core, identifier: str, ttl: float, lost: Callable[[Session], None] | None = None) -> None:
+        """With `lost` it is a client's own session, which is given up when nothing uses it."""
         self.id = identifier
         self.ttl = ttl
-        self._core = core
-        self._process = os.getpid()
-        self._parts: set[str] = set()
-        self._sure_until = now() + ttl
-        self._is_lost = False
-        self._lost = lost
-        self._renewals: Task | None = None
+        self.claims = Numbers(is_one_series=True)
+        self.over = Event()  # it was ended, lost or given up
+        self._core, self._local, self._lost = core, core.local, lost
+        self._mutex = RLock()
+        self._heard: dict[str, float] = {}  # by part
+        self._sure_until = FOREVER
+        self._doubted_at: float | None = None
+        self._search_at = FOREVER
+        self._users: set[object] = set()
+        self._is_used = False
+        self._is_renewed = False
+        self._news = Event()
+        self._ended_at = FOREVER
+        self._farewell = Farewell(core, self._delete, lambda: now() < self._ended_at + ttl + END_REPEATED_FOR, lambda: None)
+        with self._local.mutex:
+            self._local.sessions.add(self)
 
     @property
     def is_sure(self) -> bool:
         """Whether the session certainly lives."""
-        return not self._is_lost and now() < self._sure_until and self._process == os.getpid()
+        self._local.resume_jobs()
+        return not self.is_over and now() < self._sure_until
 
     def check(self) -> None:
+        """Raises `Lost` unless the session certainly lives."""
         if not self.is_sure:
-            raise errors.Lost("the session was not renewed in time, so its locks and keys may be gone; open a new one")
-
-    def lose(self) -> None:
-        self._is_lost = True
-
-    def attach(self, answer: dict[str, Any], sent: float) -> None:
-        """Adds a key or lock to the session; its request has also renewed the session."""
-        if "part" in answer:
-            self._parts.add(str(answer["part"]))
-        self._sure_until = max(self._sure_until, sent + self.ttl)
-        if self._renewals is None:
-            self._renewals = self._core.transport.spawn(self._renew_always())
-
-    async def _renew_always(self) -> None:
-        pause = self.ttl / 3
-        while not self._is_lost:
-            await self._core.transport.sleep(pause)
-            pause = self.ttl / 3
-            sent = now()
-            request = Request("PUT", f"/v1/sessions/{self.id}", head={"Content-Type": "application/json"})
-            request.body = ('{"parts":["' + '","'.join(sorted(self._parts)) + '"]}').encode()
-            try:
-                await self._core.ask_json(request, self.ttl / 3)
-                self._sure_until = sent + self.ttl
-            except errors.Lost:
-                self.lose()
-            except (errors.KahunaError, OSError):
-                # Other errors do not mean that the session has ended.
-                pause = self.ttl / 10
-        if self._lost:
-            await self._lost()
+            raise errors.Lost("the session has ended or was not renewed in time, so its locks and keys may be gone; open a new one")
 
     async def end(self) -> None:
-        if self._renewals:
-            self._renewals.cancel()
-            self._renewals = None
-        if self._is_lost or not self._parts or self._process != os.getpid():
+        """Releases its locks and deletes its keys."""
+        if not self._local.is_here:
             return
-        self.lose()
-        await self._core.ask_json(Request("DELETE", f"/v1/sessions/{self.id}"))
+        if self.is_over and not self.is_ended:
+            return self.end_in_background()  # it was lost, and what is left of it expires in any case
+        if self._begin_end():
+            await self._farewell.run()
 
-
-async def open_session(core: Core, ttl: float, lost: Callable[[], Awaitable[None]] | None = None) -> Session:
-    _, answer = await core.ask_json(Request("POST", "/v1/sessions", {"ttl": milliseconds(ttl)}))
-    return Session(core, str(answer["session"]), ttl, lost)
-
-
-class Held(Ending):
-    """A lock that is held, until it is released or lost."""
-
-    def __init__(self, core: Core, name: str, token: int, session: Session | None, sure_until: float) -> None:
-        self.name = name
-        self.token = token  # greater than the tokens of all earlier holders, so other systems can refuse writes of former holders
-        self._core = core
-        self._session = session
-        self._sure_until = sure_until
-        self._is_released = False
+    # --- for the client
 
     @property
-    def is_sure(self) -> bool:
-        """Whether no other program can have the lock now."""
-        if self._is_released:
+    def is_over(self) -> bool:
+        return self.over.is_set or not self._local.is_here
+
+    @property
+    def is_ended(self) -> bool:
+        return self._ended_at != FOREVER
+
+    def end_in_background(self) -> None:
+        if self._begin_end():
+            self._farewell.run_in_background()
+
+    def lose(self) -> None:
+        with self._mutex:
+            self.over.set()
+        self._tell_owner()
+
+    def use(self, user: object) -> bool:
+        """Announces a request that may attach something. False: the session is over."""
+        if not self._local.is_here:
             return False
-        return self._session.is_sure if self._session else now() < self._sure_until
+        with self._mutex:
+            if self.over.is_set:
+                return False
+            self._users.add(user)
+            self._is_used = True
+            return True
 
-    def check(self) -> None:
-        """Raises `Lost` unless the lock is certainly held."""
-        if not self.is_sure:
-            raise errors.Lost(f"the lock {self.name} may be lost; stop what it protects")
+    def unuse(self, user: object) -> None:
+        self._users.discard(user)
 
-    async def extend(self, expires: float) -> None:
-        """Makes a lock taken with `expires` expire after this many seconds."""
+    async def carry(self, write: Callable[[], Awaitable[Reply]]) -> Reply:
+        """Makes a write that attaches a key."""
+        if not self.use(write):
+            raise errors.Lost("the session has ended, or belongs to the parent process; open a new one")
+        # A repetition gets the first answer without renewing anything, so the time counts from now.
         sent = now()
-        left = time_left(expires, "release() ends the lock")
-        request = Request("PATCH", key_path(self.name, "locks"), {"token": self.token, "ex": left})
-        status, _ = await self._core.write(request)
-        if status != 200:
-            self._is_released = True
-            raise errors.Lost(f"the lock {self.name} had expired")
-        self._sure_until = sent + expires
-
-    async def end(self) -> None:
-        """Releases it. Raises `Lost` if it was no longer held."""
-        if self._is_released:
-            return
-        self._is_released = True
-        status, _ = await self._core.write(Request("DELETE", key_path(self.name, "locks"), {"token": self.token}))
-        if status != 200:
-            raise errors.Lost(f"the lock {self.name} was lost before it was released")
-
-    async def release(self) -> None:
-        await self.end()
-
-
-async def take_lock(
-    core: Core,
-    name: str,
-    session_of: Callable[[], Awaitable[Session]] | None,
-    wait: float | None,
-    query: Parameters,
-    expires: float | None,
-) -> Held:
-    """`session_of` returns the session that holds the lock; without one the lock `expires`."""
-    path = key_path(name, "locks")
-    life_left = time_left(expires, "leave it out for a lock that ends with this program")
-    core.look_for_fork()
-    deadline = None if wait is None else now() + wait
-    identity = Identity(core.numbers.begin())
-    session = await session_of() if session_of else None
-
-    def request(seconds: float) -> Request:
-        life: Parameters = {"session": session.id} if session else {"ex": life_left}
-        return Request("PUT", path, {**life, **query, "wait": milliseconds(seconds)}, waits=seconds)
-
-    try:
-        while True:
-            left = WAIT_MAX if deadline is None else max(0.0, deadline - now())
-            # Each repetition of the claim renews the session.
-            chunk = min(left, session.ttl / 2 if session else WAIT_MAX)
-            sent = now()
-            try:
-                status, answer = await core.ask_json(request(chunk), 2 * chunk + core.options.timeout, identity)
-            except errors.Lost:
-                if session is None or session_of is None:
-                    raise
-                session.lose()
-                core.numbers.end(identity.number)
-                session, identity = await session_of(), Identity(core.numbers.begin())
-                continue
-            if status == 200:
-                if session:
-                    session.attach(answer, sent)
-                return Held(core, name, int(answer["token"]), session, sent + (expires or 0.0))
-            if deadline is not None and now() >= deadline:
-                raise errors.Busy(f"the lock {name} is held by another", "no", answer)
-    except errors.Busy:
-        raise
-    except BaseException:
-        # Withdraws the claim, which could still be granted without this program's knowledge.
-        await withdraw(core, path, request(0.0), identity)
-        raise
-    finally:
-        core.numbers.end(identity.number)
-
-
-async def withdraw(core: Core, path: str, claim: Request, identity: Identity) -> None:
-    try:
-        status, answer = await core.ask_json(claim, 1.0, identity)
-        if status == 200:
-            await core.write(Request("DELETE", path, {"token": str(answer["token"])}), 1.0)
-    except (errors.KahunaError, OSError):
-        pass
-
-
-class Kept(Ending):
-    """A key that exists as long as this program runs. It is set again after its session was lost."""
-
-    def __init__(self, own: OwnSession, key: str, value: bytes, ephemeral: bool) -> None:
-        self.key = key
-        self.value = value
-        self.ephemeral = ephemeral
-        self._own = own
-
-    async def set(self) -> None:
-        session = await self._own.current()
-        sent = now()
-        query: Parameters = {"session": session.id, "ephemeral": flag(self.ephemeral)}
         try:
-            _, answer = await self._own.core.write(Request("PUT", key_path(self.key), query, body=self.value))
-        except errors.Lost:
-            session.lose()
+            reply = await write()
+        except BaseException as error:
+            if isinstance(error, errors.Lost):
+                self.lose()
+            elif not isinstance(error, errors.KahunaError) or error.applied == "unknown":
+                self.doubt()
             raise
-        session.attach(answer, sent)
+        finally:
+            self.unuse(write)
+        self.attach(reply.answer, sent)
+        return reply
 
-    async def end(self) -> None:
-        """Deletes the key."""
-        if self in self._own.kept:
-            self._own.kept.remove(self)
-            await self._own.core.write(Request("DELETE", key_path(self.key), {"ephemeral": flag(self.ephemeral)}))
+    def attach(self, answer: Answer, sent: float) -> None:
+        """Takes note of the part that an answer names. Its request has renewed only that part."""
+        if "part" in answer:
+            self._hear([str(answer["part"])], sent)
+            self._renew_in_time(is_urgent=now() - sent > self.ttl / 10)
 
+    def doubt(self) -> None:
+        """A request may have opened a part that is not known, perhaps with the default TTL."""
+        with self._mutex:
+            self._doubted_at = now()
+            self._search_at = min(self._search_at, now() + min(self.ttl, DEFAULT_TTL) / 3)
+        self._renew_in_time(is_urgent=self.ttl > DEFAULT_TTL)
 
-class OwnSession:
-    """A client's own session. It opens at its first use, and is replaced after a loss."""
-
-    TTL = 10.0
-
-    def __init__(self, core: Core) -> None:
-        self.core = core
-        self.kept: list[Kept] = []
-        self._session: Session | None = None
-        self._process = os.getpid()
-
-    async def current(self) -> Session:
-        if self._process != os.getpid():
-            self._process, self._session, self.kept = os.getpid(), None, []
-        known = self._session
-        if known is not None and known.is_sure:
-            return known
-        opened = await open_session(self.core, self.TTL, self._set_kept_again)
-        # Another thread may have opened one first. This one has nothing attached, so it need not be ended.
-        if self._session is known or self._session is None:
-            self._session = opened
-        return self._session
-
-    async def keep(self, key: str, value: Value, ephemeral: bool) -> Kept:
-        kept = Kept(self, key, to_bytes(value), ephemeral)
-        await self._insist(kept)
-        self.kept.append(kept)
-        return kept
-
-    async def _insist(self, kept: Kept) -> None:
+    async def renew(self, seconds: float, stop: Event = NEVER) -> None:
+        """Raises `Lost` if the session has ended."""
+        with self._mutex:
+            parts = sorted(self._heard)
         try:
-            await kept.set()
+            if parts:
+                await self._ask_renewal(parts, seconds, stop)
         except errors.Lost:
-            await kept.set()
+            self.lose()
+            raise
 
-    async def _set_kept_again(self) -> None:
-        for kept in list(self.kept):
-            while kept in self.kept:
-                try:
-                    await self._insist(kept)
-                    break
-                except (errors.KahunaError, OSError):
-                    await self.core.transport.sleep(1.0)
+    # --- renewals
 
-    async def close(self) -> None:
-        self.kept = []
-        session, self._session = self._session, None
-        if session is not None:
-            await session.end()
+    def _hear(self, parts: list[str], sent: float) -> None:
+        with self._mutex:
+            for part in parts:
+                self._heard[part] = max(self._heard.get(part, sent), sent)
+            self._sure_until = min(self._heard.values(), default=FOREVER) + self.ttl * SURE_SHARE
+
+    def _renew_in_time(self, is_urgent: bool) -> None:
+        with self._mutex:
+            was_renewed, self._is_renewed = self._is_renewed, True
+        if not was_renewed:
+            self._local.spawn(self._renew_always)
+        elif is_urgent:
+            self._news.set()
+
+    async def _ask_renewal(self, parts: list[str], seconds: float, stop: Event) -> None:
+        request = Request("PUT", f"/v1/sessions/{self.id}", ("open",), {"timeout": self._core.node_timeout(seconds)})
+        reply = await self._core.ask(request.with_json({"parts": parts}), seconds, Lane.RENEWALS, stop=stop)
+        self._hear([str(part) for part in reply.answer.get("parts", ())], reply.sent)
+
+    async def _search(self) -> None:
+        sent = now()
+        try:
+            await self._ask_renewal([], self.ttl / 3, NEVER)
+        except errors.Lost:
+            pass  # no partition has a part; if one had, the renewal of the known parts says so
+        with self._mutex:
+            # A late copy of the request may still open a part.
+            if self._doubted_at is not None and sent < self._doubted_at + DEFAULT_TTL:
+                self._search_at = sent + min(self.ttl, DEFAULT_TTL) / 3
+            else:
+                self._doubted_at, self._search_at = None, FOREVER
+
+    def _renewal_due(self) -> float:
+        return self._sure_until - self.ttl * (SURE_SHARE - 1 / 3)
+
+    async def _renew_always(self) -> None:
+        not_before = 0.0
+        while not self.over.is_set:
+            news = self._news = Event()
+            if (left := max(min(self._renewal_due(), self._search_at), not_before) - now()) > 0:
+                await self._core.transport.wait(min(left, self.ttl / 3), news, self.over)
+            with self._mutex:
+                if self._lost and not self._users:
+                    self.over.set()
+            if self.over.is_set or now() < not_before:
+                continue
+            try:
+                if now() >= self._renewal_due():
+                    await self.renew(self.ttl / 3)
+                if now() >= self._search_at:
+                    await self._search()
+            except errors.KahunaError:
+                # Other errors than Lost do not mean that the session has ended.
+                not_before = now() + min(self.ttl, DEFAULT_TTL) / 10
+                if self._lost and not self._heard and now() >= self._search_at + self.ttl:
+                    self.lose()  # it holds nothing that is known, and what is not known expires with it
+        self._tell_owner()
+
+    def _tell_owner(self) -> None:
+        with self._mutex:
+            lost, self._lost = self._lost, None
+        if lost:
+            lost(self)
+
+    # --- the end
+
+    def _begin_end(self) -> bool:
+        """Whether the cluster has to be told."""
+        with self._mutex:
+            self._ended_at = min(self._ended_at, now())
+            self.over.set()
+            return self._is_used
+
+    async def _delete(self, lane: Lane) -> None:
+        await self._core.ask(Request("DELETE", f"/v1/sessions/{self.id}", ("ended",), {"timeout": self._core.node_timeout()}), lane=lane)
+
+
+async def open_session(
+    core: Core, ttl: float, lost: Callable[[Session], None] | None = None, timeout: float | None = None, stop: Event = NEVER
+) -> Session:
+    reply = await core.ask(Request("POST", "/v1/sessions", ("open",), {"ttl": milliseconds(ttl)}), timeout, Lane.LOCKS, stop=stop)
+    return Session(core, str(reply.answer["session"]), milliseconds(ttl) / 1000, lost)

@@ -2,53 +2,46 @@
 
 from __future__ import annotations
 
-import json
-from typing import Awaitable, Callable, TypeVar
+import contextlib
+from typing import Any, Awaitable, Callable, Coroutine, List, TypeVar
 
 from . import errors
-from ._core import (
-    NOT_GIVEN,
-    Answer,
-    Condition,
-    Core,
-    NotGiven,
-    Pauses,
-    Value,
-    check_name,
-    milliseconds,
-    now,
-    put_bytes,
-    time_left,
-    time_left_or_never,
-    to_bytes,
-)
-from ._http import Request
-from ._sessions import Held
-from .answers import Entry, Written
+from ._arguments import NOT_GIVEN, Condition, NotGiven, Value, check_texts, milliseconds, operation, put_bytes, time_left_or_never
+from ._attempt import Attempt, transaction_request
+from ._core import TRANSIENT, Core
+from ._local import Home, Lane, depth
+from ._locks import Held
+from ._requests import Answer, Effect, Identity, unix_ms
+from ._transport import Gate, Pauses, now
+from .answers import Entry, Written, text_in
 
 T = TypeVar("T")
+Entries = List[Entry]
+
+# More would only wait for each other's locks, and pass their deadlines.
+OPEN_MAX = 32
+STALL = 0.25
 
 
 class AsyncTransaction:
     """Reads see the state at one moment, and the transaction's own writes. Other programs see nothing before the commit.
 
+    Calls are carried out in the order in which they are made, and the commit waits for all of them.
+
     A write whose condition does not hold raises `ConditionFailed`, which ends the transaction without changes, unless its body
     catches that.
     """
 
-    def __init__(self, core: Core, options: Answer) -> None:
-        self._core = core
-        self._options = options
-        self._state: str | None = None
+    def __init__(self, attempt: Attempt) -> None:
+        self._attempt = attempt
 
-    async def get(self, key: str, *, ephemeral: bool = False) -> Entry | None:
-        answer = await self._do("get", key, ephemeral)
-        return Entry.of(answer) if answer["status"] == "found" else None
+    def get(self, key: str, *, ephemeral: bool = False) -> Coroutine[Any, Any, Entry | None]:
+        return self._call(lambda: operation("get", key, ephemeral), lambda got: Entry.of(got) if got["status"] == "found" else None)
 
-    async def exists(self, key: str, *, ephemeral: bool = False) -> bool:
-        return (await self._do("exists", key, ephemeral))["status"] in ("exists", "found")
+    def exists(self, key: str, *, ephemeral: bool = False) -> Coroutine[Any, Any, bool]:
+        return self._call(lambda: operation("exists", key, ephemeral), lambda answer: answer["status"] in ("exists", "found"))
 
-    async def set(
+    def set(
         self,
         key: str,
         value: Value,
@@ -59,94 +52,172 @@ class AsyncTransaction:
         if_revision: int | NotGiven = NOT_GIVEN,
         if_value: Value | NotGiven = NOT_GIVEN,
         ephemeral: bool = False,
-    ) -> Written:
-        fields = Condition(if_absent, if_present, if_revision, if_value).fields()
-        put_bytes(fields, "value", to_bytes(value))
-        if expires is not None:
-            fields["ex"] = time_left(expires)
-        return await self._write("set", key, ephemeral, fields, "set")
+    ) -> Coroutine[Any, Any, Written]:
+        def make() -> Answer:
+            return operation("set", key, ephemeral, Condition(if_absent, if_present, if_revision, if_value).fields_of_set(value, expires))
 
-    async def extend(self, key: str, expires: float, *, ephemeral: bool = False) -> Written:
-        return await self._write("extend", key, ephemeral, {"ex": time_left_or_never(expires)}, "extended")
+        return self._call(make, lambda answer: written(key, answer, "set"))
 
-    async def delete(
+    def extend(self, key: str, expires: float, *, ephemeral: bool = False) -> Coroutine[Any, Any, Written]:
+        return self._call(
+            lambda: operation("extend", key, ephemeral, {"ex": time_left_or_never(expires)}), lambda got: written(key, got, "extended")
+        )
+
+    def delete(
         self,
         key: str,
         *,
         if_revision: int | NotGiven = NOT_GIVEN,
         if_value: Value | NotGiven = NOT_GIVEN,
         ephemeral: bool = False,
-    ) -> Written:
+    ) -> Coroutine[Any, Any, Written]:
         """False if the key does not exist, unless a condition was given."""
-        fields = Condition(if_revision=if_revision, if_value=if_value).fields()
-        return await self._write("delete", key, ephemeral, fields, "deleted", *(() if fields else ("not found",)))
+        others = ("not found",) if if_revision is NOT_GIVEN and if_value is NOT_GIVEN else ()
+        return self._call(
+            lambda: operation("delete", key, ephemeral, Condition(if_revision=if_revision, if_value=if_value).fields()),
+            lambda answer: written(key, answer, "deleted", *others),
+        )
 
-    async def add(self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False) -> int:
+    def add(self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False) -> Coroutine[Any, Any, int]:
+        def total(answer: Answer) -> int:
+            if answer["status"] != "added":
+                raise errors.ConditionFailed(f"{key} has {answer['value']}, and {by} more is above {maximum}", answer=answer)
+            return int(answer["value"])
+
         fields: Answer = {"value": str(by)} if maximum is None else {"value": str(by), "max": maximum}
-        answer = await self._do("add", key, ephemeral, fields)
-        if answer["status"] != "added":
-            raise errors.ConditionFailed(f"{key} has {answer['value']}, and {by} more is above {maximum}", answer=answer)
-        return int(answer["value"])
+        return self._call(lambda: operation("add", key, ephemeral, fields), total)
 
-    async def require(self, held: Held) -> None:
+    def list(
+        self, *, bucket: str, after: str | None = None, limit: int | None = None, ephemeral: bool = False
+    ) -> Coroutine[Any, Any, Entries]:
+        """The keys of a bucket, in the order of their names."""
+
+        def prepare() -> Callable[[], Awaitable[Entries]]:
+            check_texts(after=after)
+            if limit is not None and (not isinstance(limit, int) or limit < 1):
+                raise errors.InvalidArgument(f"limit is a whole number above 0, not {limit!r}; leave it out for all keys")
+            first = operation("get by bucket", bucket, ephemeral, {"page": True}, name="bucket")
+            return lambda: self._pages(first, after, limit)
+
+        return self._attempt.call(prepare)
+
+    def require(self, held: Held) -> Coroutine[Any, Any, None]:
         """Lets the transaction commit only if the lock is still held."""
-        await self._ask({"operations": [{"op": "require", "lock": held.name, "token": str(held.token)}], "commit": False})
 
-    async def _write(self, operation: str, key: str, ephemeral: bool, fields: Answer, done: str, *others: str) -> Written:
-        answer = await self._do(operation, key, ephemeral, fields)
-        if answer["status"] not in (done, *others):
-            what = "there is no such key" if answer["revision"] < 0 else f"it is at revision {answer['revision']}"
-            raise errors.ConditionFailed(f"{key}: {answer['status']}, {what}", answer=answer)
-        return Written.of(answer, answer["status"] == done)
+        def make() -> Answer:
+            if not isinstance(held, Held):
+                raise TypeError(f"require() takes a lock that is held, not {type(held).__name__}; give what lock() has returned")
+            return {"op": "require", "lock": held.name, "token": str(held.token)}
 
-    async def _do(self, operation: str, key: str, ephemeral: bool, fields: Answer | None = None) -> Answer:
-        one: Answer = {"op": operation, **(fields or {})}
-        put_bytes(one, "key", check_name(key).encode(errors="surrogateescape"))
-        if ephemeral:
-            one["ephemeral"] = True
-        answer = await self._ask({"operations": [one], "commit": False})
-        result: Answer = answer["results"][0]
-        return result
+        return self._call(make, lambda answer: None)
 
-    async def _ask(self, body: Answer) -> Answer:
-        body.update(self._options if self._state is None else {"transaction": self._state})
-        request = Request("POST", "/v1/transaction", head={"Content-Type": "application/json"}, body=json.dumps(body).encode())
-        _, answer = await self._core.ask_json(request, is_once=True)
-        self._state = answer.get("transaction", self._state)
-        return answer
+    def _call(self, make: Callable[[], Answer], convert: Callable[[Answer], T]) -> Coroutine[Any, Any, T]:
+        def prepare() -> Callable[[], Awaitable[T]]:
+            one = make()
 
-    async def commit(self) -> None:
-        if self._state is not None:
-            await self._ask({"operations": []})
+            async def work() -> T:
+                return convert(await self._attempt.step(one))
 
-    async def roll_back(self) -> None:
-        if self._state is None:
-            return
-        try:
-            await self._ask({"rollback": True})
-        except (errors.KahunaError, OSError):
-            pass  # the transaction ends at its timeout
+            return work
+
+        return self._attempt.call(prepare)
+
+    async def _pages(self, first: Answer, after: str | None, limit: int | None) -> Entries:
+        entries: Entries = []
+        while True:
+            one = dict(first) if limit is None else {**first, "limit": limit - len(entries)}
+            if after:
+                put_bytes(one, "after", after.encode(errors="surrogateescape"))
+            page = await self._attempt.step(one)
+            entries += map(Entry.of, page["items"])
+            if not page.get("more") or len(entries) == limit:
+                return entries
+            after = text_in(page, "continue_after") or entries[-1].key
+
+
+def written(key: str, answer: Answer, done: str, *others: str) -> Written:
+    if answer["status"] not in (done, *others):
+        what = "there is no such key" if answer["revision"] < 0 else f"it is at revision {answer['revision']}"
+        raise errors.ConditionFailed(f"{key}: {answer['status']}, {what}", answer=answer)
+    return Written.of(answer, answer["status"] == done)
 
 
 async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitable[T]], timeout: float, locking: str | None) -> T:
+    if not callable(body):
+        raise TypeError(f"a transaction's body is a function that takes the transaction, not {type(body).__name__}")
+    check_texts(locking=locking)
     options: Answer = {"timeout": f"{milliseconds(timeout)}ms", **({"locking": locking} if locking else {})}
-    deadline = now() + timeout
+    local, outer = core.local, depth.get()
+    home = local.home()
+    gate = home.gate(("transactions", outer), OPEN_MAX)
+    deadline = await take_turn(core, home, gate, timeout)
+    # Older transactions win conflicts. All attempts have the age of the first, so none starves.
+    since = unix_ms()
     pauses = Pauses(core.transport)
-    while True:
-        transaction = AsyncTransaction(core, options)
-        is_committing = False
+    inner = depth.set(outer + 1)
+    try:
+        while True:
+            attempt = Attempt(core, options, timeout, since)
+            try:
+                result = await body(AsyncTransaction(attempt))
+                await attempt.commit()
+                return result
+            except BaseException as error:
+                await attempt.roll_back(error)
+                # The error may also be that of another call in the body, which must not be repeated if it may have been applied.
+                is_retryable = isinstance(error, (errors.Aborted, *TRANSIENT)) and error.applied == "no"
+                if not is_retryable or attempt.was_cancelled or not local.is_here or now() >= deadline:
+                    raise
+            await pauses.take()
+    finally:
+        with contextlib.suppress(ValueError):  # the garbage collector ends this coroutine, in another context
+            depth.reset(inner)
+        if local.is_here:
+            gate.leave()
+
+
+async def take_turn(core: Core, home: Home, gate: Gate, timeout: float) -> float:
+    """Returns the deadline of the transaction."""
+    if gate.try_enter():
+        return now() + timeout
+    steps = home.gate((Lane.STEPS, 0), Lane.STEPS.size or 0)
+
+    # The open transactions may be waiting for something other than the cluster, even for one in the queue. Then more are let in.
+    async def guard() -> None:
         try:
-            result = await body(transaction)
-            is_committing = True
-            await transaction.commit()
-            return result
-        except (errors.Aborted, errors.Unavailable, errors.Overloaded, errors.RequestTimeout) as conflict:
-            await transaction.roll_back()
-            is_unknown = is_committing and conflict.applied == "unknown"
-            if is_unknown or now() >= deadline:
-                raise
-        except BaseException:
-            if not is_committing:
-                await transaction.roll_back()
-            raise
+            while True:
+                departures = gate.departures
+                await core.transport.wait(STALL)
+                if not gate.has_queue:
+                    return
+                if gate.departures == departures and steps.inside < OPEN_MAX / 2:
+                    gate.admit(2 * OPEN_MAX)
+        finally:
+            home.guarded.discard(gate)
+
+    with core.local.mutex:
+        if gate not in home.guarded:
+            home.guarded.add(gate)
+            core.local.spawn(guard)
+    return await home.take_turn(gate, timeout, now())
+
+
+async def write_in_transaction(core: Core, one: Answer, timeout: float | None) -> Answer:
+    """Makes a write whose condition does not fit into a query. Returns its result."""
+    seconds, since = core.seconds(timeout), unix_ms()
+    pauses, deadline = Pauses(core.transport), None
+    while True:
+        request = transaction_request(core, {"operations": [one], "timeout": f"{core.node_timeout(seconds)}ms"}, seconds)
+        request.expects = ("committed", "not committed")
+        request.effect = Effect.ONCE if one.get("ephemeral") else Effect.REPEATABLE
+        identity = Identity(core.local.writes, since)
+        try:
+            answer = (await core.ask(request, seconds, identity=identity)).answer
+            return {**answer["results"][0], "modified": answer.get("modified") if answer["status"] == "committed" else None}
+        except errors.Aborted as conflict:
+            deadline = deadline or (identity.began or now()) + seconds
+            if (seconds := deadline - now()) <= 0:
+                raise errors.Unavailable(f"the key was in use by transactions until the timeout: {conflict}") from conflict
+        finally:
+            identity.end()
         await pauses.take()

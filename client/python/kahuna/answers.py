@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import base64
 import json
-from dataclasses import dataclass
-from typing import Any, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Mapping, Sequence
 
 
 def _bytes_in(answer: Mapping[str, Any], name: str) -> bytes | None:
@@ -14,7 +14,7 @@ def _bytes_in(answer: Mapping[str, Any], name: str) -> bytes | None:
     return answer[name].encode() if name in answer else None
 
 
-def _text_in(answer: Mapping[str, Any], name: str) -> str:
+def text_in(answer: Mapping[str, Any], name: str) -> str:
     return (_bytes_in(answer, name) or b"").decode(errors="surrogateescape")
 
 
@@ -42,7 +42,7 @@ class Entry:
     @staticmethod
     def of(answer: Mapping[str, Any]) -> Entry:
         return Entry(
-            _text_in(answer, "key"),
+            text_in(answer, "key"),
             _bytes_in(answer, "value") or b"",
             answer.get("revision", 0),
             int(answer.get("modified", 0)),
@@ -71,7 +71,9 @@ class Written:
 class Change:
     """One change reported by a watch or a history."""
 
-    kind: str  # "is", "set", "extended", "deleted", "expired"; of a lock "held", "free"; "current": everything up to here was reported
+    # "is", "set", "extended", "deleted" or "expired"; of a lock "held" or "free". On request also "current": everything up to here was
+    # reported, and "waiting": the watch is cut off.
+    kind: str
     key: str  # for a watched lock, its name
     value: bytes | None = None  # None: the key no longer exists
     revision: int | None = None
@@ -92,12 +94,12 @@ class Change:
         modified = answer.get("modified")
         return Change(
             kind,
-            _text_in(answer, "name" if "name" in answer or "name_base64" in answer else "key"),
+            text_in(answer, "name" if "name" in answer or "name_base64" in answer else "key"),
             _bytes_in(answer, "value"),
             answer.get("revision"),
             int(modified) if modified else None,
             _seconds_in(answer, "expires"),
-            Entry.of({"key": answer.get("key", ""), **previous}) if isinstance(previous, dict) else None,
+            replace(Entry.of(previous), key=text_in(answer, "key")) if isinstance(previous, dict) else None,
             tuple(answer.get("holders", ())),
             answer.get("of", 0),
         )
@@ -114,7 +116,19 @@ class LockState:
 
     @staticmethod
     def of(answer: Mapping[str, Any]) -> LockState:
-        return LockState(_text_in(answer, "name"), tuple(answer["holders"]), tuple(answer["claims"]), answer["waiting"])
+        return LockState(text_in(answer, "name"), tuple(answer["holders"]), tuple(answer["claims"]), answer["waiting"])
+
+
+@dataclass(frozen=True)
+class Leader:
+    """The program that leads an election."""
+
+    value: str
+    token: int  # greater than those of all earlier leaders
+
+    @staticmethod
+    def among(holders: Sequence[Mapping[str, Any]]) -> Leader | None:
+        return Leader(text_in(holders[0], "note"), int(holders[0]["token"])) if holders else None
 
 
 @dataclass(frozen=True)
@@ -130,6 +144,6 @@ class SessionState:
 
     @staticmethod
     def of(answer: Mapping[str, Any]) -> SessionState:
-        keys = tuple(_text_in(key, "key") for key in answer["keys"])
-        locks = tuple(_text_in(lock, "name") for lock in answer["locks"])
+        keys = tuple(text_in(key, "key") for key in answer["keys"])
+        locks = tuple(text_in(lock, "name") for lock in answer["locks"])
         return SessionState(answer["id"], answer["since"] / 1000, answer["ttl_ms"] / 1000, answer["silent_ms"] / 1000, keys, locks)

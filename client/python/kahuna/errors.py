@@ -8,7 +8,7 @@ from typing import Any, Mapping
 class KahunaError(Exception):
     """A request failed.
 
-    `applied` says whether a write may have taken effect: "no" or "unknown".
+    `applied` says whether a write may have taken effect. It is "no" or "unknown", so compare it: both are true in a condition.
     """
 
     code = "internal"
@@ -105,11 +105,29 @@ _by_code = {
 }
 
 
+_MAY_BE_APPLIED = "; the write may have been applied: read before you repeat it"
+
+
 def unanswered(message: str, applied: str) -> KahunaError:
-    """The error for a request without an answer. Only a timeout leaves open whether a write was applied."""
+    """The error for a request without an answer."""
     if applied == "no":
         return Unavailable(message)
-    return RequestTimeout(f"{message}; the write may have been applied: read before you repeat it", applied)
+    return RequestTimeout(message + _MAY_BE_APPLIED, applied)
+
+
+def with_applied(error: KahunaError, applied: str) -> KahunaError:
+    """The error as that of a whole call, of which the failed request was only a part."""
+    if error.applied == applied:
+        return error
+    if applied == "no":
+        changed = type(error)(str(error).replace(_MAY_BE_APPLIED, ""), applied, error.answer)
+    elif isinstance(error, (Unavailable, Overloaded)):
+        # Programs repeat a write after these two, since they mean that it was not applied.
+        changed = RequestTimeout(str(error) + _MAY_BE_APPLIED, applied, error.answer)
+    else:
+        changed = type(error)(str(error) + _MAY_BE_APPLIED, applied, error.answer)
+    changed.__cause__ = error.__cause__
+    return changed
 
 
 def error_of(answer: Mapping[str, Any], status: int) -> KahunaError:

@@ -1,0 +1,68 @@
+"""Lists of keys, which are continued if they are cut off."""
+
+from __future__ import annotations
+
+from typing import AsyncIterator
+
+from . import errors
+from ._core import TRANSIENT, Core
+from ._requests import Parameters, Reply, Request, parse_line
+from ._transport import Pauses, now
+from .answers import Entry
+
+# So much is read during the list's turn in the queue. Only longer lists keep a connection while the program works on them.
+READ_AHEAD = 256 * 1024
+
+
+async def list_keys(core: Core, query: Parameters, timeout: float | None) -> AsyncIterator[Entry]:
+    """A node closes a connection that is not read for 10 s, and nodes die. The list then goes on after its last key, as of its moment."""
+    seconds, pauses = core.seconds(timeout), Pauses(core.transport)
+    # Only a list over many buckets is not promised to show one moment.
+    needs_moment = query["as_of"] is not None or query["bucket"] is not None
+    if not needs_moment and not query["ephemeral"] and not query["etcd"]:
+        query["as_of"] = "now"
+    failing_since: float | None = None
+    moment = None
+    while True:
+        try:
+            request = Request("GET", "/v1/keys", ("found",), query, {"Accept": "application/x-ndjson"}, read_ahead=READ_AHEAD)
+            reply = await core.ask(request, seconds if failing_since is None else failing_since + seconds - now())
+        except (errors.InvalidArgument, errors.HistoryCollected):
+            if needs_moment or moment is None or query["as_of"] is None:
+                raise
+            query["as_of"] = None  # the moment is no longer in history
+            continue
+        if moment := reply.response.head.get("kahuna-as-of"):
+            query["as_of"] = moment
+        try:
+            while lines := await next_lines(reply, seconds):
+                for line in lines:
+                    answer = parse_line(line, ("found",))
+                    if "status" in answer:
+                        return
+                    entry, failing_since = Entry.of(answer), None
+                    query["after"] = entry.key
+                    yield entry
+                    if query["limit"] is not None:
+                        query["limit"] = int(query["limit"]) - 1
+                        if query["limit"] == 0:
+                            return
+            raise ConnectionResetError("it lacks its last line")
+        except (OSError, *TRANSIENT) as broken:
+            failing_since = failing_since or now()
+            # A moment such as "5m" would be another one in the next request.
+            is_moment_lost = needs_moment and not query["ephemeral"] and not str(query["as_of"] or 0).isdigit()
+            if is_moment_lost or now() >= failing_since + seconds:
+                raise errors.Unavailable(f"the list was cut off: {broken}; read it again") from broken
+            if isinstance(broken, TimeoutError):
+                core.nodes.pass_over(reply.node)
+        finally:
+            reply.response.close()
+        await pauses.take()
+
+
+async def next_lines(reply: Reply, seconds: float) -> list[bytes]:
+    response = reply.response
+    while not (lines := response.take_lines()) and not response.is_complete:
+        await response.read_more(seconds)
+    return lines

@@ -1,0 +1,137 @@
+"""The options of a client, and the addresses that it knows."""
+
+from __future__ import annotations
+
+import functools
+import os
+import random
+import ssl
+from dataclasses import dataclass
+from typing import Iterable
+
+from ._arguments import check_seconds
+from ._http import Endpoint
+from ._requests import Answer
+from ._transport import now
+
+NODES_KNOWN_FOR = 60.0
+LEARNING_PAUSE = 1.0  # after the known addresses have turned out to be wrong, or could not be learned
+REST = 5.0  # a learned address that could not be reached is not tried for this long
+
+
+@dataclass
+class Options:
+    endpoints: list[Endpoint]
+    timeout: float
+    user: str | None
+    password: str | None
+    tls: ssl.SSLContext | None
+    discover: bool = True
+
+
+def make_options(
+    endpoints: str | Iterable[str],
+    user: str | None,
+    password: str | None,
+    ca: str | None,
+    cert: str | tuple[str, str] | None,
+    timeout: float,
+    discover: bool,
+) -> Options:
+    texts = endpoints.split(",") if isinstance(endpoints, str) else list(endpoints)
+    if not all(isinstance(text, str) for text in texts):
+        raise TypeError('an endpoint is a str, such as "http://127.0.0.1:4871"')
+    nodes = [Endpoint.of(text.strip()) for text in texts]
+    if not nodes:
+        raise ValueError("no endpoint; give one as http://HOST:PORT")
+    check_seconds(timeout)
+    tls = None
+    if any(node.is_tls for node in nodes):
+        own = () if not cert else (cert,) if isinstance(cert, str) else tuple(cert)
+        versions = tuple((os.path.abspath(file), os.stat(file).st_mtime_ns) for file in (ca, *own) if file)
+        tls = tls_context(ca, own, (versions, os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")))
+    elif ca or cert:
+        raise ValueError("certificates are given, but the endpoints begin with http://; write https://")
+    return Options(nodes, timeout, user, password, tls, discover)
+
+
+@functools.lru_cache(maxsize=16)
+def tls_context(ca: str | None, own: tuple[str, ...], version: object) -> ssl.SSLContext:
+    """Reading certificates takes longer than many requests, so clients share the result until the files change."""
+    tls = ssl.create_default_context(cafile=ca)
+    if own:
+        tls.load_cert_chain(*own)
+    return tls
+
+
+class Nodes:
+    """The addresses that the program gave, and those learned from their cluster.
+
+    A learned address may lead elsewhere for this client, so it is used only while it answers with the cluster's identity.
+    Threads share this without a mutex: a lost update only changes the order of tries.
+    """
+
+    def __init__(self, options: Options) -> None:
+        self.cluster: str | None = None
+        self._given = frozenset(options.endpoints)
+        self._order = random.sample(list(self._given), len(self._given))
+        self._rests_until: dict[Endpoint, float] = {}
+        self._learn_at = 0.0 if options.discover else float("inf")
+
+    @property
+    def has_choice(self) -> bool:
+        return len(self._order) > 1
+
+    def is_learned(self, node: Endpoint) -> bool:
+        return node not in self._given
+
+    def choose(self) -> Endpoint:
+        return next(node for node in self._order if self._rests_until.get(node, 0.0) <= now())
+
+    def pass_over(self, node: Endpoint) -> None:
+        order = self._order
+        if node in order:
+            self._order = [*(other for other in order if other != node), node]
+
+    def rest(self, learned: Endpoint) -> None:
+        self._rests_until[learned] = now() + REST
+        self.pass_over(learned)
+
+    def drop(self, learned: Endpoint) -> None:
+        self._order = [node for node in self._order if node != learned]
+
+    def is_own(self, cluster: object) -> bool:
+        """The identity of a cluster may grow by a suffix."""
+        return self.cluster is not None and isinstance(cluster, str) and cluster.startswith(self.cluster)
+
+    def heard(self, node: Endpoint, cluster: object) -> None:
+        if not isinstance(cluster, str) or not cluster or cluster == self.cluster or self.is_learned(node):
+            return
+        if self.cluster is not None and not self.is_own(cluster):
+            self._order = [known for known in self._order if known in self._given]
+            self.learn_soon()
+        self.cluster = cluster
+
+    def begin_learning(self) -> bool:
+        """Whether the caller is to ask for the addresses now."""
+        if now() < self._learn_at:
+            return False
+        self._learn_at = now() + NODES_KNOWN_FOR
+        return True
+
+    def learn_soon(self) -> None:
+        if self._learn_at != float("inf"):
+            self._learn_at = min(self._learn_at, now() + LEARNING_PAUSE)
+
+    def learn(self, from_node: Endpoint, answer: Answer) -> None:
+        self.heard(from_node, answer.get("cluster"))
+        if not self.is_own(answer.get("cluster")):
+            return
+        found = {Endpoint.of(item["url"]) for item in answer.get("items", ()) if item.get("url")}
+        # Passwords must not be sent without TLS.
+        found = {node for node in found if node.is_tls == from_node.is_tls}
+        kept = [node for node in self._order if node in found or node in self._given]
+        news = list(found.difference(kept))
+        random.shuffle(news)
+        self._order = kept + news
+        self._rests_until = {node: until for node, until in self._rests_until.copy().items() if node in found}
