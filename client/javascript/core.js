@@ -1,279 +1,316 @@
-// Sends requests to the cluster: chooses the node, logs in, repeats requests, and gives them identities.
+// Sends requests to the cluster: chooses the node, logs in, and retries.
 
-import { InvalidArgument, RequestTimeout, Unavailable, errorOf, isPassing, unanswered } from './errors.js';
+/** @import { Answer } from './answers.js' */
+/** @import { Limits, Received } from './exchange.js' */
+/** @import { ConnectOptions } from './kahuna.js' */
+/** @import { Node } from './nodes.js' */
+/** @import { Identity, Numbers } from './numbers.js' */
+/** @import { Platform } from './platform.js' */
+/** @import { LaneKind } from './queue.js' */
+/** @import { Transport } from './transport.js' */
+
+import { checkTime, optionsOf, queryOf, refuseUnknown } from './arguments.js';
+import { InvalidArgument, KahunaError, RequestTimeout, Unauthenticated, Unavailable, errorOf, isPassing, withApplied } from './errors.js';
+import { Broken, Lines, exchange, foreignError, isNodeError, isNodeResult, objectIn } from './exchange.js';
+import { Nodes } from './nodes.js';
+import { isInBrowser, isInNode, platform } from './platform.js';
+import { Queue, depthOf } from './queue.js';
+import { Pauses, ignore, now, until } from './timing.js';
+import { fetchTransport } from './transport.js';
 
 const loginRenewedAfter = 6 * 3600_000;
-const pauseFirst = 10;
-const pauseLast = 1000;
 const nodesKnownFor = 60_000;
-const learningMax = 1000;
-const timeLeftMax = 1e12;
-// A page may send requests only to its own node.
-const isInBrowser = typeof window !== 'undefined' || typeof importScripts === 'function';
+const nodesAskedAgainAfter = 5000;
+const askingNodesMax = 1000;
+export const json = { 'Content-Type': 'application/json' };
 
-export const sleep = (ms, signal) => new Promise((resolve, reject) => {
-  signal?.throwIfAborted();
-  const timer = setTimeout(() => {
-    signal?.removeEventListener('abort', stop);
-    resolve();
-  }, ms);
-  const stop = () => {
-    clearTimeout(timer);
-    reject(signal.reason);
-  };
-  signal?.addEventListener('abort', stop, { once: true });
-});
+/**
+ * @typedef {object} Request
+ * @property {string} [method]
+ * @property {string} path It may have a query already.
+ * @property {import('./arguments.js').Query | (() => import('./arguments.js').Query)} [query] A function is called for each try.
+ * @property {Record<string, string>} [headers]
+ * @property {string | Uint8Array<ArrayBuffer>} [body]
+ * @property {string[]} [expected] The statuses of a node's answer, except for errors.
+ * @property {'value' | 'lines'} [form] What a successful answer consists of, if it is not an object.
+ * @property {'write' | 'once'} [effect] The request changes something. With "once", an unknown outcome ends it.
+ * @property {Numbers} [numbers] The series from which the request gets its identity, when it has its turn.
+ * @property {Identity} [identity] An identity that lasts longer than this request.
+ * @property {string[]} [notRetried] Codes of errors that end the request, unless a try has had an unknown outcome.
+ * @property {LaneKind | null} [lane] With null, the caller bounds the number of such requests.
+ * @property {number} [timeout]
+ * @property {number} [patienceMax] The ms after which any node must have answered a try.
+ * @property {number} [waits] The ms for which a node may wait before it answers.
+ * @property {boolean} [isBackground] The program does not wait for the request, which does not keep it alive.
+ * @property {AbortSignal} [signal]
+ */
 
-/** Growing pauses of up to a second, random so that clients do not retry all at once. */
-export class Pauses {
-  #next = pauseFirst;
+/** @typedef {Received & { answer: Answer, node: Node }} Result */
+/** @typedef {{ token: string, at: number }} Login */
 
-  reset() {
-    this.#next = pauseFirst;
-  }
-
-  async take(most = Infinity, signal = undefined) {
-    await sleep(Math.min(this.#next * (0.5 + Math.random() / 2), Math.max(most, 0)), signal);
-    this.#next = Math.min(this.#next * 2, pauseLast);
-  }
-}
-
-/** Checks the time until something expires. */
-export function timeLeft(expires, otherwise = 'leave it out for a key that never expires') {
-  if (expires === undefined || expires === null) return undefined;
-  if (!(expires > 0)) throw new InvalidArgument(`expires is the time left in ms, above 0; ${otherwise}`);
-  if (expires > timeLeftMax) throw new InvalidArgument('expires is the time left in ms, but this looks like a Unix time; subtract Date.now()');
-  return Math.max(1, Math.round(expires));
-}
-
-export const timeLeftOrNever = expires => (expires === 0 ? 0 : timeLeft(expires, '0 for a key that never expires'));
-
-/** The path of a key or a lock. HTTP clients remove "." and ".." from paths. */
-export function pathOf(of, name) {
-  if (typeof name !== 'string' || name === '') throw new InvalidArgument('the name is empty or not a string; it has 1 to 4,096 bytes');
-  const parts = name.split('/');
-  if (parts.some(part => part === '.' || part === '..'))
-    throw new InvalidArgument(`${name}: "." and ".." in a name do not get through HTTP clients; reach it with command()`);
-  return `/v1/${of}/${parts.map(encodeURIComponent).join('/')}`;
-}
-
-/** Takes a list of pairs or an object; leaves out values that are null, undefined or false. */
-function queryOf(parameters) {
-  const pairs = Array.isArray(parameters) ? parameters : Object.entries(parameters ?? {});
-  const given = pairs.filter(([, value]) => value !== undefined && value !== null && value !== false);
-  return given.length === 0 ? '' : `?${given.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('&')}`;
-}
-
-/** Numbers the writes, so that the cluster recognizes repetitions. */
-class Numbers {
-  #client = [...crypto.getRandomValues(new Uint8Array(8))].map(byte => byte.toString(16).padStart(2, '0')).join('');
-  #last = 0;
-  #open = new Set();
-
-  begin() {
-    const number = ++this.#last;
-    this.#open.add(number);
-    const began = Date.now();
-    let tries = 0;
-    return {
-      head: () => {
-        const floor = Math.min(...this.#open, this.#last + 1);
-        const age = Math.max(0, Date.now() - began);
-        return { 'Kahuna-Request': `client=${this.#client}, number=${number}, floor=${floor}, age=${age}, try=${++tries}` };
-      },
-      end: () => this.#open.delete(number),
-    };
-  }
-}
+/** Returns the `timeout` of a query, with which the node answers before the client's time is up. @param {number} timeout */
+export const nodeTimeout = timeout => Math.min(Math.max(1, Math.ceil(timeout * 0.95)), 60_000);
 
 export class Core {
-  numbers = new Numbers();
+  queue = new Queue();
   #nodes;
+  #fetch;
+  /** @type {Transport | undefined} */
+  #transport;
   #user;
   #password;
-  #login = null; // {token, since}
-  #given;
-  #learned = new Set(); // nodes not among the given endpoints
+  /** @type {Login | null} */
+  #login = null;
+  /** @type {Promise<Login> | null} */
+  #loggingIn = null;
   #learnAt = 0;
+  #isDiscovering;
+  /** Resolves when all watches so far have begun. @type {Promise<unknown> | null} */
+  #watchesBegun = null;
+  /** @type {Set<() => unknown>} */
+  #holdings = new Set();
 
-  constructor(endpoints, { user, password, token, timeout = 5000, discover = !isInBrowser, fetch: send } = {}) {
-    const given = typeof endpoints === 'string' ? endpoints.split(',') : [...endpoints];
-    this.#nodes = given.map(text => new URL(text.includes('://') ? text.trim() : `http://${text.trim()}`).origin);
-    if (this.#nodes.length === 0) throw new InvalidArgument('no endpoint; give one as http://HOST:PORT');
-    this.#nodes.sort(() => Math.random() - 0.5);
-    this.#given = new Set(this.#nodes);
-    if (!discover) this.#learnAt = Infinity;
+  /** @param {string | string[]} endpoints @param {ConnectOptions} [options] */
+  constructor(endpoints, options) {
+    // A page may send requests only to its own node.
+    const { user, password, token, timeout = 5000, discover = !isInBrowser, fetch, ...others } = optionsOf(options);
+    refuseUnknown(others);
+    if (fetch && typeof fetch !== 'function') throw new InvalidArgument('fetch is not a function; leave it out, or give one like fetch()');
+    this.#nodes = new Nodes(endpoints);
+    this.#fetch = fetch;
+    this.#isDiscovering = discover;
     this.#user = user;
-    this.#password = password;
-    if (token) this.#login = { token, since: Date.now() };
-    this.timeout = timeout;
-    this.send = send ?? ((...all) => fetch(...all));
+    this.#password = user ? password : undefined;
+    if (token) this.#login = { token, at: now() };
+    this.timeout = checkTime('timeout', timeout);
   }
 
-  #passOver(node) {
-    if (this.#nodes[0] === node) this.#nodes.push(this.#nodes.shift());
+  // --- what the client holds
+
+  /**
+   * Registers something that close() must end. Returns a function that removes it.
+   * @param {() => unknown} end @returns {() => void}
+   */
+  hold(end) {
+    this.#holdings.add(end);
+    return () => this.#holdings.delete(end);
   }
 
-  /** Drops a learned node, whose address may be reachable only from other nodes. False: the program named it. */
-  #isDropped(node) {
-    if (!this.#learned.delete(node)) return false;
-    this.#nodes = this.#nodes.filter(other => other !== node);
-    this.#learnAt = Math.min(this.#learnAt, Date.now() + learningMax);
-    return true;
+  async close() {
+    const ends = await Promise.allSettled([...this.#holdings].map(async end => end()));
+    this.#transport?.close();
+    for (const end of ends) if (end.status === 'rejected') throw end.reason;
   }
 
-  /** Asks for the addresses of the other nodes, in case the known ones fail. */
-  async #learn(from) {
-    if (Date.now() < this.#learnAt) return;
-    this.#learnAt = Date.now() + nodesKnownFor;
-    let items;
-    try {
-      const signal = AbortSignal.timeout(learningMax);
-      const response = await this.send(`${from}/v1/nodes`, { signal, cache: 'no-store', headers: await this.#who(from, signal) });
-      ({ items = [] } = await response.json());
-    } catch {
-      return;
+  /** Whether an open request keeps the program alive, even one in the background. */
+  get keepsAlive() {
+    return this.#transport?.keepsAlive ?? false;
+  }
+
+  /** Lets later calls wait for a watch. @param {Promise<void>} begun It never rejects. */
+  waitForWatch(begun) {
+    const all = Promise.all([this.#watchesBegun, begun]).then(() => {
+      if (this.#watchesBegun === all) this.#watchesBegun = null;
+    });
+    this.#watchesBegun = all;
+  }
+
+  // --- requests
+
+  /** Returns a node's answer, or throws its error. Statuses such as "not found" are answers. @param {Request} request */
+  async ask(request) {
+    return (await this.send(request)).answer;
+  }
+
+  /** Returns the beginning of an answer that consists of lines. @param {Request} request */
+  async stream(request) {
+    const result = await this.send({ ...request, form: 'lines', expected: [] });
+    return { header: result.reply.header, lines: new Lines(result, () => this.#nodes.passOver(result.node)) };
+  }
+
+  /** Queues a request, and retries it until an answer is final or its time is over. @param {Request} request */
+  async send(request) {
+    const { lane = 'calls', isBackground, signal } = request;
+    let { timeout = this.timeout } = request;
+    const watchesBegun = isBackground ? null : this.#watchesBegun;
+    const here = await platform();
+    this.#transport ??= (this.#fetch ? undefined : here.transport?.()) ?? fetchTransport(this.#fetch, isInNode);
+    if (watchesBegun) {
+      const error = () => new RequestTimeout('the call was not sent, because an earlier watch has not begun in time');
+      const calledAt = now();
+      await until(watchesBegun, signal, { ms: timeout, error });
+      timeout -= now() - calledAt;
     }
-    // Passwords must not be sent without TLS.
-    const isSafe = node => new URL(node).protocol === new URL(from).protocol && !this.#given.has(node);
-    const found = new Set(items.filter(item => item.url).map(item => new URL(item.url).origin).filter(isSafe));
-    const news = [...found].filter(node => !this.#learned.has(node)).sort(() => Math.random() - 0.5);
-    this.#nodes = [...this.#nodes.filter(node => found.has(node) || !this.#learned.has(node)), ...news];
-    this.#learned = found;
+    const turn = lane && await this.queue.take(lane, { name: lane === 'calls' ? depthOf(here) : 0, timeout, signal });
+    const numbered = request.numbers?.begin();
+    try {
+      return await this.#retry(here, request, numbered ?? request.identity, turn?.deadline ?? now() + timeout);
+    } finally {
+      numbered?.end();
+      turn?.end();
+    }
   }
 
-  async #who(node, signal) {
-    if (this.#login && (!this.#password || Date.now() - this.#login.since < loginRenewedAfter))
-      return { Authorization: `Bearer ${this.#login.token}` };
-    if (!this.#user || !this.#password) return {};
-    const body = JSON.stringify({ user: this.#user, password: this.#password });
-    const response = await this.send(`${node}/v1/login`, { method: 'POST', body, signal, headers: { 'Content-Type': 'application/json' } });
-    const answer = await response.json();
-    if (!response.ok) throw errorOf(answer, response.status);
-    this.#login = { token: answer.token, since: Date.now() };
-    return { Authorization: `Bearer ${answer.token}` };
+  /** @param {Platform} here @param {Request} request @param {Identity | undefined} identity @param {number} deadline */
+  async #retry(here, request, identity, deadline) {
+    const { effect, timeout = this.timeout, patienceMax = Infinity, waits = 0, isBackground, signal } = request;
+    const pauses = new Pauses(signal, isBackground);
+    const calledAt = now();
+    let { method = 'GET' } = request;
+    let isUnknown = false;
+    /** @type {KahunaError} */
+    let why = new RequestTimeout('no node answered in time');
+    // A try with less time would only replace the last error by one that tells less.
+    let needed = 0;
+    for (let left = deadline - calledAt; left > needed; left = deadline - now()) {
+      signal?.throwIfAborted();
+      const node = this.#nodes.first;
+      const triedAt = now();
+      // A node that hangs must leave time for the next one.
+      const share = waits > 0 ? waits + this.timeout / 2 : Math.max(left / 2, 1000);
+      const patience = Math.min(left, patienceMax, this.#nodes.count === 1 ? left : share);
+      let isSent = false;
+      let login = null;
+      try {
+        if (node.isLearned && !await this.#within(node.verified ??= this.#verify(node), patience, request)) continue;
+        login = this.#validLogin ?? (this.#password ? await this.#within(this.#logIn(node, patience), patience, request) : null);
+        const headers = { ...request.headers, ...this.#headersFor(node, login) };
+        if (identity) headers['Kahuna-Request'] = identity.nextTry(here);
+        const url = node.url + queryOf(request.path, typeof request.query === 'function' ? request.query() : request.query);
+        isSent = true;
+        const received = await this.#exchange({ method, url, headers, body: request.body }, {
+          patience: triedAt + patience - now(),
+          patienceIfSent: effect === 'once' ? deadline - now() : undefined,
+          isStream: request.form === 'lines',
+          isBackground,
+          signal,
+        });
+        const { status, header } = received.reply;
+        const isValue = request.form === 'value' && status === 200 && header('etag') !== null && header('kahuna-modified') !== null;
+        const isBare = method === 'HEAD' || isValue || (request.form === 'lines' && status === 200);
+        // Other answers to HEAD do not prove their origin, or do not give their reason.
+        if (method === 'HEAD' && !(header('kahuna-cluster') && (isValue || status === 404))) {
+          method = 'GET';
+          continue;
+        }
+        const answer = isBare ? {} : objectIn(received.bytes);
+        if (isBare || isNodeResult(status, answer, request.expected)) {
+          // A node without a majority also begins a watch.
+          if (request.lane !== 'watches') this.queue.answered();
+          const learning = this.#learn(node, header('kahuna-cluster'), isBackground);
+          if (learning) await learning;
+          return { ...received, answer, node };
+        }
+        const isOwn = isNodeError(answer);
+        why = isOwn ? errorOf(answer, status) : foreignError(node.url, status);
+        isUnknown ||= !isOwn || why.applied !== 'no';
+        if (node.isLearned && (isOwn ? status === 421 : !isPassing(why))) {
+          this.#nodes.drop(node);
+          why = new Unavailable(why.message);
+        }
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (error instanceof Broken) isUnknown ||= isSent && error.isSent;
+        else if (!(error instanceof KahunaError)) throw error;
+        why = error instanceof Broken ? new Unavailable(`${node.url}: ${error.message}`) : withApplied(error, 'no');
+      }
+      // The token may have expired. One that is younger than this call was refused for another reason.
+      if (why instanceof Unauthenticated && this.#password && login && login.at < calledAt) {
+        if (this.#login === login) this.#login = null;
+        continue;
+      }
+      if (why instanceof Unavailable || isPassing(why)) this.#nodes.passOver(node);
+      if (!isPassing(why)) break;
+      this.queue.failed(triedAt, why.message);
+      if (isUnknown ? effect === 'once' : request.notRetried?.includes(why.answer.code)) break;
+      needed = why instanceof RequestTimeout ? timeout / 10 : Math.min(timeout / 20, 250);
+      await pauses.take(deadline - now());
+    }
+    // A refusal by a node also shows that the cluster serves.
+    if (why.answer.code && !isPassing(why)) this.queue.answered();
+    throw withApplied(why, effect && isUnknown ? 'unknown' : 'no');
+  }
+
+  /** @param {import('./transport.js').Outgoing} outgoing @param {Limits} limits */
+  #exchange(outgoing, limits) {
+    return exchange(/** @type {Transport} */ (this.#transport), outgoing, limits);
   }
 
   /**
-   * Repeats the request until a response is final. Requests that change something have an `identity`, or are sent
-   * `once`: then an unknown outcome ends them. A node may wait for `waits` ms before it answers.
+   * Waits for work that several requests share.
+   * @template T @param {Promise<T>} shared @param {number} ms @param {Request} request
    */
-  async open({ method = 'GET', path, query, headers, body, identity, once = false, timeout = this.timeout, waits = 0, signal, stream = false }) {
-    const deadline = Date.now() + timeout;
-    const pauses = new Pauses();
-    let applied = 'no';
-    let why = new RequestTimeout('no node answered in time');
-    for (let left = timeout; left > 0; left = deadline - Date.now()) {
-      const node = this.#nodes[0];
-      // A node that hangs must leave time for the next one.
-      const share = waits > 0 ? Math.min(left, waits + this.timeout / 2) : Math.max(left / 2, Math.min(left, 1000));
-      const patience = this.#nodes.length === 1 || once ? left : share;
-      const attempt = new AbortController();
-      const stop = () => attempt.abort(signal.reason);
-      signal?.throwIfAborted();
-      signal?.addEventListener('abort', stop, { once: true });
-      const timer = setTimeout(() => attempt.abort(new Error('no answer in time')), patience);
-      let isSent = false;
-      try {
-        const who = await this.#who(node, attempt.signal);
-        isSent = true;
-        const response = await this.send(node + path + queryOf(query), {
-          method, body, signal: attempt.signal, cache: 'no-store', headers: { ...headers, ...who, ...identity?.head() },
-        });
-        if (![401, 429, 503, 504].includes(response.status) || (response.status === 401 && !this.#login)) {
-          await this.#learn(node);
-          // A stream is read for longer than the time limit, which is for its beginning.
-          if (!stream) return { response, bytes: new Uint8Array(await response.arrayBuffer()) };
-          return { response, stop: () => attempt.abort() };
-        }
-        why = errorOf(await response.json().catch(() => ({})), response.status);
-        if (response.status === 401) {
-          const isNew = Date.now() - this.#login.since < 1000;
-          this.#login = null;
-          if (isNew || !this.#password) throw why;
-          continue;
-        }
-        if (why.applied === 'unknown') applied = 'unknown';
-        if (applied === 'unknown' && once) throw why;
-        if (response.status !== 504) this.#passOver(node);
-        else if (deadline - Date.now() < timeout / 10) break; // too little time for another try, whose error would tell less
-      } catch (error) {
-        signal?.throwIfAborted();
-        if (error === why || (error.code && 'applied' in error && !isPassing(error))) throw error;
-        if (isSent && (identity || once)) applied = 'unknown';
-        why = 'applied' in error ? error : unanswered(`${node}: ${error.cause?.message ?? error.message}`, applied);
-        if (isSent && once) throw why;
-        if (!this.#isDropped(node)) this.#passOver(node);
-      } finally {
-        clearTimeout(timer);
-        if (!stream) signal?.removeEventListener('abort', stop);
-      }
-      await pauses.take(deadline - Date.now(), signal);
-    }
-    throw why.applied === applied ? why : unanswered(why.message, applied);
+  #within(shared, ms, { signal, isBackground }) {
+    return until(shared, signal, { ms, isBackground, error: () => new Broken('no answer in time', false) });
   }
 
-  /** Throws the server's errors; statuses such as "not found" are answers. */
-  async ask(request) {
-    const { response, bytes } = await this.open(request);
-    const answer = parse(bytes);
-    if (!response.ok && (answer.status ?? 'error') === 'error') throw errorOf(answer, response.status);
-    return answer;
+  /** @param {Node} node @param {Login | null} login */
+  #headersFor(node, login) {
+    /** @type {Record<string, string>} */
+    const headers = {};
+    if (login) headers.Authorization = `Bearer ${login.token}`;
+    if (node.isLearned && this.#nodes.cluster) headers['Kahuna-Cluster'] = this.#nodes.cluster;
+    return headers;
   }
 
-  /** A write that is applied once, even if it is sent repeatedly. */
-  async write(request) {
-    const identity = this.numbers.begin();
+  // --- logging in
+
+  get #validLogin() {
+    return this.#login && (!this.#password || now() - this.#login.at < loginRenewedAfter) ? this.#login : null;
+  }
+
+  /** @param {Node} node @param {number} patience @returns {Promise<Login>} */
+  #logIn(node, patience) {
+    const ask = async () => {
+      const body = JSON.stringify({ user: this.#user, password: this.#password });
+      const outgoing = { method: 'POST', url: `${node.url}/v1/login`, headers: { ...json, ...this.#headersFor(node, null) }, body };
+      const { reply, bytes } = await this.#exchange(outgoing, { patience, isBackground: true });
+      const answer = objectIn(bytes);
+      if (reply.status === 200 && typeof answer.token === 'string') return (this.#login = { token: answer.token, at: now() });
+      if (node.isLearned && reply.status === 421) throw new Broken('it belongs to another cluster', false);
+      throw isNodeError(answer) ? errorOf(answer, reply.status) : foreignError(node.url, reply.status);
+    };
+    return (this.#loggingIn ??= ask().finally(() => { this.#loggingIn = null; }));
+  }
+
+  // --- the other nodes
+
+  /** @param {Node} node @param {Record<string, string>} headers */
+  async #askNodes(node, headers, isBackground = true) {
+    const outgoing = { method: 'GET', url: `${node.url}/v1/nodes`, headers };
+    const { reply, bytes } = await this.#exchange(outgoing, { patience: askingNodesMax, isBackground });
+    const answer = objectIn(bytes);
+    return { cluster: answer.cluster ?? reply.header('kahuna-cluster'), items: answer.items };
+  }
+
+  /** Asks a learned address for its cluster, without credentials. @param {Node} node */
+  async #verify(node) {
     try {
-      return await this.ask({ ...request, identity });
-    } finally {
-      identity.end();
+      if (this.#nodes.isOurs((await this.#askNodes(node, {})).cluster)) return true;
+    } catch (error) {
+      this.#nodes.passOverUnreachable(node);
+      throw error;
     }
+    this.#nodes.drop(node);
+    return false;
   }
-}
 
-export function parse(bytes) {
-  if (bytes.length === 0) return {};
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    throw new Unavailable('the answer is not JSON; give the http port of a node, 4871 unless set');
+  /**
+   * Asks from time to time for the addresses of the other nodes, in case the known ones fail. Returns a promise the first time,
+   * since the client may not know another address until then.
+   * @param {Node} node @param {string | null} cluster @param {boolean} [isBackground]
+   */
+  #learn(node, cluster, isBackground) {
+    if (!this.#isDiscovering) return undefined;
+    if (!this.#nodes.identify(node, cluster)) this.#learnAt = Math.min(this.#learnAt, now() + nodesAskedAgainAfter);
+    if (now() < this.#learnAt) return undefined;
+    const isFirst = this.#learnAt === 0;
+    this.#learnAt = now() + nodesAskedAgainAfter;
+    const learning = this.#askNodes(node, this.#headersFor(node, this.#login), Boolean(isBackground) || !isFirst).then(found => {
+      this.#nodes.identify(node, found.cluster);
+      if (Array.isArray(found.items) && this.#nodes.isOurs(found.cluster)) this.#nodes.learn(node, found.items);
+      if (found.items) this.#learnAt = now() + nodesKnownFor;
+    }).catch(ignore);
+    return isFirst ? learning : undefined;
   }
-}
-
-/** Parses the lines of a response as they arrive. Throws if none arrives for `silence` ms. */
-export async function* linesOf(response, silence) {
-  const reader = response.body.getReader();
-  const decoder = new TextDecoder();
-  let begun = '';
-  try {
-    for (;;) {
-      let timer;
-      const late = new Promise((_, reject) => {
-        timer = setTimeout(() => reject(new Unavailable('the node stopped answering')), silence);
-      });
-      const { done, value } = await Promise.race([reader.read(), late]).finally(() => clearTimeout(timer));
-      if (done) break;
-      const lines = (begun + decoder.decode(value, { stream: true })).split('\n');
-      begun = lines.pop();
-      for (const line of lines) if (line) yield JSON.parse(line);
-    }
-  } finally {
-    reader.cancel().catch(() => {});
-  }
-}
-
-/** Throws for conditions without a value, as that of an absent key: ignoring them could overwrite another program's value. */
-export function refuseEmpty(options) {
-  for (const name of ['ifRevision', 'ifValue'])
-    if (name in options && (options[name] ?? null) === null)
-      throw new InvalidArgument(`${name} is ${options[name]}; for a key that must not exist use ifAbsent, for no condition leave ${name} out`);
-}
-
-/** Throws for unknown options of a write: ignoring a misspelled condition could overwrite another program's value. */
-export function refuseUnknown(options) {
-  const [name] = Object.keys(options);
-  if (name === undefined) return;
-  const inOneWord = name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
-  throw new InvalidArgument(`there is no option ${name}${inOneWord === name ? '' : `; write ${inOneWord}`}`);
 }

@@ -1,9 +1,13 @@
 // One class for each error code, all derived from KahunaError.
 
+/** @import { Applied, Holder } from './kahuna.js' */
+/** @import { Answer } from './answers.js' */
+
 /** `applied` says whether a write may have taken effect: "no" or "unknown". `answer` is the server's object. */
 export class KahunaError extends Error {
   static code = 'internal';
 
+  /** @param {string} [message] @param {Applied} applied @param {Answer} answer */
   constructor(message, applied = 'no', answer = {}) {
     super(message);
     this.name = new.target.name;
@@ -11,8 +15,9 @@ export class KahunaError extends Error {
     this.answer = answer;
   }
 
+  /** @returns {string} */
   get code() {
-    return this.answer.code ?? this.constructor.code;
+    return this.answer.code ?? /** @type {typeof KahunaError} */ (this.constructor).code;
   }
 }
 
@@ -37,6 +42,7 @@ export class DataCorrupted extends KahunaError { static code = 'data_corrupted';
 export class Busy extends KahunaError {
   static code = 'busy';
 
+  /** @returns {Holder[]} */
   get holders() {
     return this.answer.holders ?? [];
   }
@@ -45,16 +51,54 @@ export class Busy extends KahunaError {
 const kinds = [InvalidArgument, Unauthenticated, PermissionDenied, Aborted, Lost, HistoryCollected, Overloaded, Unavailable,
   RequestTimeout, ReadOnly, DataCorrupted];
 
-/** Converts an answer with an error code to an exception. */
+/**
+ * Converts a node's answer with an error code to an exception.
+ * @param {Answer} answer @param {number} status @returns {KahunaError}
+ */
 export function errorOf(answer, status) {
   const Kind = kinds.find(kind => kind.code === answer.code) ?? KahunaError;
   return new Kind(answer.message ?? `the server answered with status ${status}`, answer.applied, answer);
 }
 
-/** The error for a request without an answer. Only a timeout leaves open whether a write was applied. */
+/**
+ * Returns the error for a request without an answer. Only a timeout leaves open whether a write was applied.
+ * @param {string} message @param {Applied} applied @returns {KahunaError}
+ */
 export function unanswered(message, applied) {
   if (applied === 'no') return new Unavailable(message);
   return new RequestTimeout(`${message}; the write may have been applied: read before you repeat it`, applied);
 }
 
-export const isPassing = error => error instanceof Unavailable || error instanceof Overloaded || error instanceof RequestTimeout;
+/** @type {WeakSet<KahunaError>} */
+const refusals = new WeakSet();
+
+/**
+ * Returns the error for a redirect or a refusal by something else than a node, which a retry would get too.
+ * @param {string} message
+ */
+export function refusedOnTheWay(message) {
+  const error = new Unavailable(message);
+  refusals.add(error);
+  return error;
+}
+
+/** Whether the cluster could not be reached, or could not serve. @param {unknown} error */
+export const isOutage = error => error instanceof Unavailable || error instanceof Overloaded || error instanceof RequestTimeout;
+
+/** Whether a later request may succeed without a change to the program or its configuration. @param {unknown} error */
+export const isPassing = error => isOutage(error) && !refusals.has(error);
+
+/** Whether a write that failed with this error may have been applied. @param {unknown} error */
+export const mayBeApplied = error => !(error instanceof KahunaError) || error.applied !== 'no';
+
+/**
+ * Returns the error of a call's last try, with the outcome of all its tries.
+ * @param {KahunaError} error @param {Applied} applied @returns {KahunaError}
+ */
+export function withApplied(error, applied) {
+  if (error.applied === applied) return error;
+  if (applied === 'unknown' && isPassing(error)) return unanswered(error.message, applied);
+  const copy = new (/** @type {typeof KahunaError} */ (error.constructor))(error.message, applied, error.answer);
+  if (refusals.has(error)) refusals.add(copy);
+  return copy;
+}

@@ -1,26 +1,49 @@
+// The client's public interface. All times are in ms. declarations_check.ts compares it with the sources.
+
+declare global {
+  // With this, the file also compiles without the lib esnext.disposable.
+  interface SymbolConstructor {
+    readonly asyncDispose: unique symbol;
+  }
+}
+
 /** Bytes, or a string that is stored as UTF-8. */
 export type Value = string | ArrayBuffer | ArrayBufferView;
+/** A commit timestamp, a Unix time, or a moment as the shell writes it, such as `now` or `5m`. */
+export type Moment = string | number | bigint;
+/** Whether a write that has failed may have taken effect. */
+export type Applied = 'no' | 'unknown';
 
 export interface ConnectOptions {
   user?: string;
   password?: string;
   /** From `POST /v1/login`, in place of a password. */
   token?: string;
-  /** In ms, for each request with all its repetitions. Default: 5000. */
+  /** For each call with all its retries. Default: 5000. */
   timeout?: number;
   /** Also learns the addresses of the other nodes, in case these fail. Default: true, except in browsers. */
   discover?: boolean;
-  /** Sends requests in place of the global `fetch`. */
+  /** Sends the requests in place of node:http, or of a browser's own `fetch`. */
   fetch?: typeof fetch;
 }
 
-interface Common {
-  ephemeral?: boolean;
+export interface Cancellable {
+  /** When it aborts, the call throws its reason. A write that was cancelled may have been applied. */
+  signal?: AbortSignal;
+}
+
+export interface RequestOptions extends Cancellable {
+  /** In place of the client's timeout. */
   timeout?: number;
 }
 
-/** `etcd`: the key is one of etcd clients. */
-interface InAnySpace extends Common {
+interface Ephemeral {
+  /** The key is an ephemeral one. */
+  ephemeral?: boolean;
+}
+
+interface InAnySpace extends Ephemeral {
+  /** The key is one of etcd clients. */
   etcd?: boolean;
 }
 
@@ -28,7 +51,137 @@ export interface Conditions {
   ifAbsent?: boolean;
   ifPresent?: boolean;
   ifRevision?: number;
-  ifValue?: string;
+  ifValue?: Value;
+}
+
+export interface ExistsOptions extends RequestOptions, InAnySpace {
+  asOf?: Moment;
+}
+
+export interface GetOptions extends ExistsOptions {
+  revision?: number;
+}
+
+export interface DeleteOptions extends RequestOptions, InAnySpace, Conditions {}
+
+export interface SetOptions extends DeleteOptions {
+  /** The time until the key expires. */
+  expires?: number;
+  /** The key is deleted when this session ends. */
+  session?: Session;
+}
+
+export interface ExtendOptions extends RequestOptions, Ephemeral, Omit<Conditions, 'ifAbsent'> {}
+
+export interface AddOptions extends RequestOptions, Ephemeral {
+  max?: number | bigint;
+}
+
+export interface ListOptions extends ExistsOptions {
+  prefix?: string;
+  bucket?: string;
+  contains?: string;
+  after?: string;
+  limit?: number;
+}
+
+export interface HistoryOptions extends RequestOptions {
+  limit?: number;
+  before?: number;
+  etcd?: boolean;
+}
+
+export interface WatchOptions extends RequestOptions, InAnySpace {
+  key?: string | string[];
+  bucket?: string | string[];
+  prefix?: string | string[];
+  lock?: string | string[];
+  /** Begins with what exists. */
+  state?: boolean;
+  /** Begins with the changes after this moment. */
+  since?: Moment;
+  /** Each change has the entry that it has replaced. */
+  previous?: boolean;
+  /** May leave out changes that were overwritten. */
+  latest?: boolean;
+  /** Also yields a change of kind `current` when everything up to now was reported. */
+  current?: boolean;
+  /** Also yields a change of kind `waiting` when the watch is cut off from the cluster. */
+  waiting?: boolean;
+  /** Ends the watch after this number of changes. */
+  limit?: number;
+  /** Ends the watch after this time. */
+  for?: number;
+}
+
+export interface MirrorOptions extends RequestOptions, InAnySpace {
+  /** Is called after each batch of changes that follows the load. An error that it throws is written to the console. */
+  onChange?: (changes: Change[]) => unknown;
+}
+
+export interface CampaignOptions extends Cancellable {
+  /** The longest wait, after which the call throws `Busy`. Default: no limit. */
+  wait?: number;
+}
+
+export interface LockOptions extends CampaignOptions, RequestOptions {
+  note?: string;
+  shared?: boolean;
+  /** The number of programs that may hold the lock at once. */
+  of?: number;
+  /** After its loss, the lock stays closed for this time. */
+  delay?: number;
+  /** The lock is held for this time, even if the program ends. Otherwise it is held while its session lives. */
+  expires?: number;
+  /** In place of the client's own session. */
+  session?: Session;
+}
+
+/** Runs while a lock is held. */
+export type LockBody<T> = (held: Held) => T | Promise<T>;
+
+export interface SessionOptions extends Cancellable {
+  /** Default: 10,000. */
+  ttl?: number;
+}
+
+export interface KeepOptions extends Cancellable, Ephemeral {}
+
+export interface SessionsOptions extends RequestOptions {
+  prefix?: string;
+}
+
+export interface LocksOptions extends SessionsOptions {
+  after?: string;
+  limit?: number;
+}
+
+export interface CommandOptions extends RequestOptions {
+  /** The new password, for a command that sets one. */
+  password?: string;
+}
+
+export interface TransactionOptions extends Cancellable {
+  /** An attempt is aborted after this time, and no further attempt begins after it. Default: the client's timeout. */
+  timeout?: number;
+  locking?: 'pessimistic' | 'optimistic';
+}
+
+/** Cancelling a call of a transaction ends the transaction. */
+export interface StepOptions extends Cancellable, Ephemeral {}
+
+export interface StepSetOptions extends StepOptions, Conditions {
+  expires?: number;
+}
+
+export interface StepAddOptions extends StepOptions {
+  max?: number | bigint;
+}
+
+export interface StepListOptions extends StepOptions {
+  bucket: string;
+  after?: string;
+  limit?: number;
 }
 
 export class Entry {
@@ -41,6 +194,8 @@ export class Entry {
   /** Unix time in ms. */
   readonly expires: number | null;
   json(): unknown;
+  /** Writes BigInts as strings, and the value as text, or as `value_base64` if it is not UTF-8. */
+  toJSON(): Record<string, unknown>;
 }
 
 export interface Written {
@@ -80,7 +235,7 @@ export interface SessionState {
 }
 
 export class Change {
-  readonly kind: 'is' | 'set' | 'extended' | 'deleted' | 'expired' | 'held' | 'free' | 'current';
+  readonly kind: 'is' | 'set' | 'extended' | 'deleted' | 'expired' | 'held' | 'free' | 'current' | 'waiting';
   /** For a watched lock, its name. */
   readonly key: string;
   /** Null if the key no longer exists. */
@@ -93,41 +248,48 @@ export class Change {
   readonly holders: Holder[];
   /** Which of several watched things has changed, from 0. */
   readonly of: number;
+  toJSON(): Record<string, unknown>;
 }
 
-export interface WatchOptions {
-  key?: string | string[];
-  bucket?: string | string[];
-  prefix?: string | string[];
-  lock?: string | string[];
-  state?: boolean;
-  since?: string | bigint | number;
-  previous?: boolean;
-  latest?: boolean;
-  current?: boolean;
-  ephemeral?: boolean;
-  etcd?: boolean;
-  signal?: AbortSignal;
+/** Begins when it is created. Later calls of the same client wait until it has begun. */
+export interface Watch<T = Change> extends AsyncGenerator<T, void> {
+  /** Resolves once each later change will be reported. Throws if the watch could not begin. */
+  ready(): Promise<void>;
+  /** Ends the watch. A loop over it ends normally. */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
-export interface LockOptions {
-  /** The longest wait in ms. Default: no limit. */
-  wait?: number;
-  note?: string;
-  shared?: boolean;
-  of?: number;
-  delay?: number;
-  expires?: number;
-  session?: Session;
-  signal?: AbortSignal;
+/** A live local copy of the keys under a prefix. It never shows a part of a transaction. */
+export class Mirror {
+  /** Whether the copy follows the cluster. Otherwise it keeps its last state. */
+  readonly isCurrent: boolean;
+  /** How long ago the copy was last known to be complete. */
+  readonly age: number;
+  /** The error that has ended the mirror, such as `PermissionDenied`. */
+  readonly error: Error | null;
+  readonly size: number;
+  get(key: string): Entry | undefined;
+  has(key: string): boolean;
+  keys(): IterableIterator<string>;
+  values(): IterableIterator<Entry>;
+  entries(): IterableIterator<[string, Entry]>;
+  [Symbol.iterator](): IterableIterator<[string, Entry]>;
+  toJSON(): Record<string, unknown>;
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export class Session {
   readonly id: string;
   readonly ttl: number;
+  /** Whether the session certainly lives. */
   readonly isSure: boolean;
+  /** Throws `Lost` unless the session certainly lives. */
   check(): void;
-  end(): Promise<void>;
+  /** Releases its locks and deletes its keys. */
+  end(options?: Cancellable): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export class Held {
@@ -140,56 +302,117 @@ export class Held {
   readonly signal: AbortSignal;
   /** Throws `Lost` unless the lock is certainly held. */
   check(): void;
-  extend(expires: number): Promise<void>;
-  release(): Promise<void>;
+  /** Makes a lock that was taken with `expires` expire after this time. */
+  extend(expires: number, options?: Cancellable): Promise<void>;
+  /** Throws `Lost` if the lock was no longer held. After another error, the release goes on in the background. */
+  release(options?: Cancellable): Promise<void>;
+  toJSON(): Record<string, unknown>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export class Kept {
   readonly key: string;
-  end(): Promise<void>;
+  readonly value: Uint8Array;
+  readonly ephemeral: boolean | undefined;
+  /** Deletes the key, unless another program has set it since. */
+  end(options?: Cancellable): Promise<void>;
+  toJSON(): Record<string, unknown>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A write whose condition does not hold throws `ConditionFailed`, which ends the transaction without changes unless it is caught there. */
+export interface Leader {
+  readonly value: string;
+  /** The token of the leader's lock. */
+  readonly token: bigint;
+}
+
+export class Election {
+  readonly name: string;
+  /** What observers see while this program leads. */
+  readonly value: string;
+  /** Waits until this program leads. It leads while the lock is sure, and resigns by releasing it. */
+  campaign(options?: CampaignOptions): Promise<Held>;
+  campaign<T>(body: LockBody<T>): Promise<T>;
+  campaign<T>(options: CampaignOptions, body: LockBody<T>): Promise<T>;
+  leader(options?: RequestOptions): Promise<Leader | null>;
+  /** Yields the present leader or null, and then each change. It may skip a short term. */
+  observe(options?: Cancellable): Watch<Leader | null>;
+}
+
+/**
+ * Its calls run one after the other, in the order in which they were made. A write whose condition does not hold throws
+ * `ConditionFailed`, which ends the transaction without changes unless it is caught there.
+ */
 export class Transaction {
-  get(key: string, options?: { ephemeral?: boolean }): Promise<Entry | null>;
-  exists(key: string, options?: { ephemeral?: boolean }): Promise<boolean>;
-  set(key: string, value: Value, options?: Conditions & { expires?: number; ephemeral?: boolean }): Promise<Written>;
-  extend(key: string, expires: number, options?: { ephemeral?: boolean }): Promise<Written>;
-  delete(key: string, options?: Conditions & { ephemeral?: boolean }): Promise<Written>;
-  add(key: string, by?: number | bigint, options?: { max?: number | bigint; ephemeral?: boolean }): Promise<number | bigint>;
+  get(key: string, options?: StepOptions): Promise<Entry | null>;
+  exists(key: string, options?: StepOptions): Promise<boolean>;
+  set(key: string, value: Value, options?: StepSetOptions): Promise<Written>;
+  extend(key: string, expires: number, options?: StepOptions & Conditions): Promise<Written>;
+  /** Is not `done` if the key does not exist, unless a condition was given. */
+  delete(key: string, options?: StepOptions & Conditions): Promise<Written>;
+  add(key: string, by?: number | bigint, options?: StepAddOptions): Promise<number | bigint>;
+  /** Returns the keys of a bucket, with the transaction's own writes. */
+  list(options: StepListOptions): Promise<Entry[]>;
   /** Lets the transaction commit only if the lock is still held. */
   require(held: Held): Promise<void>;
 }
 
 export class Client {
-  get(key: string, options?: InAnySpace & { revision?: number; asOf?: string | number | bigint }): Promise<Entry | null>;
-  exists(key: string, options?: InAnySpace & { asOf?: string | number | bigint }): Promise<boolean>;
-  set(key: string, value: Value, options?: InAnySpace & Conditions & { expires?: number; session?: Session }): Promise<Written>;
-  extend(key: string, expires: number, options?: Common & { ifPresent?: boolean; ifRevision?: number }): Promise<Written>;
-  delete(key: string, options?: InAnySpace & Conditions): Promise<Written>;
-  add(key: string, by?: number | bigint, options?: Common & { max?: number | bigint }): Promise<number | bigint | null>;
-  list(options?: InAnySpace & { prefix?: string; bucket?: string; contains?: string; after?: string; limit?: number; asOf?: string | number | bigint }): AsyncGenerator<Entry, void>;
-  history(key: string, options?: { limit?: number; before?: number; etcd?: boolean; timeout?: number }): Promise<Change[]>;
-  watch(options: WatchOptions): AsyncGenerator<Change, void>;
+  get(key: string, options?: GetOptions): Promise<Entry | null>;
+  exists(key: string, options?: ExistsOptions): Promise<boolean>;
+  set(key: string, value: Value, options?: SetOptions): Promise<Written>;
+  /** Makes the key expire after this time, or with 0 never. */
+  extend(key: string, expires: number, options?: ExtendOptions): Promise<Written>;
+  delete(key: string, options?: DeleteOptions): Promise<Written>;
+  /** Returns the sum, or null if it would exceed `max`. An absent key counts as 0. */
+  add(key: string, by?: number | bigint, options?: AddOptions): Promise<number | bigint | null>;
+  /** Returns the last changes of a key, latest first. */
+  history(key: string, options?: HistoryOptions): Promise<Change[]>;
+  /** Yields the keys in the order of their names. It holds only a few at a time in memory. */
+  list(options?: ListOptions): AsyncGenerator<Entry, void>;
+  /** Yields each change once and without gaps, also if its node fails. */
+  watch(options: WatchOptions): Watch<Change>;
+  /** Resolves once the copy is loaded. The signal and the timeout apply only until then. */
+  mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
+  /** Runs `body` in a transaction and commits it. Runs it again if it is certain that nothing was committed, as after a conflict. */
+  transaction<T>(body: (transaction: Transaction) => T | Promise<T>, options?: TransactionOptions): Promise<T>;
+  /** Takes a lock. With a function, it releases the lock after that function, and returns its result. */
   lock(name: string, options?: LockOptions): Promise<Held>;
-  lock<T>(name: string, body: (held: Held) => T | Promise<T>): Promise<T>;
-  lock<T>(name: string, options: LockOptions, body: (held: Held) => T | Promise<T>): Promise<T>;
-  session(options?: { ttl?: number }): Promise<Session>;
-  locks(options?: { prefix?: string; after?: string; limit?: number }): Promise<LockState[]>;
-  sessions(options?: { prefix?: string }): Promise<SessionState[]>;
-  keep(key: string, value: Value, options?: { ephemeral?: boolean }): Promise<Kept>;
-  transaction<T>(body: (transaction: Transaction) => T | Promise<T>, options?: { timeout?: number; locking?: 'pessimistic' | 'optimistic' }): Promise<T>;
-  command(command: string | string[], options?: { password?: string; timeout?: number }): Promise<Record<string, unknown>>;
-  status(): Promise<Record<string, unknown>>;
+  lock<T>(name: string, body: LockBody<T>): Promise<T>;
+  lock<T>(name: string, options: LockOptions, body: LockBody<T>): Promise<T>;
+  election(name: string, value?: string): Election;
+  /** The short form of `election(name, value).campaign()`. */
+  elect(name: string, value?: string, options?: CampaignOptions): Promise<Held>;
+  elect<T>(name: string, value: string, body: LockBody<T>): Promise<T>;
+  elect<T>(name: string, value: string, options: CampaignOptions, body: LockBody<T>): Promise<T>;
+  /** Opens another session. When it ends, or was not renewed for `ttl`, its locks are released and its keys deleted. */
+  session(options?: SessionOptions): Promise<Session>;
+  /** Sets a key that exists as long as this program runs. */
+  keep(key: string, value: Value, options?: KeepOptions): Promise<Kept>;
+  /** Returns the locks that are held or claimed, in the order of their names. */
+  locks(options?: LocksOptions): Promise<LockState[]>;
+  /** Returns the open sessions of all clients, oldest first. With `prefix`, only those with keys or locks under it. */
+  sessions(options?: SessionsOptions): Promise<SessionState[]>;
+  /** Runs a command of kahuna-cli, given as a line or as words. It is sent only once, since it may change something. */
+  command(command: string | string[], options?: CommandOptions): Promise<Record<string, unknown>>;
+  /** Returns the state of the cluster, as the commands `status` and `cluster` report it. */
+  status(options?: RequestOptions): Promise<Record<string, unknown>>;
+  /** Ends the client's watches, mirrors, waits for locks, sessions and idle connections. Later calls still work. */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
+/**
+ * Returns a client of the cluster of these nodes. It sends nothing before its first call.
+ * `endpoints` are http or https addresses, separated by commas or as an array. In a browser the default is the page's origin.
+ */
 export function connect(endpoints?: string | string[], options?: ConnectOptions): Client;
 
 export class KahunaError extends Error {
+  constructor(message?: string, applied?: Applied, answer?: Record<string, unknown>);
   readonly code: string;
-  /** Whether a write may have taken effect. */
-  readonly applied: 'no' | 'unknown';
+  /** Whether a write may have taken effect. Compare it with `'unknown'`. */
+  readonly applied: Applied;
   readonly answer: Record<string, unknown>;
 }
 export class InvalidArgument extends KahunaError {}
@@ -208,3 +431,10 @@ export class DataCorrupted extends KahunaError {}
 export class Busy extends KahunaError {
   readonly holders: Holder[];
 }
+
+/** Converts a node's answer with an error code to an exception. */
+export function errorOf(answer: Record<string, unknown>, status: number): KahunaError;
+/** Returns the error for a request without an answer. */
+export function unanswered(message: string, applied: Applied): KahunaError;
+/** Whether a later request may succeed without a change to the program or its configuration. */
+export function isPassing(error: unknown): boolean;

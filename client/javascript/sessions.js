@@ -1,321 +1,261 @@
-// Sessions, and the locks and keys attached to them.
+// Sessions, which are renewed automatically.
+//
+// A session has a part in each partition where it has a key or a lock, and each part expires by itself. A request that attaches
+// something renews only its own part.
 
-import { toBytes } from './answers.js';
-import { pathOf, sleep, timeLeft } from './core.js';
-import { Busy, KahunaError, Lost } from './errors.js';
+/** @import { Core } from './core.js' */
+/** @import * as Api from './kahuna.js' */
+/** @import { Instant } from './timing.js' */
 
-const waitMax = 50_000;
-const asyncDispose = Symbol.asyncDispose ?? Symbol('asyncDispose');
+import { optionsOf, refuseUnknown } from './arguments.js';
+import { Cleanup } from './cleanup.js';
+import { json } from './core.js';
+import { InvalidArgument, Lost } from './errors.js';
+import { Numbers } from './numbers.js';
+import { asyncDispose } from './platform.js';
+import { elapsed, ignore, instant, keepAlive, now, onAbort, sleep, until } from './timing.js';
 
-/** The time until which something is certain. Also checks the wall clock, since the other one may stop while a machine sleeps. */
-class Surety {
-  #until = -Infinity;
-  #wallUntil = -Infinity;
+export const usualTtl = 10_000;
+const searchDelayMax = 2000;
 
-  static now() {
-    return { at: performance.now(), wall: Date.now() };
-  }
-
-  extend(from, ms) {
-    this.#until = Math.max(this.#until, from.at + ms);
-    this.#wallUntil = Math.max(this.#wallUntil, from.wall + ms);
-  }
-
-  get left() {
-    return Math.min(this.#until - performance.now(), this.#wallUntil - Date.now());
-  }
-}
-
-/** Renewed automatically. When it ends, its locks are released and its keys deleted. */
-export class Session {
+/** The client's side of a session. */
+export class Lease {
+  /** Claims are numbered within their session. */
+  numbers = new Numbers();
   #core;
-  #parts = new Set();
-  #surety = new Surety();
-  #renewals = null; // an AbortController
-  #isLost = false;
-  #lost;
+  #isOwn;
+  /** When each part was last renewed, at the earliest. @type {Map<string, Instant>} */
+  #parts = new Map();
+  #over = new AbortController();
+  #ending;
+  #endedAt = 0;
+  #forget;
+  #uses = 0;
+  #isStarted = false;
+  #wasUsedLately = false;
+  #isRetired = false;
+  /** @type {'no' | 'due' | 'under way'} */
+  #search = 'no';
+  #keepsAlive = false;
 
-  constructor(core, id, ttl, lost = async () => {}) {
+  /** @param {Core} core @param {string} id @param {number} ttl @param {boolean} isOwn It ends by itself when nothing uses it. */
+  constructor(core, id, ttl, isOwn) {
     this.#core = core;
     this.id = id;
     this.ttl = ttl;
-    this.#lost = lost;
-    this.#surety.extend(Surety.now(), ttl);
+    this.#isOwn = isOwn;
+    this.#forget = core.hold(() => this.end());
+    this.#ending = new Cleanup({
+      attempt: async how => {
+        if (this.#isStarted) await core.ask({ ...how, method: 'DELETE', path: this.#path, expected: ['ended'] });
+      },
+      // After an outage, a new leader gives the session its whole TTL again.
+      isNeeded: () => now() < this.#endedAt + 2 * ttl,
+      whenOver: this.#forget,
+    });
   }
 
-  /** Whether the session certainly lives. */
-  get isSure() {
-    return !this.#isLost && this.#surety.left > 0;
+  /** @param {Core} core @param {number} ttl @param {boolean} isOwn @param {AbortSignal} [signal] */
+  static async open(core, ttl, isOwn, signal) {
+    const answer = await core.ask({ method: 'POST', path: '/v1/sessions', query: { ttl }, expected: ['open'], lane: 'holdings', signal });
+    return new Lease(core, answer.session, answer.ttl_ms, isOwn);
   }
 
-  get sureFor() {
-    return this.#isLost ? 0 : Math.max(0, this.#surety.left);
+  get #path() {
+    return `/v1/sessions/${this.id}`;
   }
 
-  check() {
-    if (!this.isSure) throw new Lost('the session was not renewed in time, so its locks and keys may be gone; open a new one');
+  /** Aborts when the session was lost or ended. */
+  get over() {
+    return this.#over.signal;
   }
 
-  lose() {
-    this.#isLost = true;
+  /** Whether new keys and locks may be attached. */
+  get isUsable() {
+    return !this.over.aborted && !this.#isRetired;
   }
 
-  /** Adds a key or lock to the session; its request, sent at `from`, has also renewed the session. */
-  attach(answer, from) {
-    if (answer.part) this.#parts.add(answer.part);
-    this.#surety.extend(from, this.ttl);
-    if (this.#renewals) return;
-    this.#renewals = new AbortController();
-    this.#renewAlways(this.#renewals.signal).catch(() => {});
+  /** The ms for which all parts certainly live. */
+  get left() {
+    if (this.over.aborted) return 0;
+    let left = this.ttl;
+    for (const renewed of this.#parts.values()) left = Math.min(left, this.ttl - elapsed(renewed));
+    return left;
   }
 
-  async #renewAlways(signal) {
-    let pause = this.ttl / 3;
-    while (!this.#isLost) {
-      await sleep(pause, signal);
-      pause = this.ttl / 3;
-      const from = Surety.now();
-      try {
-        const body = JSON.stringify({ parts: [...this.#parts] });
-        const headers = { 'Content-Type': 'application/json' };
-        await this.#core.ask({ method: 'PUT', path: `/v1/sessions/${this.id}`, headers, body, timeout: this.ttl / 3, signal });
-        this.#surety.extend(from, this.ttl);
-      } catch (error) {
-        signal.throwIfAborted();
-        // Other errors do not mean that the session has ended.
-        if (error instanceof Lost) this.lose();
-        else pause = this.ttl / 10;
-      }
+  /** Notes that something is attached, or is about to be. Returns the function that ends this use. */
+  use() {
+    this.over.throwIfAborted();
+    if (!this.#isStarted) this.#renewAlways().catch(ignore);
+    this.#isStarted = this.#wasUsedLately = true;
+    this.#uses++;
+    let isUsed = true;
+    return () => {
+      if (isUsed) this.#uses--;
+      isUsed = false;
+    };
+  }
+
+  /** Keeps the program alive until the session is over. */
+  keepAlive() {
+    if (!this.#keepsAlive) onAbort(this.over, keepAlive());
+    this.#keepsAlive = true;
+  }
+
+  /** Notes the part of an answer, whose request was made at `from`. @param {string | undefined} part @param {Instant} from */
+  attach(part, from) {
+    if (part && from.at >= (this.#parts.get(part)?.at ?? -Infinity)) this.#parts.set(part, from);
+  }
+
+  /**
+   * Notes that a request may have opened a part without naming it. If that part expired, its partition would refuse the session.
+   * So the client soon asks all partitions for their parts.
+   */
+  expectPart() {
+    const isSearching = this.#search !== 'no';
+    this.#search = 'due';
+    if (!isSearching) this.#searchParts().catch(ignore);
+  }
+
+  /**
+   * Notes that a partition has refused the session as lost. That may concern a part in which nothing is attached, so the client's
+   * own session is renewed for as long as it holds something, but is not used for anything new.
+   */
+  refused() {
+    this.#isRetired = true;
+    if (this.#isOwn) this.renew(true).catch(ignore);
+    else this.#lose();
+  }
+
+  /** @param {boolean} isBackground @param {AbortSignal} [signal] */
+  async renew(isBackground, signal = this.over) {
+    const parts = [...this.#parts.keys()];
+    if (parts.length === 0) return;
+    try {
+      await this.#put(JSON.stringify({ parts }), isBackground, signal);
+    } catch (error) {
+      // Other errors do not mean that the session has ended.
+      if (error instanceof Lost) this.#lose();
+      throw error;
     }
-    await this.#lost();
   }
 
-  async end() {
-    this.#renewals?.abort();
-    if (this.#isLost || this.#parts.size === 0) return;
-    this.lose();
-    await this.#core.ask({ method: 'DELETE', path: `/v1/sessions/${this.id}` });
+  /** @param {AbortSignal} [signal] */
+  end(signal) {
+    this.#stop();
+    return this.#ending.run(signal);
   }
 
-  [asyncDispose]() {
-    return this.end();
-  }
-}
-
-export async function openSession(core, ttl, lost) {
-  const answer = await core.ask({ method: 'POST', path: '/v1/sessions', query: { ttl } });
-  return new Session(core, answer.session, ttl, lost);
-}
-
-/** A lock that is held, until it is released or lost. */
-export class Held {
-  #core;
-  #session;
-  #surety = new Surety();
-  #isReleased = false;
-  #ended = new AbortController();
-  #timer = null;
-
-  constructor(core, name, token, session, from, expires) {
-    this.#core = core;
-    this.name = name;
-    this.token = BigInt(token); // greater than the tokens of all earlier holders, so other systems can refuse writes of former holders
-    this.#session = session;
-    if (!session) this.#surety.extend(from, expires);
+  #stop() {
+    this.#endedAt = now();
+    this.#over.abort(new Lost('the session has ended; open a new one'));
   }
 
-  get #left() {
-    if (this.#isReleased) return 0;
-    return this.#session ? this.#session.sureFor : Math.max(0, this.#surety.left);
+  // The other parts are left to expire, since the program may be in the middle of what their locks protect.
+  #lose() {
+    if (!this.over.aborted) this.#forget();
+    this.#over.abort(new Lost('the session was lost, and its locks and keys with it; open a new one'));
   }
 
-  /** Whether no other program can have the lock now. */
-  get isSure() {
-    return this.#left > 0;
+  /** @param {string | undefined} body @param {boolean} isBackground @param {AbortSignal} signal */
+  async #put(body, isBackground, signal) {
+    const from = instant();
+    const answer = await this.#core.ask({
+      method: 'PUT', path: this.#path, headers: json, body, expected: ['open'], timeout: this.ttl / 3, lane: 'renewals',
+      isBackground, signal,
+    });
+    for (const part of answer.parts) this.attach(part, from);
   }
 
-  /** Throws `Lost` unless the lock is certainly held. */
-  check() {
-    if (!this.isSure) throw new Lost(`the lock ${this.name} may be lost; stop what it protects`);
-  }
-
-  /** Aborts when the lock may be lost. For `fetch` and other functions that take a signal. */
-  get signal() {
-    if (this.#timer === null && !this.#ended.signal.aborted) this.#lookAgain();
-    return this.#ended.signal;
-  }
-
-  #lookAgain() {
-    if (!this.isSure) {
-      this.#ended.abort(new Lost(`the lock ${this.name} may be lost`));
-      return;
+  async #renewAlways() {
+    for (let pause = this.ttl / 3; ;) {
+      await sleep(pause, this.over, true);
+      if (this.#isOwn && this.#uses === 0 && (this.#isRetired || !this.#wasUsedLately)) break;
+      this.#wasUsedLately = this.#uses > 0;
+      const began = now();
+      pause = await this.renew(true).then(() => began + this.ttl / 3 - now(), () => Math.min(this.ttl / 10, 1000));
     }
-    // The session may be lost before its time is over.
-    this.#timer = setTimeout(() => this.#lookAgain(), Math.min(this.#left, 250));
-    this.#timer.unref?.();
+    this.#stop();
+    this.#ending.runInBackground();
   }
 
-  /** Makes a lock taken with `expires` expire after this many ms. */
-  async extend(expires) {
-    const from = Surety.now();
-    const query = { token: this.token, ex: timeLeft(expires, 'release() ends the lock') };
-    const answer = await this.#core.write({ method: 'PATCH', path: pathOf('locks', this.name), query });
-    if (answer.status !== 'relocked') {
-      this.#isReleased = true;
-      throw new Lost(`the lock ${this.name} had expired`);
+  async #searchParts() {
+    while (this.#search === 'due') {
+      await sleep(Math.min(this.ttl / 3, searchDelayMax), this.over, true);
+      this.#search = 'under way';
+      // "Lost" means here that there is no part at all.
+      await this.#put(undefined, true, this.over).catch(error => { if (!(error instanceof Lost)) this.#search = 'due'; });
     }
-    this.#surety.extend(from, expires);
-  }
-
-  /** Throws `Lost` if it was no longer held. */
-  async release() {
-    if (this.#isReleased) return;
-    this.#isReleased = true;
-    clearTimeout(this.#timer);
-    const answer = await this.#core.write({ method: 'DELETE', path: pathOf('locks', this.name), query: { token: this.token } });
-    if (answer.status !== 'unlocked') throw new Lost(`the lock ${this.name} was lost before it was released`);
-  }
-
-  [asyncDispose]() {
-    return this.release();
-  }
-}
-
-/** `sessionOf` returns the session that holds the lock; without one the lock `expires`. */
-export async function takeLock(core, name, sessionOf, { wait, expires, signal, ...options }) {
-  const path = pathOf('locks', name);
-  const lifeLeft = timeLeft(expires, 'leave it out for a lock that ends with this program');
-  const deadline = wait === undefined ? Infinity : Date.now() + wait;
-  let identity = core.numbers.begin();
-  let session = await sessionOf?.();
-  const claim = ms => ({
-    method: 'PUT', path, identity,
-    query: { ...(session ? { session: session.id } : { ex: lifeLeft }), ...options, wait: Math.round(ms) },
-    timeout: 2 * ms + core.timeout,
-    waits: ms,
-  });
-  try {
-    for (;;) {
-      // Each repetition of the claim renews the session.
-      const chunk = Math.min(Math.max(0, deadline - Date.now()), session ? session.ttl / 2 : waitMax);
-      const from = Surety.now();
-      let answer;
-      try {
-        answer = await core.ask({ ...claim(chunk), signal });
-      } catch (error) {
-        if (!(error instanceof Lost) || !session) throw error;
-        session.lose();
-        identity.end();
-        session = await sessionOf();
-        identity = core.numbers.begin();
-        continue;
-      }
-      if (answer.status === 'locked') {
-        session?.attach(answer, from);
-        return new Held(core, name, answer.token, session, from, expires);
-      }
-      if (Date.now() >= deadline) throw new Busy(`the lock ${name} is held by another`, 'no', answer);
-    }
-  } catch (error) {
-    // Withdraws the claim, which could still be granted without this program's knowledge.
-    if (!(error instanceof Busy)) await withdraw(core, { ...claim(0), timeout: 1000 });
-    throw error;
-  } finally {
-    identity.end();
-  }
-}
-
-async function withdraw(core, claim) {
-  try {
-    const answer = await core.ask(claim);
-    if (answer.status === 'locked') await core.write({ method: 'DELETE', path: claim.path, query: { token: answer.token }, timeout: 1000 });
-  } catch (error) {
-    if (!(error instanceof KahunaError)) throw error;
-  }
-}
-
-/** A key that exists as long as this program runs. It is set again after its session was lost. */
-export class Kept {
-  #own;
-
-  constructor(own, key, value, ephemeral) {
-    this.#own = own;
-    this.key = key;
-    this.value = toBytes(value);
-    this.ephemeral = ephemeral;
-  }
-
-  /** Deletes the key. */
-  async end() {
-    if (!this.#own.forget(this)) return;
-    await this.#own.core.write({ method: 'DELETE', path: pathOf('keys', this.key), query: { ephemeral: this.ephemeral } });
-  }
-
-  [asyncDispose]() {
-    return this.end();
+    this.#search = 'no';
   }
 }
 
 /** A client's own session. It opens at its first use, and is replaced after a loss. */
 export class OwnSession {
-  static ttl = 10_000;
-  #kept = new Set();
+  #core;
+  /** @type {Lease | undefined} */
+  #lease;
+  /** @type {Promise<void> | null} */
   #opening = null;
 
+  /** @param {Core} core */
   constructor(core) {
-    this.core = core;
+    this.#core = core;
   }
 
-  async current() {
-    const opening = this.#opening;
-    const known = await opening?.catch(() => null);
-    if (known?.isSure) return known;
-    // The first of several callers opens the session.
-    if (this.#opening === opening) this.#opening = openSession(this.core, OwnSession.ttl, () => this.#setAgain());
-    return this.#opening;
-  }
-
-  async keep(key, value, ephemeral) {
-    const kept = new Kept(this, key, value, ephemeral);
-    await this.#set(kept);
-    this.#kept.add(kept);
-    return kept;
-  }
-
-  forget(kept) {
-    return this.#kept.delete(kept);
-  }
-
-  async #set(kept, isLast = false) {
-    const session = await this.current();
-    const from = Surety.now();
-    const query = { session: session.id, ephemeral: kept.ephemeral };
-    try {
-      session.attach(await this.core.write({ method: 'PUT', path: pathOf('keys', kept.key), query, body: kept.value }), from);
-    } catch (error) {
-      if (!(error instanceof Lost)) throw error;
-      session.lose();
-      if (isLast) throw error;
-      await this.#set(kept, true);
+  /** @param {AbortSignal} signal */
+  async current(signal) {
+    while (!this.#lease?.isUsable) {
+      signal.throwIfAborted();
+      this.#opening ??= this.#open().finally(() => { this.#opening = null; });
+      await until(this.#opening, signal);
     }
+    return this.#lease;
   }
 
-  async #setAgain() {
-    for (const kept of [...this.#kept])
-      while (this.#kept.has(kept)) {
-        try {
-          await this.#set(kept);
-          break;
-        } catch {
-          await sleep(1000);
-        }
-      }
+  async #open() {
+    const stop = new AbortController();
+    const forget = this.#core.hold(() => stop.abort(new Lost('the client was closed while it opened its session')));
+    this.#lease = await Lease.open(this.#core, usualTtl, true, stop.signal).finally(forget);
+  }
+}
+
+/** @type {WeakMap<Api.Session, Lease>} */
+const leases = new WeakMap();
+
+/** @param {Api.Session} session */
+export function leaseOf(session) {
+  const lease = leases.get(session);
+  if (!lease) throw new InvalidArgument('session is not a session; give it the result of session()');
+  return lease;
+}
+
+/** A session that the program has opened. When it ends, its locks are released and its keys deleted. */
+export class Session {
+  /** @param {Lease} lease */
+  constructor(lease) {
+    this.id = lease.id;
+    this.ttl = lease.ttl;
+    leases.set(this, lease);
   }
 
-  async close() {
-    this.#kept.clear();
-    const session = await this.#opening?.catch(() => null);
-    this.#opening = null;
-    await session?.end();
+  /** @returns {boolean} */
+  get isSure() {
+    return leaseOf(this).left > 0;
+  }
+
+  check() {
+    if (!this.isSure) throw new Lost('the session has ended or was not renewed in time, so its locks and keys may be gone; open a new one');
+  }
+
+  /** @param {Api.Cancellable} [options] @returns {Promise<void>} */
+  async end(options) {
+    const { signal, ...others } = optionsOf(options);
+    refuseUnknown(others);
+    await leaseOf(this).end(signal);
+  }
+
+  [asyncDispose]() {
+    return this.end();
   }
 }

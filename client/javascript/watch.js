@@ -1,88 +1,251 @@
-// Follows changes without gaps, through any node that answers.
+// Watches: they begin at the call, and keep a bounded number of changes until the program reads them.
+
+/** @import { Core } from './core.js' */
+/** @import { Wanted } from './feed.js' */
+/** @import * as Api from './kahuna.js' */
 
 import { Change } from './answers.js';
-import { Pauses, linesOf, parse } from './core.js';
-import { errorOf, isPassing } from './errors.js';
+import { refuseUnknown } from './arguments.js';
+import { InvalidArgument } from './errors.js';
+import { Feed, shortHeartbeat } from './feed.js';
+import { asyncDispose } from './platform.js';
+import { after, ignore, keepAlive, onAbort } from './timing.js';
 
-// The server reports `current` every 10 s: after a longer silence the watch has lost its node.
-const silenceMax = 25_000;
+const changesMax = 1000;
+const bytesMax = 4 << 20;
+const unreadMax = 2000;
 
-/** Remembers what was reported, so that changes are reported once, and only the differences of a new state. */
-class Copy {
-  position = null;
-  #known = new Map(); // the commit timestamp of each existing key, by what is watched and the key
-  #told = new Set(); // after `position`
-  #anew = new Map(); // what the states that are being read again contain, by what is watched
+/** @param {Change} change */
+const bytesOf = change => change.key.length + (change.value?.length ?? 0) + (change.previous?.value.length ?? 0);
 
-  /** Whether to report the change. */
-  take(change) {
-    const place = `${change.of} ${change.key}`;
-    this.#anew.get(change.of)?.add(place);
-    const told = `${change.modified} ${place}`;
-    const isOld = this.#told.has(told) || (change.kind === 'is' && this.#known.get(place) === change.modified);
-    this.#told.add(told);
-    if (change.kind === 'deleted' || change.kind === 'expired') this.#known.delete(place);
-    else this.#known.set(place, change.modified);
-    return !isOld || change.kind === 'held' || change.kind === 'free';
+/** Passes the changes of a feed to the program. It does not refer to its Watch, so that a dropped one can be collected. */
+class Inbox {
+  #core;
+  #feed;
+  #stop = new AbortController();
+  /** @type {Change[]} */
+  #changes = [];
+  #bytes = 0;
+  /** The calls of next() that wait. @type {{ resolve: (change: Change | undefined) => void, reject: (error: unknown) => void }[]} */
+  #readers = [];
+  /** The error that the program has yet to see. @type {{ error: unknown } | null} */
+  #failure = null;
+  /** @type {{ error: unknown } | null} */
+  #startFailure = null;
+  #begun;
+  /** @type {(() => void) | null} */
+  #begin = null;
+  /** Lets the feed go on. @type {(() => void) | null} */
+  #resume = null;
+  #waits = 0;
+  #letProgramEnd = ignore;
+  /** @type {import('./timing.js').Timer | undefined} */
+  #unread;
+  #isParked = false;
+  #isCutOff = false;
+  #isDropped = false;
+  #forget = ignore;
+
+  /** @param {Core} core @param {Wanted} wanted @param {{ current?: boolean, waiting?: boolean, signal?: AbortSignal }} options */
+  constructor(core, wanted, { current, waiting, signal }) {
+    this.#core = core;
+    this.#begun = /** @type {Promise<void>} */ (new Promise(resolve => { this.#begin = resolve; }));
+    core.waitForWatch(this.#begun);
+    this.#feed = new Feed(core, wanted, {
+      change: change => this.#put(change),
+      current: modified => {
+        this.#isCutOff = false;
+        if (!current) return;
+        if (this.#changes.at(-1)?.kind === 'current') this.#changes.pop();
+        this.#put(new Change({ kind: 'current', modified }));
+      },
+      waiting: () => {
+        if (waiting && !this.#isCutOff) this.#put(new Change({ kind: 'waiting' }));
+        this.#isCutOff = true;
+      },
+      begun: () => this.#noteBegun(),
+      room: () => {
+        if (!this.#isFull) return undefined;
+        // The rest of a long state cannot arrive before the program reads, which may first wait for the beginning.
+        this.#noteBegun();
+        return new Promise(resolve => { this.#resume = resolve; });
+      },
+    });
+    // Changes that were received remain readable after the feed has ended, until the watch is closed.
+    const forget = core.hold(() => this.close());
+    const forgetSignal = onAbort(signal, () => this.close({ error: signal?.reason }));
+    this.#forget = () => {
+      forget();
+      forgetSignal();
+    };
+    if (this.#stop.signal.aborted) this.#forget();
+    else this.#feed.run(this.#stop.signal).then(() => this.#end(null), error => this.#end({ error }));
   }
 
-  reset(of) {
-    this.#anew.set(of, new Set());
-    this.#told.clear();
+  get #isFull() {
+    return this.#isParked || this.#changes.length >= changesMax || this.#bytes >= bytesMax;
   }
 
-  /** Returns the deletions missed between two states. */
-  current(position) {
-    this.position = position;
-    this.#told.clear();
-    const gone = [];
-    for (const place of this.#known.keys()) {
-      const of = Number(place.slice(0, place.indexOf(' ')));
-      if (this.#anew.has(of) && !this.#anew.get(of).has(place)) gone.push([place, of]);
+  async ready() {
+    await this.#waitFor(this.#begun);
+    if (this.#startFailure) throw this.#startFailure.error;
+  }
+
+  /** Returns the next change, or undefined after the last one. @returns {Promise<Change | undefined>} */
+  next() {
+    const change = this.#changes.shift();
+    if (change) this.#bytes -= bytesOf(change);
+    this.#isParked = false;
+    if (!this.#isFull) this.#resume?.();
+    return this.#waitFor(new Promise((resolve, reject) => {
+      if (change) return resolve(change);
+      this.#readers.push({ resolve, reject });
+      if (this.#stop.signal.aborted) this.#dismissReaders();
+    }));
+  }
+
+  /** Ends the watch, and discards what was not read. @param {{ error: unknown } | null} failure */
+  close(failure = null) {
+    this.#changes = [];
+    this.#failure = failure;
+    this.#end(failure);
+    this.#dismissReaders();
+  }
+
+  /** Ends the watch once the calls that wait have their answers. */
+  drop() {
+    this.#isDropped = true;
+    if (this.#waits === 0) this.close();
+  }
+
+  /** @param {Change} change */
+  #put(change) {
+    if (change.kind !== 'waiting') this.#isCutOff = false;
+    const reader = this.#readers.shift();
+    if (reader) return reader.resolve(change);
+    this.#changes.push(change);
+    this.#bytes += bytesOf(change);
+  }
+
+  #noteBegun() {
+    if (!this.#begin) return;
+    this.#begin();
+    this.#begin = null;
+    this.#parkLater();
+  }
+
+  /** @param {{ error: unknown } | null} failure */
+  #end(failure) {
+    if (this.#stop.signal.aborted) return;
+    this.#stop.abort();
+    this.#failure = failure;
+    if (this.#begin) this.#startFailure = failure;
+    this.#noteBegun();
+    clearTimeout(this.#unread);
+    if (this.#changes.length === 0) this.#dismissReaders();
+  }
+
+  #dismissReaders() {
+    this.#forget();
+    for (const { resolve, reject } of this.#readers.splice(0)) {
+      this.#failure ? reject(this.#failure.error) : resolve(undefined);
+      this.#failure = null;
     }
-    this.#anew.clear();
-    for (const [place] of gone) this.#known.delete(place);
-    return gone.map(([place, of]) => new Change({ kind: 'deleted', key: place.slice(place.indexOf(' ') + 1), of }));
+  }
+
+  /** A watch keeps the program alive only while the program waits for it. @template T @param {Promise<T>} promise */
+  async #waitFor(promise) {
+    if (this.#waits++ === 0) this.#letProgramEnd = keepAlive();
+    clearTimeout(this.#unread);
+    try {
+      return await promise;
+    } finally {
+      if (--this.#waits === 0) this.#letProgramEnd();
+      if (this.#isDropped) this.drop();
+      this.#parkLater();
+    }
+  }
+
+  // A request of node's fetch keeps the program alive. So such a watch gives up its connection while it is not read.
+  #parkLater() {
+    clearTimeout(this.#unread);
+    if (!this.#core.keepsAlive || this.#waits > 0 || this.#begin || this.#stop.signal.aborted) return;
+    this.#unread = after(unreadMax, () => {
+      this.#isParked = true;
+      this.#feed.disconnect();
+    }, true);
   }
 }
 
-/** `things`: pairs of what is watched. `current`: also reports when everything up to now was reported. */
-export async function* follow(core, things, { state = false, since = null, current = false, signal, ...options }) {
-  const copy = new Copy();
-  copy.position = since === null ? null : String(since);
-  const pauses = new Pauses();
-  let isOpen = false; // after the first answer, only errors that need a decision are thrown
-  for (;;) {
-    const query = [...things, ...Object.entries(options), ['from', copy.position], ['state', state]];
-    let stop = () => {};
-    try {
-      const opened = await core.open({ path: '/v1/watch', query, signal, stream: true });
-      stop = opened.stop;
-      if (!opened.response.ok) throw errorOf(parse(new Uint8Array(await opened.response.arrayBuffer())), opened.response.status);
-      for await (const answer of linesOf(opened.response, silenceMax)) {
-        isOpen = true;
-        pauses.reset();
-        if (answer.status === 'error') throw errorOf(answer, 500);
-        if (answer.status === 'finished') return;
-        if (answer.status === 'reset') copy.reset(answer.of ?? 0);
-        else if (answer.status === 'current') {
-          yield* copy.current(answer.position ?? answer.modified);
-          if (current) yield new Change({ kind: 'current', key: '', modified: BigInt(answer.modified) });
-        } else if (answer.status !== 'waiting') { // for a partition without a leader
-          const change = Change.from(answer);
-          const isNews = copy.take(change);
-          // Programs that did not ask for the state do not expect "is".
-          if (change.kind === 'is' && !state) change.kind = 'set';
-          if (isNews) yield change;
-        }
-      }
-    } catch (error) {
-      signal?.throwIfAborted();
-      if ('applied' in error && !isPassing(error)) throw error;
-      if (!isOpen) throw error;
-    } finally {
-      stop();
-    }
-    await pauses.take(Infinity, signal);
+const dropped = new FinalizationRegistry((/** @type {Inbox} */ inbox) => inbox.drop());
+
+/**
+ * An asynchronous generator whose work begins before its first next().
+ * @template T
+ */
+export class Watch {
+  #inbox;
+  #convert;
+
+  /** @param {Inbox} inbox @param {(change: Change) => T | undefined} convert A change for which it returns undefined is left out. */
+  constructor(inbox, convert) {
+    this.#inbox = inbox;
+    this.#convert = convert;
+    dropped.register(this, inbox);
   }
+
+  ready() {
+    return this.#inbox.ready();
+  }
+
+  /** @returns {Promise<IteratorResult<T, void>>} */
+  async next() {
+    for (let change; (change = await this.#inbox.next());) {
+      const value = this.#convert(change);
+      if (value !== undefined) return { value, done: false };
+    }
+    return { value: undefined, done: true };
+  }
+
+  /** @param {void | PromiseLike<void>} [value] @returns {Promise<IteratorResult<T, void>>} */
+  async return(value) {
+    this.#inbox.close();
+    return { value: await value, done: true };
+  }
+
+  /** @param {unknown} error @returns {Promise<IteratorResult<T, void>>} */
+  async throw(error) {
+    this.#inbox.close();
+    throw error;
+  }
+
+  async close() {
+    this.#inbox.close();
+  }
+
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+
+  [asyncDispose]() {
+    return this.close();
+  }
+}
+
+/** @template T @param {Core} core @param {Api.WatchOptions} options @param {(change: Change) => T | undefined} convert */
+export function startWatch(core, options, convert) {
+  const { key, bucket, prefix, lock, state = false, since = null, current, waiting, timeout = core.timeout, signal, ...rest } = options;
+  const { previous, latest, ephemeral, etcd, limit, for: duration, ...others } = rest;
+  refuseUnknown(others);
+  const things = Object.entries({ key, bucket, prefix, lock })
+    .flatMap(([kind, names]) => [names ?? []].flat().map(name => /** @type {[string, string]} */ ([kind, name])));
+  if (things.length === 0) throw new InvalidArgument('nothing to watch; give key, bucket, prefix or lock');
+  const wanted = {
+    things, state, timeout,
+    since: since === null ? null : String(since),
+    query: { previous, latest, ephemeral, etcd, limit, for: duration },
+    // Older nodes refuse this parameter.
+    heartbeat: waiting ? shortHeartbeat : undefined,
+  };
+  return new Watch(new Inbox(core, wanted, { current, waiting, signal }), convert);
 }

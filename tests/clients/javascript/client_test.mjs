@@ -31,12 +31,11 @@ async function keys(db) {
   assert.ok((await db.delete('a/b')).done);
   assert.equal(await db.exists('a/b'), false);
   assert.equal((await db.history('a/b'))[0].kind, 'deleted');
-  for (const name of ['a//b', 'ä ö', '%2F', 'a?b#c&d=e+f', '<b>"']) {
+  for (const name of ['a//b', 'ä ö', '%2F', 'a?b#c&d=e+f', '<b>"', 'a/../b', '.', '/a', 'a/']) {
     await db.set(name, name);
     assert.equal((await db.get(name)).text, name);
   }
   await assert.rejects(db.set('__kahuna:x', '1'), InvalidArgument);
-  await assert.rejects(db.get('a/../b'), InvalidArgument);
   assert.deepEqual([await db.add('n/1'), await db.add('n/1', 4), await db.add('n/1', 5, { max: 7 })], [1, 5, null]);
   for (let i = 0; i < 120; i++) await db.set(`l/${String(i).padStart(3, '0')}`, String(i));
   const texts = [];

@@ -1,0 +1,176 @@
+// Writes of one key, and lists of many.
+
+/** @import { Answer } from './answers.js' */
+/** @import { Query } from './arguments.js' */
+/** @import { Core } from './core.js' */
+/** @import * as Api from './kahuna.js' */
+
+import { Entry, bytesIn, fieldOf, toBytes } from './answers.js';
+import { digitsOf, encoded, optionsOf, pathOf, refuseUnknown } from './arguments.js';
+import { json, nodeTimeout } from './core.js';
+import { Aborted, InvalidArgument, errorOf, isPassing, withApplied } from './errors.js';
+import { writeNumbers } from './numbers.js';
+import { Pauses, now, onAbort } from './timing.js';
+
+// The head of a request has at most 16 KiB, and proxies often allow 8 KiB.
+const comparedInQueryMax = 2048;
+
+/** @typedef {{ nx?: true, xx?: true, cmprev?: string, cmp?: string, cmp_base64?: string }} Conditions As fields of an operation. */
+
+/**
+ * Separates the conditions of a write from its other options. Throws for a condition without a value, as that of an absent key:
+ * ignoring it could overwrite another program's value.
+ * @template {Api.Conditions} T @param {T} options
+ */
+export function conditionsIn(options) {
+  for (const name of /** @type {const} */ (['ifRevision', 'ifValue']))
+    if (name in options && (options[name] ?? null) === null) {
+      const remedy = `for a key that must not exist use ifAbsent, for no condition leave ${name} out`;
+      throw new InvalidArgument(`${name} is ${options[name]}; ${remedy}`);
+    }
+  const { ifAbsent, ifPresent, ifRevision, ifValue, ...rest } = options;
+  /** @type {Conditions} */
+  const conditions = {};
+  if (ifAbsent) conditions.nx = true;
+  if (ifPresent) conditions.xx = true;
+  if (ifRevision !== undefined) conditions.cmprev = digitsOf('ifRevision', ifRevision);
+  const isNumber = typeof ifValue === 'number' || typeof ifValue === 'bigint';
+  if (ifValue !== undefined) Object.assign(conditions, fieldOf('cmp', toBytes(isNumber ? String(ifValue) : ifValue)));
+  return { conditions, rest };
+}
+
+/**
+ * Returns the fields for an operation of a transaction. Only `set` has `xx`: the others need an existing key anyway.
+ * @param {string} op @param {Conditions} conditions
+ */
+export const fieldsFor = (op, conditions) => (op === 'set' ? conditions : { ...conditions, xx: undefined });
+
+const methods = { set: 'PUT', extend: 'PATCH', add: 'PATCH', delete: 'DELETE' };
+const statuses = {
+  set: ['set', 'not set'],
+  extend: ['extended', 'not extended', 'not found'],
+  add: ['added', 'not added'],
+  delete: ['deleted', 'not deleted', 'not found'],
+};
+
+/**
+ * @typedef {object} Write
+ * @property {keyof typeof methods} op
+ * @property {string} key
+ * @property {Uint8Array<ArrayBuffer>} [value]
+ * @property {Conditions} [conditions]
+ * @property {{ ex?: number, add?: string, max?: string, session?: string, ephemeral?: boolean, etcd?: boolean }} query
+ * @property {number} [timeout]
+ * @property {AbortSignal} [signal]
+ */
+
+/**
+ * Makes a write that is applied once, even if it is sent repeatedly.
+ * @param {Core} core @param {Write} write @param {Partial<import('./core.js').Request>} [how] @returns {Promise<Answer>}
+ */
+export async function writeKey(core, { op, key, value, conditions = {}, query, timeout = core.timeout, signal }, how) {
+  const path = pathOf('keys', key);
+  // A new leader does not remember requests for ephemeral keys, so those with an unknown outcome are not retried.
+  const request = { effect: /** @type {'once' | 'write'} */ (query.ephemeral ? 'once' : 'write'), numbers: writeNumbers, signal, ...how };
+  const { nx, xx, cmprev, cmp } = conditions;
+  const fitsQuery = cmp === undefined
+    ? !conditions.cmp_base64
+    : !cmp.includes('\0') && encoded('ifValue', cmp).length <= comparedInQueryMax;
+  if (fitsQuery || query.session || query.etcd) {
+    /** @type {Record<string, string>} */
+    const headers = {};
+    if (nx) headers['If-None-Match'] = '*';
+    if (cmprev !== undefined || xx) headers['If-Match'] = cmprev === undefined ? '*' : `"${cmprev}"`;
+    const whole = { ...query, cmp: cmp ?? bytesIn(conditions, 'cmp'), timeout: nodeTimeout(timeout) };
+    return core.ask({ ...request, method: methods[op], path, query: whole, headers, body: value, expected: statuses[op], timeout });
+  }
+  const operation = {
+    op, key, ...(value && fieldOf('value', value)), ...fieldsFor(op, conditions), ex: query.ex, ephemeral: query.ephemeral || undefined,
+  };
+  return writeAsTransaction(core, operation, request, timeout);
+}
+
+/**
+ * @param {Core} core @param {object} operation @param {Partial<import('./core.js').Request>} request @param {number} timeout
+ * @returns {Promise<Answer>}
+ */
+async function writeAsTransaction(core, operation, request, timeout) {
+  const body = JSON.stringify({ operations: [operation], timeout: nodeTimeout(timeout) });
+  const query = { timeout: nodeTimeout(timeout) };
+  const expected = ['committed', 'not committed'];
+  const pauses = new Pauses(request.signal);
+  const deadline = now() + timeout;
+  for (let left = timeout; ; left = deadline - now()) {
+    try {
+      const whole = { ...request, method: 'POST', path: '/v1/transaction', query, headers: json, body, expected, timeout: left };
+      const { results: [result], modified } = await core.ask(whole);
+      return result.status.startsWith('not ') ? result : { ...result, modified };
+    } catch (error) {
+      // A retry gets the answer of the first try, so "aborted" is certain.
+      if (!(error instanceof Aborted)) throw error;
+      await pauses.take(deadline - now());
+      if (deadline - now() < timeout / 10) throw withApplied(error, 'no');
+    }
+  }
+}
+
+/**
+ * Yields the keys in the order of their names. If the answer is cut off, it continues after the last key, at the same moment.
+ * @param {Core} core @param {Api.ListOptions | undefined} options @param {unknown[]} surplus @returns {AsyncGenerator<Api.Entry, void>}
+ */
+export async function* listKeys(core, options, surplus) {
+  const { prefix, bucket, contains, after, limit, asOf, ephemeral, etcd, timeout = core.timeout, signal, ...others } =
+    optionsOf(options, surplus);
+  refuseUnknown(others);
+  const headers = { Accept: 'application/x-ndjson' };
+  const pauses = new Pauses(signal);
+  /** @type {Answer | undefined} */
+  let last;
+  let moment = asOf;
+  let count = 0;
+  /** @type {number | undefined} When the list is given up, unless another key arrives. */
+  let deadline;
+  for (;;) {
+    /** @type {Query} */
+    const query = {
+      prefix, bucket, contains, ephemeral, etcd, as_of: moment, timeout: nodeTimeout(timeout),
+      after: last ? last.key ?? bytesIn(last, 'key') : after,
+      limit: limit && count > 0 ? limit - count : limit,
+    };
+    const left = deadline ? deadline - now() : timeout;
+    const { header, lines } = await core.stream({ path: '/v1/keys', query, headers, timeout: left, signal });
+    const forget = onAbort(signal, () => lines.close());
+    if (!ephemeral) moment = header('kahuna-as-of') ?? moment;
+    /** @type {Answer | undefined} */
+    let end;
+    try {
+      while (!end)
+        for (const line of await lines.read(timeout)) {
+          signal?.throwIfAborted();
+          if (line.status !== undefined) {
+            end = line;
+            break;
+          }
+          last = line;
+          count++;
+          deadline = undefined;
+          yield Entry.of(line);
+        }
+      if (end.status === 'found') return await lines.finish();
+      throw errorOf(end, 500);
+    } catch (error) {
+      signal?.throwIfAborted();
+      // An error that the reader has thrown into the generator is not a failure of the list.
+      if (!isPassing(error) || !(end || lines.isClosed)) throw error;
+      if (limit && count >= limit) return;
+      // "now" and "5m" would name another moment in the next request.
+      if (count > 0 && moment && !/^\d+(-|$)/.test(String(moment))) throw error;
+      deadline ??= now() + timeout;
+      await pauses.take(deadline - now());
+      if (now() >= deadline) throw error;
+    } finally {
+      forget();
+      lines.close();
+    }
+  }
+}

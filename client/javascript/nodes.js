@@ -1,0 +1,95 @@
+// The addresses of a cluster: those that the program gave, and those that were learned from the nodes.
+//
+// A learned address may lead to another cluster from here. It is verified before its first use, and again after each failure.
+
+import { InvalidArgument } from './errors.js';
+
+/**
+ * @typedef {object} Node
+ * @property {string} url Without a slash at its end.
+ * @property {boolean} isLearned
+ * @property {Promise<boolean>} [verified] Whether a learned address belongs to the cluster.
+ */
+
+/** @param {string} text */
+function urlOf(text) {
+  const url = new URL(text.includes('://') ? text.trim() : `http://${text.trim()}`);
+  if (url.protocol !== 'http:' && url.protocol !== 'https:')
+    throw new InvalidArgument(`the address ${text} has an unknown scheme; write http://HOST:PORT or https://HOST:PORT`);
+  return url.origin + url.pathname.replace(/\/+$/, '');
+}
+
+/** @template T @param {Iterable<T>} items */
+const shuffled = items => [...items].map(item => ({ item, at: Math.random() })).sort((a, b) => a.at - b.at).map(({ item }) => item);
+
+export class Nodes {
+  /** The identity of the cluster, as the given addresses report it. @type {string | null} */
+  cluster = null;
+  /** @type {Node[]} */
+  #all;
+
+  /** @param {string | Iterable<string>} endpoints */
+  constructor(endpoints) {
+    const given = typeof endpoints === 'string' ? endpoints.split(',') : Array.from(endpoints ?? []);
+    if (given.length === 0 || given.some(text => typeof text !== 'string'))
+      throw new InvalidArgument('no endpoint; give one as http://HOST:PORT');
+    this.#all = shuffled(given).map(text => ({ url: urlOf(text), isLearned: false }));
+  }
+
+  /** The node for the next request. */
+  get first() {
+    return this.#all[0];
+  }
+
+  get count() {
+    return this.#all.length;
+  }
+
+  /** Lets the next requests go to another node. @param {Node} node */
+  passOver(node) {
+    node.verified = undefined;
+    if (this.first === node) this.#all.push(...this.#all.splice(0, 1));
+  }
+
+  /**
+   * Passes over a learned address that does not answer. The other learned ones may be just as unreachable from here, so a given
+   * one comes next.
+   * @param {Node} node
+   */
+  passOverUnreachable(node) {
+    const wasFirst = this.first === node;
+    this.passOver(node);
+    if (wasFirst) this.#all.unshift(...this.#all.splice(this.#all.findIndex(other => !other.isLearned), 1));
+  }
+
+  /** Forgets a learned address. @param {Node} node */
+  drop(node) {
+    this.#all = this.#all.filter(other => other !== node);
+  }
+
+  /** Whether a node that reports this identity belongs to the cluster. An identity may grow by a suffix. @param {unknown} cluster */
+  isOurs(cluster) {
+    return this.cluster !== null && typeof cluster === 'string' && cluster.startsWith(this.cluster);
+  }
+
+  /**
+   * Takes the identity that a node has reported. Returns false if the learned addresses were forgotten because of it.
+   * @param {Node} node @param {unknown} cluster
+   */
+  identify(node, cluster) {
+    if (node.isLearned || typeof cluster !== 'string' || cluster === '') return true;
+    const isSame = this.cluster === null || this.isOurs(cluster);
+    if (!isSame) this.#all = this.#all.filter(other => !other.isLearned);
+    this.cluster = cluster;
+    return isSame;
+  }
+
+  /** Replaces the learned addresses. @param {Node} from @param {{ url?: string }[]} items */
+  learn(from, items) {
+    // Passwords must not be sent without TLS.
+    const scheme = `${new URL(from.url).protocol}//`;
+    const found = new Set(items.flatMap(({ url }) => (url?.startsWith(scheme) ? [urlOf(url)] : [])));
+    this.#all = this.#all.filter(node => found.delete(node.url) || !node.isLearned);
+    this.#all.push(...shuffled(found).map(url => ({ url, isLearned: true })));
+  }
+}

@@ -1,0 +1,127 @@
+// Clocks, timers and cancellation.
+
+/** @typedef {ReturnType<typeof setTimeout>} Timer */
+/** @typedef {{ at: number, wall: number }} Instant A time by the monotonic clock and by the wall clock. */
+
+// A timer with a longer delay would fire at once.
+const delayMax = 2 ** 31 - 1;
+const pauseFirst = 10;
+const pauseLast = 1000;
+
+export const ignore = () => {};
+
+/** The monotonic clock, in ms. */
+export const now = () => performance.now();
+
+/** @returns {Instant} */
+export const instant = () => ({ at: now(), wall: Date.now() });
+
+/** The ms since an instant. It asks both clocks, since the monotonic one may stop while a machine sleeps. @param {Instant} from */
+export const elapsed = from => Math.max(now() - from.at, Date.now() - from.wall);
+
+/**
+ * Starts a timer. One in the background does not keep the program alive.
+ * @param {number} ms @param {() => void} then @returns {Timer}
+ */
+export function after(ms, then, isBackground = false) {
+  const timer = setTimeout(then, Math.min(Math.max(0, Math.ceil(ms)), delayMax));
+  if (isBackground) timer.unref?.();
+  return timer;
+}
+
+/** Keeps the program alive until the returned function is called. The client's connections never do that by themselves. */
+export function keepAlive() {
+  const timer = setInterval(ignore, delayMax);
+  return () => clearInterval(timer);
+}
+
+/** @type {WeakMap<AbortSignal, Set<() => void>>} */
+const listenersOf = new WeakMap();
+
+/** @param {Event} event */
+function tellListeners(event) {
+  for (const listener of listenersOf.get(/** @type {AbortSignal} */ (event.target)) ?? []) listener();
+}
+
+/**
+ * Calls `then` once the signal has aborted, and returns a function that cancels this. All calls that share a signal share one
+ * listener, because node warns about more than ten.
+ * @param {AbortSignal | undefined} signal @param {() => void} then @returns {() => void}
+ */
+export function onAbort(signal, then) {
+  if (!signal) return ignore;
+  if (signal.aborted) {
+    then();
+    return ignore;
+  }
+  const listeners = listenersOf.get(signal) ?? new Set();
+  listenersOf.set(signal, listeners);
+  if (listeners.size === 0) signal.addEventListener('abort', tellListeners);
+  const listener = () => then();
+  listeners.add(listener);
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0) signal.removeEventListener('abort', tellListeners);
+  };
+}
+
+/**
+ * Waits for a promise, but throws when the signal aborts, or when the time limit has passed. The promise's work goes on.
+ * @template T
+ * @param {Promise<T>} promise
+ * @param {AbortSignal | undefined} signal
+ * @param {{ ms: number, error: () => Error, isBackground?: boolean }} [limit]
+ * @returns {Promise<T>}
+ */
+export function until(promise, signal, limit) {
+  if (!signal && !limit) return promise;
+  const timer = limit && after(limit.ms, () => fail(limit.error()), limit.isBackground);
+  let forget = ignore;
+  /** @type {(error: unknown) => void} */
+  let fail;
+  return new Promise((resolve, reject) => {
+    fail = reject;
+    forget = onAbort(signal, () => reject(signal?.reason));
+    promise.then(resolve, reject);
+  }).finally(() => {
+    clearTimeout(timer);
+    forget();
+  });
+}
+
+/**
+ * Waits until a promise has settled, but no longer than `ms`. It ignores the outcome.
+ * @param {Promise<unknown>} promise @param {number} ms
+ */
+export async function settled(promise, ms) {
+  await until(promise, undefined, { ms, error: () => new Error('too late') }).catch(ignore);
+}
+
+/** @param {number} ms @param {AbortSignal} [signal] @returns {Promise<void>} */
+export function sleep(ms, signal, isBackground = false) {
+  /** @type {Timer} */
+  let timer;
+  const over = new Promise(resolve => { timer = after(ms, () => resolve(undefined), isBackground); });
+  return until(over, signal).finally(() => clearTimeout(timer));
+}
+
+/** Growing pauses of up to a second, random so that clients do not retry all at once. */
+export class Pauses {
+  #next = pauseFirst;
+  #signal;
+  #isBackground;
+
+  /** @param {AbortSignal} [signal] */
+  constructor(signal, isBackground = false) {
+    this.#signal = signal;
+    this.#isBackground = isBackground;
+  }
+
+  reset() {
+    this.#next = pauseFirst;
+  }
+
+  async take(most = Infinity) {
+    await sleep(Math.min(this.#next * (0.5 + Math.random() / 2), most), this.#signal, this.#isBackground);
+    this.#next = Math.min(this.#next * 2, pauseLast);
+  }
+}
