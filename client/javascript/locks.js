@@ -219,7 +219,7 @@ class Claim {
       });
       this.#isOpen = answer.status === 'locked' || !this.isLast;
       if (answer.status === 'locked') this.lease?.attach(answer.part, this.#askedAt);
-      else if (this.isLast) this.lease?.expectPart();
+      else this.lease?.adopt(answer.part, this.#askedAt);
       return answer;
     } catch (error) {
       this.#isOpen ||= this.#identity.isUsed && mayBeApplied(error);

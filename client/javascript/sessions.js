@@ -108,7 +108,17 @@ export class Lease {
   }
 
   /**
-   * Notes that a request may have opened a part without naming it. If that part expired, its partition would refuse the session.
+   * Notes the part that records a refused claim. The refusal need not have renewed it, and a new one has the usual TTL.
+   * @param {string | undefined} part @param {Instant} from
+   */
+  adopt(part, from) {
+    if (!part || this.#parts.has(part)) return;
+    this.#parts.set(part, from);
+    if (this.ttl > usualTtl) this.renew(true).catch(ignore);
+  }
+
+  /**
+   * Notes that a write with an unknown outcome may have opened a part. If that part expired, its partition would refuse the session.
    * So the client soon asks all partitions for their parts.
    */
   expectPart() {
