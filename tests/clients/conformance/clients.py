@@ -12,8 +12,6 @@ from nodes import Violation
 from proxy import Proxy
 from seed import Seed
 
-# What faults may lead to. Any other error is a violation.
-FAULT_CODES = ("unavailable", "timeout", "overloaded")
 CANCELLED_SHARE = 0.08
 
 
@@ -57,7 +55,7 @@ class Clients:
     async def finish(self, call: Call, *other_codes: str) -> Call:
         """Waits for the call, and reports an end that no fault explains."""
         await call.end()
-        expected = (*FAULT_CODES, *other_codes, *(["cancelled"] if call.is_cancelled else []))
+        expected = (*self._proxy.error_codes, *other_codes, *(["cancelled"] if call.is_cancelled else []))
         if call.error and call.error["code"] not in expected:
             self._seed.violations.append(f"{call} failed with an error that no fault explains: {call.error}")
         if call.is_cancel_taken and not call.error:
@@ -86,5 +84,5 @@ class Clients:
             call = await self.finish(self._driver.start("connect", addresses=addresses, timeout_ms=self.timeout_ms))
             if not call.error:
                 return Client(call.id)
-            if call.error["code"] not in FAULT_CODES:
+            if call.error["code"] not in self._proxy.error_codes:
                 raise Violation("no client can be made")

@@ -123,6 +123,9 @@ class HttpProxy(Proxy):
         elif fault == "shorten answer" and answer.json():
             # The length fits the shorter body, as after a proxy that took the end of a connection for the end of the answer.
             body = self.cut(answer.body.rstrip())
+            if 400 <= answer.status < 500:
+                # Clients do not repeat a request that something other than a node has refused.
+                self.error_codes.add("internal")
             client.write(re.sub(rb"(?i)content-length: \d+", b"Content-Length: %d" % len(body), answer.head) + body)
             return True
         elif fault in ("cut answer", "shorten answer"):

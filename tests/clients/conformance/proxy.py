@@ -36,6 +36,7 @@ class Proxy:
         self.faults = 0
         self.node_in_use = 0
         self.outage: str | None = None
+        self.error_codes = {"unavailable", "timeout", "overloaded"}  # that its faults so far explain
         self.defects: list[BaseException] = []
         self._servers: list[asyncio.AbstractServer] = []
         self._serving: set[asyncio.Future[None]] = set()

@@ -33,11 +33,13 @@ from scenarios.transactions import Transactions  # noqa: E402
 from scenarios.watches import Watches  # noqa: E402
 from seed import Seed, together  # noqa: E402
 
+# Python compiles the client once for all seeds, and writes nothing into the tree.
+PYTHON = ["{python}", "-E", "-X", "pycache_prefix={cache}"]
 # The command of each driver. The scenario `http` needs none.
 DRIVERS: dict[str, list[str]] = {
     "cpp": ["{programs}/conformance_driver"],
-    "python": ["{python}", "-B", "{here}/drivers/blocking.py", "{source}/client/python"],
-    "asyncio": ["{python}", "-B", "{here}/drivers/asynchronous.py", "{source}/client/python"],
+    "python": [*PYTHON, "{here}/drivers/blocking.py", "{source}/client/python"],
+    "asyncio": [*PYTHON, "{here}/drivers/asynchronous.py", "{source}/client/python"],
     "javascript": ["{node}", "{here}/drivers/javascript.mjs", "{source}/client/javascript/kahuna.js"],
     "http": [],
 }
@@ -196,7 +198,8 @@ def main() -> int:
     options.keep = options.keep or Path(tempfile.gettempdir(), f"kahuna-conformance-{os.getpid()}-{int(time.time())}")
     cluster = Cluster(str(options.bin))
     try:
-        failed = asyncio.run(run_all(options, cluster))
+        with tempfile.TemporaryDirectory(prefix="kahuna-pycache-") as options.cache:
+            failed = asyncio.run(run_all(options, cluster))
     finally:
         cluster.end()
     if options.keep.is_dir() and not any(options.keep.iterdir()):

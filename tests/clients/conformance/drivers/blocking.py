@@ -94,6 +94,8 @@ def perform(call: Json) -> Any:
         return transact(db, call)
     if op == "watch":
         changes = db.watch(**lines.picked(call, "bucket", "prefix", "state", "current"))
+        if call["ready"]:
+            changes.ready()
         tell(call, "begun")
         return follow(call, changes, "change", lines.change_of)
     if op == "mirror":

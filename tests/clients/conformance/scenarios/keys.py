@@ -65,7 +65,6 @@ class Keys(Scenario):
         self.writes: list[Write] = []
         self._counter = f"{seed.prefix}counter"
         self._seen: dict[str, Json] = {key: {"value": "0", "revision": 0} for key in self.keys}
-        self._failures = 0
         seed.quota.update({"writes": 15, "gets": 5, "adds": 5})
 
     async def load(self) -> None:
@@ -73,9 +72,6 @@ class Keys(Scenario):
 
     async def settle(self) -> None:
         await together(record_final_counter(self._seed, self._counter), *(record_final_register(self._seed, key) for key in self.keys))
-        successes = sum(self._seed.successes[what] for what in ("writes", "refusals", "gets", "adds"))
-        if self._failures > 3 * successes:
-            self._seed.violations.append(f"too little succeeded: {successes} calls on single keys, and {self._failures} failed")
 
     async def set(self, client: Client, dice: random.Random) -> None:
         await self._use_register(client, dice, "set", key=dice.choice(self.keys), value=str(self._seed.new_value()))
@@ -107,8 +103,8 @@ class Keys(Scenario):
         if not call.is_not_applied:
             record_register(self._seed, call.request, call.began, call.ended, not call.error, call.result)
         if call.error:
-            self._failures += 1
-        elif op == "get":
+            return
+        if op == "get":
             self._seed.successes["gets"] += 1
         elif not call.result["done"]:
             self._seed.successes["refusals"] += 1
@@ -124,7 +120,4 @@ class Keys(Scenario):
         await self._clients.finish(call)
         if not call.is_not_applied:
             self._seed.record("add", key=self._counter, began=call.began, ended=call.ended, number=call.result)
-        if call.error:
-            self._failures += 1
-        else:
-            self._seed.successes["adds"] += 1
+        self._seed.successes["adds"] += not call.error

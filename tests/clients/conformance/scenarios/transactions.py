@@ -6,7 +6,7 @@ import contextlib
 import random
 from typing import Any, Awaitable, Callable
 
-from clients import FAULT_CODES, Client, Clients
+from clients import Client, Clients
 from driver_process import Call
 from http_messages import Json
 from scenarios import Scenario
@@ -65,7 +65,7 @@ async def transact(
     await clients.finish(call, *ENDING_CODES)
     if call.result == "committed" and attempts[-1].objection:
         seed.violations.append(f"{call} was committed, although {attempts[-1].objection}")
-    if call.error and call.error["code"] in FAULT_CODES and not call.is_not_applied and not (attempts and attempts[-1].has_returned):
+    if call.error and not call.is_cancelled and not call.is_not_applied and not (attempts and attempts[-1].has_returned):
         seed.violations.append(f"{call} has an unknown outcome, although it never came to its commit: {call.error}")
     return call, attempts
 

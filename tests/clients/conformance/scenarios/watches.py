@@ -190,8 +190,10 @@ class Watches(Scenario):
             if change["kind"] != "current":
                 piece.append(change)
                 continue
-            after = self._record_changes(follower, bucket, after, max(one["modified"] for one in [*piece, change]), piece)
-            piece = []
+            # After a reconnection, `current` may lag behind changes that were reported already.
+            count = max((place + 1 for place, one in enumerate(piece) if one["modified"] <= change["modified"]), default=0)
+            after = self._record_changes(follower, bucket, after, change["modified"], piece[:count])
+            piece = piece[count:]
         if piece:
             # The watch may have been stopped within the changes of its last commit.
             last = max(change["modified"] for change in piece)
