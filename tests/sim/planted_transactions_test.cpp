@@ -28,6 +28,9 @@ constexpr const char* bugs[] = {
     "transaction.refusal_told_unasked",  // such a refusal is told without asking the log, where the commit may be
     "transaction.moment_not_settled",  // a read as of a moment is answered though a commit below it may come
     "transaction.moment_passes_promise",  // nor does it wait for promises from before
+    "transaction.other_step_taken_for_retry",  // a different step under a used number gets the first one's answer
+    "partition.other_request_taken_for_retry",  // so does a different write or commit
+    "partition.shed_answers_not_recalled",  // answers that are only in the store count as unknown
 };
 
 }  // namespace

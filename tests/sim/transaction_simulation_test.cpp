@@ -24,6 +24,8 @@ struct totals {
   std::size_t refused = 0;
   std::size_t several = 0;
   std::size_t written_and_committed = 0;
+  std::map<int, std::size_t> repeated_answers;
+  std::size_t reuses_refused = 0;
   std::size_t failovers = 0;
   std::map<std::string, std::size_t> deaths;
 };
@@ -37,6 +39,8 @@ std::string run_seed(std::uint64_t seed, totals& sums) {
   sums.refused += simulation.workload().refused();
   sums.several += simulation.workload().several();
   sums.written_and_committed += simulation.workload().written_and_committed();
+  for (const auto& [status, count] : simulation.workload().repeated_answers()) sums.repeated_answers[status] += count;
+  sums.reuses_refused += simulation.workload().reuses_refused();
   sums.failovers += simulation.failovers();
   for (const auto& [point, count] : simulation.deaths()) sums.deaths[point] += count;
   return wrong;
@@ -62,12 +66,16 @@ CAF_TEST(transactions are strictly serializable whatever fails) {
                                << " of unknown outcome, " << sums.failovers << " changes of leader");
   CAF_MESSAGE(sums.several << " steps of several operations, " << sums.written_and_committed << " commits with writes, " << sums.refused
                            << " refused");
+  for (const auto& [status, count] : sums.repeated_answers) CAF_MESSAGE(count << " tries got an earlier try's " << status);
+  CAF_MESSAGE(sums.reuses_refused << " different requests under used numbers were refused");
   for (const auto& [point, count] : sums.deaths) CAF_MESSAGE(count << " leaders died at " << point);
   CAF_CHECK(sums.committed > 0);
 #ifdef KAHUNA_FAULT_POINTS
   if (one == 0) CAF_CHECK_EQUAL(sums.deaths.size(), fault_points);
 #endif
   if (one == 0) CAF_CHECK(sums.several > 1000 && sums.written_and_committed > 1000 && sums.refused > 100);
+  if (one == 0) CAF_CHECK(sums.repeated_answers[200] > 1000 && sums.repeated_answers[409] > 100 && sums.repeated_answers[412] > 100);
+  if (one == 0) CAF_CHECK(sums.reuses_refused > 300);
 }
 
 CAF_TEST(a seed gives the same run again) {

@@ -76,6 +76,8 @@ transaction_simulation_options transaction_simulation_options::drawn_from(std::u
   o.has_leases = dice.chance(1, 2);
   o.work.several_percent = dice.chance(1, 4) ? 0 : draw(1, 100);
   o.work.swap_percent = dice.chance(1, 3) ? 0 : draw(1, 50);
+  o.work.tries_percent = dice.chance(1, 2) ? 0 : draw(1, 60);
+  o.work.reuse_percent = dice.chance(2, 3) ? 0 : draw(1, 20);
   return o;
 }
 
@@ -366,7 +368,7 @@ void transaction_simulation::ask(partition_id partition, const kv::partition_req
   if (is_faulty_ && echo_us != 0)
     time_.at(echo_us + static_cast<std::int64_t>(dice_.below(1'000)), [this, &g, request, observed = clock.last()]() mutable {
       auto& r = *g.replicas[g.leader];
-      request.attempt = 1;
+      --request.attempt;
       r.clock.observe(observed);
       feed(g, r, kv::operations{{request}, clock_of(r)});
     });

@@ -7,6 +7,7 @@
 #include "core/base/check.hpp"
 #include "core/api/answer_digest.hpp"
 #include "core/api/operation_routing.hpp"
+#include "core/api/request_digest.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::testing {
@@ -16,6 +17,9 @@ namespace {
 constexpr std::chrono::milliseconds attempt_timeout(300);
 constexpr std::int64_t visit_us = 3'000'000;
 constexpr std::chrono::milliseconds transaction_timeout(3'000);
+// The number of each commit with a receipt, as in web/api/transactions.cpp.
+constexpr std::uint64_t receipt_sequence = std::uint64_t{1} << 32;
+constexpr std::string_view never_written = "what nobody has written";
 
 std::vector<std::uint64_t> parse(std::string_view text) {
   std::vector<std::uint64_t> list;
@@ -56,7 +60,7 @@ std::string transaction_workload_options::describe() const {
   std::ostringstream out;
   out << "partitions " << partitions << " clients " << clients << " buckets " << buckets << " keys " << keys_per_bucket << " optimistic "
       << optimistic_percent << "% snapshots " << snapshot_percent << "% single " << single_percent << "% several " << several_percent << "% swaps " << swap_percent << "% echoes " << echo_percent << "% give up "
-      << give_up_percent << '%';
+      << give_up_percent << "% tries " << tries_percent << "% reused numbers " << reuse_percent << '%';
   return out.str();
 }
 
@@ -81,6 +85,24 @@ void transaction_workload::calm_down(bool is_over) {
 
 void transaction_workload::note(const std::string& what) {
   for (const auto c : what) digest_ = (digest_ ^ static_cast<unsigned char>(c)) * 1099511628211ull;
+}
+
+bool transaction_workload::happens(int percent) { return percent != 0 && dice_.chance(static_cast<std::uint64_t>(percent), 100); }
+
+void transaction_workload::note_wrong(const std::string& what) {
+  if (wrong_.empty()) wrong_ = what + ", at " + std::to_string(time_.now_us());
+}
+
+std::string transaction_workload::check() const {
+  if (!wrong_.empty()) return wrong_;
+  std::multiset<std::uint64_t> written;
+  for (const auto& [key, list] : final_lists_) written.insert(list.begin(), list.end());
+  for (const auto& values : rival_values_) {
+    std::size_t times = 0;
+    for (const auto value : values) times += written.count(value);
+    if (times > 1) return "a request was applied " + std::to_string(times) + " times: its tries appended " + print(values);
+  }
+  return history_.check(final_lists_);
 }
 
 std::string transaction_workload::read_final_lists() {
@@ -108,10 +130,10 @@ std::string transaction_workload::random_key() {
 }
 
 // Repeats the request under its identity until it is answered for good, or the deadline has passed.
-void transaction_workload::ask_again(client& c, kv::partition_request request, instant deadline, response_handler done) {
+void transaction_workload::ask_again(client& c, kv::partition_request request, instant deadline, response_handler done, bool is_first) {
   const auto partition = *kv::partition_of(routing::partition_map{0, static_cast<std::uint32_t>(options_.partitions), 1, {}}, request.op);
-  const bool has_echo = c.echo_us != 0 && request.attempt == 1 && std::holds_alternative<kv::transaction_request>(request.op);
-  if (has_echo) request.attempt = 2;  // the echo is the first attempt
+  const bool has_echo = c.echo_us != 0 && is_first && std::holds_alternative<kv::transaction_request>(request.op);
+  if (has_echo) ++request.attempt;  // the echo is the attempt before
   ask_(partition, request, attempt_timeout, c.clock, [this, &c, request, deadline, done](const kv::operation_response& response) {
     const auto* failure = std::get_if<error>(&response);
     const bool is_worth_repeating = failure != nullptr && failure->code != errc::aborted && failure->code != errc::invalid_argument;
@@ -119,7 +141,7 @@ void transaction_workload::ask_again(client& c, kv::partition_request request, i
     time_.at(static_cast<std::int64_t>(dice_.between(1'000, 30'000)), [this, &c, request, deadline, done] {
       auto again = request;
       ++again.attempt;
-      ask_again(c, again, deadline, done);
+      ask_again(c, again, deadline, done, false);
     });
   }, has_echo ? c.echo_us : 0);
 }
@@ -135,6 +157,7 @@ void transaction_workload::begin_work(client& c) {
   const auto kind = static_cast<int>(dice_.below(100));
   if (kind < options_.single_percent) return run_single(c);
   if (kind < options_.single_percent + options_.snapshot_percent) return run_snapshot(c);
+  if (happens(options_.tries_percent)) return run_retried(c);
   if (dice_.chance(static_cast<std::uint64_t>(options_.swap_percent), 100)) return run_swap(c);
   run_transaction(c);
 }
@@ -179,9 +202,11 @@ void transaction_workload::run_single(client& c) {
     write.floor = write.sequence;
     write.issued_at = timestamp_at(time_.wall_now_ms());
     write.op = kv::set_request{.key = key, .value = print(list), .if_revision = got->revision};
-    ask_again(c, write, c.deadline, [this, &c](const kv::operation_response& answer) {
+    ask_again(c, write, c.deadline, [this, &c, write](const kv::operation_response& answer) {
+      expect_valid(answer);
       const auto* set = std::get_if<kv::set_response>(&answer);
       if (set != nullptr) c.work.ended_as = set->is_set ? append_transaction::outcome::committed : append_transaction::outcome::aborted;
+      if (set != nullptr && set->is_set) return maybe_reuse_number(c, write, [this, &c] { end_work(c); });
       end_work(c);
     });
   });
@@ -325,7 +350,7 @@ kv::transaction_step transaction_workload::draw_commit(client& c) {
     if (!is_with_writes || dice_.chance(1, 2)) continue;
     kv::set_request set{.key = key};
     if (!list.empty() && dice_.chance(1, 3)) set.if_value = print(list);
-    if (dice_.chance(1, 20)) set.if_value = shared_bytes("what nobody has written");
+    if (dice_.chance(1, 20)) set.if_value = shared_bytes(std::string(never_written));
     append(c, key);
     set.value = print(list);
     last.writes.push_back(std::move(set));
@@ -377,11 +402,12 @@ void transaction_workload::ask_step(client& c, kv::transaction_step step) {
     request.issued_at = timestamp_at(time_.wall_now_ms());
   }
   request.op = kv::transaction_request{c.header, ++c.number, c.heard, std::move(step)};
-  ask_again(c, request, c.deadline, [this, &c, is_commit, is_writing](const kv::operation_response& response) {
+  ask_again(c, request, c.deadline, [this, &c, request, is_commit, is_writing](const kv::operation_response& response) {
+    expect_valid(response);
     if (std::holds_alternative<kv::commit_response>(response)) {
       if (is_writing) ++written_and_committed_;
       c.work.ended_as = append_transaction::outcome::committed;
-      return end_work(c);
+      return maybe_reuse_number(c, request, [this, &c] { end_work(c); });
     }
     const auto* failure = std::get_if<error>(&response);
     const bool is_refused = std::holds_alternative<kv::commit_refusal>(response);
@@ -394,7 +420,7 @@ void transaction_workload::ask_step(client& c, kv::transaction_step step) {
     }
     c.heard = kv::digest_of(c.heard, response);
     take_step_answer(c, response);
-    next_step(c);
+    maybe_reuse_number(c, request, [this, &c] { next_step(c); });
   });
 }
 
@@ -424,6 +450,257 @@ void transaction_workload::take_step_answer(client& c, const kv::operation_respo
   for (int i = 0; i < options_.keys_per_bucket; ++i) {
     const auto key = bucket + "/k" + std::to_string(i);
     took(key, found[key]);
+  }
+}
+
+// --- used numbers -------------------------------------------------------------------------------------------------
+
+// No request of these clients is invalid, so such an error means that a retry was taken for a different request.
+void transaction_workload::expect_valid(const kv::operation_response& response) {
+  const auto* failure = std::get_if<error>(&response);
+  if (failure != nullptr && failure->code == errc::invalid_argument) note_wrong("a valid request was refused: " + failure->message);
+}
+
+// `used` was done. The different request changes nothing if it is done as a new one, and its own answer differs from the first one's.
+void transaction_workload::maybe_reuse_number(client& c, kv::partition_request used, std::function<void()> then) {
+  if (!happens(options_.reuse_percent)) return then();
+  const auto impossible_write = [](const std::string& key) {
+    return kv::set_request{.key = key, .if_value = shared_bytes(std::string(never_written))};
+  };
+  auto* asked = std::get_if<kv::transaction_request>(&used.op);
+  if (asked == nullptr)
+    used.op = impossible_write(std::get<kv::set_request>(used.op).key);
+  else if (kv::is_commit(asked->step))
+    asked->step = kv::write_and_commit_step{{impossible_write(random_key())}};
+  else
+    asked->step = kv::exists_request{.key = random_key()};
+  // During the pause the leader may change, or drop the first answer from its memory.
+  time_.at(static_cast<std::int64_t>(dice_.below(40'000)), [this, &c, used, then] {
+    ask_again(c, used, c.deadline, [this, &c, then](const kv::operation_response& response) {
+      const auto* failure = std::get_if<error>(&response);
+      if (failure != nullptr && (*failure == kv::reused_number() || *failure == kv::reused_step())) ++reuses_refused_;
+      // A later leader does not know the steps of a transaction, and may take this one as new. It does know a write.
+      const bool is_own = std::holds_alternative<kv::exists_response>(response) || std::holds_alternative<kv::commit_refusal>(response);
+      if (failure == nullptr && !is_own)
+        note_wrong("a different request under a used number was not refused: client " + std::to_string(c.id) + ", " + c.work.note);
+      then();
+    });
+  });
+}
+
+// --- one request, several tries -----------------------------------------------------------------------------------
+
+// A definite answer. Its receipt has all of it but the timestamp.
+struct transaction_workload::try_answer {
+  int status = 0;             // of HTTP
+  std::uint64_t run = 0;      // with 200: the place of the committed work in retried_request::runs
+  std::uint64_t results = 0;  // the digest of the steps' answers
+  timestamp modified{};       // with 200
+
+  friend bool operator==(const try_answer&, const try_answer&) = default;
+  std::vector<std::uint64_t> numbers() const { return {static_cast<std::uint64_t>(status), run, results, modified.value}; }
+};
+
+struct transaction_workload::retried_request {
+  client* caller = nullptr;  // null once it has gone on to other work
+  std::uint64_t since_ms = 0;
+  bool is_writing = false;
+  bool is_conditional = false;  // some states of its keys refuse its writes, so that tries differ in their outcome
+  bool is_continued = false;    // an earlier request has begun the transaction and read the keys; all tries go on with that one
+  std::size_t open_tries = 0;
+  std::vector<append_transaction> runs;  // of each try that came to its writes; of a continued transaction there is only one
+  std::optional<try_answer> answer;
+  std::int64_t answered_at = 0;
+};
+
+// The work of one node. Its `id` is the client number of the request's transactions.
+struct transaction_workload::one_try : client {
+  std::shared_ptr<retried_request> request;
+  std::uint32_t tries = 1;
+  std::uint64_t run = 0;
+  std::chrono::milliseconds patience = transaction_timeout;  // for each step
+};
+
+void transaction_workload::run_retried(client& c) {
+  auto first = std::make_shared<one_try>();
+  const auto request = first->request = std::make_shared<retried_request>();
+  request->caller = &c;
+  request->since_ms = time_.wall_now_ms();
+  request->is_writing = dice_.chance(7, 8);
+  request->is_conditional = dice_.chance(1, 3);
+  request->is_continued = dice_.chance(1, 3);
+  first->id = c.id << 32 | c.next_transaction++;
+  first->clock = c.clock;
+  std::set<std::string> keys;
+  for (auto count = dice_.between(1, 3); count > 0; --count) keys.insert(random_key());
+  first->keys.assign(keys.begin(), keys.end());
+  begin_transaction(*first);
+  first->work.began = time_.now_us();
+  first->work.note += request->is_continued ? " continued by tries" : " try";
+  ++busy_;
+  if (!request->is_continued) return start_tries(*first);
+  request->open_tries = 1;
+  read_in_try(first, [this, first] {
+    draw_writes(*first);
+    start_tries(*first);
+  });
+}
+
+// Tries run at the same time, one after the other, and long after the caller has its answer.
+void transaction_workload::start_tries(const one_try& model) {
+  auto& request = *model.request;
+  request.open_tries = dice_.between(2, 4);
+  std::uint32_t tries = 1;
+  for (std::size_t i = 0; i < request.open_tries; ++i) {
+    auto t = std::make_shared<one_try>(model);
+    // A proxy that doubles a try leaves its number as it is.
+    if (i != 0 && dice_.chance(3, 4)) ++tries;
+    t->tries = tries;
+    if (dice_.chance(1, 4)) t->patience = std::chrono::milliseconds(dice_.below(300));
+    if (!request.is_continued) t->header.id = {timestamp_at(request.since_ms - (tries - 1) * 1000), t->id, dice_.next() >> 1};
+    constexpr std::uint64_t delays_us_max[] = {2'000, 30'000, 300'000, 2'500'000};
+    const auto delay_us = i == 0 ? 0 : dice_.below(delays_us_max[dice_.below(std::size(delays_us_max))]);
+    time_.at(static_cast<std::int64_t>(delay_us), [this, t] {
+      if (t->request->is_continued) return write_in_try(t);
+      t->work.began = time_.now_us();
+      read_in_try(t, [this, t] {
+        draw_writes(*t);
+        write_in_try(t);
+      });
+    });
+  }
+}
+
+void transaction_workload::read_in_try(const try_pointer& t, std::function<void()> then) {
+  t->several.clear();
+  for (const auto& key : t->keys) t->several.push_back(kv::get_request{.key = key});
+  take_step_in_try(t, kv::several_step{t->several}, [this, t, then](const kv::operation_response& response) {
+    take_step_answer(*t, response);
+    then();
+  });
+}
+
+// Like an `add`, the writes follow from what the try has read. Each run appends values of its own, which show whose commit it was.
+void transaction_workload::draw_writes(one_try& t) {
+  auto& request = *t.request;
+  t.several = {kv::exists_request{.key = request.is_continued ? random_key() : t.keys.front()}};
+  for (auto& [key, list] : t.lists) {
+    if (!request.is_writing) break;
+    kv::set_request set{.key = key};
+    if (request.is_conditional && list.size() % 3 == 1) set.if_value = shared_bytes(std::string(never_written));
+    append(t, key);
+    set.value = print(list);
+    t.several.push_back(std::move(set));
+  }
+  t.run = request.runs.size();
+  request.runs.push_back(t.work);
+}
+
+void transaction_workload::write_in_try(const try_pointer& t) {
+  take_step_in_try(t, kv::several_step{t->several}, [this, t](const kv::operation_response& response) {
+    const bool is_refused = std::ranges::any_of(std::get<kv::several_response>(response).answers, [](const kv::step_answer& answer) {
+      const auto* set = std::get_if<kv::set_response>(&answer);
+      return set != nullptr && !set->is_set;
+    });
+    is_refused ? record_failure(t, 412) : offer(t, {200, t->run, t->heard});
+  });
+}
+
+// Numbers the request as transacting::ask() and call::submit_as() do.
+void transaction_workload::ask_in_try(const try_pointer& t, kv::transaction_step step, response_handler done) {
+  const auto number = t->number + 1;
+  const bool is_commit = kv::is_commit(step);
+  kv::partition_request request;
+  request.client = t->id;
+  request.sequence = is_commit ? receipt_sequence : number;
+  request.floor = number;
+  request.attempt = std::max(t->tries, is_commit ? 2u : 1u);
+  request.issued_at = timestamp_at(t->request->since_ms);
+  request.op = kv::transaction_request{t->header, number, t->heard, std::move(step)};
+  ask_again(*t, request, time_.steady_now() + t->patience, [t, done](const kv::operation_response& response) { done(response); });
+}
+
+// Calls `done` if the step was taken; otherwise the try ends as in transacting::fail().
+void transaction_workload::take_step_in_try(const try_pointer& t, kv::transaction_step step, response_handler done) {
+  ask_in_try(t, std::move(step), [this, t, done](const kv::operation_response& response) {
+    // The node has died, and leaves its transaction open.
+    if (is_faulty_ && happens(options_.give_up_percent)) return end_try(*t, std::nullopt);
+    const auto* failure = std::get_if<error>(&response);
+    if (failure == nullptr) {
+      ++t->number;
+      t->heard = kv::digest_of(t->heard, response);
+      return done(response);
+    }
+    // Tries that share a transaction may find that another one has gone on with it, or has committed it.
+    const bool is_shared = t->request->is_continued && t->number != 0;
+    if (!is_shared || *failure == kv::reused_step()) expect_valid(response);
+    // The request that only begins a transaction has no receipt.
+    if (t->request->is_continued && !is_shared) return end_try(*t, std::nullopt);
+    if (failure->code == errc::aborted || *failure == kv::outdated_step()) return record_failure(t, 409);
+    if (failure->code == errc::invalid_argument) return record_failure(t, 400);
+    end_try(*t, std::nullopt);
+  });
+}
+
+void transaction_workload::record_failure(const try_pointer& t, int status) {
+  const try_answer own{status, 0, status == 412 ? t->heard : 0};
+  ask_in_try(t, kv::rollback_step{}, [](const kv::operation_response&) {});
+  t->header.id.number = dice_.next() >> 1;
+  t->header.timeout_ms = kv::transaction_timeout_ms_default;
+  t->number = 0;
+  t->heard = 0;
+  offer(t, own);
+}
+
+void transaction_workload::offer(const try_pointer& t, const try_answer& own) {
+  ask_in_try(t, kv::commit_with_receipt{print(own.numbers())}, [this, t, own](const kv::operation_response& response) {
+    expect_valid(response);
+    const auto* committed = std::get_if<kv::commit_response>(&response);
+    if (committed == nullptr) {
+      const bool is_aborted = std::get<error>(response).code == errc::aborted;
+      return end_try(*t, is_aborted ? std::optional(try_answer{409}) : std::nullopt);
+    }
+    auto answer = own;
+    if (const auto first = parse(committed->receipt.view()); !first.empty())
+      answer = {static_cast<int>(first.at(0)), first.at(1), first.at(2)};
+    if (answer.status == 200) answer.modified = committed->modified;
+    end_try(*t, answer);
+  });
+}
+
+// `answer`: nullopt if the try has left the outcome open.
+void transaction_workload::end_try(const one_try& t, const std::optional<try_answer>& answer) {
+  auto& request = *t.request;
+  if (answer && request.answer) {
+    ++repeated_answers_[answer->status];
+    if (*answer != *request.answer)
+      note_wrong("tries got different answers (status, run, results, timestamp): " + print(request.answer->numbers()) + " and " +
+                 print(answer->numbers()) + ", " + t.work.note);
+  } else if (answer) {
+    request.answer = answer;
+    request.answered_at = time_.now_us();
+  }
+  const bool is_last = --request.open_tries == 0;
+  if (is_last) end_request(request);
+  if (request.caller == nullptr || (!answer && !is_last)) return;
+  auto& c = *std::exchange(request.caller, nullptr);
+  if (answer) c.work.ended_as = answer->status == 200 ? append_transaction::outcome::committed : append_transaction::outcome::aborted;
+  end_work(c);
+}
+
+// A definite answer speaks for all runs: the one that it names has committed, and no other has.
+void transaction_workload::end_request(retried_request& request) {
+  --busy_;
+  auto& values = rival_values_.emplace_back();
+  for (std::size_t i = 0; i < request.runs.size(); ++i) {
+    auto& work = request.runs[i];
+    if (!work.appends.empty()) values.push_back(work.appends.begin()->second.front());
+    work.ended = request.answer ? request.answered_at : time_.now_us();
+    if (request.answer) {
+      const bool is_named = request.answer->status == 200 && request.answer->run == i;
+      work.ended_as = is_named ? append_transaction::outcome::committed : append_transaction::outcome::aborted;
+    }
+    history_.add(std::move(work));
   }
 }
 

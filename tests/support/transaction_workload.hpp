@@ -1,11 +1,15 @@
 // Clients of a simulated cluster that read lists and append to them: in transactions of both kinds, in single operations, and as of a
 // moment; and remember everything (tests/checkers/append_history.hpp).
+//
+// Some run one request as several tries that end with receipts, as web/api/transactions.cpp does. Some send a different step or write
+// under a number that they have used.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +33,8 @@ struct transaction_workload_options {
   int swap_percent = 10;     // of transactions: nothing but a commit with writes, on conditions
   int echo_percent = 0;     // a transaction of which every request comes a second time, equally late
   int give_up_percent = 0;  // a client goes away in the middle
+  int tries_percent = 0;    // of transactions: one request that runs as several tries
+  int reuse_percent = 0;    // of steps and writes that were done: a different one follows under the same number
 
   std::string describe() const;
 };
@@ -52,7 +58,7 @@ class transaction_workload {
   // After everything has ended: reads every list. What can't be read, in words.
   std::string read_final_lists();
   // What can't be of what the clients saw; empty where all can.
-  std::string check() const { return history_.check(final_lists_); }
+  std::string check() const;
 
   std::size_t committed() const { return committed_; }
   std::size_t aborted() const { return aborted_; }
@@ -62,14 +68,22 @@ class transaction_workload {
   // Steps of several operations that were done, and commits with writes.
   std::size_t several() const { return several_; }
   std::size_t written_and_committed() const { return written_and_committed_; }
+  // Definite answers to tries that were compared with an earlier one, by their HTTP status.
+  const std::map<int, std::size_t>& repeated_answers() const { return repeated_answers_; }
+  // Different steps and writes that were refused because their number was used.
+  std::size_t reuses_refused() const { return reuses_refused_; }
   // Of who ended how and when.
   std::uint64_t digest() const { return digest_; }
 
  private:
   struct client;
+  struct try_answer;
+  struct retried_request;
+  struct one_try;
+  using try_pointer = std::shared_ptr<one_try>;
 
   void begin_work(client& c);
-  void ask_again(client& c, kv::partition_request request, instant deadline, response_handler done);
+  void ask_again(client& c, kv::partition_request request, instant deadline, response_handler done, bool is_first = true);
   void run_single(client& c);
   void run_snapshot(client& c);
   void run_transaction(client& c);
@@ -82,6 +96,25 @@ class transaction_workload {
   kv::transaction_step draw_commit(client& c);
   void take_step_answer(client& c, const kv::operation_response& response);
   void end_work(client& c);
+
+  void maybe_reuse_number(client& c, kv::partition_request used, std::function<void()> then);
+  void expect_valid(const kv::operation_response& response);
+
+  void run_retried(client& c);
+  void start_tries(const one_try& model);
+  void read_in_try(const try_pointer& t, std::function<void()> then);
+  void draw_writes(one_try& t);
+  void write_in_try(const try_pointer& t);
+  void ask_in_try(const try_pointer& t, kv::transaction_step step, response_handler done);
+  void take_step_in_try(const try_pointer& t, kv::transaction_step step, response_handler done);
+  void record_failure(const try_pointer& t, int status);
+  void offer(const try_pointer& t, const try_answer& own);
+  void end_try(const one_try& t, const std::optional<try_answer>& answer);
+  void end_request(retried_request& request);
+
+  // Draws nothing for 0, so that an option that is off leaves a seed's run as it is.
+  bool happens(int percent);
+  void note_wrong(const std::string& what);
   std::string random_key();
   void note(const std::string& what);
 
@@ -97,6 +130,10 @@ class transaction_workload {
 
   append_history history_;
   std::map<std::string, std::vector<std::uint64_t>> final_lists_;
+  std::string wrong_;  // the first answer that can't be, apart from those that the history judges
+  std::vector<std::vector<std::uint64_t>> rival_values_;  // for each request a value of each try; at most one may be written
+  std::map<int, std::size_t> repeated_answers_;
+  std::size_t reuses_refused_ = 0;
   std::size_t committed_ = 0;
   std::size_t aborted_ = 0;
   std::size_t unknown_ = 0;
