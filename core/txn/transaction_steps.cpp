@@ -78,7 +78,8 @@ void transaction_manager_core::take_step(partition_request request) {
     const auto& outcome = known->second;
     if (!is_last) return reply(request.origin, over(outcome.why));
     if (outcome.state == transaction_state::aborted)
-      return look_up(id, *term_, request.origin, request, outcome.why, outcome.told);
+      return look_up(id, *term_, request.origin, request, outcome.why,
+                     is_other_step(outcome.last_step, request.digest) ? std::nullopt : outcome.told);
   }
   if (is_last && asked.number != 1) return look_up(id, *term_, request.origin, request);
   if (asked.number != 1)

@@ -182,6 +182,13 @@ CAF_TEST(a watch has a position at its beginning and after each batch) {
   CAF_CHECK(!cut.next_saying("set").contains("position"));
 }
 
+CAF_TEST(a watch of ephemeral keys continues from its first position) {
+  const auto position = line_stream(nodes.http_port(1), "prefix=e/&ephemeral").next().at("position").get<std::string>();
+  ask("-X PUT -d 1 h/v1/keys/e/1?ephemeral");
+  line_stream again(nodes.http_port(1), "prefix=e/&ephemeral&from=" + position);
+  CAF_CHECK_EQUAL(again.next_saying("set")["key"], "e/1");
+}
+
 CAF_TEST(the description has every field of the answers and no token is a number) {
   const auto description = object("h/v1/openapi.json");
   const auto check = [&](const std::string& method, const std::string& path, const json& answer) {

@@ -12,6 +12,8 @@ namespace kahuna::web::api {
 
 namespace {
 
+constexpr std::chrono::milliseconds claim_age_max{60'000};
+
 // Returns the value of `key` in "key=value, key=value".
 std::optional<std::string_view> part_of(std::string_view field, std::string_view key) {
   while (!field.empty()) {
@@ -224,7 +226,9 @@ void call::submit_as(client::request_origin origin, kv::operation op, std::funct
     // A proxy may send even a first try twice. Partitions record the refusal of a second try, so that no late copy is applied
     // after it. For a claim that record opens a part of its session, which only the caller can renew: so it decides.
     origin.tries = std::max(identity_->tries, kv::is_write(op) ? 2u : 1u);
-    origin.age = identity_->age;
+    // Partitions refuse a request that is too old to be remembered. But a program may wait for a lock, or try to release it,
+    // for any time; the lock's record shows what the earlier tries have done.
+    origin.age = kv::is_claim(op) ? std::min(identity_->age, claim_age_max) : identity_->age;
   }
   cluster().submit(std::move(op), {.timeout = patience_, .origin = origin}, here<kv::operation_response>(std::move(done)));
 }

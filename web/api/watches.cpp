@@ -40,25 +40,34 @@ std::optional<kv::watched_kind> kind_of(std::string_view parameter) {
   return std::nullopt;
 }
 
-// `heartbeat`: 0 for the library's own.
-client::watch_query stream_query_of(const kv::watch_command& wanted, milliseconds heartbeat) {
+// `after`: without stamps, from now on. `heartbeat`: 0 for the library's own.
+client::watch_query stream_query_of(const kv::watch_command& wanted, const client::watch_position& after,
+                                    milliseconds heartbeat) {
   auto query = cli::query_of(wanted);
+  if (!after.stamps.empty()) query.after = after;
   query.with_beginning = true;
   query.heartbeat = heartbeat;
   return query;
 }
 
+// One moment is enough to continue from, except at the beginning of a watch of ephemeral keys: each partition keeps their
+// changes from its own first stamp on.
+client::watch_position shortest_of(const client::watch_position& position, kv::durability space) {
+  const bool needs_all = space == kv::durability::ephemeral && position.stamps.size() > 1;
+  return needs_all ? position : client::watch_position(position.moment());
+}
+
 struct watched {
-  watched(kv::watch_command what, milliseconds heartbeat, client::client& cluster)
+  watched(kv::watch_command what, client::watch_position after, milliseconds heartbeat, client::client& cluster)
       : wanted(std::move(what)),
         report(wanted),
-        reading(cluster.watch(stream_query_of(wanted, heartbeat))),
-        position(wanted.from) {}
+        reading(cluster.watch(stream_query_of(wanted, after, heartbeat))),
+        position(std::move(after)) {}
 
   kv::watch_command wanted;
   cli::watch_report report;
   client::watch reading;
-  timestamp position;  // everything up to it was reported; 0: nothing yet
+  client::watch_position position;  // everything up to it was reported; without stamps: nothing yet
   optional_time complete_at;
   bool is_asked = false;  // for the next page
   bool has_begun = false;
@@ -75,8 +84,8 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
         is_events(asking->accepts("text/event-stream")),
         began(asking->thread().now()) {}
 
-  void add(kv::watch_command wanted) {
-    all.push_back(std::make_unique<watched>(std::move(wanted), heartbeat, asking->cluster()));
+  void add(kv::watch_command wanted, client::watch_position after) {
+    all.push_back(std::make_unique<watched>(std::move(wanted), std::move(after), heartbeat, asking->cluster()));
   }
 
   milliseconds now() const { return std::chrono::duration_cast<milliseconds>(asking->thread().now() - began); }
@@ -110,16 +119,16 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   // The changes since its position are no longer known: the state replaces them.
   void begin_anew(std::size_t number) {
     auto wanted = all[number]->wanted;
-    wanted.from = {};
     wanted.with_state = true;
-    all[number] = std::make_unique<watched>(std::move(wanted), heartbeat, asking->cluster());
+    all[number] = std::make_unique<watched>(std::move(wanted), client::watch_position(), heartbeat, asking->cluster());
     write(text_of(number, cli::reset_answer{}, false), [self = shared_from_this(), number] { self->read(number); });
   }
 
   // `is_page`: ask for the next page afterwards.
   void tell(std::size_t number, client::watch_batch batch, bool is_page) {
     auto& from = *all[number];
-    const auto upto = batch.position.stamps.empty() ? timestamp{} : batch.position.moment();
+    const auto upto = batch.position.moment();
+    auto reached = shortest_of(batch.position, from.wanted.space);
     if (batch.is_reset) from.position = {};
     from.complete_at = batch.complete_at;
     from.has_begun = from.has_begun || (is_page && upto != timestamp{});
@@ -130,7 +139,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
       std::erase_if(outcomes, [](const auto& line) { return std::holds_alternative<cli::current_answer>(line); });
     // The limit may have cut the batch.
     const bool is_whole = upto != timestamp{} && outcomes.size() >= changes_came;
-    if (is_whole) from.position = upto;
+    if (is_whole) from.position = std::move(reached);
     std::string lines;
     for (auto& line : outcomes) lines += text_of(number, std::move(line), is_whole && &line == &outcomes.back());
     const bool have_all_begun = std::ranges::all_of(all, [](const auto& one) { return one->has_begun; });
@@ -184,7 +193,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   }
 
   bool has_position() const {
-    return std::all_of(all.begin(), all.end(), [](const auto& one) { return one->position != timestamp{}; });
+    return std::all_of(all.begin(), all.end(), [](const auto& one) { return one->position.moment() != timestamp{}; });
   }
   std::string position() const {
     std::vector<client::watch_position> positions;
@@ -224,7 +233,8 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   // `waiting`: a partition has not answered in time, perhaps for lack of a leader, or the watch is still catching up.
   std::string sign_of_life() {
     const bool is_current = has_position() && is_recent(complete_at());
-    auto object = is_current ? json_of_outcome(cli::current_answer{all.front()->position}) : json::value{{"status", "waiting"}};
+    auto object =
+        is_current ? json_of_outcome(cli::current_answer{all.front()->position.moment()}) : json::value{{"status", "waiting"}};
     if (has_position()) object["position"] = position();
     note_sign(object);
     return framed(object);
@@ -306,15 +316,13 @@ void serve_watch(const call_pointer& asking) {
   // A reconnecting EventSource sends its position.
   const auto last = asking->asked().head.find("Last-Event-ID");
   const auto from = last && !last->empty() ? std::string(*last) : asking->text("from");
+  std::vector<client::watch_position> after(wanted.size());
   if (!from.empty()) {
-    const auto positions = positions_in(from, wanted.size());
-    if (positions) {
-      for (std::size_t i = 0; i < wanted.size(); ++i) {
-        wanted[i].from = (*positions)[i].moment();
-        wanted[i].with_state = false;
-      }
+    if (auto positions = positions_in(from, wanted.size())) {
+      after = std::move(*positions);
+      for (auto& one : wanted) one.with_state = false;
     } else if (const auto moment = asking->when("from"); moment.stamp != timestamp{}) {
-      for (auto& one : wanted) one.from = moment.stamp;
+      after.assign(wanted.size(), client::watch_position(moment.stamp));
     }
   }
   const auto longest = asking->time("for");
@@ -324,7 +332,7 @@ void serve_watch(const call_pointer& asking) {
   if (asking->is_refused()) return;
   const auto stream = std::make_shared<watch_stream>(asking, common.limit, longest, heartbeat);
   stream->is_state_wanted = common.with_state;
-  for (auto& one : wanted) stream->add(std::move(one));
+  for (std::size_t i = 0; i < wanted.size(); ++i) stream->add(std::move(wanted[i]), std::move(after[i]));
   stream->start();
 }
 
