@@ -78,7 +78,16 @@ class HttpProxy(Proxy):
             raise ValueError("the proxy takes no requests in chunks; send Content-Length")
         self.node_in_use = node
         faults = {**FAULTS, **DOUBLES} if may_be_doubled(request) else FAULTS
-        fault = OUTAGE_FAULTS[self.outage] if self.outage else self.draw(faults, 3 if is_decisive(request) else 1)
+        if self.outage:
+            fault: str | None = OUTAGE_FAULTS[self.outage]
+        elif is_decisive(request):
+            fault = self.draw({**faults, "replace answer": 25}, 5)
+        else:
+            fault = self.draw(faults)
+        is_watch = request.words[1].startswith("/v1/watch")
+        # A watch that connects at once would rarely have a change to miss.
+        if is_watch and self.rate:
+            await asyncio.sleep(self.dice.uniform(0, 0.25))
         summary = f"n{node + 1} {' '.join(request.words[:2])} {request.fields.get('kahuna-request', '')} {request.body.decode('latin-1')}"
         self.log(f"{fault or 'pass'}: {summary}")
 
@@ -86,7 +95,7 @@ class HttpProxy(Proxy):
             self.log(f"copy to n{self.node_ports.index(port) + 1}: {summary}")
             self.log(f"answer to the copy: {(await exchange(port, request.encode())).body.decode('latin-1')}")
 
-        if fault in ("late request", *DOUBLES) and not request.words[1].startswith("/v1/watch"):
+        if fault in ("late request", *DOUBLES) and not is_watch:
             port = self.node_ports[node] if fault == "late request" else self.dice.choice(self.node_ports)
             self.later(lambda: send_copy(port), 0.003 if fault == "double request" else 1.2)
         if fault in ("refuse request", "late request"):
@@ -141,7 +150,7 @@ class HttpProxy(Proxy):
 
     async def _pass_stream(self, client: asyncio.StreamWriter, from_node: asyncio.StreamReader) -> bool:
         async for chunk in read_chunks(from_node):
-            fault = self.draw(STREAM_FAULTS, 0.7)
+            fault = self.draw(STREAM_FAULTS, 1.5)
             if fault:
                 self.log(f"{fault}: {chunk!r}")
             if fault == "delay chunk":
