@@ -21,6 +21,7 @@ export function repeat(work) {
 export const contact = {
   heardAt: new Date(),
   silence: '', // why the last probe got no answer
+  silentAt: null, // when a probe last got no answer
   nodes: [], // {node, url}
 
   /** Asks for what a node answers without the help of others, so that a slow cluster does not look like a lost node. */
@@ -29,7 +30,7 @@ export const contact = {
       this.nodes = items;
       return '';
     }, error => (error instanceof NoAnswer ? error.message : ''));
-    if (!this.silence) this.heardAt = new Date();
+    this[this.silence ? 'silentAt' : 'heardAt'] = new Date();
     m.redraw();
   },
 };

@@ -92,7 +92,7 @@ export const Keys = {
     return m('.sheet', [
       table(['name', 'value', 'revision', 'set', 'expires'], list.items.map(item => this.row(attrs, item)), 'No keys here.'),
       list.more && m('.row', [
-        m('button', { onclick: () => own.list.isLoading || own.list.run(() => nextPage(attrs, list)) }, `Show ${pageSize} more`),
+        m('button', { onclick: () => own.list.isLoading || own.list.runOnce(() => nextPage(attrs, list)) }, `Show ${pageSize} more`),
         !contains && m('span.faint', ['In all: ', [m(KeyCount, { key: list.id, prefix: bytesOf(prefix), space })]]),
       ]),
     ]);

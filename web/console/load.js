@@ -18,9 +18,14 @@ export class Load {
   #newest = 0;
 
   /** @param {() => Promise<any>} [work] By default the last one. @returns {Promise<void>} */
-  async run(work = this.#work) {
-    const number = ++this.#newest;
+  run(work = this.#work) {
     this.#work = work;
+    return this.runOnce(work);
+  }
+
+  /** @param {() => Promise<any>} work Is not the one that run() repeats. @returns {Promise<void>} */
+  async runOnce(work) {
+    const number = ++this.#newest;
     this.isLoading = true;
     const outcome = await work().then(data => ({ data, readAt: new Date(), error: '', isPassing: false }),
       error => ({ error: explain(error), isPassing: isPassing(error) }));
@@ -37,11 +42,15 @@ export function load(work) {
   return begun;
 }
 
+/** @param {Load} source @returns {boolean} Whether the node was silent after the data was read. */
+const isFromBeforeSilence = ({ readAt }) => readAt !== null && contact.silentAt > readAt;
+
 const Loaded = {
   oninit({ state: own }) {
     own.timer = setInterval(() => {
       const { source, isPolled } = own.attrs;
-      if ((isPolled || source.isPassing) && !source.isLoading && !document.hidden) source.run();
+      const isDue = isPolled || (source.error ? source.isPassing : isFromBeforeSilence(source));
+      if (isDue && !source.isLoading && !document.hidden) source.run();
     }, againAfterMs);
   },
 
@@ -56,14 +65,14 @@ const Loaded = {
     const isExplained = isRetried && contact.silence;
     return m('div', [
       problem(error && !isExplained && [error, readAt && m('p', ['What is shown in grey was read at ', moment(readAt), '.'])]),
-      readAt ? m('div', { class: error ? 'stale' : '' }, attrs.draw(data))
+      readAt ? m('div', { class: error || isFromBeforeSilence(attrs.source) ? 'stale' : '' }, attrs.draw(data))
         : m('p.faint', error || contact.silence ? 'This could not be read.' : 'Reading …'),
     ]);
   },
 };
 
 /**
- * Shows the data of a load, in grey if it could not be read again. Retries after errors that may end by themselves.
+ * Shows the data of a load, in grey if it could not be read again. Reads it again after an outage.
  * @param {Load} source @param {(data: any) => any} draw Is not called before there is data.
  * @param {{isPolled?: boolean}} [options] With `isPolled` the data is read again every 2 s. @returns {object}
  */

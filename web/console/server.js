@@ -165,7 +165,7 @@ export function print(line) {
   const send = async () => {
     const { response, text } = await exchange('v1/command', request);
     const isOutput = response.headers.get('Content-Type') === 'text/plain; charset=utf-8'
-      && (response.headers.has('Kahuna-Cluster') || (!areAnswersMarked && response.status < 500));
+      && (response.headers.has('Kahuna-Cluster') || (response.ok ? !areAnswersMarked : /^error: \w+: /.test(text)));
     // Errors that come before the command is read, such as that of a login, are objects.
     if (!isOutput) objectIn(response, text, request.changes);
     return { text, isError: !response.ok, isDenied: response.status === 403 };

@@ -10,7 +10,7 @@ const errorPage = '<html><body><h1>502 Bad Gateway</h1></body></html>';
  * the same without passing it on, and "hang" never answers. Another object is sent as the answer: {status, type, body}.
  */
 export async function startProxy(address) {
-  const proxy = { fault: () => null, requests: [] };
+  const proxy = { fault: () => null, requests: [], removesMark: false };
   const server = createServer(async (asked, answer) => {
     const chunks = [];
     for await (const chunk of asked) chunks.push(chunk);
@@ -26,6 +26,7 @@ export async function startProxy(address) {
     if (fault === 'refuse') return fail({});
     const passed = request(address, { path, method: asked.method, headers: asked.headers, agent: false }, reply => {
       if (fault) return reply.resume().on('end', () => fail(fault === '502' ? {} : fault));
+      if (proxy.removesMark) delete reply.headers['kahuna-cluster'];
       answer.writeHead(reply.statusCode, reply.headers).flushHeaders();
       return reply.on('error', () => answer.destroy()).pipe(answer);
     });

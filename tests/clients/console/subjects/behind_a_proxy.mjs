@@ -104,6 +104,18 @@ export default {
     await page.locator('pre', { hasText: /^An answer with status 502/ }).waitFor();
   },
 
+  async "the shell tells a node's answers from others although the proxy removes Kahuna-Cluster"() {
+    const proxy = Object.assign(await startProxy(address), { removesMark: true });
+    const page = await open('/shell', { at: `${proxy.address}/kahuna`, mayChange: true });
+    await inShell(page, 'set proxied/unmarked 1');
+    await sees(page, /^r0 set/);
+    await inShell(page, 'nonsense');
+    await sees(page, /^error: invalid_argument/);
+    proxy.fault = ({ body }) => body.startsWith('set') && { status: 429, type: 'text/plain; charset=utf-8', body: 'Too Many Requests' };
+    await inShell(page, 'set proxied/unmarked 2');
+    await sees(page, unknown);
+  },
+
   async 'what could not be read is not said to be absent, and is read again'() {
     await set('proxied/read', 'its value');
     const { proxy, page } = await throughProxy('/shell');

@@ -32,12 +32,12 @@ export default {
     const pages = [];
     for (const [view, text, width] of [['/cluster', '127.0.0.1:'], ['/keys?prefix=lost%2F', 'old value'],
       [keyView('lost/a'), 'old value', 390], ['/locks', 'old-holder'], ['/sessions', /No session|last heard/], ['/access', 'certificate'],
-      ['/shell', 'Try'], ['/live?prefix=lost%2F', 'Nothing has changed yet.']]) {
+      ['/shell', /^Try/], ['/live?prefix=lost%2F', 'Nothing has changed yet.']]) {
       const page = await open(view, { width });
       await sees(page, text);
       pages.push({ page, text, name: view.match(/\w+/)[0] });
     }
-    const [{ page: cluster }, { page: keys }] = pages;
+    const [{ page: cluster }, { page: keys }, { page: key }] = pages;
     const live = pages.at(-1);
     await set('lost/b', live.text = 'seen live');
     await sees(live.page, live.text);
@@ -51,13 +51,15 @@ export default {
         await page.screenshot({ path: `${pictures}/lost-${name}.png` });
       }
       assert.doesNotMatch(await cluster.locator('main').innerText(), /active|every node answers/);
-      await eventually(async () => assert.ok((await fetch(`${addresses[1]}/v1/keys/lost/c`, { method: 'PUT', body: 'meanwhile' })).ok));
+      const written = () => fetch(`${addresses[1]}/v1/keys/lost/a`, { method: 'PUT', body: 'meanwhile' });
+      await eventually(async () => assert.ok((await written()).ok));
       await keys.getByRole('link', { name: 'n2' }).click();
       await sees(keys, 'meanwhile');
       assert.equal(keys.url(), `${addresses[1]}/#/keys?prefix=lost%2F`);
     });
 
     await sees(cluster, 'healthy: every node answers');
+    await sees(key, 'meanwhile');
     await sees(live.page, 'meanwhile');
     assert.equal(await live.page.getByText('seen live').count(), 1);
     await live.page.getByText(silence).waitFor({ state: 'detached' });

@@ -78,6 +78,22 @@ export default {
     await page.getByRole('link', { name: 'services/c' }).waitFor();
   },
 
+  async '"Live" shows what changed while the page was hidden'() {
+    const page = await open('/live?prefix=hidden%2F');
+    const hide = isHidden => page.evaluate(value => {
+      Object.defineProperty(document, 'hidden', { value, configurable: true });
+      document.dispatchEvent(new Event('visibilitychange'));
+    }, isHidden);
+    await sees(page, 'Nothing has changed yet.');
+    for (const name of ['hidden/1', 'hidden/2']) {
+      await hide(true);
+      await set(name, 'v');
+      await hide(false);
+      await page.getByRole('link', { name }).waitFor();
+    }
+    assert.deepEqual(await page.locator('tbody a').allInnerTexts(), ['hidden/2', 'hidden/1']);
+  },
+
   async 'JSON is indented without rounding its numbers'() {
     await set('player', '{"id":76561198000000000123}');
     const page = await open(keyView('player'));
