@@ -6,7 +6,7 @@ import { Change, Entry, lockState, numberOf, sessionState, toBytes, written } fr
 import { checkFunction, digitsOf, optionsOf, pathOf, refuseSurplus, refuseUnknown, timeLeft, timeLeftOrNever } from './arguments.js';
 import { Core, json, nodeTimeout } from './core.js';
 import { Election } from './election.js';
-import { InvalidArgument, Lost, mayBeApplied } from './errors.js';
+import { InvalidArgument, isLostAtNode, mayBeApplied } from './errors.js';
 import { KeptKeys } from './kept.js';
 import { conditionsIn, listKeys, writeKey } from './keys.js';
 import { takeLock } from './locks.js';
@@ -77,7 +77,7 @@ export class Client {
       if (answer.part) lease?.keepAlive();
       return written(answer, 'set');
     } catch (error) {
-      if (error instanceof Lost) lease?.refused();
+      if (isLostAtNode(error)) lease?.refused();
       else if (mayBeApplied(error)) lease?.expectPart();
       throw error;
     }

@@ -162,8 +162,7 @@ export class Core {
     let why = new RequestTimeout('no node answered in time');
     // A try with less time would only replace the last error by one that tells less.
     let needed = 0;
-    for (let left = deadline - calledAt; left > needed; left = deadline - now()) {
-      signal?.throwIfAborted();
+    for (let left = deadline - calledAt; left > needed && !signal?.aborted; left = deadline - now()) {
       const node = this.#nodes.first;
       const triedAt = now();
       // A node that hangs must leave time for the next one.
@@ -209,9 +208,9 @@ export class Core {
           why = new Unavailable(why.message);
         }
       } catch (error) {
-        signal?.throwIfAborted();
         if (error instanceof Broken) isUnknown ||= isSent && error.isSent;
-        else if (!(error instanceof KahunaError)) throw error;
+        if (signal?.aborted) break;
+        if (!(error instanceof Broken || error instanceof KahunaError)) throw error;
         why = error instanceof Broken ? new Unavailable(`${node.url}: ${error.message}`) : withApplied(error, 'no');
       }
       // The token may have expired. One that is younger than this call was refused for another reason.
@@ -224,11 +223,14 @@ export class Core {
       this.queue.failed(triedAt, why.message);
       if (isUnknown ? effect === 'once' : request.notRetried?.includes(why.answer.code)) break;
       needed = why instanceof RequestTimeout ? timeout / 10 : Math.min(timeout / 20, 250);
-      await pauses.take(deadline - now());
+      await pauses.take(deadline - now()).catch(ignore);
     }
+    const applied = effect && isUnknown ? 'unknown' : 'no';
+    // The signal of a lock aborts with an error of this client, which must not deny the write.
+    if (signal?.aborted) throw signal.reason instanceof KahunaError ? withApplied(signal.reason, applied) : signal.reason;
     // A refusal by a node also shows that the cluster serves.
     if (why.answer.code && !isPassing(why)) this.queue.answered();
-    throw withApplied(why, effect && isUnknown ? 'unknown' : 'no');
+    throw withApplied(why, applied);
   }
 
   /** @param {import('./transport.js').Outgoing} outgoing @param {Limits} limits */

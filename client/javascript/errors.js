@@ -88,6 +88,9 @@ export const isOutage = error => error instanceof Unavailable || error instanceo
 /** Whether a later request may succeed without a change to the program or its configuration. @param {unknown} error */
 export const isPassing = error => isOutage(error) && !refusals.has(error);
 
+/** Whether a node has answered "lost". The reason of a signal may also be a `Lost`. @param {unknown} error */
+export const isLostAtNode = error => error instanceof Lost && error.answer.code === Lost.code;
+
 /** Whether a write that failed with this error may have been applied. @param {unknown} error */
 export const mayBeApplied = error => !(error instanceof KahunaError) || error.applied !== 'no';
 

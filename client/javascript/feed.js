@@ -185,6 +185,7 @@ export class Feed {
     onAbort(signal, () => this.disconnect());
     for (;;) {
       const connectedAt = now();
+      const changes = this.#changes;
       /** @type {Lines | undefined} */
       let lines;
       try {
@@ -202,7 +203,7 @@ export class Feed {
         lines?.close();
         this.#lines = undefined;
       }
-      if (now() - connectedAt > 1000) pauses.reset();
+      if (this.#changes > changes || now() - connectedAt > 1000) pauses.reset();
       await pauses.take();
       await until(this.#reader.room?.() ?? Promise.resolve(), signal);
       this.#reported.reconnect(this.#wanted.things.length);

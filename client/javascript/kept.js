@@ -8,7 +8,7 @@
 import { Entry, jsonOf, toBytes } from './answers.js';
 import { optionsOf, pathOf, refuseUnknown } from './arguments.js';
 import { Cleanup } from './cleanup.js';
-import { Lost, mayBeApplied } from './errors.js';
+import { Lost, isLostAtNode, mayBeApplied } from './errors.js';
 import { writeKey } from './keys.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
@@ -106,7 +106,7 @@ class Keeper {
           this.#isUncertain = true;
           lease.expectPart();
         }
-        if (error instanceof Lost) lease.refused();
+        if (isLostAtNode(error)) lease.refused();
         if (!(error instanceof Lost) || isLast) throw error;
       }
     }

@@ -107,7 +107,7 @@ async function writeAsTransaction(core, operation, request, timeout) {
       return result.status.startsWith('not ') ? result : { ...result, modified };
     } catch (error) {
       // A retry gets the answer of the first try, so "aborted" is certain.
-      if (!(error instanceof Aborted)) throw error;
+      if (!(error instanceof Aborted) || request.signal?.aborted) throw error;
       await pauses.take(deadline - now());
       if (deadline - now() < timeout / 10) throw withApplied(error, 'no');
     }
@@ -154,6 +154,7 @@ export async function* listKeys(core, options, surplus) {
           last = line;
           count++;
           deadline = undefined;
+          pauses.reset();
           yield Entry.of(line);
         }
       if (end.status === 'found') return await lines.finish();

@@ -9,7 +9,7 @@
 import { jsonOf } from './answers.js';
 import { checkTime, optionsOf, pathOf, refuseUnknown, timeLeft } from './arguments.js';
 import { Cleanup } from './cleanup.js';
-import { Busy, InvalidArgument, Lost, isOutage, isPassing, mayBeApplied } from './errors.js';
+import { Busy, InvalidArgument, Lost, isLostAtNode, isOutage, isPassing, mayBeApplied } from './errors.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
 import { leaseOf } from './sessions.js';
@@ -200,6 +200,8 @@ class Claim {
     this.#query = query;
     this.#leave = lease?.use() ?? ignore;
     this.#identity = (lease?.numbers ?? lastingNumbers).begin(calledAt);
+    // The age gives the claim its place in line, but the cluster would refuse it as a late write at the end of its wait.
+    this.#identity.ageMax = lateWriteMax - waitMax - 10_000;
   }
 
   /** @param {number} wait @param {number} timeout @param {Partial<Request>} how */
@@ -333,7 +335,7 @@ export async function takeLock(core, own, name, options) {
       } catch (error) {
         stop.signal.throwIfAborted();
         if (error instanceof Lost) {
-          claim?.lease?.refused();
+          if (isLostAtNode(error)) claim?.lease?.refused();
           if (given || wasLostLate) throw error;
           wasLostLate = now() >= deadline;
           await claim?.withdraw();

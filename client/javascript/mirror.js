@@ -7,10 +7,10 @@
 
 import { Entry } from './answers.js';
 import { checkFunction, refuseUnknown } from './arguments.js';
-import { InvalidArgument, Lost, Unavailable } from './errors.js';
+import { InvalidArgument, Unavailable } from './errors.js';
 import { Feed, shortHeartbeat } from './feed.js';
 import { asyncDispose } from './platform.js';
-import { after, elapsed, ignore, instant, keepAlive, onAbort } from './timing.js';
+import { after, elapsed, ignore, instant, keepAlive, onAbort, sleep } from './timing.js';
 
 // A healthy cluster confirms the copy at each heartbeat, with news that may be a heartbeat old.
 const currentAgeMax = 3 * shortHeartbeat;
@@ -25,6 +25,8 @@ export class Mirror {
   /** @type {{ at: Instant, age: number } | null} */
   #confirmed = null;
   #isCutOff = false;
+  /** Whether the program has received the mirror, so that onChange can refer to it. */
+  #isHandedOver = false;
   /** @type {Error | null} */
   #error = null;
   #stop = new AbortController();
@@ -45,7 +47,7 @@ export class Mirror {
     const stop = mirror.#stop;
     const letProgramEnd = keepAlive();
     onAbort(stop.signal, letProgramEnd);
-    onAbort(stop.signal, core.hold(() => stop.abort(new Lost('the client was closed while the mirror was loading'))));
+    onAbort(stop.signal, core.hold(() => stop.abort(new Unavailable('the client was closed during the load'))));
     const forget = onAbort(signal, () => stop.abort(signal?.reason));
     await mirror.#follow(core, { things: [['prefix', prefix]], query: { ephemeral, etcd }, timeout }).finally(forget);
     // Without a callback, nothing can happen in a program that has only the mirror left.
@@ -73,6 +75,7 @@ export class Mirror {
           this.#batch.push(change);
         },
         complete: () => this.#apply(),
+        room: () => (this.#confirmed && !this.#isHandedOver ? sleep(0).then(() => { this.#isHandedOver = true; }) : undefined),
         current: (_, age) => {
           goOn();
           this.#confirmed = { at: instant(), age };
@@ -107,7 +110,7 @@ export class Mirror {
       // For the program, a key of a state that was read again has been set.
       if (change.kind === 'is') change.kind = 'set';
     }
-    if (this.#confirmed) this.#tell(changes);
+    if (this.#isHandedOver) this.#tell(changes);
   }
 
   /** @param {Change[]} changes */

@@ -10,7 +10,7 @@
 import { optionsOf, refuseUnknown } from './arguments.js';
 import { Cleanup } from './cleanup.js';
 import { json } from './core.js';
-import { InvalidArgument, Lost } from './errors.js';
+import { InvalidArgument, Lost, isLostAtNode } from './errors.js';
 import { Numbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
 import { elapsed, ignore, instant, keepAlive, now, onAbort, sleep, until } from './timing.js';
@@ -145,7 +145,7 @@ export class Lease {
       await this.#put(JSON.stringify({ parts }), isBackground, signal);
     } catch (error) {
       // Other errors do not mean that the session has ended.
-      if (error instanceof Lost) this.#lose();
+      if (isLostAtNode(error)) this.#lose();
       throw error;
     }
   }
