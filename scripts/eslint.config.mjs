@@ -1,0 +1,41 @@
+// The rules for all JavaScript in the repository. scripts/lint copies this file next to eslint's packages, and runs eslint from
+// the top of the tree.
+
+import js from '@eslint/js';
+import globals from 'globals';
+
+export default [
+  { ignores: ['build/'] },
+  js.configs.recommended,
+  {
+    // The oldest supported node is 18.
+    languageOptions: { ecmaVersion: 2023 },
+    linterOptions: { reportUnusedDisableDirectives: 'error' },
+  },
+  {
+    files: ['**/*.mjs'],
+    languageOptions: { globals: { ...globals.nodeBuiltin, crypto: 'off', navigator: 'off' } },
+  },
+  {
+    files: ['**/*.cjs'],
+    languageOptions: { globals: { ...globals.node, crypto: 'off', navigator: 'off' } },
+  },
+  {
+    files: ['client/javascript/*.js'],
+    languageOptions: { globals: { ...globals['shared-node-browser'], crypto: 'off', navigator: 'off' } },
+  },
+  {
+    files: ['client/javascript/platform.js', 'client/javascript/node_transport.js'],
+    languageOptions: { globals: globals.nodeBuiltin },
+  },
+  {
+    // The page loads Mithril and jsdiff as plain scripts.
+    files: ['web/console/*.js'],
+    languageOptions: { globals: { ...globals.browser, m: 'readonly', Diff: 'readonly' } },
+  },
+  {
+    // These tests pass functions to the browser.
+    files: ['tests/clients/console/**/*.mjs'],
+    languageOptions: { globals: globals.browser },
+  },
+];

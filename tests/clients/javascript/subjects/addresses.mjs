@@ -1,0 +1,116 @@
+// Paths, learned addresses, TLS and logins.
+
+import { readFileSync } from 'node:fs';
+import { addresses, assert, eventually, failure, kahuna, programs, range, run } from '../support.mjs';
+
+const { Unauthenticated, Unavailable } = kahuna;
+
+/** Lets the nodes behind a proxy name these addresses. */
+const advertise = (proxy, urls) => proxy.on(/^GET \/v1\/nodes/, async call => {
+  const answer = JSON.parse((await call.apply()).text);
+  call.answer(200, { ...answer, items: urls.map(url => ({ url })) });
+});
+
+export async function pathIsKept(f) {
+  const proxy = await f.proxy();
+  proxy.on(/^/, call => {
+    if (!call.url.startsWith('/behind/v1/')) return call.answer(404);
+    call.url = call.url.slice('/behind'.length);
+    return call.pass();
+  });
+  for (const address of [`${proxy.url}/behind/`, `127.0.0.1:${proxy.port}/behind`]) await f.connect(address).add(f.key('a'));
+  assert.equal(await f.text('a'), '2');
+}
+
+export async function learnedAddressIsVerified(f) {
+  const [given, learned] = [await f.proxy(), await f.proxy(addresses[1])];
+  advertise(given, [learned.url]);
+  const db = f.connect(given.url, { discover: true, token: 'secret' });
+  await db.add(f.key('a'));
+  given.stop();
+  assert.equal(await db.add(f.key('a')), 2);
+  const [check, write] = learned.calls;
+  assert.deepEqual([check.url, check.headers.authorization], ['/v1/nodes', undefined]);
+  assert.ok(write.headers['kahuna-cluster']);
+  assert.ok(given.calls.every(call => !call.headers['kahuna-cluster']));
+}
+
+export async function otherClusterGetsNothing(f) {
+  const other = `http://${(await f.node()).http}`;
+  const [given, stranger, reassigned] = [await f.proxy(), await f.proxy(other), await f.proxy(addresses[1])];
+  advertise(given, [stranger.url, reassigned.url]);
+  const db = f.connect(given.url, { discover: true });
+  await db.add(f.key('a'));
+  given.outage();
+  assert.equal(await db.add(f.key('a')), 2);
+  // The address was verified, and now leads elsewhere.
+  reassigned.target = other;
+  await eventually(async () => {
+    await assert.rejects(db.get(f.key('a'), { timeout: 500 }), failure(Unavailable, 'no'));
+    return stranger.calls.length > 0;
+  });
+  await assert.rejects(db.add(f.key('a'), 1, { timeout: 500 }));
+  assert.deepEqual(stranger.calls.map(call => call.url), ['/v1/nodes']);
+  assert.equal(await f.connect(other).get(f.key('a')), null);
+}
+
+export async function learnedAddressOutlastsAnOutage(f) {
+  const [given, learned] = [await f.proxy(), await f.proxy(addresses[1])];
+  advertise(given, [learned.url]);
+  const db = f.connect(given.url, { discover: true });
+  await db.set(f.key('a'), '1');
+  given.stop();
+  const endOutage = learned.outage();
+  const reading = db.get(f.key('a'));
+  await eventually(() => learned.calls.length > 1, 10_000);
+  endOutage();
+  assert.equal((await reading).text, '1');
+}
+
+export async function nothingIsLearnedWithoutAnIdentity(f) {
+  const [given, learned] = [await f.proxy(), await f.proxy()];
+  given.on(/^/, call => call.answer(404, { status: 'not found' }));
+  given.on(/^GET \/v1\/nodes/, call => call.answer(200, { status: 'found', items: [{ url: learned.url }] }));
+  const db = f.connect(given.url, { discover: true });
+  await db.get('a');
+  given.stop();
+  await assert.rejects(db.get('a', { timeout: 500 }), Unavailable);
+  assert.equal(learned.calls.length, 0);
+}
+
+export async function callsShareOneLogin(f) {
+  const { proxy, db } = await f.proxied({ user: 'ann', password: 'secret' });
+  let logins = 0;
+  let valid = 1;
+  proxy.on(/^/, call => (call.headers.authorization === `Bearer ${valid}` ? call.pass() : call.refuse(401, 'unauthenticated')));
+  proxy.on(/^POST \/v1\/login/, call => call.answer(200, { token: String(++logins) }));
+  for (; valid <= 2; valid++) await Promise.all(range(20).map(() => db.add(f.key('a'))));
+  assert.deepEqual([logins, await f.text('a')], [2, '40']);
+  valid = 0;
+  await assert.rejects(db.add(f.key('a')), failure(Unauthenticated, 'no'));
+}
+
+export async function securedCluster(f) {
+  const cwd = f.folder();
+  const cli = (...words) => run(`${programs}/kahuna-cli`, words, { cwd });
+  await cli('certs', 'node', 'n1=127.0.0.1');
+  await cli('certs', 'user', 'admin');
+  const { native, http } = await f.node('--certs', `${cwd}/certs/n1`);
+  const admin = (...words) => cli('--certs', 'certs/admin', '-c', native, '--timeout', '30s', ...words);
+  const { secret } = JSON.parse((await admin('--format', 'json', 'user', 'add', 'shop', 'with', 'secret')).stdout);
+  await admin('-e', `grant read, write on prefix ${f.prefix} to shop`);
+  // On loopback the node itself speaks plain HTTP.
+  const [key, cert] = ['key', 'crt'].map(kind => readFileSync(`${cwd}/certs/n1/tls.${kind}`));
+  const how = { address: (await f.proxy(`http://${http}`, { key, cert })).url, options: `user: 'shop', password: '${secret}'` };
+  const untrusting = `await db.set(prefix + 'a', '0', { timeout: 1000 }).catch(error => console.log(error.name, error.applied));`;
+  assert.equal(await f.program(untrusting, how), 'Unavailable no');
+  assert.equal(await f.program(`
+    import { execFileSync } from 'node:child_process';
+    await db.transaction(t => t.set(prefix + 'a', '1'));
+    const copy = await db.mirror(prefix);
+    const revoke = 'revoke read on prefix ' + prefix + ' from shop';
+    execFileSync('${programs}/kahuna-cli', ['--certs', '${cwd}/certs/admin', '-c', '${native}', '-e', revoke]);
+    while (!copy.error) await new Promise(resolve => setTimeout(resolve, 20));
+    console.log(copy.get(prefix + 'a').text, copy.isCurrent, copy.error.name);
+  `, { ...how, env: { NODE_EXTRA_CA_CERTS: `${cwd}/certs/admin/ca.crt` } }), '1 false PermissionDenied');
+}

@@ -1,0 +1,138 @@
+// Names, values, arguments and lists.
+
+import { readFileSync } from 'node:fs';
+import { all, assert, kahuna, modulePath, range, sleep, take } from '../support.mjs';
+
+const { InvalidArgument } = kahuna;
+
+export async function byteOrderMarksSurvive(f) {
+  const text = '\uFEFF{"a":1}';
+  const watch = f.db.watch({ key: f.key('copy'), state: true });
+  await f.db.set(f.key('file'), text);
+  await f.db.transaction(async t => t.set(f.key('copy'), (await t.get(f.key('file'))).value));
+  const copy = await f.db.get(f.key('copy'));
+  const [listed] = await all(f.db.list({ prefix: f.prefix }));
+  const [change] = await take(watch, 1);
+  assert.deepEqual([copy.text, listed.text, change.text, copy.toJSON().value], [text, text, text, text]);
+  assert.deepEqual(copy.json(), { a: 1 });
+  assert.ok((await f.db.transaction(t => t.delete(f.key('copy'), { ifValue: text }))).done);
+}
+
+export async function namesThatPathsWouldChange(f) {
+  const { proxy, db } = await f.proxied();
+  for (const name of ['..', './a', 'a/../b', '/a', 'a//b', 'a/.'].map(name => f.key(name))) {
+    await db.set(name, name);
+    assert.deepEqual([(await db.get(name)).text, await db.exists(name), (await db.history(name))[0].key], [name, true, name]);
+    await db.lock(name, async () => assert.equal((await db.locks({ prefix: name }))[0].name, name));
+    assert.ok((await db.delete(name)).done);
+  }
+  assert.ok(proxy.calls.every(call => !/\/\/|\/\.\.?(\/|$)/.test(call.url.split('?')[0])));
+}
+
+export async function longAndBinaryConditions(f) {
+  const { proxy, db } = await f.proxied();
+  const key = f.key('a');
+  for (const value of ['{"a":"b"}'.repeat(2000), new Uint8Array([0, 255, 1]), 'a\0b']) {
+    const { revision } = await db.set(key, value);
+    assert.deepEqual(await db.set(key, 'x', { ifValue: 'other'.repeat(2000) }), { done: false, revision, modified: null });
+    proxy.once(/^POST \/v1\/transaction/, call => call.lose(502));
+    const written = await db.set(key, value, { ifValue: value, expires: 60_000 });
+    const entry = await db.get(key);
+    assert.deepEqual(written, { done: true, revision: revision + 1, modified: entry.modified });
+    assert.ok(entry.expires);
+    assert.ok((await db.extend(key, 0, { ifValue: value })).done);
+    assert.ok((await db.delete(key, { ifValue: value })).done);
+    assert.equal((await db.delete(key, { ifValue: value })).done, false);
+  }
+  await db.set(key, new Uint8Array([255]), { etcd: true });
+  assert.ok((await db.set(key, 'x', { etcd: true, ifValue: new Uint8Array([255]) })).done);
+}
+
+export async function buffersMayBeReused(f) {
+  const buffer = Buffer.from('a');
+  const written = [f.db.set(f.key('a'), buffer), f.db.keep(f.key('b'), buffer)];
+  buffer.write('z');
+  await Promise.all(written);
+  assert.deepEqual([await f.text('a'), await f.text('b')], ['a', 'a']);
+}
+
+export async function resultsAreSerializable(f) {
+  const copy = result => JSON.parse(JSON.stringify(result));
+  const key = f.key('a');
+  const written = await f.db.set(key, new Uint8Array([255]));
+  const modified = String(written.modified);
+  assert.deepEqual(copy(written), { done: true, revision: 0, modified });
+  const entry = { key, value_base64: '/w==', revision: 0, modified, expires: null };
+  assert.deepEqual(copy(await f.db.get(key)), entry);
+  assert.deepEqual(copy(await f.db.mirror(f.prefix)), { [key]: entry });
+  const watch = f.db.watch({ key, previous: true });
+  const kept = await f.db.keep(key, 'text');
+  const [change] = copy(await take(watch, 1));
+  assert.deepEqual([change.value, change.previous.value_base64, copy(kept).value], ['text', '/w==', 'text']);
+  const held = await f.db.elect(key, 'me');
+  assert.deepEqual(copy(held), { name: key, token: String(held.token) });
+  assert.deepEqual(copy(await f.db.election(key).leader()), { value: 'me', token: String(held.token) });
+  copy([await f.db.history(key), await f.db.locks(), await f.db.sessions(), await f.db.session(), await f.db.status()]);
+}
+
+export async function wrongArgumentsAreRefused(f) {
+  const { proxy, db } = await f.proxied();
+  const calls = [
+    options => db.get('a', options), options => db.exists('a', options), options => db.set('a', '1', options),
+    options => db.extend('a', 1, options), options => db.delete('a', options), options => db.add('a', 1, options),
+    options => db.history('a', options), options => db.list(options).next(), options => db.watch(options).next(),
+    options => db.mirror('a', options), options => db.lock('a', options), options => db.elect('a', '', options),
+    options => db.election('a').leader(options), options => db.election('a').observe(options), options => db.session(options),
+    options => db.keep('a', '1', options), options => db.locks(options), options => db.sessions(options),
+    options => db.command('status', options), options => db.status(options), options => db.transaction(() => {}, options),
+    options => db.transaction(t => t.get('a', options)), options => db.transaction(t => t.add('a', 1, options)),
+    options => db.transaction(t => t.extend('a', 1, options)), options => kahuna.connect('a', options),
+  ];
+  for (const call of calls)
+    for (const options of ['tmp/', 5, ['a'], { prefx: 'tmp/' }, { timeout: '5s' }, { signal: new AbortController() }])
+      await assert.rejects(async () => call(options), InvalidArgument, `${call} with ${options}`);
+  const misplaced = [
+    () => db.add('a', { max: 5 }), () => db.add('a', 0.5), () => db.extend('a'), () => db.extend('a', { expires: 5 }),
+    () => db.set('a', '1', {}, { ifAbsent: true }), () => db.lock('a', () => {}, { wait: 0 }), () => db.lock('a', { wait: '5s' }),
+    () => db.set('a', '1', { session: 'id' }), () => db.set('a', '1', { ifRevision: 'latest' }), () => db.get('\uD800'),
+    () => db.list({ prefix: ['a'] }).next(), () => db.transaction({}), () => db.mirror({ prefix: 'a' }),
+    () => db.elect('a', { wait: 0 }), () => db.command({}), () => db.transaction(t => t.require('a')), () => kahuna.connect('ftp://a'),
+  ];
+  for (const call of misplaced) await assert.rejects(async () => call(), InvalidArgument, `${call}`);
+  assert.deepEqual(proxy.calls.map(call => call.line), []);
+}
+
+export async function listContinuesAfterACut(f) {
+  const { proxy, db } = await f.proxied();
+  await f.db.transaction(t => Promise.all(range(9).map(i => t.set(f.key(i), 'old'))));
+  const cutAfterTwo = (call, count = 0) => call.passLines(async (line, text) => {
+    if (++count <= 2) return text;
+    await f.db.set(f.key('8'), 'new');
+    return null;
+  });
+  proxy.on(/^GET/, cutAfterTwo);
+  const texts = async options => (await all(db.list(options))).map(entry => entry.key.slice(f.prefix.length) + entry.text);
+  // A bucket is read at one moment.
+  assert.deepEqual(await texts({ bucket: f.bucket }), range(9).map(i => `${i}old`));
+  assert.deepEqual(await texts({ prefix: f.prefix, after: f.key('0'), limit: 5 }), ['1old', '2old', '3old', '4old', '5old']);
+  assert.deepEqual(await texts({ prefix: f.prefix, limit: 2 }), ['0old', '1old']);
+  await f.db.set(f.key('8'), 'old');
+  assert.equal((await texts({ prefix: f.prefix, asOf: 'now' })).at(-1), '8old');
+}
+
+export async function slowListOutlastsItsTimeout(f) {
+  const { proxy, db } = await f.proxied();
+  const value = 'x'.repeat(500_000);
+  await Promise.all(range(30).map(i => f.db.set(f.key(10 + i), value)));
+  const list = db.list({ prefix: f.prefix, timeout: 3000 });
+  await take(list, 1);
+  // The node does this to a connection that is not read.
+  proxy.cutAll();
+  await sleep(3100);
+  assert.equal((await all(list)).length, 29);
+}
+
+export function declarationsNameTheExports() {
+  const declared = readFileSync(modulePath.replace(/js$/, 'd.ts'), 'utf8').matchAll(/^export (?:class|function) (\w+)/gm);
+  assert.deepEqual([...declared].map(([, name]) => name).sort(), Object.keys(kahuna).sort());
+}
