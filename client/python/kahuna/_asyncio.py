@@ -230,10 +230,16 @@ class AsyncioTransport:
         def wake() -> None:
             tenancy.call(lambda: resolve(woken))
 
-        with contextlib.ExitStack() as stack:
+        try:
             for event in events:
-                stack.enter_context(event.calling(wake))
+                event.listen(wake)
             await until(woken, seconds)
+        finally:
+            for event in events:
+                event.ignore(wake)
+
+    async def pass_turn(self) -> None:
+        await asyncio.sleep(0)
 
     def spawn(self, work: Callable[[], Coroutine[Any, Any, None]], cancelled: Callable[[], None]) -> AsyncioTask | None:
         loop = running_loop()

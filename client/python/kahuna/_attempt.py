@@ -157,8 +157,7 @@ class Attempt:
     async def commit(self) -> None:
         self._check_process()
         self._has_body = False
-        if not self._core.transport.is_blocking:
-            await self._core.transport.wait(0.0)  # tasks that the body has created make their first calls
+        await self._core.transport.pass_turn()  # tasks that the body has created make their first calls
         # A task that gets a result may make another call, so the queue counts as empty only after all tasks have had their turns.
         while not self._is_ended:
             await self._turn.enter()
@@ -181,7 +180,7 @@ class Attempt:
         identity = Identity(self._local.lasting, self._since)
         try:
             await self._core.ask(request, None, Lane.STEPS, identity)
-        except (errors.Aborted, errors.Overloaded):
+        except errors.Aborted:
             self._state = None
             raise
         finally:

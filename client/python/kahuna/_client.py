@@ -70,7 +70,7 @@ class AsyncClient:
             # The program may end next.
             local.resume_jobs()
             await local.wait_for_all(local.cleanups, now() + min(CLEANUPS_AWAITED_FOR, self._core.options.timeout))
-            await self._core.transport.wait(0.0)  # tasks notice that they are to end
+            await self._core.transport.pass_turn()  # tasks notice that they are to end
         finally:
             for session in sessions:
                 if not session.is_over:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import ssl
-from typing import Iterator
 
 from . import errors
 from ._arguments import check_seconds, milliseconds
@@ -69,16 +67,15 @@ class Core:
             local.is_closed = False
             if local.starting and not await local.wait_for_all(local.starting, called + seconds, stop) and not stop.is_set:
                 raise errors.Unavailable("a watch of this client has not begun in time, so the call that follows it was not sent")
+        gate = home.gate((lane, depth.get() if lane is Lane.CALLS else 0), lane.size) if lane.size else None
+        deadline = await home.take_turn(gate, seconds, called, stop) if gate else called + seconds
         tries = Tries(self, local, home, request, identity, stop)
-        if lane.size is None:
-            reply = await tries.run(called + seconds, seconds)
-        else:
-            gate = home.gate((lane, depth.get() if lane is Lane.CALLS else 0), lane.size)
-            deadline = await home.take_turn(gate, seconds, called, stop)
-            try:
+        try:
+            if gate:
                 home.asking(tries)
-                reply = await tries.run(deadline, seconds)
-            finally:
+            reply = await tries.run(deadline, seconds)
+        finally:
+            if gate:
                 home.asked(tries, tries.is_answered)
                 gate.leave()
         if lane is not Lane.RENEWALS and self.nodes.begin_learning():
@@ -230,7 +227,8 @@ class Tries:
                 self._give_back(response)
 
     async def _response(self, connection: Connection, request: Request, head: dict[str, str], patience: float, deadline: float) -> Response:
-        with self._using(connection):
+        try:
+            self._stop.listen(connection.close)
             data = encode_request(request.method, self._node, request.target(), {**head, **request.head}, request.body)
             response = await connection.ask(data, request.method == "HEAD", patience, deadline)
             ahead = request.read_ahead if response.status == 200 else None
@@ -242,15 +240,11 @@ class Tries:
             except OSError:
                 connection.close()  # the caller takes the lines that have come, and then notices it
             return response
-
-    @contextlib.contextmanager
-    def _using(self, connection: Connection) -> Iterator[None]:
-        try:
-            with self._stop.calling(connection.close):
-                yield
         except BaseException:
             connection.close()
             raise
+        finally:
+            self._stop.ignore(connection.close)
 
     def _give_back(self, response: Response) -> None:
         # If the stop is not set yet, it will not close the connection. After 413 the request may not have been read to its end.

@@ -32,8 +32,8 @@ async def list_keys(core: Core, query: Parameters, timeout: float | None) -> Asy
                 raise
             query["as_of"] = None  # the moment is no longer in history
             continue
-        if moment := reply.response.head.get("kahuna-as-of"):
-            query["as_of"] = moment
+        if "kahuna-as-of" in reply.response.head:
+            query["as_of"] = moment = reply.response.head["kahuna-as-of"]
         try:
             while lines := await next_lines(reply, seconds):
                 for line in lines:
@@ -51,7 +51,7 @@ async def list_keys(core: Core, query: Parameters, timeout: float | None) -> Asy
         except (OSError, *TRANSIENT) as broken:
             failing_since = failing_since or now()
             # A moment such as "5m" would be another one in the next request.
-            is_moment_lost = needs_moment and not query["ephemeral"] and not str(query["as_of"] or 0).isdigit()
+            is_moment_lost = needs_moment and not query["ephemeral"] and moment is None and not str(query["as_of"] or 0).isdigit()
             if is_moment_lost or now() >= failing_since + seconds:
                 raise errors.Unavailable(f"the list was cut off: {broken}; read it again") from broken
             if isinstance(broken, TimeoutError):

@@ -27,7 +27,8 @@ class Lane(Enum):
     # The values have the most requests at once, and whether the program has asked for them just now.
     CALLS = ("calls", 64, True)
     STEPS = ("steps of open transactions", 256, True)
-    LOCKS = ("releases and extensions", 32, True)
+    LOCKS = ("releases, extensions and sessions", 32, True)
+    CLAIMS = ("claims that do not wait", 32, True)
     WAITS = ("claims that wait", None, True)
     WATCHES = ("watches", None, False)
     RENEWALS = ("renewals", 32, False)
@@ -64,16 +65,25 @@ class Home:
         with self._mutex:
             return self._lines.setdefault(name, Gate(self._transport, size))
 
-    async def take_turn(self, gate: Gate, seconds: float, called: float, stop: Event = NEVER) -> float:
+    async def take_turn(
+        self, gate: Gate, seconds: float, called: float, stop: Event = NEVER, queued: Callable[[], None] | None = None
+    ) -> float:
         """Enters the gate, and returns the call's deadline. Time in the queue counts only while the cluster is silent."""
         if gate.try_enter():
-            return called + seconds
+            left = called + seconds - now()
+            try:
+                # Thousands of calls that were made together with this one may keep the event loop busy for seconds.
+                await self._transport.pass_turn()
+            except BaseException:
+                gate.leave()
+                raise
+            return now() + left
 
         def deadline() -> float:
             return max(called, self._silent_since or now()) + seconds
 
         # The requests ahead may still be answered at their own deadlines.
-        if await gate.enter(lambda: deadline() + seconds / 10, stop):
+        if await gate.enter(lambda: deadline() + seconds / 10, stop, queued):
             if (due := deadline()) - now() >= seconds / 10:
                 return due
             gate.leave()

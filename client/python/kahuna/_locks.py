@@ -15,8 +15,6 @@ WAIT_MAX = 50.0  # of one request
 # Each claim that waits at a node takes a connection. Further claims for the same lock wait in the client, and those for others poll.
 WAITING_FOR_ONE_MAX = 16
 WAITING_MAX = 256
-# Nodes refuse a request that is older than 150 s. A claim that waits for longer keeps its place in line all the same.
-AGE_MAX = 100.0
 
 
 class Held(Ending):
@@ -59,7 +57,8 @@ class Held(Ending):
             self._held_until = max(self._held_until, sent + expires)
             reply = await self._core.write(self._request("PATCH", "relocked", {"ex": left}), lane=Lane.LOCKS)
             if reply.status != "relocked":
-                self._is_released = self._farewell.is_done = True
+                self._is_released = True
+                self._farewell.finish()
                 raise errors.Lost(f"the lock {self.name} had expired")
             self.hold_for(expires, sent)
         finally:
@@ -122,8 +121,7 @@ class Claim:
 
     async def ask(self, wait: float, seconds: float | None, lane: Lane, stop: Event = NEVER) -> Reply:
         identity, session = self.identity, self.session
-        # Its age is its place in line.
-        identity.began, identity.age_max = self._began, AGE_MAX
+        identity.began = self._began  # its age is its place in line
         life: Parameters = {"session": session.id} if session else {"ex": time_left(self._expires)}
         request = Request.about("PUT", "locks", self._name, ("locked", "busy"), {**life, **self._query})
         request.query["timeout"] = self._core.node_timeout()
@@ -244,7 +242,7 @@ class Claimant:
             finally:
                 connections.leave()
         else:
-            reply = await claim.ask(0.0, None, Lane.CALLS, self._stop)
+            reply = await claim.ask(0.0, None, Lane.CLAIMS, self._stop)
         if reply.status == "locked":
             return await self._confirm(claim, reply)
         if wait <= 0:

@@ -19,6 +19,8 @@ Parameters = Dict[str, Union[str, int, None]]  # None: left out
 
 # A partition keeps 4,096 answers above a client's floor.
 NUMBERS_ABOVE_FLOOR_MAX = 2048
+# Nodes refuse greater values, which a standby reaches after weeks.
+AGE_MS_MAX, TRIES_MAX = 2**32 - 1, 1_000_000
 
 
 class Effect(Enum):
@@ -133,6 +135,8 @@ def answer_in(response: Response, request: Request) -> Answer:
             raise errors.error_of(answer, status)
         if (status == 200 or status in (404, 412, 423)) and _is_expected(answer, request):
             return answer
+        if not answer and ("kahuna-cluster" in head or response.body.startswith(b'{"')):
+            raise Malformed(f"an answer with status {status} was cut off")
     message = f"an answer with status {status} did not come from a node"
     if 300 <= status < 500 and status not in (408, 429):
         raise Foreign(f"{message}; check the address, and the proxy in front of the nodes")
@@ -188,7 +192,6 @@ class Identity:
     def __init__(self, numbers: Numbers, since: int | None = None) -> None:
         self.since = since  # Unix time in ms
         self.began: float | None = None
-        self.age_max = FOREVER
         self.tries = 0
         self.applied = "no"
         self._numbers = numbers
@@ -206,8 +209,8 @@ class Identity:
         self.tries += 1
         with self._numbers.mutex:
             floor = min(series.floor, number)
-        age = round(min(now() - self.began, self.age_max) * 1000)
-        return f"client={series.client}, number={number}, floor={floor}, since={self.since}, age={age}, try={min(self.tries, 1_000_000)}"
+        age = min(round((now() - self.began) * 1000), AGE_MS_MAX)
+        return f"client={series.client}, number={number}, floor={floor}, since={self.since}, age={age}, try={min(self.tries, TRIES_MAX)}"
 
     def end(self) -> None:
         if self._taken:

@@ -81,13 +81,13 @@ class Farewell:
     def run_in_background(self) -> None:
         if not self.is_done and not self._is_in_background:
             self._is_in_background = True
-            self._local.clean_up(lambda: self._try(Lane.BACKGROUND), lambda: not self.is_done and self._is_needed(), self._finish)
+            self._local.clean_up(lambda: self._try(Lane.BACKGROUND), lambda: not self.is_done and self._is_needed(), self.finish)
 
     async def _try(self, lane: Lane) -> None:
         await self._work(lane)
-        self._finish()
+        self.finish()
 
-    def _finish(self) -> None:
+    def finish(self) -> None:
         self.is_done = True
         self._then()
 

@@ -7,6 +7,7 @@ import os
 import socket
 import ssl
 import threading
+import weakref
 from typing import Any, Awaitable, Callable, Coroutine, TypeVar
 
 from ._transport import Event, is_readable
@@ -33,9 +34,8 @@ class SocketStream:
         self._process = os.getpid()
         self._is_in_use = False
         self._is_closed = False
-
-    def __del__(self) -> None:
-        self._socket.close()
+        # Unlike __del__, this comes before the socket's warning that it was not closed.
+        weakref.finalize(self, connected.close).atexit = False
 
     async def write(self, data: bytes, seconds: float) -> None:
         self._use(seconds, self._socket.sendall, data)
@@ -109,10 +109,16 @@ class SocketTransport:
             with contextlib.suppress(RuntimeError):  # it was woken before
                 asleep.release()
 
-        with contextlib.ExitStack() as stack:
+        try:
             for event in events:
-                stack.enter_context(event.calling(wake))
+                event.listen(wake)
             asleep.acquire(timeout=min(max(seconds, 0.0), WAIT_MAX))
+        finally:
+            for event in events:
+                event.ignore(wake)
+
+    async def pass_turn(self) -> None:
+        pass
 
     def spawn(self, work: Callable[[], Coroutine[Any, Any, None]], cancelled: Callable[[], None]) -> Thread | None:
         thread = Thread(target=lambda: run(work()), name="kahuna", daemon=True)

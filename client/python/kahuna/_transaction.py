@@ -178,28 +178,26 @@ async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitab
 
 async def take_turn(core: Core, home: Home, gate: Gate, timeout: float) -> float:
     """Returns the deadline of the transaction."""
-    if gate.try_enter():
-        return now() + timeout
     steps = home.gate((Lane.STEPS, 0), Lane.STEPS.size or 0)
 
     # The open transactions may be waiting for something other than the cluster, even for one in the queue. Then more are let in.
     async def guard() -> None:
-        try:
-            while True:
-                departures = gate.departures
-                await core.transport.wait(STALL)
+        while True:
+            departures = gate.departures
+            await core.transport.wait(STALL)
+            with core.local.mutex:
                 if not gate.has_queue:
-                    return
-                if gate.departures == departures and steps.inside < OPEN_MAX / 2:
-                    gate.admit(2 * OPEN_MAX)
-        finally:
-            home.guarded.discard(gate)
+                    return home.guarded.discard(gate)
+            if gate.departures == departures and steps.inside < OPEN_MAX / 2:
+                gate.admit(2 * OPEN_MAX)
 
-    with core.local.mutex:
-        if gate not in home.guarded:
-            home.guarded.add(gate)
-            core.local.spawn(guard)
-    return await home.take_turn(gate, timeout, now())
+    def queued() -> None:
+        with core.local.mutex:
+            if gate not in home.guarded:
+                home.guarded.add(gate)
+                core.local.spawn(guard)
+
+    return await home.take_turn(gate, timeout, now(), queued=queued)
 
 
 async def write_in_transaction(core: Core, one: Answer, timeout: float | None) -> Answer:

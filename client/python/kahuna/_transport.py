@@ -6,14 +6,13 @@ so that running such a coroutine is one call (`_sockets.run`).
 
 from __future__ import annotations
 
-import contextlib
 import random
 import selectors
 import ssl
 import time
 from collections import OrderedDict
 from threading import RLock
-from typing import Any, Callable, Coroutine, Iterator, Protocol
+from typing import Any, Callable, Coroutine, Protocol
 
 PAUSE_FIRST, PAUSE_LAST = 0.01, 1.0
 FOREVER = float("inf")
@@ -46,16 +45,14 @@ class Event:
         for callback in self._callbacks.copy():
             callback()
 
-    @contextlib.contextmanager
-    def calling(self, callback: Callable[[], None]) -> Iterator[None]:
-        """Calls `callback`, at least once, if the event is set before the block ends."""
+    def listen(self, callback: Callable[[], None]) -> None:
+        """Calls `callback`, at least once, if the event is set before ignore()."""
         self._callbacks.add(callback)
-        try:
-            if self.is_set:
-                callback()
-            yield
-        finally:
-            self._callbacks.discard(callback)
+        if self.is_set:
+            callback()
+
+    def ignore(self, callback: Callable[[], None]) -> None:
+        self._callbacks.discard(callback)
 
 
 NEVER = Event()
@@ -98,6 +95,8 @@ class Transport(Protocol):
     async def open(self, host: str, port: int, tls: ssl.SSLContext | None, seconds: float, stop: Event) -> Stream: ...
 
     async def wait(self, seconds: float, *events: Event) -> None: ...  # until one of them is set; may return early
+
+    async def pass_turn(self) -> None: ...  # lets the other tasks run that are ready
 
     def spawn(self, work: Callable[[], Coroutine[Any, Any, None]], cancelled: Callable[[], None]) -> Task | None: ...  # None: not now
 
@@ -148,7 +147,9 @@ class Gate:
             self.inside += 1
             return True
 
-    async def enter(self, deadline: Callable[[], float] = lambda: FOREVER, stop: Event = NEVER) -> bool:
+    async def enter(
+        self, deadline: Callable[[], float] = lambda: FOREVER, stop: Event = NEVER, queued: Callable[[], None] | None = None
+    ) -> bool:
         """False: the deadline, which may move, has passed. Raises `Stopped`."""
         turn = Event()
         try:
@@ -156,6 +157,8 @@ class Gate:
                 if self.try_enter():
                     return True
                 self._queue[turn] = None
+            if queued:
+                queued()
             while not turn.is_set and (left := deadline() - now()) > 0:
                 await self._transport.wait(left, turn, stop)
                 if stop.is_set:

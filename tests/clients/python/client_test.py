@@ -1,4 +1,4 @@
-"""The Python client against real nodes, which are killed meanwhile. Arguments: the folders of the source and of the programs."""
+"""Operations and arguments, and a load on nodes that are killed meanwhile."""
 
 from __future__ import annotations
 
@@ -8,21 +8,15 @@ import io
 import multiprocessing
 import os
 import socket
-import sys
 import threading
 import time
 import unittest
 from typing import Any, Callable
 
-source, programs = sys.argv[1:3]
-sys.path[:0] = [os.path.join(source, "client/python"), os.path.dirname(__file__)]
-
-import kahuna  # noqa: E402
-import kahuna.aio  # noqa: E402
-from cluster import Cluster, example_in  # noqa: E402
-
-nodes: Cluster
-PATIENCE = 30.0  # seconds for a request, on a machine that is busy with others
+import kahuna
+import kahuna.aio
+from cluster import example_in
+from support import PATIENCE, nodes, source
 
 
 class Operations(unittest.TestCase):
@@ -375,11 +369,3 @@ class Faults(unittest.TestCase):
             self.assertEqual(copy, stored)
             self.assertEqual(tokens, sorted(set(tokens)))
             self.assertGreater(added, 100)
-
-
-if __name__ == "__main__":
-    nodes = Cluster(programs)
-    try:
-        unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, exit=True)
-    finally:
-        nodes.end()

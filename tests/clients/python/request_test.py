@@ -1,0 +1,288 @@
+"""Single requests: foreign answers, addresses, names, sizes, and many calls at once."""
+
+import asyncio
+import gc
+import json
+import os
+import select
+import time
+from unittest import mock
+
+import kahuna
+import kahuna.aio
+from scripted_proxy import HOLD, LOSE_ANSWER, Answer, Edit, Lines, Proxy, always, first, refusal
+from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, until
+
+
+def anything(request):
+    return True
+
+
+class ForeignAnswers(Case):
+    def test_a_write_is_repeated_and_applied_once(self):
+        bodies = b"<html></html>", b"", b'{"status":"ok"}', b'{"status":"error"}', b"[1]"
+        pages = [Answer(status, body, is_passed_on=True) for status, body in zip((502, 504, 200, 429, 408), bodies)]
+        self.proxy.rule = first(anything, *pages, Edit(body=lambda body: body[:20]))
+        self.assertEqual(self.proxied().add(self.key(), 10), 10)
+        self.assertEqual((len(self.proxy.requests), self.stored()), (7, {"k": "10"}))
+
+    def test_a_refusal_that_was_cut_off_is_asked_for_again(self):
+        self.proxy.rule = first(anything, Edit(body=lambda body: body[:20]))
+        self.assertFalse(self.proxied().set(self.key(), "1", if_present=True))
+
+    def test_commands_and_ephemeral_writes_are_not_repeated(self):
+        db = self.proxied()
+        for status in 502, 503, 504, 429, 200:
+            for write in lambda: db.command(["add", self.key(), "1"]), lambda: db.add(self.key(), ephemeral=True):
+                self.proxy.rule = first(anything, Answer(status, b"", is_passed_on=True))
+                with self.assertRaises(kahuna.RequestTimeout) as failed:
+                    write()
+                self.assertEqual(failed.exception.applied, "unknown")
+        self.assertEqual((self.db.get(self.key()).text, self.db.get(self.key(), ephemeral=True).text), ("5", "5"))
+        self.assertEqual([bool(request.identity) for request in self.proxy.requests], [False, True] * 5)
+
+    def test_a_foreign_refusal_fails_at_once(self):
+        db = self.proxied()
+        calls = (lambda: db.set(self.key(), "1"), "unknown"), (lambda: db.get(self.key()), "no"), (lambda: db.exists(self.key()), "no")
+        for status in 302, 403, 404, 413:
+            self.proxy.rule = always(anything, Answer(status))
+            for call, applied in calls:
+                with self.assertRaisesRegex(kahuna.KahunaError, f"status {status} did not come from a node") as failed:
+                    call()
+                self.assertEqual(failed.exception.applied, applied)
+
+    def test_an_unknown_outcome_stays_unknown(self):
+        db = self.proxied()
+        for status, code in (401, "unauthenticated"), (403, "permission_denied"), (507, "read_only"):
+            self.proxy.rule = first(anything, LOSE_ANSWER, refusal(status, code))
+            with self.assertRaises(kahuna.KahunaError) as failed:
+                db.set(self.key(), "1")
+            self.assertEqual((failed.exception.code, failed.exception.applied), (code, "unknown"))
+
+    def test_a_page_is_no_value_and_no_list(self):
+        db = self.proxied()
+        self.db.set(self.key(), "1")
+        for call, expected in (
+            (lambda: db.get(self.key()).text, "1"),
+            (lambda: db.exists(self.key("absent")), False),
+            (lambda: [entry.text for entry in db.list(bucket=self.prefix)], ["1"]),
+        ):
+            self.proxy.rule = first(anything, Answer(200), Answer(200, b'{"hello":1}\n'))
+            self.assertEqual(call(), expected)
+
+    def test_a_proxy_may_strip_header_fields(self):
+        self.db.set(self.key(), b"\xff", expires=600)
+        self.proxy.rule = always(anything, Edit(head=lambda head: {}))
+        db = self.proxied()
+        self.assertEqual(db.get(self.key()), self.db.get(self.key()))
+        self.assertEqual((db.exists(self.key()), db.exists(self.key("absent"))), (True, False))
+
+
+class Addresses(Case):
+    def test_a_path_is_kept(self):
+        def unwrap(request):
+            targets.append(request.target.split("?")[0])
+            request.target = request.target[len("/staging"):]
+
+        targets, self.proxy.rule = [], unwrap
+        self.assertTrue(self.connect(f"{self.proxy.address}/staging/", discover=False).set(self.key(), "1"))
+        self.assertEqual(targets, [f"/staging/v1/keys/{self.key()}"])
+
+    def client_that_has_learned(self, **options):
+        """Returns it, and the proxy whose address it has learned. The given address is down."""
+
+        def advertise(request):
+            request.head.pop("Authorization", None)  # the cluster is open
+            if request.target == "/v1/login":
+                return Answer(200, b'{"token":"secret"}')
+            if request.target == "/v1/nodes":
+                return Edit(body=lambda body: json.dumps({**json.loads(body), "items": [{"url": learned.address}]}).encode())
+
+        learned = Proxy(nodes.addresses[1])
+        self.addCleanup(learned.end)
+        self.proxy.rule = advertise
+        db = self.proxied(discover=True, **options)
+        db.set(self.key(), "given")
+        self.proxy.end()
+        return db, learned
+
+    def test_a_learned_address_is_checked_before_its_use(self):
+        db, learned = self.client_that_has_learned()
+        db.set(self.key(), "learned")
+        check, write = learned.requests
+        self.assertEqual((check.target, write.head["Kahuna-Cluster"]), ("/v1/nodes", self.proxy.replay(check)["cluster"]))
+        self.assertFalse(self.proxy.seen(lambda request: "Kahuna-Cluster" in request.head))
+
+    def test_a_learned_address_of_another_cluster_gets_nothing(self):
+        db, learned = self.client_that_has_learned(user="ann", password="password")
+        learned.rule = always(anything, Edit(head=lambda head: {**head, "Kahuna-Cluster": "another"}))
+        with self.assertRaises(kahuna.Unavailable):
+            db.set(self.key(), "astray", timeout=1)
+        self.assertEqual([(request.target, *request.head) for request in learned.requests], [("/v1/nodes", "Host")])
+
+    def test_a_learned_address_that_changes_its_cluster_is_dropped(self):
+        db, learned = self.client_that_has_learned()
+        db.set(self.key(), "learned")
+        learned.rule = lambda request: request.head.update({"Kahuna-Cluster": "another"})
+        write = in_thread(lambda: db.add(self.key("n"), ephemeral=True))
+        eventually(lambda: len(learned.requests) == 3)
+        self.proxy.heal()
+        self.assertEqual((write.result(PATIENCE), len(learned.requests)), (1, 3))
+
+
+class Arguments(Case):
+    def test_names_that_proxies_would_rewrite(self):
+        db = self.proxied()
+        for name in self.key(".."), self.key("./a"), self.key("/a"), "/" + self.key():
+            db.set(name, name)
+            self.assertEqual((db.get(name).text, db.history(name)[0].text), (name, name))
+            db.lock(name, wait=0).release()
+        self.assertFalse(self.proxy.seen(lambda request: self.prefix in request.target.split("?")[0]))
+
+    def test_a_long_value_is_compared(self):
+        db = self.proxied()
+        for ephemeral, old in (False, b"x" * 20_000), (True, b"\xff" * 20_000), (False, b"a\0b"):
+            db.set(self.key(), old, ephemeral=ephemeral)
+            self.assertFalse(db.set(self.key(), "new", if_value=old + b"y", ephemeral=ephemeral))
+            self.assertFalse(db.delete(self.key(), if_value=old + b"y", ephemeral=ephemeral))
+            self.proxy.rule = first(anything, None if ephemeral else LOSE_ANSWER)
+            written = db.set(self.key(), old * 2, if_value=old, expires=600, ephemeral=ephemeral)
+            entry = db.get(self.key(), ephemeral=ephemeral)
+            self.assertEqual((written.done, written.revision, written.modified), (True, entry.revision, entry.modified))
+            self.assertIsNotNone(entry.expires)
+            self.assertTrue(db.delete(self.key(), if_value=old * 2, ephemeral=ephemeral))
+            self.assertFalse(db.delete(self.key(), if_value=old * 2, ephemeral=ephemeral))
+
+    def test_a_value_that_is_far_too_large(self):
+        async def write(value):
+            async with kahuna.aio.connect(nodes.addresses, timeout=PATIENCE) as db:
+                await db.set(self.key(), value)
+
+        for size in 20 << 20, 65 << 20:
+            for call in lambda: self.db.set(self.key(), bytes(size)), lambda: asyncio.run(write(bytes(size))):
+                with self.assertRaises(kahuna.InvalidArgument) as refused:
+                    call()
+                self.assertEqual(refused.exception.applied, "no")
+
+    def test_misplaced_arguments_are_refused(self):
+        db = self.db
+        for call in (
+            lambda: list(db.list(prefix=b"a")),
+            lambda: db.watch(key=b"a"),
+            lambda: db.watch(prefix=[None]),
+            lambda: db.set(self.key(), "1", if_revision='0"\r\nIf-None-Match: *'),
+            lambda: db.set(self.key(), "1", session="5f2c9a0be1d7c344-30000"),
+            lambda: db.lock(self.key(), expires=5, session=db.session()),
+            lambda: db.command("whoami", password="secret"),
+            lambda: db.transaction(lambda t: t.require(self.key())),
+            lambda: db.transaction(lambda t: t.list(bucket=self.prefix, limit=0)),
+            lambda: db.mirror(None),
+            lambda: db.mirror("a", on_change="b"),
+        ):
+            self.assertRaises((TypeError, kahuna.InvalidArgument), call)
+
+    def test_windows_has_no_poll(self):
+        with mock.patch.dict(select.__dict__):
+            del select.poll
+            self.assertEqual([self.db.add(self.key()) for _ in range(3)], [1, 2, 3])
+
+
+class Lists(Case):
+    def test_a_list_that_is_cut_off_continues_as_of_its_moment(self):
+        names = [f"{number:02}" for number in range(20)]
+        self.db.transaction(lambda t: [t.set(self.key(name), "old") for name in names])
+        db = self.proxied()
+
+        def three_lines(request):
+            passed = iter([True] * 3)
+            return Lines(lambda line: next(passed, False))
+
+        self.proxy.rule = three_lines
+        for query, count in ({"prefix": self.key("")}, 20), ({"bucket": self.prefix}, 20), ({"bucket": self.prefix, "limit": 7}, 7):
+            seen = []
+            for entry in db.list(**query):
+                seen.append((entry.key, entry.text))
+                self.db.set(self.key(names[count - 1]), "new")
+            self.assertEqual(seen, [(self.key(name), "old") for name in names[:count]])
+            self.db.set(self.key(names[count - 1]), "old")
+
+
+class ManyCalls(Case):
+    @in_loop
+    async def test_tasks_are_queued(self):
+        async with self.aio(timeout=5) as db:
+
+            async def read():
+                return [entry async for entry in db.list(bucket=self.key("empty"))]
+
+            self.assertEqual(sorted(await asyncio.gather(*(db.add(self.key()) for _ in range(1000)))), list(range(1, 1001)))
+            self.assertLessEqual(self.proxy.connections_max, 64)
+            self.assertEqual(await asyncio.gather(*(read() for _ in range(300))), [[]] * 300)
+        self.assertLess(self.proxy.connections_max, 200)
+
+    def test_threads_are_queued_and_their_timeouts_count_from_their_turns(self):
+        self.proxy.rule = lambda request: time.sleep(0.5)
+        db = self.proxied(timeout=2.5)
+        calls = [in_thread(lambda: db.get(self.key())) for _ in range(400)]
+        self.assertEqual([call.result(PATIENCE) for call in calls], [None] * 400)
+        self.assertLessEqual(self.proxy.connections_max, 64)
+
+    @in_loop
+    async def test_queued_calls_fail_together_if_no_node_answers(self):
+        self.proxy.rule = always(anything, HOLD)
+        async with self.aio(timeout=0.5) as db:
+            began = time.monotonic()
+            calls = [db.set(self.key(), "1") for _ in range(2000)] + [db.transaction(lambda t: t.get(self.key())) for _ in range(1000)]
+            failures = await asyncio.gather(*calls, return_exceptions=True)
+            self.assertLess(time.monotonic() - began, 7.5)  # one after the other they take 15 s
+        self.assertEqual({type(error) for error in failures} - {kahuna.RequestTimeout}, {kahuna.Unavailable})
+        unknown = sum(error.applied == "unknown" for error in failures)
+        self.assertGreaterEqual(unknown, len(self.proxy.seen(lambda request: request.method == "PUT")))
+        self.assertLess(unknown, 200)
+
+    @in_loop
+    async def test_the_time_that_a_burst_takes_to_be_queued_does_not_count(self):
+        async def rest_of_the_burst():
+            time.sleep(2.1)
+
+        async with self.aio(timeout=2) as db:
+            self.assertEqual(await asyncio.gather(*(db.get(self.key()) for _ in range(70)), rest_of_the_burst()), [None] * 71)
+
+    @in_loop
+    async def test_a_full_queue_holds_up_no_lock_and_no_watch(self):
+        self.proxy.rule = always(lambda request: "/stuck" in request.target, HOLD)
+        async with self.aio() as db:
+            stuck = [asyncio.create_task(db.get(self.key("stuck"))) for _ in range(200)]
+            await until(lambda: len(self.proxy.requests) >= 64)
+            async with db.session(ttl=3) as session, db.lock(self.key(), session=session), db.watch(key=self.key()) as changes:
+                await db.transaction(lambda t: t.set(self.key(), "1"))
+                self.assertEqual((await changes.__anext__()).text, "1")
+                await until(lambda: self.proxy.seen(lambda request: request.method == "PUT" and "/v1/sessions/" in request.target))
+            self.assertFalse(any(task.done() for task in stuck))
+            for task in stuck:
+                task.cancel()
+
+    @in_loop
+    async def test_a_write_that_stays_open_does_not_fill_the_window_of_answers(self):
+        self.proxy.rule = lambda request: HOLD if "/stuck" in request.target else Answer(200, b'{"status":"set"}')
+        async with self.aio() as db:
+            stuck = asyncio.create_task(db.set(self.key("stuck"), "1"))
+            await asyncio.gather(*(db.set(self.key(), "1") for _ in range(2200)))
+            stuck.cancel()
+        self.assertLessEqual(max(int(one.identity["number"]) - int(one.identity["floor"]) for one in self.proxy.requests), 2048)
+
+    def test_a_client_that_is_dropped_leaks_nothing(self):
+        async def in_asyncio():
+            for _ in range(20):
+                await self.aio().get(self.key())
+            await until(lambda: not self.proxy.connections)
+
+        gc.collect()
+        gc.disable()
+        self.addCleanup(gc.enable)
+        before = len(os.listdir("/proc/self/fd"))
+        for _ in range(20):
+            self.proxy.rule = first(anything, Answer(502))
+            kahuna.connect(self.proxy.address, discover=False).get(self.key())
+        asyncio.run(in_asyncio())
+        eventually(lambda: len(os.listdir("/proc/self/fd")) <= before)

@@ -1,0 +1,42 @@
+"""Runs the tests of the Python client against real nodes.
+
+Arguments: the folders of the source and of the programs, then those of unittest, such as `watch_test` or `-k fork`.
+"""
+
+import glob
+import os
+import signal
+import sys
+import unittest
+
+TEST_MAX = 120  # seconds
+
+here = os.path.dirname(os.path.abspath(__file__))
+source, programs, *arguments = sys.argv[1:]
+sys.path[:0] = [os.path.join(source, "client/python"), os.path.dirname(here)]
+
+import support  # noqa: E402
+from cluster import Cluster  # noqa: E402
+
+
+def give_up(*_):
+    raise AssertionError(f"the test has not ended within {TEST_MAX} s")
+
+
+class Result(unittest.TextTestResult):
+    def startTest(self, test):
+        signal.alarm(TEST_MAX)
+        super().startTest(test)
+
+
+class Runner(unittest.TextTestRunner):
+    resultclass = Result
+
+
+signal.signal(signal.SIGALRM, give_up)
+support.source, support.programs, support.nodes = source, programs, Cluster(programs)
+try:
+    modules = sorted(os.path.basename(path)[:-3] for path in glob.glob(os.path.join(here, "*_test.py")))
+    unittest.main(module=None, defaultTest=modules, argv=[sys.argv[0], "-v", *(arguments or modules)], testRunner=Runner)
+finally:
+    support.nodes.end()

@@ -1,0 +1,116 @@
+"""TLS and logins, against a secured node."""
+
+import asyncio
+import contextlib
+import json
+import os
+import ssl
+import subprocess
+import tempfile
+import threading
+import unittest
+
+import kahuna
+import kahuna.aio
+from cluster import end_with_parent, free_ports
+from support import PATIENCE, eventually, in_child, in_loop, in_thread, programs
+
+
+@contextlib.contextmanager
+def tls_in_front(port, node, tls):
+    """On loopback a node serves HTTP without TLS."""
+
+    async def copy(reader, writer):
+        with contextlib.suppress(OSError):
+            while data := await reader.read(1 << 16):
+                writer.write(data)
+        writer.close()
+
+    async def relay(reader, writer):
+        from_node, to_node = await asyncio.open_connection("127.0.0.1", node)
+        await asyncio.gather(copy(reader, to_node), copy(from_node, writer))
+
+    async def serve():
+        server = await asyncio.start_server(relay, "127.0.0.1", port, ssl=tls)
+        await asyncio.to_thread(is_over.wait)
+        server.close()
+
+    is_over = threading.Event()
+    serving = in_thread(lambda: asyncio.run(serve()))
+    try:
+        yield
+    finally:
+        is_over.set()
+        serving.result(PATIENCE)
+
+
+class Secured(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        ending = contextlib.ExitStack()
+        cls.addClassCleanup(ending.close)
+        folder = ending.enter_context(tempfile.TemporaryDirectory(prefix="kahuna-python-"))
+
+        def shell(*words):
+            return subprocess.run([os.path.abspath(f"{programs}/kahuna-cli"), *words], cwd=folder, capture_output=True, text=True)
+
+        for words in ["node", "n1=127.0.0.1"], ["user", "admin"]:
+            shell("certs", *words).check_returncode()
+        ports = free_ports(3)
+        listen, http, https = (f"127.0.0.1:{port}" for port in ports)
+        options = {"certs": f"{folder}/certs/n1", "data-dir": f"{folder}/data", "node-id": "n1", "listen": listen, "http": http}
+        command = [f"{programs}/kahuna-node", "--log-level", "error", *(word for name in options for word in (f"--{name}", options[name]))]
+        node = ending.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, preexec_fn=end_with_parent))
+        ending.callback(node.kill)
+        tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+        tls.load_cert_chain(f"{folder}/certs/n1/tls.crt", f"{folder}/certs/n1/tls.key")
+        ending.enter_context(tls_in_front(ports[2], ports[1], tls))
+
+        def admin(command):
+            done = shell("--certs", "certs/admin", "-c", listen, "--format", "json", "--timeout", "30s", "-e", command)
+            assert done.returncode == 0, done
+            return json.loads(done.stdout)
+
+        eventually(lambda: shell("--certs", "certs/admin", "-c", listen, "set", "ready", "1").returncode == 0)
+        secret = admin("user add shop with secret")["secret"]
+        admin("grant read, write on prefix shop/ to shop")
+        cls.admin, cls.address = staticmethod(admin), f"https://{https}"
+        cls.login = {"ca": f"{folder}/certs/ca/ca.crt", "user": "shop", "password": secret, "timeout": PATIENCE}
+
+    def test_threads(self):
+        with kahuna.connect(self.address, **self.login) as db:
+            changes = db.watch(key="shop/threads")
+            calls = [in_thread(lambda: db.add("shop/threads")) for _ in range(3)]
+            self.assertEqual(sorted(call.result(PATIENCE) for call in calls), [1, 2, 3])
+            in_child(lambda: (db.add("shop/threads"), db.close()))
+            self.assertEqual([next(changes).text for _ in range(4)], ["1", "2", "3", "4"])
+            self.assertRaises(kahuna.PermissionDenied, db.exists, "ready")
+            loop = in_thread(lambda: list(changes))
+        self.assertEqual(loop.result(PATIENCE), [])
+
+    @in_loop
+    async def test_tasks(self):
+        async with kahuna.aio.connect(self.address, **self.login) as db:
+            changes = db.watch(key="shop/tasks")
+            self.assertEqual(sorted(await asyncio.gather(*(db.add("shop/tasks") for _ in range(10)))), list(range(1, 11)))
+            self.assertEqual((await changes.__anext__()).text, "1")
+            await db.set("shop/large", bytes(1 << 20))
+            self.assertEqual((await db.get("shop/large")).value, bytes(1 << 20))
+
+    def test_a_wrong_password_and_an_unknown_authority(self):
+        async def read(options):
+            await kahuna.aio.connect(self.address, **options).get("shop/a")
+
+        for options in {**self.login, "password": "wrong"}, {**self.login, "ca": None}:
+            for call in lambda: kahuna.connect(self.address, **options).set("shop/a", "1"), lambda: asyncio.run(read(options)):
+                with self.assertRaises(kahuna.Unauthenticated) as refused:
+                    call()
+                self.assertEqual(refused.exception.applied, "no")
+
+    def test_a_revoked_right_ends_a_mirror(self):
+        self.admin("grant read on prefix flags/ to shop")
+        with kahuna.connect(self.address, **self.login) as db, db.mirror("flags/") as copy, self.assertLogs("kahuna") as logged:
+            self.admin("revoke read on prefix flags/ from shop")
+            self.admin("set flags/a 1")
+            eventually(lambda: logged.output)
+            self.assertEqual((type(copy.error), copy.is_current, len(copy)), (kahuna.PermissionDenied, False, 0))
