@@ -41,18 +41,6 @@ def is_decisive(request: Message) -> bool:
     return is_release or re.search(rb'"operations": ?\[\]', request.body) is not None
 
 
-def speaks_for_all_copies(request: Message, answer: Message) -> bool:
-    """Whether the answer to one copy of a doubled request holds whatever becomes of the other.
-
-    A copy that was not applied says nothing about the other. Nodes remember the refusal of a write only from its second try on.
-    """
-    if request.words[0] in ("GET", "HEAD") or answer.status == 200:
-        return True
-    if answer.json().get("status") == "error":
-        return bool(answer.json()["applied"] == "unknown")
-    return re.search(r"try=(?!1\b)", request.fields.get("kahuna-request", "")) is not None
-
-
 class HttpProxy(Proxy):
     @property
     def addresses(self) -> list[str]:
@@ -115,7 +103,8 @@ class HttpProxy(Proxy):
                 client.write(self._page(request) if fault == "replace answer" else b"")
                 return False
             self.log(f"answer {answer.status} to {' '.join(request.words[:2])}: {answer.body.decode('latin-1')}")
-            if fault in DOUBLES and not speaks_for_all_copies(request, answer):
+            if fault in DOUBLES and answer.json().get("applied") == "no":
+                # The other copy may be applied.
                 client.write(self._page(request, 502))
                 return False
             return await self._pass_back(request, answer, fault, client, from_node)
