@@ -24,21 +24,39 @@ async function serveSource(context, source) {
   await context.route(url => fileOf(url) !== null, route => route.fulfill({ path: fileOf(new URL(route.request().url())) }));
 }
 
-/** Opens a view in a new browser context. */
-export async function open(view, { at = address, width = 1280, mayChange = false, prepare, ...options } = {}) {
-  const context = await browser.newContext({ viewport: { width, height: 800 }, ...options });
+async function newContext() {
+  const context = await browser.newContext();
   context.setDefaultTimeout(Number(process.env.CONSOLE_TIMEOUT_MS ?? 20_000));
   if (process.env.CONSOLE_SOURCE) await serveSource(context, process.env.CONSOLE_SOURCE);
-  const page = await context.newPage();
-  page.on('pageerror', error => scriptErrors.push(error.stack));
-  page.on('console', message => {
+  context.on('weberror', error => scriptErrors.push(error.error().stack));
+  context.on('console', message => {
     // An answer such as 412 is logged as an error too.
     if (message.type() === 'error' && !message.text().startsWith('Failed to load resource')) scriptErrors.push(message.text());
   });
-  await prepare?.(page);
+  return context;
+}
+
+// Starting a tab takes longer than most tests, so tabs are used again.
+const shared = await newContext();
+const spare = [];
+export const openPages = [];
+
+/** Loads the console with a view. With `now` the tab has its own clock, which begins at that time. */
+export async function open(view, { at = address, width = 1280, colorScheme = 'light', mayChange = false, now } = {}) {
+  const page = now ? await (await newContext()).newPage() : spare.pop() ?? await shared.newPage();
+  openPages.push(page);
+  await Promise.all([page.setViewportSize({ width, height: 800 }), page.emulateMedia({ colorScheme })]);
+  if (now) await page.clock.setSystemTime(now);
   await page.goto(`${at}/#${view}`);
   if (mayChange) await allow(page).check();
   return page;
+}
+
+export async function closePages() {
+  for (const page of openPages.splice(0)) {
+    if (page.context() === shared) await page.goto('about:blank').then(() => spare.push(page), () => page.close());
+    else await page.context().close();
+  }
 }
 
 export const keyView = (name, space) => `/key?name=${encodeURIComponent(name)}${space ? `&space=${space}` : ''}`;

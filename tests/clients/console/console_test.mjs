@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 
-import { browser, scriptErrors } from './browser.mjs';
+import { browser, closePages, openPages, scriptErrors } from './browser.mjs';
 
 // The last subject kills nodes.
 const subjects = ['views', 'editing', 'allow_changes', 'shell_lines', 'behind_a_proxy', 'lost_node'];
@@ -18,8 +18,11 @@ for (const subject of subjects) {
     const failure = await test().then(() => assert.deepEqual(scriptErrors, [])).catch(error => error);
     outcomes.push(!failure);
     console.log(`${failure ? 'FAILED' : 'ok'} ${subject}: ${name} (${Date.now() - began} ms)`);
-    if (failure) console.log(failure.stack, ...scriptErrors);
-    for (const context of browser.contexts()) await context.close();
+    if (failure) {
+      console.log(failure.stack, ...scriptErrors);
+      for (const page of openPages) console.log(page.url(), JSON.stringify((await page.locator('body').innerText()).slice(0, 1000)));
+    }
+    await closePages();
     scriptErrors.length = 0;
   }
 }

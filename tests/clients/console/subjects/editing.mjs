@@ -71,7 +71,7 @@ export default {
   async "saving keeps the expiry although the browser's clock is wrong"() {
     await set('skewed', 'a', 'ex=1h');
     const before = await entry('skewed');
-    const page = await edit('skewed', { prepare: opened => opened.clock.setSystemTime(Date.now() + 30 * 60_000) });
+    const page = await edit('skewed', { now: Date.now() + 30 * 60_000 });
     await append(page, 'b');
     await save(page);
     await assertExpiry('skewed', before);

@@ -76,7 +76,7 @@ export default {
   },
 
   async 'the loss of the other nodes is not taken for that of its own'() {
-    await http('PUT', 'locks/minority?ex=1h&note=last-holder');
+    assert.equal((await http('PUT', 'locks/minority?ex=1h&note=last-holder')).status, 'locked');
     const [cluster, live, locks] = [await open('/cluster'), await open('/live'), await open('/locks')];
     await sees(cluster, 'healthy: every node answers');
     await sees(live, 'Nothing has changed yet.');
