@@ -18,8 +18,8 @@ HEARTBEAT = 2.0  # if one is asked for
 USUAL_HEARTBEAT = 10.0
 # Nodes send something with each heartbeat, so after a longer silence the feed has lost its node.
 BEATS_MISSED_MAX = 2.5
-# A node that has only been waiting for this long may be cut off from the others.
-WAITING_MAX = 3.0
+# A node that has only been waiting for this long may be cut off from the others. Since it may also be catching up, the next gets longer.
+WAITING_FIRST, WAITING_LAST = 2.0, 300.0
 
 KINDS = ("is", "set", "extended", "deleted", "expired", "held", "free", "current", "waiting", "reset", "finished")
 
@@ -48,6 +48,7 @@ class Feed:
         self._is_retry = False
         self._failure: errors.KahunaError | None = None  # is raised after the lines before it
         self._waiting_since = FOREVER
+        self._waiting_max = WAITING_FIRST
         self._drained = 0.0  # there was nothing to read at this time
         self._local: Local | None = None
         self._enrol()
@@ -99,7 +100,6 @@ class Feed:
             request.patience_max = self._heartbeat * BEATS_MISSED_MAX
         self._reply = await self._core.ask(request, min(self._core.options.timeout, deadline - now()), Lane.WATCHES, stop=self.closed)
         self.opened = self.arrived = self._drained = self._reply.sent
-        self._waiting_since = FOREVER
 
     async def _receive(self, reply: Reply, deadline: float) -> None:
         response = reply.response
@@ -108,6 +108,8 @@ class Feed:
         if self.closed.is_set:
             raise Stopped
         was_drained, began = response.connection.is_idle(), now()
+        if self._core.nodes.has_choice:
+            deadline = min(deadline, self._waiting_since + self._waiting_max)
         await response.read_more(self._heartbeat * BEATS_MISSED_MAX, deadline)
         # Lines may have waited in buffers while the program was busy, or stood still.
         self.arrived = min(now(), began + self._heartbeat) if was_drained else self._drained
@@ -128,9 +130,6 @@ class Feed:
         except errors.KahunaError as error:
             self._failure = error
             self.disconnect()
-        if now() - self._waiting_since > WAITING_MAX and self._core.nodes.has_choice and not self._is_in_state:
-            self._core.nodes.pass_over(self._reply.node)
-            return [*lines, self._break()]
         return lines
 
     def _follow(self, line: Answer) -> None:
@@ -146,8 +145,11 @@ class Feed:
         elif "position" in line:
             self.position, self._is_in_state = str(line["position"]), False
             self._pauses.reset()
+            self._waiting_max = WAITING_FIRST
 
     def _break(self) -> Answer:
         self.disconnect()
-        self._reply = None
+        if now() >= self._waiting_since + self._waiting_max:
+            self._waiting_max = min(2 * self._waiting_max, WAITING_LAST)
+        self._reply, self._waiting_since = None, FOREVER
         return {"status": "broken", "is_anew": self._is_in_state}

@@ -143,7 +143,7 @@ class Claim:
         if reply.status == "busy":
             self.not_granted_before = asked
         if session:
-            session.attach(reply.answer, reply.sent)
+            session.attach(reply.answer, reply.sent, has_renewed=reply.status == "locked")
             # The part that remembers a refusal is opened with the default TTL.
             if not self.is_open and ("part" not in reply.answer or session.ttl > DEFAULT_TTL):
                 session.doubt()

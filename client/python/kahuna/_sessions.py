@@ -192,9 +192,9 @@ class Session(Ending):
         self.attach(reply.answer, sent)
         return reply
 
-    def attach(self, answer: Answer, sent: float) -> None:
-        """Takes note of the part that an answer names. Its request has renewed only that part."""
-        if "part" in answer:
+    def attach(self, answer: Answer, sent: float, has_renewed: bool = True) -> None:
+        """Takes note of the part that an answer names. Its request has renewed at most that part."""
+        if "part" in answer and (has_renewed or answer["part"] not in self._heard):
             self._hear([str(answer["part"])], sent)
             self._renew_in_time(is_urgent=now() - sent > self.ttl / 10)
 

@@ -183,6 +183,18 @@ class Sessions(Case):
         kept.end()
         self.assertEqual(self.stored(), {})
 
+    def test_a_session_in_doubt_is_not_left_behind(self):
+        """If a second session were opened, the first would be renewed beyond the client's close()."""
+        db = self.proxied()
+        held = db.lock(self.key())
+        self.proxy.rule = always(is_renewal, Answer(502, is_passed_on=True))
+        eventually(lambda: not held.is_sure)
+        self.proxy.heal()
+        db.lock(self.key("k2"))
+        self.assertTrue(held.is_sure)
+        db.close()
+        self.assertEqual(self.holders(), [])
+
     def test_ending_a_kept_key_spares_that_of_another_program(self):
         db = self.proxied()
         for set_again in self.db.set, self.db.keep:

@@ -37,6 +37,7 @@ signal.signal(signal.SIGALRM, give_up)
 support.source, support.programs, support.nodes = source, programs, Cluster(programs)
 try:
     modules = sorted(os.path.basename(path)[:-3] for path in glob.glob(os.path.join(here, "*_test.py")))
-    unittest.main(module=None, defaultTest=modules, argv=[sys.argv[0], "-v", *(arguments or modules)], testRunner=Runner)
+    is_named = any(argument.split(".")[0] in modules for argument in arguments)
+    unittest.main(module=None, argv=[sys.argv[0], "-v", *arguments, *([] if is_named else modules)], testRunner=Runner)
 finally:
     support.nodes.end()

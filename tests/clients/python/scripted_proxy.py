@@ -59,7 +59,7 @@ class Edit:
 
 @dataclass
 class Lines:
-    """Passes a stream on while `is_passed` holds of its lines, and then closes the connection."""
+    """Passes a stream on while `is_passed` holds of its lines, which it may change, and then closes the connection."""
 
     is_passed: object
 
@@ -178,8 +178,10 @@ class Proxy:
             while piece := answer.read1(1 << 16):
                 *lines, begun = (begun + piece).split(b"\n")
                 for line in lines:
-                    if isinstance(action, Lines) and not action.is_passed(json.loads(line)):
-                        return False
+                    if isinstance(action, Lines):
+                        if not action.is_passed(fields := json.loads(line)):
+                            return False
+                        line = json.dumps(fields).encode()
                     if not self.is_silent:
                         client.sendall(b"%x\r\n%s\n\r\n" % (len(line) + 1, line))
             client.sendall(b"0\r\n\r\n")

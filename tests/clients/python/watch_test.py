@@ -7,7 +7,7 @@ import threading
 import tracemalloc
 
 import kahuna
-from scripted_proxy import HOLD, Answer, Lines, always, first, refusal
+from scripted_proxy import HOLD, Answer, Lines, Proxy, always, first, refusal
 from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, programs, until
 
 
@@ -110,6 +110,20 @@ class Watches(Case):
             self.db.set(self.key(), "meanwhile")
             self.proxy.heal()
             self.assertEqual(take(changes, 1)[0].text, "meanwhile")
+
+    def test_it_leaves_a_node_that_only_waits(self):
+        def only_waiting(line):
+            line.clear()
+            line["status"] = "waiting"
+            return True
+
+        other = Proxy(nodes.addresses[1])
+        self.addCleanup(other.end)
+        self.proxy.rule = other.rule = first(is_watch, Lines(only_waiting))
+        with self.connect([self.proxy.address, other.address], discover=False).watch(key=self.key()) as changes:
+            self.db.set(self.key(), "1")
+            self.assertEqual(take(changes, 1)[0].text, "1")
+        self.assertEqual((len(self.proxy.requests), len(other.requests)), (1, 1))
 
     def test_a_long_watch_takes_no_more_memory(self):
         answers = [stream(*(f"set key-{n} {n} !" for n in range(start, start + 1000))) for start in range(1, 6000, 1000)]
