@@ -81,13 +81,13 @@ class Farewell:
     def run_in_background(self) -> None:
         if not self.is_done and not self._is_in_background:
             self._is_in_background = True
-            self._local.clean_up(lambda: self._try(Lane.BACKGROUND), lambda: not self.is_done and self._is_needed(), self._finish)
+            self._local.clean_up(lambda: self._try(Lane.BACKGROUND), lambda: not self.is_done and self._is_needed(), self.finish)
 
     async def _try(self, lane: Lane) -> None:
         await self._work(lane)
-        self._finish()
+        self.finish()
 
-    def _finish(self) -> None:
+    def finish(self) -> None:
         self.is_done = True
         self._then()
 
@@ -192,9 +192,9 @@ class Session(Ending):
         self.attach(reply.answer, sent)
         return reply
 
-    def attach(self, answer: Answer, sent: float) -> None:
-        """Takes note of the part that an answer names. Its request has renewed only that part."""
-        if "part" in answer:
+    def attach(self, answer: Answer, sent: float, has_renewed: bool = True) -> None:
+        """Takes note of the part that an answer names. Its request has renewed at most that part."""
+        if "part" in answer and (has_renewed or answer["part"] not in self._heard):
             self._hear([str(answer["part"])], sent)
             self._renew_in_time(is_urgent=now() - sent > self.ttl / 10)
 

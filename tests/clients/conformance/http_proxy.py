@@ -41,18 +41,6 @@ def is_decisive(request: Message) -> bool:
     return is_release or re.search(rb'"operations": ?\[\]', request.body) is not None
 
 
-def speaks_for_all_copies(request: Message, answer: Message) -> bool:
-    """Whether the answer to one copy of a doubled request holds whatever becomes of the other.
-
-    A copy that was not applied says nothing about the other. Nodes remember the refusal of a write only from its second try on.
-    """
-    if request.words[0] in ("GET", "HEAD") or answer.status == 200:
-        return True
-    if answer.json().get("status") == "error":
-        return bool(answer.json()["applied"] == "unknown")
-    return re.search(r"try=(?!1\b)", request.fields.get("kahuna-request", "")) is not None
-
-
 class HttpProxy(Proxy):
     @property
     def addresses(self) -> list[str]:
@@ -78,7 +66,16 @@ class HttpProxy(Proxy):
             raise ValueError("the proxy takes no requests in chunks; send Content-Length")
         self.node_in_use = node
         faults = {**FAULTS, **DOUBLES} if may_be_doubled(request) else FAULTS
-        fault = OUTAGE_FAULTS[self.outage] if self.outage else self.draw(faults, 3 if is_decisive(request) else 1)
+        if self.outage:
+            fault: str | None = OUTAGE_FAULTS[self.outage]
+        elif is_decisive(request):
+            fault = self.draw({**faults, "replace answer": 25}, 5)
+        else:
+            fault = self.draw(faults)
+        is_watch = request.words[1].startswith("/v1/watch")
+        # A watch that connects at once would rarely have a change to miss.
+        if is_watch and self.rate:
+            await asyncio.sleep(self.dice.uniform(0, 0.25))
         summary = f"n{node + 1} {' '.join(request.words[:2])} {request.fields.get('kahuna-request', '')} {request.body.decode('latin-1')}"
         self.log(f"{fault or 'pass'}: {summary}")
 
@@ -86,7 +83,7 @@ class HttpProxy(Proxy):
             self.log(f"copy to n{self.node_ports.index(port) + 1}: {summary}")
             self.log(f"answer to the copy: {(await exchange(port, request.encode())).body.decode('latin-1')}")
 
-        if fault in ("late request", *DOUBLES) and not request.words[1].startswith("/v1/watch"):
+        if fault in ("late request", *DOUBLES) and not is_watch:
             port = self.node_ports[node] if fault == "late request" else self.dice.choice(self.node_ports)
             self.later(lambda: send_copy(port), 0.003 if fault == "double request" else 1.2)
         if fault in ("refuse request", "late request"):
@@ -106,7 +103,8 @@ class HttpProxy(Proxy):
                 client.write(self._page(request) if fault == "replace answer" else b"")
                 return False
             self.log(f"answer {answer.status} to {' '.join(request.words[:2])}: {answer.body.decode('latin-1')}")
-            if fault in DOUBLES and not speaks_for_all_copies(request, answer):
+            if fault in DOUBLES and answer.json().get("applied") == "no":
+                # The other copy may be applied.
                 client.write(self._page(request, 502))
                 return False
             return await self._pass_back(request, answer, fault, client, from_node)
@@ -141,7 +139,7 @@ class HttpProxy(Proxy):
 
     async def _pass_stream(self, client: asyncio.StreamWriter, from_node: asyncio.StreamReader) -> bool:
         async for chunk in read_chunks(from_node):
-            fault = self.draw(STREAM_FAULTS, 0.7)
+            fault = self.draw(STREAM_FAULTS, 1.5)
             if fault:
                 self.log(f"{fault}: {chunk!r}")
             if fault == "delay chunk":
