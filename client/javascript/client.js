@@ -41,8 +41,9 @@ export class Client {
 
   /** @param {string} key @param {Api.GetOptions} [options] @param {never[]} surplus @returns {Promise<Api.Entry | null>} */
   async get(key, options, ...surplus) {
-    const { revision, ...rest } = optionsOf(options, surplus);
-    const { reply: { status, header }, bytes } = await this.#read('GET', key, rest, revision);
+    const { revision, asOf, ephemeral, etcd, timeout, signal, ...others } = optionsOf(options, surplus);
+    refuseUnknown(others);
+    const { reply: { status, header }, bytes } = await this.#read('GET', key, { asOf, ephemeral, etcd, timeout, signal }, revision);
     if (status !== 200) return null;
     const expires = header('kahuna-expires');
     return new Entry(key, bytes, Number(header('etag')?.replace(/^W\/|"/g, '')), BigInt(header('kahuna-modified') ?? 0),
@@ -109,8 +110,9 @@ export class Client {
 
   /** @param {string} key @param {Api.HistoryOptions} [options] @param {never[]} surplus @returns {Promise<Api.Change[]>} */
   async history(key, options, ...surplus) {
-    const { limit, before, etcd, ...rest } = optionsOf(options, surplus);
-    return (await this.#ask(pathOf('history', key), { limit, before, etcd }, rest)).items.map(Change.from);
+    const { limit, before, etcd, timeout, signal, ...others } = optionsOf(options, surplus);
+    refuseUnknown(others);
+    return (await this.#ask(pathOf('history', key), { limit, before, etcd }, { timeout, signal })).items.map(Change.from);
   }
 
   // --- many keys
@@ -191,14 +193,16 @@ export class Client {
 
   /** @param {Api.LocksOptions} [options] @param {never[]} surplus @returns {Promise<Api.LockState[]>} */
   async locks(options, ...surplus) {
-    const { prefix, after, limit, ...rest } = optionsOf(options, surplus);
-    return (await this.#ask('/v1/locks', { prefix, after, limit }, rest)).items.map(lockState);
+    const { prefix, after, limit, timeout, signal, ...others } = optionsOf(options, surplus);
+    refuseUnknown(others);
+    return (await this.#ask('/v1/locks', { prefix, after, limit }, { timeout, signal })).items.map(lockState);
   }
 
   /** @param {Api.SessionsOptions} [options] @param {never[]} surplus @returns {Promise<Api.SessionState[]>} */
   async sessions(options, ...surplus) {
-    const { prefix, ...rest } = optionsOf(options, surplus);
-    return (await this.#ask('/v1/sessions', { prefix }, rest)).items.map(sessionState);
+    const { prefix, timeout, signal, ...others } = optionsOf(options, surplus);
+    refuseUnknown(others);
+    return (await this.#ask('/v1/sessions', { prefix }, { timeout, signal })).items.map(sessionState);
   }
 
   // --- everything else

@@ -158,8 +158,8 @@ export class Core {
     const calledAt = now();
     let { method = 'GET' } = request;
     let isUnknown = false;
-    /** @type {KahunaError} */
-    let why = new RequestTimeout('no node answered in time');
+    /** @type {KahunaError | undefined} */
+    let why;
     // A try with less time would only replace the last error by one that tells less.
     let needed = 0;
     for (let left = deadline - calledAt; left > needed && !signal?.aborted; left = deadline - now()) {
@@ -228,6 +228,7 @@ export class Core {
     const applied = effect && isUnknown ? 'unknown' : 'no';
     // The signal of a lock aborts with an error of this client, which must not deny the write.
     if (signal?.aborted) throw signal.reason instanceof KahunaError ? withApplied(signal.reason, applied) : signal.reason;
+    why ??= new RequestTimeout('no node answered in time');
     // A refusal by a node also shows that the cluster serves.
     if (why.answer.code && !isPassing(why)) this.queue.answered();
     throw withApplied(why, applied);

@@ -126,14 +126,15 @@ export async function* listKeys(core, options, surplus) {
   const pauses = new Pauses(signal);
   /** @type {Answer | undefined} */
   let last;
-  let moment = asOf;
+  /** The moment at which the node reads the list, if it has named one. @type {string | null} */
+  let moment = null;
   let count = 0;
   /** @type {number | undefined} When the list is given up, unless another key arrives. */
   let deadline;
   for (;;) {
     /** @type {Query} */
     const query = {
-      prefix, bucket, contains, ephemeral, etcd, as_of: moment, timeout: nodeTimeout(timeout),
+      prefix, bucket, contains, ephemeral, etcd, as_of: moment ?? asOf, timeout: nodeTimeout(timeout),
       after: last ? last.key ?? bytesIn(last, 'key') : after,
       limit: limit && count > 0 ? limit - count : limit,
     };
@@ -165,7 +166,7 @@ export async function* listKeys(core, options, surplus) {
       if (!isPassing(error) || !(end || lines.isClosed)) throw error;
       if (limit && count >= limit) return;
       // "now" and "5m" would name another moment in the next request.
-      if (count > 0 && moment && !/^\d+(-|$)/.test(String(moment))) throw error;
+      if (count > 0 && !moment && asOf && !ephemeral && !/^\d+(-|$)/.test(String(asOf))) throw error;
       deadline ??= now() + timeout;
       await pauses.take(deadline - now());
       if (now() >= deadline) throw error;

@@ -19,7 +19,7 @@ const waitMax = 50_000;
 // A claim that is not answered in this time waits for its lock.
 const promptAnswerMax = 250;
 const withdrawalAwaitedMax = 1000;
-// The cluster refuses a write that was first sent longer ago.
+// No copy of a request is taken to be under way for longer.
 const lateWriteMax = 150_000;
 
 /** @param {Core} core @param {string} name @param {string | bigint} token @param {Partial<Request>} how */
@@ -200,8 +200,6 @@ class Claim {
     this.#query = query;
     this.#leave = lease?.use() ?? ignore;
     this.#identity = (lease?.numbers ?? lastingNumbers).begin(calledAt);
-    // The age gives the claim its place in line, but the cluster would refuse it as a late write at the end of its wait.
-    this.#identity.ageMax = lateWriteMax - waitMax - 10_000;
   }
 
   /** @param {number} wait @param {number} timeout @param {Partial<Request>} how */

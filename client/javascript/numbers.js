@@ -7,13 +7,12 @@ import { instant, now } from './timing.js';
 
 // A partition keeps 4,096 answers above the floor of a client number.
 const aboveFloorMax = 2048;
+const ageMax = 2 ** 32 - 1;
 const triesMax = 1_000_000;
 
 /** The identity of one request, in all its tries. */
 export class Identity {
   isUsed = false;
-  /** The highest age that it reports, in ms. */
-  ageMax = 2 ** 32 - 1;
   #tries = 0;
   #client;
   #number;
@@ -38,7 +37,7 @@ export class Identity {
     this.isUsed = true;
     this.#tries = Math.min(this.#tries + 1, triesMax);
     const [lowest = this.#number] = this.#open;
-    const age = Math.min(Math.floor(now() - this.#from.at), this.ageMax);
+    const age = Math.min(Math.floor(now() - this.#from.at), ageMax);
     return `client=${this.#client.id}, number=${this.#number}, floor=${Math.min(lowest, this.#number)}, age=${age}, `
       + `try=${this.#tries}, since=${this.#from.wall}`;
   }

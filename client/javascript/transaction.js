@@ -40,8 +40,10 @@ export class Transaction {
   /** @param {string} key @param {Api.Value} value @param {Api.StepSetOptions} [options] @param {never[]} surplus */
   set(key, value, options, ...surplus) {
     return this.#steps.call(() => {
-      const { conditions, rest: { expires, ...rest } } = conditionsIn(optionsOf(options, surplus));
-      return this.#write('set', key, rest, { ...conditions, ex: timeLeft(expires), ...fieldOf('value', toBytes(value)) }, ['set']);
+      const { conditions, rest: { expires, ephemeral, signal, ...others } } = conditionsIn(optionsOf(options, surplus));
+      refuseUnknown(others);
+      const fields = { ...conditions, ex: timeLeft(expires), ...fieldOf('value', toBytes(value)) };
+      return this.#write('set', key, { ephemeral, signal }, fields, ['set']);
     });
   }
 
@@ -65,9 +67,10 @@ export class Transaction {
   /** @param {string} key @param {number | bigint} [by] @param {Api.StepAddOptions} [options] @param {never[]} surplus */
   add(key, by = 1, options, ...surplus) {
     return this.#steps.call(() => {
-      const { max = null, ...rest } = optionsOf(options, surplus);
+      const { max = null, ephemeral, signal, ...others } = optionsOf(options, surplus);
+      refuseUnknown(others);
       const fields = { value: digitsOf('the amount', by), max: max === null ? undefined : digitsOf('max', max) };
-      return this.#keyed('add', key, rest, fields, answer => {
+      return this.#keyed('add', key, { ephemeral, signal }, fields, answer => {
         if (answer.status === 'added') return numberOf(answer.value);
         throw new ConditionFailed(`${key} has ${answer.value}, and ${by} more is above ${max}`, 'no', answer);
       });

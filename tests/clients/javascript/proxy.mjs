@@ -4,15 +4,18 @@ import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 
-/** Listens on a port that nodes of other tests do not use. */
-export async function listen(server, wanted) {
+// Nodes of other tests have lower ports. No port is taken twice, since tests rely on a closed one.
+const [portFirst, portCount] = [30_000, 2700];
+let portsTaken = process.pid * 37;
+
+export async function listen(server) {
   for (;;) {
-    const port = wanted ?? 30_000 + Math.floor(Math.random() * 2700);
+    const port = portFirst + (portsTaken++ % portCount);
     try {
       await once(server.listen(port, '127.0.0.1'), 'listening');
       return port;
     } catch (error) {
-      if (error.code !== 'EADDRINUSE' || wanted) throw error;
+      if (error.code !== 'EADDRINUSE') throw error;
     }
   }
 }
@@ -110,7 +113,7 @@ export class Proxy {
   }
 
   async start() {
-    this.port = await listen(this.#server, this.port);
+    this.port = await listen(this.#server);
     this.url = `${this.scheme}://127.0.0.1:${this.port}`;
     return this;
   }

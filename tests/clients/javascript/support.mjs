@@ -19,6 +19,8 @@ export { assert, sleep };
 /** Requests have time on a machine that is busy with others, too. */
 export const patient = 30_000;
 
+const endingWithTheTest = ['--pdeathsig', 'KILL'];
+
 export const range = count => [...Array(count).keys()];
 
 /** Returns the first result of `check` that is truthy. */
@@ -121,15 +123,15 @@ export class Fixture {
       const prefix = '${this.prefix}';
       const db = kahuna.connect('${address}', { timeout: ${patient}, discover: false, ${options} });
       ${text}`);
-    return (await run(process.execPath, [...flags, file], { env: { ...process.env, ...env }, timeout: 60_000 })).stdout.trim();
+    const how = { env: { ...process.env, ...env }, timeout: 60_000 };
+    return (await run('setpriv', [...endingWithTheTest, process.execPath, ...flags, file], how)).stdout.trim();
   }
 
   /** Starts another cluster, of one node. */
   async node(...options) {
     const [native, http] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
     const words = ['--node-id', 'n1', '--listen', native, '--http', http, '--data-dir', this.folder(), '--partitions', '1', ...options];
-    // The node must not outlive the test.
-    const node = spawn('setpriv', ['--pdeathsig', 'KILL', `${programs}/kahuna-node`, ...words]);
+    const node = spawn('setpriv', [...endingWithTheTest, `${programs}/kahuna-node`, ...words]);
     const exited = once(node, 'exit');
     this.#ends.push(() => {
       node.kill('SIGKILL');

@@ -68,18 +68,20 @@ export async function headWithoutTheClusterProvesNothing(f) {
 }
 
 export async function unknownStaysUnknown(f) {
-  const { proxy, db } = await f.proxied({ timeout: 2000 });
+  const { proxy, db } = await f.proxied();
   const refusals = [[401, 'unauthenticated', Unauthenticated], [403, 'permission_denied', PermissionDenied], [507, 'read_only', ReadOnly],
     [429, 'overloaded', RequestTimeout], [503, 'unavailable', RequestTimeout]];
   await Promise.all(refusals.map(([status, code, Kind]) => {
     proxy.on(new RegExp(code), call => (call.identity.try === '1' ? call.cut() : call.refuse(status, code)));
-    return assert.rejects(db.set(code, '1'), failure(Kind, 'unknown'));
+    return assert.rejects(db.set(code, '1', { timeout: Kind === RequestTimeout ? 2000 : undefined }), failure(Kind, 'unknown'));
   }));
 }
 
 export async function refusedConnectionAppliesNothing(f) {
   const address = `127.0.0.1:${await freePort()}`;
-  for (const db of [f.connect(address, { timeout: 200 }), f.connect(address, { timeout: 200, fetch })]) {
+  // On a busy machine a try could time out before fetch reports the refusal.
+  const refusal = await fetch(`http://${address}`).catch(error => error);
+  for (const db of [f.connect(address, { timeout: 200 }), f.connect(address, { timeout: 200, fetch: () => Promise.reject(refusal) })]) {
     await assert.rejects(db.set('a', '1'), failure(Unavailable, 'no'));
     await assert.rejects(db.command('add a 1'), failure(Unavailable, 'no'));
   }

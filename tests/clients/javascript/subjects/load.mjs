@@ -8,7 +8,8 @@ const { Unavailable } = kahuna;
 export async function callsAreQueued(f) {
   const { proxy, db } = await f.proxied({ timeout: 3000 });
   // All calls together take longer than the timeout.
-  proxy.on(/^GET/, call => setTimeout(() => call.answer(404, { status: 'not found' }), 80));
+  let delay = 500;
+  proxy.on(/^GET/, call => setTimeout(() => call.answer(404, { status: 'not found' }), delay));
   const { signal } = new AbortController();
   const held = await db.lock(f.key('lock'));
   let answered = 0;
@@ -16,6 +17,7 @@ export async function callsAreQueued(f) {
   await held.release();
   await db.lock(f.key('lock'), () => db.transaction(t => t.add(f.key('a')).then(() => db.get('a'))));
   assert.ok(answered < 3000, 'locks and transactions have waited for the queue');
+  delay = 60;
   await calls;
   assert.ok(proxy.mostSockets < 80, `${proxy.mostSockets} connections`);
   assert.equal(getEventListeners(signal, 'abort').length, 0);

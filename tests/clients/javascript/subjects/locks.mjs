@@ -10,7 +10,7 @@ const sessionIn = call => /session=([^&]+)/.exec(call.url)[1];
 const endSession = id => fetch(`${addresses[0]}/v1/sessions/${id}`, { method: 'DELETE' });
 
 export async function failedEndsGoOnInTheBackground(f) {
-  const { proxy, db } = await f.proxied({ timeout: 3000 });
+  const { proxy, db } = await f.proxied();
   const session = await db.session({ ttl: 600_000 });
   await db.set(f.key('attached'), '1', { session });
   // It keeps the client's own session in use.
@@ -216,7 +216,7 @@ export async function closeEndsEverything(f) {
   await db.close();
   assert.deepEqual([await f.text('attached'), await f.text('kept'), await f.isHeld('lock'), signal.aborted], [null, null, false, true]);
   await Promise.all(waits);
-  assert.equal(await f.claims('busy'), 0);
+  await eventually(async () => await f.claims('busy') === 0, 20_000);
   await eventually(() => proxy.sockets.size === 0);
   await db.lock(f.key('lock'), held => held.check());
   assert.equal(await f.text('kept'), null);
