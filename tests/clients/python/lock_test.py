@@ -71,6 +71,14 @@ class Claims(Case):
         self.assertTrue(standby.result(PATIENCE).is_sure)
         self.assertEqual(self.holders(), ["standby"])
 
+    def test_a_claim_may_wait_for_longer_than_a_write_is_remembered(self):
+        def make_older(request):
+            if request.is_claim:
+                request.head["Kahuna-Request"] = re.sub(r"age=\d+", "age=200000", request.head["Kahuna-Request"])
+
+        self.proxy.rule = make_older
+        self.assertTrue(self.proxied().lock(self.key(), wait=5).is_sure)
+
     def test_a_late_copy_is_not_granted_after_busy(self):
         db = self.proxied()
         for options in {"wait": 0}, {"wait": 0.1}, {"wait": 0, "expires": 300}:

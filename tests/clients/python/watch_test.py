@@ -75,6 +75,14 @@ class Watches(Case):
             self.assertEqual([(change.key, change.text) for change in take(changes, 3)], expected[-3:])
         self.assertGreater(len(self.proxy.requests), 5)
 
+    def test_a_watch_of_ephemeral_keys_has_no_gap(self):
+        self.db.set(self.key("before"), "0", ephemeral=True)
+        with self.proxied().watch(prefix=self.key(""), ephemeral=True) as changes:
+            for number in range(3):
+                self.proxy.cut()
+                self.db.set(self.key(f"{number}/k"), str(number), ephemeral=True)
+                self.assertEqual([(change.kind, change.text) for change in take(changes, 1)], [("set", str(number))])
+
     def test_batches_may_end_elsewhere_after_a_reconnection(self):
         answers = stream("current - 1 !", "set a 2", "set b 3"), stream("set a 2 !", "set b 3", "set c 4 !")
         self.proxy.rule = first(is_watch, *answers, HOLD)
