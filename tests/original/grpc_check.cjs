@@ -26,7 +26,7 @@ const Got = message('Got', {
 const Exists = message('Exists', { Type: [2, 'int32'], Revision: [3, 'int64'], ...stamp('LastModified', 10) });
 const Extend = message('Extend', { Key: [4, 'string'], ExpiresMs: [5, 'int32'], Durability: [6, 'int32'] });
 const Delete = message('Delete', { Key: [4, 'string'], Durability: [5, 'int32'] });
-const Item = message('Item', { Key: [1, 'string'], Value: [2, 'bytes'], Revision: [3, 'int64'], ...stamp('LastModified', 10) });
+message('Item', { Key: [1, 'string'], Value: [2, 'bytes'], Revision: [3, 'int64'], ...stamp('LastModified', 10) });
 const Bucket = message('Bucket', { PrefixKey: [4, 'string'], Durability: [5, 'int32'] });
 const Listed = message('Listed', { Type: [2, 'int32'], Items: [3, 'Item', 'repeated'] });
 const Scan = message('Scan', { PrefixKey: [1, 'string'], Durability: [2, 'int32'] });
