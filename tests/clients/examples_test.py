@@ -54,6 +54,7 @@ def start_cluster(stack, folder, port):
     run = start(stack, command, stdin=theirs, stdout=subprocess.DEVNULL, env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20", "HOME": folder})
     os.close(theirs)
     stack.callback(os.close, ours)
+    stack.callback(lambda: (os.write(ours, b"\x04"), run.wait(60)))  # Ctrl-D ends the shell and the nodes
     for number in range(3):
         wait_for("the start of the nodes", lambda: answer_of(f"http://127.0.0.1:{port + 2 * number + 1}/v1/nodes")["count"] == 3)
     nodes = {}
