@@ -33,7 +33,9 @@ export async function startProxy(address) {
     answer.on('close', () => passed.destroy());
     return passed.on('error', () => answer.destroy()).end(body);
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  // The nodes of tests have ports below 30000, and outgoing connections those from 32768 on.
+  for (let port = 30_000; !server.listening; port++)
+    await once(server.listen(port, '127.0.0.1'), 'listening').catch(error => { if (error.code !== 'EADDRINUSE') throw error; });
   server.unref();
   return Object.assign(proxy, { address: `http://127.0.0.1:${server.address().port}` });
 }
