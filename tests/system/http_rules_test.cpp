@@ -78,7 +78,8 @@ std::string undescribed_in(const json& answer, const json& schema, const json& s
   }
   const std::string type = answer.is_number_integer() ? "integer" : answer.type_name();
   if (schema.at("type") != type) return " is " + type;
-  for (const auto& [name, field] : answer.is_structured() ? answer.items() : json::object().items()) {
+  if (!answer.is_structured()) return {};
+  for (const auto& [name, field] : answer.items()) {
     if (answer.is_object() && !schema.at("properties").contains(name)) return name + " is not described";
     const auto wrong = undescribed_in(field, answer.is_array() ? schema.at("items") : schema["properties"][name], schemas);
     if (!wrong.empty()) return name + ':' + wrong;
