@@ -12,7 +12,7 @@ from http_messages import BROKEN, Json, Message, exchange
 
 NODES = 3
 PATIENCE = 60.0  # for what must happen soon, on a busy machine
-CALM = 1.5  # between a node's return and the next kill
+CALM = 2.5  # between a node's return and the next kill
 
 
 class Violation(Exception):

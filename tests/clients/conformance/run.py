@@ -177,7 +177,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--source", type=Path, default=root, help="the tree whose Python and JavaScript clients are used (this one)")
     parser.add_argument("--python", default=sys.executable, help="the program for the Python drivers (the runner's)")
     parser.add_argument("--node", default="node", help="the program for the JavaScript driver (node)")
-    parser.add_argument("--jobs", type=int, default=6, help="how many seeds run at the same time (6)")
+    parser.add_argument("--jobs", type=int, default=8, help="how many seeds run at the same time (8)")
     parser.add_argument("--keep", type=Path, help="where the files of failed seeds are kept (a new temporary folder)")
     parser.add_argument("--fail-fast", action="store_true", help="starts no more seeds after a failure")
     parser.add_argument("--verbose", action="store_true", help="also prints the seeds that pass")

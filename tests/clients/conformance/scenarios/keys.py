@@ -68,7 +68,7 @@ class Keys(Scenario):
         seed.quota.update({"writes": 15, "gets": 5, "adds": 5})
 
     async def load(self) -> None:
-        await together(*(self._work(self._seed.dice(f"keys {worker}")) for worker in range(3)))
+        await together(*(self._work(self._seed.dice(f"keys {worker}")) for worker in range(6)))
 
     async def settle(self) -> None:
         await together(record_final_counter(self._seed, self._counter), *(record_final_register(self._seed, key) for key in self.keys))
@@ -77,13 +77,13 @@ class Keys(Scenario):
         await self._use_register(client, dice, "set", key=dice.choice(self.keys), value=str(self._seed.new_value()))
 
     async def _work(self, dice: random.Random) -> None:
-        while await self._seed.keep_pace(dice, 0.1):
+        while await self._seed.keep_pace(dice, 0.15):
             client = self._clients.pick(dice)
             count = dice.choices((1, 3, 12), (16, 3, 1))[0]
             await together(*(self._call(client, random.Random(dice.random())) for _ in range(count)))
 
     async def _call(self, client: Client, dice: random.Random) -> None:
-        op = dice.choices(("set", "conditional set", "delete", "get", "add"), (7, 4, 2, 4, 3))[0]
+        op = dice.choices(("set", "conditional set", "delete", "get", "add"), (7, 4, 2, 4, 4))[0]
         key = dice.choice(self.keys)
         if op == "add":
             await self._add(client, dice)

@@ -91,7 +91,7 @@ class Transactions(Scenario):
         seed.quota["commits"] = 5
 
     async def load(self) -> None:
-        await together(*(self._work(self._seed.dice(f"transactions {worker}")) for worker in range(3)))
+        await together(*(self._work(self._seed.dice(f"transactions {worker}")) for worker in range(4)))
 
     async def settle(self) -> None:
         await record_final_lists(self._seed, self._fresh, *self.buckets)
