@@ -8,6 +8,8 @@
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const lenientUtf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
+// A value of up to so many bytes is sent as text, however long its escapes are.
+const escapedMax = 4096;
 
 /** Returns a copy, because the program may change its buffer while the call is queued. @param {Api.Value} value */
 export function toBytes(value) {
@@ -17,15 +19,30 @@ export function toBytes(value) {
   throw new TypeError(`a value is a string or bytes, not ${typeof value}; convert it with String() or JSON.stringify()`);
 }
 
+/** @param {string} name @param {Uint8Array} bytes */
+function base64FieldOf(name, bytes) {
+  let text = '';
+  for (let at = 0; at < bytes.length; at += 4096) text += String.fromCharCode(...bytes.subarray(at, at + 4096));
+  return { [`${name}_base64`]: btoa(text) };
+}
+
 /** Returns a field `name`, or `name_base64` if the bytes are not UTF-8. @param {string} name @param {Uint8Array} bytes */
-export function fieldOf(name, bytes) {
+function textFieldOf(name, bytes) {
   try {
     return { [name]: utf8.decode(bytes) };
   } catch {
-    let text = '';
-    for (let at = 0; at < bytes.length; at += 4096) text += String.fromCharCode(...bytes.subarray(at, at + 4096));
-    return { [`${name}_base64`]: btoa(text) };
+    return base64FieldOf(name, bytes);
   }
+}
+
+/**
+ * Returns a field of a request. Escapes can make a text six times as long, which would exceed a node's limit for bodies.
+ * @param {string} name @param {Uint8Array} bytes
+ */
+export function fieldOf(name, bytes) {
+  const field = textFieldOf(name, bytes);
+  const isTooLong = bytes.length > escapedMax && name in field && encoder.encode(JSON.stringify(field)).length > bytes.length * 4 / 3;
+  return isTooLong ? base64FieldOf(name, bytes) : field;
 }
 
 /** @param {Answer} object @param {string} name */
@@ -52,7 +69,7 @@ export function jsonOf(result) {
   /** @type {Record<string, unknown>} */
   const object = {};
   for (const [name, value] of Object.entries(result))
-    if (value instanceof Uint8Array) Object.assign(object, fieldOf(name, value));
+    if (value instanceof Uint8Array) Object.assign(object, textFieldOf(name, value));
     else object[name] = typeof value === 'bigint' ? String(value) : value;
   return object;
 }

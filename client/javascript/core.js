@@ -165,9 +165,9 @@ export class Core {
     for (let left = deadline - calledAt; left > needed && !signal?.aborted; left = deadline - now()) {
       const node = this.#nodes.first;
       const triedAt = now();
-      // A node that hangs must leave time for the next one.
+      // A node that hangs must leave time for the next one. Even a single address may lead to several nodes.
       const share = waits > 0 ? waits + this.timeout / 2 : Math.max(left / 2, 1000);
-      const patience = Math.min(left, patienceMax, this.#nodes.count === 1 ? left : share);
+      const patience = Math.min(left, patienceMax, share);
       let isSent = false;
       let login = null;
       try {

@@ -41,10 +41,6 @@ export class Nodes {
     return this.#all[0];
   }
 
-  get count() {
-    return this.#all.length;
-  }
-
   /** Lets the next requests go to another node. @param {Node} node */
   passOver(node) {
     node.verified = undefined;

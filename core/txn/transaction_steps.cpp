@@ -41,7 +41,9 @@ bool is_refused(const write_request& write, const operation_response& answer) {
   return !is_absent || !conditions_hold(*deletion, nullptr);
 }
 
-error committed_already() { return {errc::invalid_argument, "the transaction has committed already; begin a new one"}; }
+error committed_already() {
+  return {errc::invalid_argument, "the transaction has committed already, so this request changes nothing; do not make its changes again"};
+}
 
 bool is_other_step(request_digest first, request_digest second) {
   return are_different(first, second) && !KAHUNA_PLANTED("transaction.other_step_taken_for_retry");

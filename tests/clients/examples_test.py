@@ -6,6 +6,7 @@ nginx gets the setting that docs/http.md shows. Arguments: the folders of the so
 import json
 import os
 import pty
+import re
 import shutil
 import signal
 import subprocess
@@ -68,8 +69,8 @@ def start_cluster(stack, folder, port):
 def start_nginx(stack, folder, port, first_port):
     setting = (SOURCE / "docs/http.md").read_text().split("```nginx\n")[1].split("```")[0]
     for documented, used in ((8080, port), *((4871 + 2 * number, first_port + 1 + 2 * number) for number in range(3))):
-        assert f":{documented};" in setting
-        setting = setting.replace(f":{documented};", f":{used};")
+        setting, count = re.subn(rf":{documented}\b", f":{used}", setting)
+        assert count == 1
     paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (folder / "nginx.conf").write_text(
         f"daemon off; master_process off; pid {folder}/nginx.pid; events {{}} http {{ {paths} access_log {folder}/access.log; {setting} }}"

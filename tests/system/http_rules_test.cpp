@@ -162,6 +162,18 @@ CAF_TEST(a list can be continued in the state in which it began) {
   }
 }
 
+CAF_TEST(the writes of a committed request have the commit timestamp) {
+  const auto committed =
+      object(R"(-d '{"operations":[{"op":"set","key":"a","value":"1"},{"op":"add","key":"b","value":1}]}' h/v1/transaction)");
+  for (const auto& result : committed.at("results")) CAF_CHECK_EQUAL(result.at("modified"), committed.at("modified"));
+  CAF_CHECK_EQUAL(ask("h/v1/keys/a").field("Kahuna-Modified"), committed.at("modified"));
+}
+
+CAF_TEST(a Unix time in seconds is refused as a moment) {
+  for (const std::string target : {"keys/a?as_of=", "keys?as_of=", "watch?key=a&for=1s&from="})
+    CAF_CHECK_EQUAL(ask("'h/v1/" + target + "1798273000'").status, 400);
+}
+
 CAF_TEST(a watch has a position at its beginning and after each batch) {
   line_stream stream(nodes.http_port(1), "prefix=w/");
   const auto first = stream.next();

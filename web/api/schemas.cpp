@@ -100,7 +100,7 @@ constexpr schema_row schema_rows[] = {
     {"Locks", 3, "status count items:Lock[] more"},
     {"Change", 1,
      "status key* value* revision modified expires previous name* holders position age_ms of count code applied message"},
-    {"Operation", 1, "op key* value* ephemeral nx xx cmp* cmprev ex max bucket* after* limit page lock token"},
+    {"Operation", 1, "op key* value* ephemeral nx xx cmp* cmprev ex max bucket* after* limit page lock* token"},
     {"TransactionRequest", 0, "operations commit rollback transaction timeout locking"},
     {"Result", 1, "status key* value* revision modified expires name* bucket* count items:Key[] more continue_after*"},
     {"Transaction", 1, "status modified transaction refused results results_omitted"},

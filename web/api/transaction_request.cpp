@@ -86,10 +86,11 @@ result<transaction_order::operation> read_operation(std::string_view text, std::
   const auto op = fields.text("op");
   transaction_order::operation read;
   if (op == "require") {
-    fields.allow({"op", "lock", "token"});
-    kv::require_request require{kv::lock_key(fields.text("lock")), {}};
+    fields.allow({"op", "lock", "lock_base64", "token"});
+    const auto lock = fields.bytes("lock");
+    kv::require_request require{kv::lock_key(lock.value_or("")), {}};
     const auto token = fields.number("token");
-    if (!fields.has("lock") || !token) fields.wrong("require takes lock and token");
+    if (!lock || !token) fields.wrong("require takes lock and token");
     require.token = timestamp{static_cast<std::uint64_t>(token.value_or(0))};
     read = std::move(require);
   } else if (op == "get" || op == "exists" || op == "set" || op == "delete" || op == "extend" || op == "add") {

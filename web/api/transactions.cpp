@@ -59,6 +59,11 @@ txn::transaction_id id_for(const std::optional<request_identity>& identity, bool
 // Whether the caller may send the same request again, and get another answer.
 bool is_passing(errc code) { return code == errc::unavailable || code == errc::overloaded || is_outcome_unknown(code); }
 
+bool is_of_done_write(const json::value& result) {
+  const auto& status = result.at("status");
+  return result.contains("modified") && (status == "set" || status == "deleted" || status == "extended" || status == "added");
+}
+
 error continued_by_another() { return {errc::aborted, "another request has continued the transaction; begin it again"}; }
 
 struct transacting : std::enable_shared_from_this<transacting> {
@@ -225,6 +230,10 @@ struct transacting : std::enable_shared_from_this<transacting> {
   // The commit timestamp follows the status.
   void answer(int status, json::value object, timestamp modified) {
     if (status != 200 || modified == timestamp{}) return asking->answer(status, object);
+    // The stamps of the steps were provisional.
+    if (object.contains("results"))
+      for (auto& result : object["results"])
+        if (is_of_done_write(result)) json::put_modified(result, modified);
     json::value stamped;
     stamped["status"] = nullptr;
     json::put_modified(stamped, modified);

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import base64
+import contextlib
+import json
 import math
 import re
 from dataclasses import dataclass
@@ -18,6 +20,7 @@ Value = Union[bytes, str]
 
 TIME_LEFT_MAX = 1e9
 COMPARED_IN_QUERY_MAX = 2048
+ESCAPED_MAX = 4096  # bytes of a text that is sent as such, however long its escapes are
 
 
 def to_bytes(value: Value) -> bytes:
@@ -79,10 +82,13 @@ def flag(is_on: bool) -> str | None:
 
 
 def put_bytes(fields: Answer, name: str, value: bytes) -> None:
-    try:
-        fields[name] = value.decode()
-    except UnicodeDecodeError:
-        fields[f"{name}_base64"] = base64.b64encode(value).decode()
+    """Escapes can make a text six times as long, which would exceed a node's limit for bodies."""
+    with contextlib.suppress(UnicodeDecodeError):
+        text = value.decode()
+        if len(value) <= ESCAPED_MAX or len(json.dumps(text)) <= len(value) * 4 / 3:
+            fields[name] = text
+            return
+    fields[f"{name}_base64"] = base64.b64encode(value).decode()
 
 
 def operation(op: str, key: str, ephemeral: bool, fields: Answer | None = None, name: str = "key") -> Answer:

@@ -175,10 +175,10 @@ class Tries:
         self._nodes.pass_over(node)
 
     def _patience(self, left: float) -> float:
-        """A node that hangs must leave time for the next one."""
+        """A node that hangs must leave time for the next one. Even a single address may lead to several nodes."""
         if self._request.waits_until is not None:
             return min(left, max(self._request.waits_until - now(), 0.0) + self._core.options.timeout / 2)
-        is_last = self._request.effect is Effect.ONCE or not self._nodes.has_choice
+        is_last = self._request.effect is Effect.ONCE
         return min(left if is_last else max(left / 2, min(left, 1.0)), self._request.patience_max)
 
     def _doubt(self) -> None:

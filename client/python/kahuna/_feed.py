@@ -108,8 +108,7 @@ class Feed:
         if self.closed.is_set:
             raise Stopped
         was_drained, began = response.connection.is_idle(), now()
-        if self._core.nodes.has_choice:
-            deadline = min(deadline, self._waiting_since + self._waiting_max)
+        deadline = min(deadline, self._waiting_since + self._waiting_max)
         await response.read_more(self._heartbeat * BEATS_MISSED_MAX, deadline)
         # Lines may have waited in buffers while the program was busy, or stood still.
         self.arrived = min(now(), began + self._heartbeat) if was_drained else self._drained

@@ -78,10 +78,6 @@ class Nodes:
         self._rests_until: dict[Endpoint, float] = {}
         self._learn_at = 0.0 if options.discover else float("inf")
 
-    @property
-    def has_choice(self) -> bool:
-        return len(self._order) > 1
-
     def is_learned(self, node: Endpoint) -> bool:
         return node not in self._given
 

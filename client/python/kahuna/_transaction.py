@@ -107,7 +107,7 @@ class AsyncTransaction:
         def make() -> Answer:
             if not isinstance(held, Held):
                 raise TypeError(f"require() takes a lock that is held, not {type(held).__name__}; give what lock() has returned")
-            return {"op": "require", "lock": held.name, "token": str(held.token)}
+            return operation("require", held.name, False, {"token": str(held.token)}, name="lock")
 
         return self._call(make, lambda answer: None)
 

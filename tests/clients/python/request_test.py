@@ -79,6 +79,10 @@ class ForeignAnswers(Case):
 
 
 class Addresses(Case):
+    def test_a_single_address_is_tried_again_if_a_node_behind_it_hangs(self):
+        self.proxy.rule = first(anything, HOLD)
+        self.assertEqual(self.proxied(timeout=4).add(self.key()), 1)
+
     def test_a_path_is_kept(self):
         def unwrap(request):
             targets.append(request.target.split("?")[0])
@@ -152,6 +156,17 @@ class Arguments(Case):
             self.assertIsNotNone(entry.expires)
             self.assertTrue(db.delete(self.key(), if_value=old * 2, ephemeral=ephemeral))
             self.assertFalse(db.delete(self.key(), if_value=old * 2, ephemeral=ephemeral))
+
+    def test_escapes_do_not_make_a_value_too_large_for_a_transaction(self):
+        for value in bytes(1 << 20), "é".encode() * (1 << 19):
+            self.db.transaction(lambda t: t.set(self.key(), value))
+            self.assertTrue(self.db.delete(self.key(), if_value=value))
+
+    def test_a_lock_whose_name_is_not_utf8_is_required(self):
+        with self.db.lock(self.key("\udcff")) as held:
+            self.db.transaction(lambda t: t.require(held))
+        with self.assertRaises(kahuna.Lost):
+            self.db.transaction(lambda t: t.require(held))
 
     def test_a_value_that_is_far_too_large(self):
         async def write(value):

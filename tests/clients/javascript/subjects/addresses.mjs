@@ -114,3 +114,9 @@ export async function securedCluster(f) {
     console.log(copy.get(prefix + 'a').text, copy.isCurrent, copy.error.name);
   `, { ...how, env: { NODE_EXTRA_CA_CERTS: `${cwd}/certs/admin/ca.crt` } }), '1 false PermissionDenied');
 }
+
+export async function aSingleAddressIsTriedAgainIfANodeBehindItHangs(f) {
+  const { proxy, db } = await f.proxied();
+  proxy.once(/^PATCH/, () => {});
+  assert.equal(await db.add(f.key('a'), 1, { timeout: 4000 }), 1);
+}

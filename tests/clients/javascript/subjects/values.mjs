@@ -136,3 +136,9 @@ export function declarationsNameTheExports() {
   const declared = readFileSync(modulePath.replace(/js$/, 'd.ts'), 'utf8').matchAll(/^export (?:class|function) (\w+)/gm);
   assert.deepEqual([...declared].map(([, name]) => name).sort(), Object.keys(kahuna).sort());
 }
+
+export async function escapesDoNotMakeAValueTooLarge(f) {
+  const value = new Uint8Array(1 << 20);
+  await f.db.transaction(t => t.set(f.key('a'), value));
+  assert.ok((await f.db.delete(f.key('a'), { ifValue: value })).done);
+}
