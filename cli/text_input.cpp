@@ -56,7 +56,8 @@ void text_buffer::read_mark() {
     const bool may_be_mark = utf8_mark.starts_with(text_) || text_ == "\xff" || text_ == "\xfe";
     if (!may_be_mark) return;
     const auto next = source_.sbumpc();
-    if (traits_type::eq_int_type(next, traits_type::eof())) return;
+    has_ended_ = traits_type::eq_int_type(next, traits_type::eof());  // a terminal reports its end only once
+    if (has_ended_) return;
     text_ += traits_type::to_char_type(next);
   }
 }

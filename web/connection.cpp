@@ -15,9 +15,11 @@ namespace {
 // The first byte of a TLS handshake; no request begins with it.
 constexpr char tls_handshake = 22;
 
-// How much to ignore from a caller that continues to send after its last answer. Many callers read a refusal only when they
-// have sent the whole body, and closing earlier would reset the connection (RFC 9112, section 9.6).
-constexpr std::size_t ignored_bytes_max = 64 << 20;
+// How much to ignore from a caller that continues to send after its last answer.
+constexpr std::size_t ignored_bytes_max = 256 * 1024;
+// Many callers read a refusal only when they have sent the whole body, and closing earlier would reset the connection (RFC
+// 9112, section 9.6).
+constexpr std::size_t ignored_body_bytes_max = 64 << 20;
 
 // Longer pieces are not copied into their chunk.
 constexpr std::size_t copied_bytes_max = 16 * 1024;
@@ -167,7 +169,7 @@ void connection::receive() {
     return;
   }
   ignored_bytes_ += said->size();
-  if (ignored_bytes_ > ignored_bytes_max) close();
+  if (ignored_bytes_ > (is_body_refused_ ? ignored_body_bytes_max : ignored_bytes_max)) close();
 }
 
 bool connection::take_preface(std::string_view said) {
@@ -290,6 +292,7 @@ void connection::refuse(const refusal& why) {
   if (phase_ == phase::reading) {
     is_body_sent_ = reader_.asked().method != "HEAD";
     is_for_event_source_ = is_from_event_source(reader_.asked());
+    is_body_refused_ = reader_.asked().method == "PUT" || reader_.asked().method == "POST";
   }
   phase_ = phase::serving;
   is_kept_alive_ = false;

@@ -168,6 +168,7 @@ class connection final : private http2_carrier {
   bool is_silent_ = false;        // the caller sends nothing more
   bool is_next_waiting_ = false;  // the next request came before the answer to this one, and stays in the kernel
   bool has_ended_ = false;        // the caller was told that nothing follows
+  bool is_body_refused_ = false;  // and it may still be arriving
   std::size_t ignored_bytes_ = 0;
   std::uint32_t events_ = 0;  // awaited
 

@@ -109,7 +109,7 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"disk.sync_error_ignored", "a node goes on after a failed sync of its log", 214, fails_to_sync},
     {"watch.passes_promise", "a watch is told what comes after the writes of a transaction that is not decided", 655, has_watchers},
     {"watch.upto_ahead", "a watch is told that it has heard more than it has", 33, has_watchers},
-    {"watch.collected_off_by_one", "a watch goes on where changes were collected", 3249, collects_history},
+    {"watch.collected_off_by_one", "a watch goes on where changes were collected", 17418, collects_history},
     {"history.not_held", "history is removed while it is being read", 1639, reads_moments},
     {"mode.write_after_answer", "a partition takes writes after it has answered that it is read-only", 5, changes_modes},
     {"mode.lost_with_leader", "a new leader does not know that its partition is read-only", 5, changes_modes},

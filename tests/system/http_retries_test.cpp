@@ -69,14 +69,14 @@ CAF_TEST(a different request is never taken for a retry) {
   CAF_CHECK_EQUAL(value_of("b/b"), "absent");
   CAF_CHECK_EQUAL(ask(as(2) + "-X PUT -d 1 h/v1/keys/e?etcd").status, 200);
   CAF_CHECK_EQUAL(ask(as(2) + "-X PUT -d 2 h/v1/keys/e?etcd").status, 400);
-  CAF_CHECK_EQUAL(post(1, order_of({set_op("b/c", "1")}), numbered(3))["http"], 200);
-  CAF_CHECK_EQUAL(post(2, order_of({set_op("b/d", "1")}), numbered(3))["http"], 400);
+  CAF_CHECK_EQUAL(post(1, order_of({set_op("b/c", "1")}), numbered(3)).value("http", 0), 200);
+  CAF_CHECK_EQUAL(post(2, order_of({set_op("b/d", "1")}), numbered(3)).value("http", 0), 400);
   CAF_CHECK_EQUAL(value_of("b/d"), "absent");
 
   const auto open = post(1, step_of({}, {get_op("account/ann")}));
-  CAF_CHECK_EQUAL(post(1, step_of(open, {set_op("account/ann", "93")}))["http"], 200);
-  CAF_CHECK_EQUAL(post(2, step_of(open, {get_op("account/ben")}))["http"], 400);
-  CAF_CHECK_EQUAL(post(3, step_of(open, {set_op("account/ben", "107")}, true))["http"], 400);
+  CAF_CHECK_EQUAL(post(1, step_of(open, {set_op("account/ann", "93")})).value("http", 0), 200);
+  CAF_CHECK_EQUAL(post(2, step_of(open, {get_op("account/ben")})).value("http", 0), 400);
+  CAF_CHECK_EQUAL(post(3, step_of(open, {set_op("account/ben", "107")}, true)).value("http", 0), 400);
   CAF_CHECK_EQUAL(value_of("account/ann") + ' ' + value_of("account/ben"), "absent absent");
 
   CAF_MESSAGE("a late copy of a first try is not applied after the refusal of another copy");
@@ -136,12 +136,12 @@ CAF_TEST(each request of a longer transaction can be repeated at another node) {
   const auto next = post(1, step_of(open, {add_op("m/a")}));
   CAF_CHECK_EQUAL(post(3, step_of(open, {add_op("m/a")})), next);
   CAF_MESSAGE("a late copy of the first request does not end the transaction");
-  CAF_CHECK_EQUAL(post(3, begin, identity)["http"], 400);
+  CAF_CHECK_EQUAL(post(3, begin, identity).value("http", 0), 400);
   const auto last = step_of(next, {add_op("o/a")}, true);
   const auto committed = post(1, last, numbered(2));
   CAF_CHECK_EQUAL(committed["status"], "committed");
   CAF_CHECK_EQUAL(post(2, last, numbered(2, 2)), committed);
-  CAF_CHECK_EQUAL(post(2, {{"transaction", next["transaction"]}, {"rollback", true}})["http"], 400);
+  CAF_CHECK_EQUAL(post(2, {{"transaction", next["transaction"]}, {"rollback", true}}).value("http", 0), 400);
 
   const auto commit = step_of(post(1, step_of({}, {add_op("n/a")})), {}, true);
   const auto second = post(1, commit);
@@ -169,7 +169,7 @@ CAF_TEST(a transaction reads buckets and large values) {
   json list{{"op", "get by bucket"}, {"bucket", "big"}};
   const auto open = post(1, step_of({}, {set_op("big/0", "new"), {{"op", "delete"}, {"key", "big/2"}}, list}));
   CAF_CHECK_EQUAL(names_in(open.at("results")[2]), "big/0 big/1 big/3 end");
-  CAF_CHECK_EQUAL(post(1, step_of(open, {}, true))["http"], 200);
+  CAF_CHECK_EQUAL(post(1, step_of(open, {}, true)).value("http", 0), 200);
   auto page = list, limited = list;
   page["page"] = true;
   limited.update({{"after", "big/0"}, {"limit", 1}});
@@ -182,7 +182,7 @@ CAF_TEST(a transaction reads buckets and large values) {
   optimistic["locking"] = "optimistic";
   const auto listed = post(1, optimistic);
   ask("-X PUT -d ben h/v1/keys/seats/1");
-  CAF_CHECK_EQUAL(post(1, step_of(listed, {set_op("seats/2", "ann")}, true))["http"], 409);
+  CAF_CHECK_EQUAL(post(1, step_of(listed, {set_op("seats/2", "ann")}, true)).value("http", 0), 409);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -123,8 +123,8 @@ CAF_TEST(a cache does not keep a value whose revision has come back) {
 CAF_TEST(names can be given in the query and commands can be kept from changing anything) {
   CAF_CHECK_EQUAL(ask("-X PUT -d 1 h/v1/keys/?name=a//..").status, 200);
   CAF_CHECK_EQUAL(ask("h/v1/keys/a//%2e%2e").body, "1");
-  CAF_CHECK_EQUAL(object("h/v1/history/?name=a//..")["count"], 1);
-  CAF_CHECK_EQUAL(object("-X PUT 'h/v1/locks/?name=..&ex=1m'")["name"], "..");
+  CAF_CHECK_EQUAL(object("h/v1/history/?name=a//..").value("count", 0), 1);
+  CAF_CHECK_EQUAL(object("-X PUT 'h/v1/locks/?name=..&ex=1m'").value("name", ""), "..");
   CAF_CHECK_EQUAL(ask("h/v1/keys/a?name=b").status, 400);
   for (const std::string command :
        {"set k 1", "delete a b", "delete by prefix a/ yes", "add n 1", "lock l ex 1m", "extend k 5s",
@@ -132,12 +132,12 @@ CAF_TEST(names can be given in the query and commands can be kept from changing 
     CAF_CHECK_EQUAL(command + std::to_string(ask("-d '" + command + "' h/v1/command?read_only").status), command + "403");
   for (const std::string command : {"get k", "get a b", "count a/", "locks", "status", "cluster", "history k", "help"})
     CAF_CHECK_EQUAL(command + std::to_string(ask("-d '" + command + "' h/v1/command?read_only").status), command + "200");
-  CAF_CHECK_EQUAL(object("h/v1/keys")["count"], 1);
+  CAF_CHECK_EQUAL(object("h/v1/keys").value("count", 0), 1);
 }
 
 CAF_TEST(a cluster that is formed anew with the same options has another identity) {
   const auto identity = ask("h/v1/keys/absent").field("Kahuna-Cluster");
-  CAF_CHECK_EQUAL(object("h/v1/nodes")["cluster"], identity);
+  CAF_CHECK_EQUAL(object("h/v1/nodes").value("cluster", ""), identity);
   const auto write = "-X PUT -d 1 -H 'Kahuna-Cluster: " + identity + "' h/v1/keys/k";
   CAF_CHECK_EQUAL(ask(write).status, 200);
   nodes.kill(1);
@@ -199,7 +199,7 @@ CAF_TEST(a watch of ephemeral keys continues from its first position) {
   const auto position = line_stream(nodes.http_port(1), "prefix=e/&ephemeral").next().at("position").get<std::string>();
   ask("-X PUT -d 1 h/v1/keys/e/1?ephemeral");
   line_stream again(nodes.http_port(1), "prefix=e/&ephemeral&from=" + position);
-  CAF_CHECK_EQUAL(again.next_saying("set")["key"], "e/1");
+  CAF_CHECK_EQUAL(again.next_saying("set").value("key", ""), "e/1");
 }
 
 CAF_TEST(the description has every field of the answers and no token is a number) {
@@ -247,7 +247,7 @@ CAF_TEST(a watch says when its node has no majority and an event source is told 
   nodes.kill(3);
   CAF_CHECK_GREATER_OR_EQUAL(stream.next_saying("waiting").at("age_ms").get<int>(), 2'000);
   line_stream continued(nodes.http_port(1), "prefix=w/&heartbeat=500ms&from=" + position);
-  for (int i = 0; i < 4; ++i) CAF_CHECK_EQUAL(continued.next()["status"], "waiting");
+  for (int i = 0; i < 4; ++i) CAF_CHECK_EQUAL(continued.next().value("status", ""), "waiting");
   const auto refused = curl(nodes.http_port(1), "-H 'Accept: text/event-stream' h/v1/keys/k?timeout=100ms");
   CAF_CHECK_EQUAL(refused.status, 200);
   CAF_CHECK(refused.body.starts_with("retry: 1000\ndata: {\"status\":\"error\",\"code\":\"unavailable\""));

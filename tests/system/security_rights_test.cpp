@@ -88,6 +88,7 @@ step-delete                no     no     yes    no       no       yes   no  no
 step-extend                no     no     yes    no       no       yes   no  no
 step-get_by_bucket         no     yes    no     no       no       yes   no  no
 step-commit                yes    yes    yes    yes      yes      yes   yes yes
+step-commit-with-receipt   yes    yes    yes    yes      yes      yes   yes yes
 step-rollback              yes    yes    yes    yes      yes      yes   yes yes
 step-lock-shared           no     yes    no     no       no       yes   no  no
 step-lock-exclusive        no     no     yes    no       no       yes   no  no

@@ -7,7 +7,6 @@
 #include "core/base/units.hpp"
 #include "json/answers.hpp"
 #include "shell/moment.hpp"
-#include "web/api/tickets.hpp"
 
 namespace kahuna::web::api {
 
@@ -44,6 +43,8 @@ std::string expected(std::string_view name, std::string_view what, std::string_v
 }
 
 }  // namespace
+
+bool is_in_seconds(std::string_view moment) { return moment.size() == 10 && number_of<std::uint64_t>(moment); }
 
 int status_of(errc code) {
   switch (code) {
@@ -189,11 +190,9 @@ moment call::when(std::string_view name) {
   const auto text = asked().asks_for.find(name);
   if (!text) return {};
   if (*text == "now") return {{}, true};
-  if (const auto number = number_of<std::uint64_t>(*text); number && *number != 0) {
-    if (is_in_seconds(*number))
-      wrong(invalid(std::string(name) + ": this looks like a Unix time in seconds; give it in milliseconds"));
-    return {kv::moment_of(*number)};
-  }
+  if (is_in_seconds(*text))
+    wrong(invalid(std::string(name) + ": this looks like a Unix time in seconds; give it in milliseconds"));
+  if (const auto number = number_of<std::uint64_t>(*text); number && *number != 0) return {kv::moment_of(*number)};
   if (const auto date_ms = parse_date_ms(*text)) return {kv::moment_of(*date_ms)};
   const auto now_ms = unix_now_ms();
   if (const auto ago_ms = parse_duration_ms(*text); ago_ms && *ago_ms > 0 && static_cast<std::uint64_t>(*ago_ms) < now_ms)

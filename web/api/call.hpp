@@ -23,6 +23,9 @@
 
 namespace kahuna::web::api {
 
+// Whether a moment was given as a Unix time in seconds. As milliseconds it would be a day of 1970.
+bool is_in_seconds(std::string_view moment);
+
 int status_of(errc code);
 
 // With `status`, `code`, `applied` and `message`.

@@ -57,7 +57,7 @@ std::string text_of(const client::watch_position& position) {
 std::optional<client::watch_position> position_in(std::string_view text) {
   if (!text.starts_with('~')) {
     const auto moment = number_in<std::uint64_t>(text);
-    if (!moment || is_in_seconds(*moment)) return std::nullopt;
+    if (!moment) return std::nullopt;
     return *moment == 0 ? client::watch_position() : client::watch_position(kv::moment_of(*moment));
   }
   const auto bytes = from_base64url(text.substr(1));

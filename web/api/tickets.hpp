@@ -33,9 +33,6 @@ struct session_part {
 std::string to_ticket(const session_part& part);
 result<session_part> part_in(std::string_view ticket);
 
-// Whether a number that was given as a moment is a Unix time in seconds. As milliseconds it would be a day of 1970.
-constexpr bool is_in_seconds(std::uint64_t moment) { return moment >= 1'000'000'000 && moment < 10'000'000'000; }
-
 // Positions of watches, separated by commas. A single moment is that number; others are '~' and base64url of the moments, as
 // distances from the earliest.
 std::string to_ticket(const std::vector<client::watch_position>& positions);

@@ -318,7 +318,7 @@ void serve_watch(const call_pointer& asking) {
   const auto from = last && !last->empty() ? std::string(*last) : asking->text("from");
   std::vector<client::watch_position> after(wanted.size());
   if (!from.empty()) {
-    if (auto positions = positions_in(from, wanted.size())) {
+    if (auto positions = positions_in(from, wanted.size()); positions && !is_in_seconds(from)) {
       after = std::move(*positions);
       for (auto& one : wanted) one.with_state = false;
     } else if (const auto moment = asking->when("from"); moment.stamp != timestamp{}) {

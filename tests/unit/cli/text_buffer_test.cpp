@@ -47,6 +47,18 @@ CAF_TEST(byte order marks are not part of the text) {
   CAF_CHECK_EQUAL(text_of("\xfe\xff\0g\0\n"s), "g\n");
 }
 
+CAF_TEST(the first end of the input counts since a terminal reports it only once) {
+  struct terminal : std::streambuf {
+    int_type underflow() override {
+      ++reads;
+      return traits_type::eof();
+    }
+    int reads = 0;
+  } source;
+  CAF_CHECK_EQUAL(text_buffer(source).sgetc(), std::streambuf::traits_type::eof());
+  CAF_CHECK_EQUAL(source.reads, 1);
+}
+
 CAF_TEST(bytes that only begin like a mark are text) {
   for (const std::string bytes : {"\xef", "\xef\xbb", "\xef\xbb\xbe", "\xff", "\xffg", "\xfe\xfe\n", "e\xef\xbb\xbf"})
     CAF_CHECK_EQUAL(text_of(bytes), bytes);

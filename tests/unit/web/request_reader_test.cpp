@@ -63,7 +63,8 @@ std::vector<trial> trials() {
       {"GET /%zz HTTP/1.1\r\n\r\n", "400"},
       {"GET /%4 HTTP/1.1\r\n\r\n", "400"},
       {"GET /a#b HTTP/1.1\r\n\r\n", "400"},
-      {"GET http://other/ HTTP/1.1\r\n\r\n", "400"},
+      {"GET http://other/ HTTP/1.1\r\n\r\n", "GET /"},
+      {"GET ftp://other/ HTTP/1.1\r\n\r\n", "400"},
       {"OPTIONS * HTTP/1.1\r\n\r\n", "400"},
 
       // Heads that servers read differently.

@@ -278,7 +278,8 @@ CAF_TEST(callers are answered while hundreds of connections are stuck) {
   for (int i = 0; i < 400; ++i) {
     kept.push_back(server.connect());
     // Silent, half a head, half a body, an unread answer, an awaited one.
-    const std::string begun[] = {"", "GET / HT", "PUT / HTTP/1.1\r\nContent-Length: 9\r\n\r\nx", get("/endless"), get("/wait")};
+    const std::string begun[] = {"", "GET / HT", "PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nx",
+                                 get("/endless"), get("/wait")};
     static_cast<void>(kept.back().send(begun[i % 5]));
     if (i % 50 != 49) continue;
     CAF_CHECK(server.ask(get("/health")).starts_with("HTTP/1.1 200 "));
@@ -303,7 +304,7 @@ CAF_TEST(slow callers are disconnected after their time) {
   };
   CAF_CHECK(fixture(with_short(&web::connection_times::head_max)).ask("GET / HT").starts_with("HTTP/1.1 408 "));
   CAF_CHECK(fixture(with_short(&web::connection_times::body_max))
-                .ask("PUT / HTTP/1.1\r\nContent-Length: 9\r\n\r\nx")
+                .ask("PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nx")
                 .starts_with("HTTP/1.1 408 "));
   const fixture server(with_short(&web::connection_times::idle_max));
   auto served = server.connect();
