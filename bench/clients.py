@@ -35,7 +35,7 @@ class Loads:
     def start(self, interface: str, work: str, seconds: float) -> subprocess.Popen[str]:
         if (interface, work) == ("cpp", "transactions"):
             command = [f"{self._options.build}/bin/kahuna-bench", "-c", self._cluster.endpoints, "--workload", "transfer"]
-            command += ["--concurrency", "4", "--key-space", "1000", "--warmup", "0", "--duration", str(seconds), "--format", "json"]
+            command += ["--concurrency", "4", "--key-space", "1000", "--warmup", "0", "--duration", f"{seconds:.0f}", "--format", "json"]
         elif interface == "javascript":
             command = [self._options.node, str(HERE / "client_load.mjs"), work, self._urls, str(seconds)]
         else:
