@@ -39,6 +39,8 @@ spec:
             - name: KAHUNA_INITIAL_CLUSTER
               value: kahuna-0=kahuna-0.kahuna:4870,kahuna-1=kahuna-1.kahuna:4870,kahuna-2=kahuna-2.kahuna:4870
             - { name: KAHUNA_CERTS, value: "/certs/$(KAHUNA_NODE_ID)" }
+          # The node takes 80% of the limit as its memory budget (docs/operate/memory.md).
+          resources: { requests: { memory: 1Gi }, limits: { memory: 1Gi } }
           # So updates go on only when the next node may be stopped.
           readinessProbe: { httpGet: { path: /ready, port: 4871, scheme: HTTPS } }
           livenessProbe: { httpGet: { path: /health, port: 4871, scheme: HTTPS }, initialDelaySeconds: 60 }

@@ -92,7 +92,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }}: more than one request in a hundred fails"
-          description: "More is asked than the disks take, or partitions are without a leader"
+          description: "More is asked than the disks take or a user's limit allows, or partitions are without a leader: kahuna-cli top"
+
+      # A part refuses a large request before it is completely full, and its use changes with each answer.
+      - alert: KahunaRequestMemoryFull
+        expr: avg_over_time(kahuna_request_memory_bytes[2m]) > 0.8 * kahuna_request_memory_max_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the memory for requests ({{ $labels.part }}) of {{ $labels.instance }} stays nearly full"
+          description: "The node may refuse large requests. Find their sender with kahuna-cli top, or raise --memory"
 
       - alert: KahunaFewFilesLeft
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) kahuna_disk_hanging

@@ -204,6 +204,19 @@ tests:
       - { eval_time: 4m, expr: *firing, exp_samples: [] }
       - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaRequestsFail", severity="warning"}', value: 1 }] }
 
+  - name: "the memory for requests stays nearly full on one node, and is full for three minutes on another"
+    interval: 10s
+    input_series:
+      - { series: 'kahuna_request_memory_bytes{job="kahuna", instance="n1", part="http"}', values: '95x20 60 95x39' }
+      - { series: 'kahuna_request_memory_max_bytes{job="kahuna", instance="n1", part="http"}', values: '100x60' }
+      - { series: 'kahuna_request_memory_bytes{job="kahuna", instance="n1", part="partitions"}', values: '5x60' }
+      - { series: 'kahuna_request_memory_max_bytes{job="kahuna", instance="n1", part="partitions"}', values: '35x60' }
+      - { series: 'kahuna_request_memory_bytes{job="kahuna", instance="n2", part="http"}', values: '100x18 0x41' }
+      - { series: 'kahuna_request_memory_max_bytes{job="kahuna", instance="n2", part="http"}', values: '100x60' }
+    promql_expr_test:
+      - { eval_time: 4m50s, expr: *firing, exp_samples: [] }
+      - { eval_time: 5m10s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaRequestMemoryFull", severity="warning"}', value: 1 }] }
+
   - name: "a node runs out of files, and so does another program"
     interval: 10s
     input_series:
