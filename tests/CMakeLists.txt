@@ -87,7 +87,7 @@ file(GLOB checker_sources CONFIGURE_DEPENDS checkers/*.cpp)
 add_library(kahuna_checkers STATIC ${checker_sources})
 target_link_libraries(kahuna_checkers PUBLIC kahuna_options)
 
-foreach(folder fuzz unit scenario sim actor system clients manual)
+foreach(folder fuzz unit scenario sim actor system clients manual limits)
   add_subdirectory(${folder})
 endforeach()
 

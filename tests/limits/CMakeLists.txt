@@ -1,0 +1,17 @@
+# The limits of a node, as its callers see them (README.md).
+find_package(Python3 3.9 COMPONENTS Interpreter)
+if(NOT Python3_FOUND)
+  return()
+endif()
+
+# limits_test(NAME FILE ARGUMENT…). The tests measure how soon a node answers, so nothing else runs beside them.
+function(limits_test name file)
+  client_test(${name} long 400 2 ${CMAKE_COMMAND} -E env KAHUNA_BIN=${PROJECT_BINARY_DIR}/bin
+    ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${ARGN})
+  add_dependencies(${name} kahuna-bench)
+  set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
+endfunction()
+
+limits_test(limits_of_size table_test.py Page Size)
+limits_test(limits_of_nesting_and_rate table_test.py Nesting Rate)
+limits_test(limits_conduct conduct_test.py)

@@ -1,0 +1,238 @@
+"""A caller for each interface of a node. All of them report their answers in one form."""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import subprocess
+import time
+from dataclasses import dataclass, field
+from typing import Optional
+from urllib.parse import quote, urlencode
+
+import messages
+from messages import Call
+from nodes import Cluster, end_with_parent
+from wire import Http2, Reply, ask_http, fields_of, framed, http_request, to_json, to_protobuf
+
+
+@dataclass
+class Answer:
+    is_ok: bool
+    text: str  # the status, and the beginning of what was said
+    seconds: float  # from the end of sending
+    pause: Optional[str] = None  # that the caller is asked to make
+    fields: dict = field(default_factory=dict, repr=False)  # of a short answer in JSON
+
+
+def succeeds(answer: Answer) -> Answer:
+    assert answer.is_ok, f"the request was refused: {answer.text}"
+    return answer
+
+
+def answer_of_http(reply: Reply) -> Answer:
+    fields = json.loads(reply.body) if reply.size < 1 << 16 and reply.body.count(b"\n") <= 1 and reply.body[:1] == b"{" else {}
+    text = f"{reply.status} {reply.body[:500].decode(errors='replace')}"
+    return Answer(reply.status == 200, text, reply.seconds, reply.head.get("retry-after"), fields)
+
+
+def answer_of_grpc(reply: Reply) -> Answer:
+    text = reply.reset or f"{reply.status} {reply.head.get('grpc-message', '')}"
+    return Answer(reply.status == 0, text, reply.seconds, reply.head.get("grpc-retry-pushback-ms"))
+
+
+def basic(user: str, password: str) -> dict[str, str]:
+    return {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()}
+
+
+class Caller:
+    name = ""  # as in docs/reference/limits.md
+    is_grpc = False
+
+    def __init__(self, cluster: Cluster, user: str = "admin", secret: str = "") -> None:
+        self.cluster, self.user = cluster, user
+        self.port = cluster.nodes[0].http_port
+        self.head: dict[str, str] = {}
+        if secret and not isinstance(self, Native):
+            self.head["Authorization"] = "Bearer " + succeeds(Http(cluster).log_in(user, secret)).fields["token"]
+
+    def close(self) -> None:
+        pass
+
+
+class Native(Caller):
+    """One kahuna-cli, which reads commands as JSON."""
+
+    name = "native"
+    _shell: Optional[subprocess.Popen] = None
+
+    def lines(self, lines: list[str]) -> Answer:
+        """Returns the first refusal, or else the last answer. The lines of a batch must fit into the pipes."""
+        if self._shell is None:
+            self._shell = subprocess.Popen([*self.cluster.command("kahuna-cli", self.user), "--format", "json", "--timeout", "60s"],
+                                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=end_with_parent)
+            self.ask("whoami")
+        self._shell.stdin.write("".join(f"{line}\n" for line in lines).encode())
+        self._shell.stdin.flush()
+        began, answers = time.monotonic(), []
+        for _ in lines:
+            line = self._shell.stdout.readline()
+            fields = json.loads(line)
+            pause = re.search(r"retry after (\d+) ms", fields.get("message", ""))
+            text = f"{fields['code']}: {fields['message']}" if "code" in fields else line[:500].decode()
+            answers.append(Answer(fields["status"] != "error", text, time.monotonic() - began, pause and pause[1], fields))
+        return next((answer for answer in answers if not answer.is_ok), answers[-1])
+
+    def ask(self, *words: object) -> Answer:
+        return self.lines([json.dumps({"command": words})])
+
+    def ask_all(self, commands: list[list]) -> Answer:
+        """Sends small commands in batches, until one is refused."""
+        lines = [json.dumps({"command": words}) for words in commands]
+        step = max(1, min(200, 30_000 // len(lines[0])))
+        for at in range(0, len(lines), step):
+            if not (answer := self.lines(lines[at:at + step])).is_ok:
+                break
+        return answer
+
+    def set(self, key: str, value: bytes = b"v", expires_ms: int = 0) -> Answer:
+        return self.ask("set", key, value.decode(), *(["ex", expires_ms] if expires_ms else []))
+
+    def list(self, prefix: str, **options: object) -> Answer:
+        return self.ask("scan by prefix", prefix, *(word for option in options.items() for word in option))
+
+    def lock(self, name: str, **options: object) -> Answer:
+        return self.ask("lock", name, "ex", "10m", *(word for option in options.items() for word in option))
+
+    def log_in(self, user: str, password: str) -> Answer:
+        public = self.cluster.folder / "certs/public"
+        public.mkdir(exist_ok=True)
+        (public / "ca.crt").write_bytes((self.cluster.folder / "certs/admin/ca.crt").read_bytes())
+        began = time.monotonic()
+        done = subprocess.run([*self.cluster.command("kahuna-cli", "public"), "--user", user, "whoami"], env={"KAHUNA_PASSWORD": password},
+                              capture_output=True, text=True)
+        return Answer(done.returncode == 0, done.stderr, time.monotonic() - began)
+
+    def close(self) -> None:
+        if self._shell is not None:
+            self._shell.kill()
+            self._shell.communicate()
+
+
+class Http(Caller):
+    name = "HTTP"
+    small_request = ("GET", "/v1/keys?prefix=none", b"")
+
+    def ask(self, method: str, path: str, body: bytes = b"", **query: object) -> Answer:
+        target = f"{path}?{urlencode(query)}" if query else path
+        return answer_of_http(ask_http(self.port, http_request(method, target, body, self.head)))
+
+    def set(self, key: str, value: bytes = b"v", expires_ms: int = 0, **options: object) -> Answer:
+        return self.ask("PUT", f"/v1/keys/{quote(key)}", value, **({"ex": expires_ms} if expires_ms else {}), **options)
+
+    def list(self, prefix: str, **options: object) -> Answer:
+        return self.ask("GET", "/v1/keys", prefix=prefix, timeout="60s", **options)
+
+    def lock(self, name: str, **options: object) -> Answer:
+        return self.ask("PUT", f"/v1/locks/{quote(name)}", ex="10m", **options)
+
+    def transaction(self, operations: list[dict], **fields: object) -> Answer:
+        body = {"operations": operations, **({} if "transaction" in fields else {"timeout": "5m"}), **fields}
+        return self.ask("POST", "/v1/transaction", json.dumps(body).encode(), timeout="60s")
+
+    def log_in(self, user: str, password: str) -> Answer:
+        return self.ask("POST", "/v1/login", json.dumps({"user": user, "password": password}).encode())
+
+
+class Foreign(Caller):
+    """A caller of another product's protocol."""
+
+    small_call: Call
+
+    def encode(self, call: Call) -> bytes:
+        return to_protobuf(call.message) if self.is_grpc else to_json(call.message)
+
+    def ask(self, call: Call, body: Optional[bytes] = None, head: Optional[dict[str, str]] = None) -> Answer:
+        """`body` takes the place of the call's message."""
+        body, head = self.encode(call) if body is None else body, {**self.head, **(head or {})}
+        if not self.is_grpc:
+            return self.judge(call, ask_http(self.port, http_request("POST", call.json_path, body, head)))
+        with Http2(self.port) as connection:
+            return self.judge(call, connection.call(call.grpc_path, framed(body), {"grpc-timeout": "60S", **head}))
+
+    def judge(self, call: Call, reply: Reply) -> Answer:
+        return answer_of_grpc(reply) if self.is_grpc else answer_of_http(reply)
+
+
+class Etcd(Foreign):
+    small_call = messages.etcd_range("none")
+
+    def set(self, key: str, value: bytes = b"v") -> Answer:
+        return self.ask(messages.etcd_put(key, value))
+
+    def list(self, prefix: str) -> Answer:
+        return self.ask(messages.etcd_range(prefix, True))
+
+    def log_in(self, user: str, password: str) -> Answer:
+        return self.ask(messages.etcd_login(user, password))
+
+    def judge(self, call: Call, reply: Reply) -> Answer:
+        answer = super().judge(call, reply)
+        # A stream in JSON has the status 200 even if it ends with an error.
+        answer.is_ok = answer.is_ok and (self.is_grpc or b'{"error"' not in reply.body)
+        return answer
+
+
+def original_refusal(call: Call, reply: Reply, is_grpc: bool) -> str:
+    """The first refusal in an answer of the original's protocol, be it of the call or of an item. Empty if there is none."""
+    if not is_grpc:
+        found = re.search(rb'"type":(99|100|101)\b(?:.{0,300}?"reason":"([^"]*))?', reply.body)
+        return f"type {found[1].decode()} {(found[2] or b'').decode()}" if found else ""
+    fields = fields_of(next(reply.messages()))
+    if call.grpc_path.endswith("ManyValues"):
+        # This answer has no type of its own, so a refused call has no items.
+        types = [fields_of(item).get(1, [0])[0] for item in fields.get(2, [])] or [100]
+    else:
+        types = fields.get(1 if call.grpc_path.endswith("ByPrefix") else 2, [])
+    return next((f"type {number}" for number in types if number in (99, 100, 101)), "")
+
+
+class Original(Foreign):
+    small_call = messages.original_scan("none")
+
+    def set(self, key: str, value: bytes = b"v", expires_ms: int = 0) -> Answer:
+        return self.ask(messages.original_set(key, value, expires_ms=expires_ms))
+
+    def list(self, prefix: str) -> Answer:
+        return self.ask(messages.original_scan(prefix))
+
+    def lock(self, name: str, note: str = "owner") -> Answer:
+        return self.ask(messages.original_lock(name, note.encode()))
+
+    def log_in(self, user: str, password: str) -> Answer:
+        return self.ask(self.small_call, head=basic(user, password))
+
+    def judge(self, call: Call, reply: Reply) -> Answer:
+        answer = super().judge(call, reply)
+        refusal = answer.is_ok and original_refusal(call, reply, self.is_grpc)
+        return Answer(False, refusal, reply.seconds) if refusal else answer
+
+
+class EtcdJson(Etcd):
+    name = "etcd JSON"
+
+
+class EtcdGrpc(Etcd):
+    name, is_grpc = "etcd gRPC", True
+
+
+class OriginalRest(Original):
+    name = "original REST"
+
+
+class OriginalGrpc(Original):
+    name, is_grpc = "original gRPC", True
+
+
+CALLERS = [Native, Http, EtcdJson, EtcdGrpc, OriginalRest, OriginalGrpc]

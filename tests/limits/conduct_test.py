@@ -1,0 +1,339 @@
+"""Checks how a node treats callers that are silent, gone or do not read, how programs end, and what `top` and `buckets` show."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pty
+import re
+import select
+import shutil
+import signal
+import subprocess
+import sys
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import messages as m
+from callers import CALLERS, Etcd, EtcdGrpc, Http, Native, Original, answer_of_grpc, succeeds
+from nodes import MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, program, wait_for
+from wire import Http2, ask_http, connect, framed, http_request, to_protobuf
+
+OPTIONS = ["--partitions", "2"]
+RANGE, WATCH = m.etcd_range("k"), m.etcd_watch("k")
+# A terminal would clear its screen and overwrite the line.
+FORGED = "\x1b[2J\rforged"
+NAMESPACES = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+needs_namespaces = unittest.skipUnless(
+    shutil.which("unshare") and subprocess.run([*NAMESPACES, "--net", "--pid", "--fork", "true"], capture_output=True).returncode == 0,
+    "namespaces cannot be made")
+
+
+def open_watch(connection: Http2) -> int:
+    stream = connection.begin(WATCH.grpc_path)
+    connection.send(stream, framed(to_protobuf(WATCH.message)), is_last=False)
+    while not connection.replies[stream].body:
+        assert not connection.replies[stream].is_over, connection.replies[stream]
+        connection.receive()
+    return stream
+
+
+class Terminal:
+    """A program whose standard streams are a pseudo-terminal."""
+
+    def __init__(self, command: list[str]) -> None:
+        self.shown = b""
+        self._process, self._device = pty.fork()
+        if self._process == 0:
+            end_with_parent()
+            os.execve(command[0], command, {"TERM": "xterm", "NO_COLOR": "1", "KAHUNA_PAGER": "", "KAHUNA_HISTORY": ""})
+
+    def read(self) -> bool:
+        """Returns False when the program has ended."""
+        assert select.select([self._device], [], [], PATIENCE_SECONDS)[0], f"nothing was printed after {self.shown!r}"
+        try:
+            more = os.read(self._device, 1 << 16)
+        except OSError:
+            return False
+        self.shown += more
+        return bool(more)
+
+    def type(self, keys: bytes) -> None:
+        os.write(self._device, keys)
+
+    def wait(self) -> int:
+        wait_for("the end of the program", lambda: not self.read())
+        os.close(self._device)
+        return os.waitstatus_to_exitcode(os.waitpid(self._process, 0)[1])
+
+
+class WithNodes(unittest.TestCase):
+    def start(self, options: list[str] = OPTIONS, **further: object) -> Cluster:
+        cluster = Cluster(1, options, **further)
+        self.addCleanup(cluster.end)
+        return cluster
+
+
+class Connections(WithNodes):
+    def test_stopping_node_sends_goaway(self) -> None:
+        node = self.start().nodes[0]
+        with Http2(node.http_port) as idle, Http2(node.http_port) as watching:
+            succeeds(answer_of_grpc(idle.call(RANGE.grpc_path, framed(to_protobuf(RANGE.message)))))
+            open_watch(watching)
+            node.process.terminate()
+            for connection in (idle, watching):
+                while not connection.is_closed:
+                    connection.receive()
+                self.assertEqual(connection.goaway, (1, "NO_ERROR"))
+        self.assertEqual(node.process.wait(PATIENCE_SECONDS), 0)
+
+    def test_probes_are_answered_while_silent_calls_fill_the_port(self) -> None:
+        node = self.start(open_files=512).nodes[0]  # which allows 64 connections
+        with contextlib.ExitStack() as connections:
+            for _ in range(100):
+                with contextlib.suppress(ConnectionError):
+                    connection = connections.enter_context(Http2(node.http_port))
+                    connection.begin(RANGE.grpc_path)
+                    connection.receive()
+            for path in ("/health", "/ready", "/metrics"):
+                self.assertEqual(ask_http(node.http_port, http_request("GET", path)).status, 200, path)
+
+    def test_quiet_watch_has_keepalive(self) -> None:
+        port = self.start().nodes[0].http_port
+        with Http2(port) as connection:
+            open_watch(connection)
+            ends = f"0100007F:{port:04X} 0100007F:{connection.socket.getsockname()[1]:04X}"
+
+            def keepalive_timers() -> list[str]:
+                timers = (line.split()[5] for line in Path("/proc/net/tcp").read_text().splitlines() if ends in line)
+                return [timer[3:] for timer in timers if timer.startswith("02:")]
+
+            ticks = int(wait_for("a keepalive timer", keepalive_timers, 10)[0], 16)
+        self.assertLess(ticks / os.sysconf("SC_CLK_TCK"), 30)
+
+    def test_silent_callers_lose_their_places(self) -> None:
+        port = self.start().nodes[0].http_port
+        message = framed(to_protobuf(RANGE.message))
+
+        def by_grpc(sent: bytes) -> str:
+            with Http2(port) as connection:
+                stream = connection.begin(RANGE.grpc_path)
+                connection.send(stream, sent, is_last=False)
+                return answer_of_grpc(connection.finish(stream)).text
+
+        def by_http(sent: bytes) -> str:
+            with connect(port) as connection:
+                connection.sendall(sent)
+                return b"".join(iter(lambda: connection.recv(4096), b"")).decode()
+
+        def timed(ask, sent: bytes) -> tuple[str, float]:
+            began = time.monotonic()
+            return ask(sent), time.monotonic() - began
+
+        request = http_request("POST", RANGE.json_path, b'{"key":"aw=="}')
+        cases = {"no message": (by_grpc, b"", "^4 .*30 s", 30), "half a message": (by_grpc, message[:-1], "^4 .*30 s", 30),
+                 "half a head": (by_http, request[:20], "^$|^HTTP/1.1 408", 5), "half a body": (by_http, request[:-1], "^HTTP/1.1 408", 30)}
+        with ThreadPoolExecutor(len(cases)) as pool:
+            outcomes = {name: pool.submit(timed, ask, sent) for name, (ask, sent, _, _) in cases.items()}
+        for name, (_, _, expected, limit) in cases.items():
+            said, seconds = outcomes[name].result()
+            self.assertRegex(said, expected, name)
+            self.assertTrue(limit - 1 < seconds < limit + 10, f"{name}: {seconds:.1f} s")
+
+    def test_unread_answers_are_bounded_and_dropped(self) -> None:
+        cluster = self.start()
+        node, caller = cluster.nodes[0], EtcdGrpc(cluster)
+        succeeds(caller.set("k", b"x" * MIB))
+        with Http2(node.http_port, window=0) as connection:
+            # Together the answers would exceed the cap.
+            for _ in range(700):
+                connection.send(connection.begin(RANGE.grpc_path), framed(to_protobuf(RANGE.message)))
+            succeeds(caller.set("small"))
+            outcomes = {answer_of_grpc(connection.finish(stream)).text for stream in connection.replies}
+            self.assertEqual(outcomes, {"RST_STREAM CANCEL", "8 etcdserver: too many requests"})
+            wait_for("the memory to be given back", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') < MIB, 10)
+        succeeds(caller.ask(RANGE))
+        self.assertEqual(cluster.faults(), [])
+
+    def test_closing_gives_memory_back_at_once(self) -> None:
+        cluster = self.start()
+        node = cluster.nodes[0]
+        succeeds(EtcdGrpc(cluster).set("k", b"x" * MIB))
+        with Http2(node.http_port, window=0) as connection:
+            for _ in range(8):
+                connection.send(connection.begin(RANGE.grpc_path), framed(to_protobuf(RANGE.message)))
+            wait_for("the answers", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') >= 8 * MIB, 8)
+        wait_for("the memory to be given back", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') < MIB, 5)
+
+    @needs_namespaces
+    def test_tls_port_names_its_authority(self) -> None:
+        # The port speaks no TLS on a loopback address, so the node listens on all addresses of a namespace that has no others.
+        shown = subprocess.run([*NAMESPACES, "--net", sys.executable, "-B", __file__, "--show-handshake"], stdout=subprocess.PIPE,
+                               text=True, check=True, preexec_fn=end_with_parent).stdout
+        self.assertRegex(shown, r"Acceptable client certificate CA names\n.*CN ?=")
+
+
+def show_handshake() -> None:
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    with Cluster(0) as place:
+        place.make_certificate("node", "n1=127.0.0.1")
+        port, http_port = free_ports(2)
+        node = subprocess.Popen([program("kahuna-node"), "--listen", f"127.0.0.1:{port}", "--http", f"0.0.0.0:{http_port}", *OPTIONS,
+                                 "--certs", "certs/n1"], cwd=place.folder, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
+
+        def handshake() -> str:
+            shown = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.1:{http_port}"], input="", capture_output=True, text=True)
+            return shown.stdout if "Server certificate" in shown.stdout else ""
+
+        try:
+            print(wait_for("a handshake", handshake))
+        finally:
+            node.kill()
+            node.wait()
+
+
+class Logs(WithNodes):
+    def check_log(self, options: list[str], name: str) -> None:
+        cluster = self.start([*OPTIONS, "--audit-writes", *options])
+        log = cluster.folder / name
+        succeeds(Http(cluster).set(f"k{FORGED}\x7f\u009b"))
+        wait_for("the key in the log", lambda: log.exists() and b"forged" in log.read_bytes())
+        self.assertNotRegex(log.read_bytes(), rb"[\x00-\x09\x0b-\x1f\x7f]|\xc2[\x80-\x9f]")
+
+    def test_text_log_escapes_control_characters(self) -> None:
+        self.check_log([], "n1.log")
+
+    def test_json_log_escapes_control_characters(self) -> None:
+        self.check_log(["--log-format", "json"], "n1.log")
+
+    def test_audit_log_escapes_control_characters(self) -> None:
+        self.check_log(["--audit-log", "audit.log"], "audit.log")
+
+
+@needs_namespaces
+class FirstProcess(WithNodes):
+    """The kernel ignores a signal to process 1 unless the process handles it."""
+
+    def check_end(self, command: list[str], is_running, folder: Path) -> None:
+        outside = subprocess.Popen([*NAMESPACES, "--pid", "--fork", "--kill-child", *command], cwd=folder, stdin=subprocess.PIPE,
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
+        with outside:
+            try:
+                wait_for("the program to work", is_running)
+                self.assertIsNone(outside.poll())
+                children = subprocess.run(["ps", "-o", "pid=", "--ppid", str(outside.pid)], capture_output=True, check=True).stdout
+                os.kill(int(children), signal.SIGTERM)
+                outside.wait(10)  # as long as `docker stop` waits
+            finally:
+                outside.kill()
+
+    def test_node(self) -> None:
+        port, http_port = free_ports(2)
+
+        def is_ready() -> bool:
+            with contextlib.suppress(OSError):
+                return ask_http(http_port, http_request("GET", "/ready")).status == 200
+            return False
+
+        with Cluster(0) as place:
+            self.check_end([program("kahuna-node"), "--listen", f"127.0.0.1:{port}", "--http", f"127.0.0.1:{http_port}", *OPTIONS],
+                           is_ready, place.folder)
+
+    def check_client(self, name: str, *words: str) -> None:
+        cluster = self.start()
+        self.check_end([*cluster.command(name), *words], lambda: cluster.ask("count")["count"], cluster.folder)
+
+    def test_shell_that_watches(self) -> None:
+        self.check_client("kahuna-cli", "-e", "set begun yes", "-e", "watch k")
+
+    def test_shell_that_runs_a_command(self) -> None:
+        cluster = self.start()
+        self.check_end([*cluster.command("kahuna-cli"), "lock", "job", "--", "sh", "-c", ": >begun; exec sleep 60"],
+                       (cluster.folder / "begun").exists, cluster.folder)
+
+    def test_bench(self) -> None:
+        self.check_client("kahuna-bench", "--workload", "set", "--concurrency", "1", "--rate", "10", "--duration", "100")
+
+
+class Top(WithNodes):
+    def test_names_user_address_and_bucket_of_each_interface(self) -> None:
+        cluster = self.start(is_secured=True)
+        writes, size = 20, 1000
+        for kind in CALLERS:
+            name = kind.name.lower().replace(" ", "-")
+            with self.subTest(kind.name), contextlib.closing(kind(cluster, name, cluster.add_user(name))) as caller:
+                interface = "native" if kind is Native else "etcd" if isinstance(caller, Etcd) else (
+                    "original" if isinstance(caller, Original) else "api")
+                wanted = {"users": {"user": name}, "addresses": {"address": "127.0.0.1", "interface": interface},
+                          "buckets": {"bucket": f"of-{name}", **({"space": "etcd"} if interface == "etcd" else {})}}
+                for number in range(writes):
+                    succeeds(caller.set(f"of-{name}/{number}", b"x" * size))
+                top = cluster.ask("top", "limit", "50")
+                self.assertEqual((top["nodes"], top["missing"]), (["n1"], []))
+                for table, fields in wanted.items():
+                    rows = [row for row in top[table] if fields.items() <= row.items()]
+                    self.assertEqual(len(rows), 1, f"{fields} in {top[table]}")
+                    self.assertGreaterEqual(rows[0]["requests"], writes)
+                    self.assertGreaterEqual(rows[0]["bytes"], writes * size)
+        for slow in top["slowest"]:
+            self.assertAlmostEqual(sum(phase["took_ms"] for phase in slow["phases"]), slow["took_ms"], delta=0.01)
+        self.assertTrue(top["slowest"])
+        self.assertEqual(len(cluster.ask("top", "limit", "2")["users"]), 2)
+
+    def test_needs_the_right_operate(self) -> None:
+        cluster = self.start(is_secured=True)
+        secret = cluster.add_user("ann")
+        cluster.run("grant", "observe", "to", "ann")
+
+        def ask_both() -> list:
+            with contextlib.closing(Native(cluster, "ann")) as shell:
+                return [shell.ask("top"), Http(cluster, "ann", secret).ask("POST", "/v1/command", b"top")]
+
+        for answer in ask_both():
+            self.assertIn("permission_denied", answer.text)
+            self.assertIn("operate", answer.text)
+        cluster.run("grant", "operate", "to", "ann")
+        for answer in ask_both():
+            self.assertIn("users", succeeds(answer).fields)
+
+    def test_escapes_names(self) -> None:
+        cluster = self.start()
+        succeeds(Http(cluster).set(f"{FORGED}/k"))
+        self.assertIn(FORGED, [row["bucket"] for row in cluster.ask("top")["buckets"]])
+        terminal = Terminal([*cluster.command("kahuna-cli"), "top", "once"])
+        self.assertEqual(terminal.wait(), 0)
+        self.assertIn(b"forged", terminal.shown)
+        self.assertNotRegex(terminal.shown, rb"\x1b\[2J|\r[^\n]")
+
+    def test_refreshes_at_a_terminal_until_ctrl_c(self) -> None:
+        cluster = self.start()
+        terminal = Terminal([*cluster.command("kahuna-cli"), "top"])
+        wait_for("the first screen", lambda: terminal.read() and b"the last minute" in terminal.shown, 30)
+        succeeds(Http(cluster).set("newcomer/k"))
+        wait_for("a screen with the new bucket", lambda: terminal.read() and b"newcomer" in terminal.shown, 30)
+        self.assertGreaterEqual(terminal.shown.count(b"\x1b[H\x1b[2J"), 2)
+        terminal.type(b"\x03")
+        self.assertIn(terminal.wait(), (0, 128 + signal.SIGINT, -signal.SIGINT))
+
+
+class Buckets(WithNodes):
+    def test_shows_bytes(self) -> None:
+        cluster = self.start()
+        sizes = {"large/a": 3000, "large/b": 2120, "small/a": 10, "loose": 500}
+        for key, size in sizes.items():
+            succeeds(Http(cluster).set(key, b"x" * size))
+        answer = cluster.ask("buckets")
+        shown = {row["bucket"]: row["bytes"] for row in answer["items"]}
+        self.assertEqual({**shown, "loose": answer["bytes_in_none"]},
+                         {name: sum(len(key) + size for key, size in sizes.items() if key.startswith(name))
+                          for name in ("large", "small", "loose")})
+        self.assertEqual(cluster.run("buckets"), "large 2\nsmall 1\n")
+        terminal = Terminal([*cluster.command("kahuna-cli"), "buckets"])
+        self.assertEqual(terminal.wait(), 0)
+        self.assertTrue(re.search(rb"large +2 +5(\.0)? ?KiB", terminal.shown), terminal.shown)
+
+
+if __name__ == "__main__":
+    show_handshake() if sys.argv[1:] == ["--show-handshake"] else unittest.main()

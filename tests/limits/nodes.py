@@ -1,0 +1,194 @@
+"""Nodes on the loopback address under a cap on memory. KAHUNA_BIN names the folder of the programs."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import resource
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.request
+from pathlib import Path
+from typing import Callable, Optional, Sequence
+
+SOURCE = Path(__file__).resolve().parents[2]
+sys.path.append(str(SOURCE / "tests/clients"))
+
+from cluster import end_with_parent, free_ports  # noqa: E402
+
+KIB, MIB = 1 << 10, 1 << 20
+# Only a failing test waits this long.
+PATIENCE_SECONDS = 90
+
+
+def program(name: str) -> str:
+    return os.path.abspath(os.path.join(os.environ.get("KAHUNA_BIN", SOURCE / "build/dev/bin"), name))
+
+
+def wait_for(what: str, look: Callable[[], object], seconds: float = PATIENCE_SECONDS):
+    """Returns the first true result of `look`."""
+    deadline = time.monotonic() + seconds
+    while not (found := look()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f"waited {seconds} s for {what}")
+        time.sleep(0.1)
+    return found
+
+
+def make_memory_group(name: str, cap: int) -> Optional[Path]:
+    """Makes a control group below that of this process. Returns None if that is not possible, or KAHUNA_TEST_CAP is `watchdog`."""
+    if os.environ.get("KAHUNA_TEST_CAP") == "watchdog":
+        return None
+    for line in Path("/proc/self/cgroup").read_text().splitlines():
+        _, controllers, own = line.split(":", 2)
+        if controllers and "memory" not in controllers.split(","):
+            continue
+        group = Path(f"/sys/fs/cgroup/{controllers}{own}/{name}")
+        try:
+            if not (group.parent / "cgroup.procs").exists():
+                continue
+            group.mkdir()
+            (group / ("memory.limit_in_bytes" if controllers else "memory.max")).write_text(str(cap))
+            return group
+        except OSError:
+            with contextlib.suppress(OSError):
+                group.rmdir()
+    return None
+
+
+class Node:
+    """A process that is killed when it exceeds its cap, by the kernel if it has a control group, and otherwise by a watchdog."""
+
+    def __init__(self, name: str, port: int, http_port: int, folder: Path, command: list[str], cap: int, open_files: int) -> None:
+        self.name, self.port, self.http_port, self.cap = name, port, http_port, cap
+        self.log = folder / f"{name}.log"
+        self.peak = 0  # resident bytes
+        self.group = make_memory_group(f"{folder.name}-{name}", cap)
+
+        def prepare() -> None:
+            end_with_parent()
+            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+            if open_files:
+                resource.setrlimit(resource.RLIMIT_NOFILE, (open_files, open_files))
+            if self.group:
+                (self.group / "cgroup.procs").write_text(str(os.getpid()))
+
+        with open(self.log, "wb") as log:
+            # A large disk would count as nearly full with 20 GiB free.
+            self.process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log, preexec_fn=prepare,
+                                            env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20"})
+        threading.Thread(target=self._watch, daemon=True).start()
+
+    def _watch(self) -> None:
+        while self.process.returncode is None:
+            self._note_peak()
+            if self.peak > self.cap and not self.group:
+                self.process.kill()
+            time.sleep(0.1)
+
+    def _note_peak(self) -> None:
+        with contextlib.suppress(OSError):
+            if found := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{self.process.pid}/status").read_text()):
+                self.peak = max(self.peak, int(found[1]) * KIB)
+
+    def fault(self) -> Optional[str]:
+        """Says what is wrong, if the node has exceeded its cap or has ended."""
+        self._note_peak()
+        if self.peak > self.cap:
+            return f"{self.name} had {self.peak // MIB} MiB, which exceeds its cap of {self.cap // MIB} MiB"
+        if self.process.poll() is not None:
+            return f"{self.name} has ended with status {self.process.returncode}: {self.log.read_text(errors='replace')[-1000:]}"
+        return None
+
+    def page(self, path: str) -> str:
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.http_port}{path}", timeout=PATIENCE_SECONDS) as answer:
+            return answer.read().decode()
+
+    def metric(self, name: str) -> float:
+        """The sum of the series whose names begin with `name`."""
+        return sum(float(line.split()[-1]) for line in self.page("/metrics").splitlines() if line.startswith(name))
+
+    def is_ready(self) -> bool:
+        assert not self.fault(), self.fault()
+        try:
+            self.page("/ready")
+        except OSError:
+            return False
+        return True
+
+    def end(self) -> None:
+        self.process.kill()
+        self.process.wait()
+        if self.group:
+            self.group.rmdir()
+
+
+class Cluster:
+    def __init__(self, count: int = 1, options: Sequence[str] = (), *, memory: int = 512 * MIB, is_secured: bool = False,
+                 open_files: int = 0) -> None:
+        """Each node has `memory` as its budget, and a quarter more as its cap."""
+        self.folder = Path(tempfile.mkdtemp(prefix="kahuna-limits-"))
+        self.is_secured = is_secured
+        self.nodes: list[Node] = []
+        ports = {f"n{number + 1}": free_ports(2) for number in range(count)}
+        members = ",".join(f"{name}=127.0.0.1:{port}" for name, (port, _) in ports.items())
+        try:
+            if is_secured:
+                for name in ports:
+                    self.make_certificate("node", f"{name}=127.0.0.1")
+                self.make_certificate("user", "admin")
+            for name, (port, http_port) in ports.items():
+                command = [program("kahuna-node"), "--node-id", name, "--data-dir", name, "--initial-cluster", members,
+                           "--listen", f"127.0.0.1:{port}", "--http", f"127.0.0.1:{http_port}", "--memory", f"{memory // MIB}MiB",
+                           *(["--certs", f"certs/{name}"] if is_secured else []), *options]
+                self.nodes.append(Node(name, port, http_port, self.folder, command, memory // 4 * 5, open_files))
+            for node in self.nodes:
+                wait_for(f"{node.name} to be ready", node.is_ready)
+        except BaseException:
+            self.end()
+            raise
+
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.end()
+
+    def make_certificate(self, *words: str) -> None:
+        subprocess.run([program("kahuna-cli"), "certs", *words], cwd=self.folder, capture_output=True, check=True)
+
+    def command(self, name: str, user: str = "admin") -> list[str]:
+        """The beginning of a command line with which a program connects as this user."""
+        certificates = ["--certs", str(self.folder / "certs" / user)] if self.is_secured else []
+        return [program(name), "-c", ",".join(f"127.0.0.1:{node.port}" for node in self.nodes), *certificates]
+
+    def run(self, *words: str, user: str = "admin") -> str:
+        """Runs a command of the shell, which must succeed, and returns its output."""
+        done = subprocess.run([*self.command("kahuna-cli", user), "--timeout", "30s", *words], capture_output=True, text=True,
+                              stdin=subprocess.DEVNULL, timeout=PATIENCE_SECONDS)
+        assert done.returncode == 0, f"{' '.join(words)}: {done.stdout}{done.stderr}"
+        return done.stdout
+
+    def ask(self, *words: str, user: str = "admin") -> dict:
+        return json.loads(self.run("--format", "json", *words, user=user))
+
+    def add_user(self, name: str) -> str:
+        """Adds a user with a certificate, who may use all keys and locks. Returns the user's secret."""
+        secret = self.run("user", "add", name, "with", "secret").strip()
+        self.run("-e", f'grant read, write on all keys to {name}')
+        self.make_certificate("user", name)
+        return secret
+
+    def faults(self) -> list[str]:
+        return [fault for node in self.nodes if (fault := node.fault())]
+
+    def end(self) -> None:
+        for node in self.nodes:
+            node.end()
+        shutil.rmtree(self.folder, ignore_errors=True)
