@@ -68,9 +68,10 @@ kahuna_library(shell DIRECTORY cli/shell SUBFOLDERS language output DEPENDS clie
 
 kahuna_library(web DIRECTORY web DEPENDS connection json LINK CAF::io boost_beast nghttp2 PRECOMPILE_CAF)
 include(${kahuna_cmake}/console.cmake)
-kahuna_library(web_api DIRECTORY web/api DEPENDS web shell LINK CAF::io OpenSSL::SSL nlohmann_json PRECOMPILE_CAF)
-kahuna_library(web_etcd DIRECTORY web/etcd DEPENDS web_api core_etcd LINK CAF::io nlohmann_json PRECOMPILE_CAF)
-kahuna_library(web_original DIRECTORY web/original DEPENDS web_etcd PRECOMPILE_CAF)
+kahuna_library(web_common DIRECTORY web/common DEPENDS web shell LINK OpenSSL::SSL nlohmann_json)
+kahuna_library(web_api DIRECTORY web/api DEPENDS web_common LINK CAF::io OpenSSL::SSL nlohmann_json PRECOMPILE_CAF)
+kahuna_library(web_etcd DIRECTORY web/etcd DEPENDS web_common core_etcd LINK CAF::io nlohmann_json PRECOMPILE_CAF)
+kahuna_library(web_original DIRECTORY web/original DEPENDS web_common PRECOMPILE_CAF)
 
 kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json web web_api web_etcd web_original
   LINK CAF::io nlohmann_json prometheus spdlog PRECOMPILE_CAF)

@@ -52,6 +52,9 @@ struct client_operations {
   std::uint32_t passed_on = 0;              // how often, since the partition has changed its log
 };
 
+// A partition's note to itself: the pause of the requests that take long is over.
+struct backlog_due {};
+
 // gateway → partition: these requesters are gone, or may not hear the answer any more. What waits there for a change or a lock on
 // their behalf is dropped.
 struct requesters_gone {
@@ -458,6 +461,7 @@ using gateway_handle = caf::typed_actor<
 
 using partition_handle = caf::typed_actor<
     caf::reacts_to<client_operations>,  // evaluates them, if it leads; every one is answered to the gateway
+    caf::reacts_to<backlog_due>,        // those that take long have waited
     caf::reacts_to<requesters_gone>,    // but for those that waited for them
     caf::reacts_to<raft_events>,        // applies what is committed, follows changes of leadership
     caf::reacts_to<reads_judged>,       // answers them, or asks its raft_peer
@@ -655,6 +659,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::everything_compacted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::make_room)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::room_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::client_operations)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::backlog_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::requesters_gone)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::joint_commit_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::move_step)

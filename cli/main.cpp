@@ -17,6 +17,7 @@
 
 #include "cli/argument_completion.hpp"
 #include "cli/certificate_commands.hpp"
+#include "client/internal/first_process.hpp"
 #include "messages/security/foreign_protocol.hpp"
 #include "cli/shell/output/cluster_report.hpp"
 #include "cli/shell/language/command_help.hpp"
@@ -256,6 +257,7 @@ int run_interactive(client::client& connection, cli::shell_events& events, const
 }  // namespace
 
 int main(int argc, char** argv) {
+  kahuna::client::end_by_signals_as_first_process();
   std::ios::sync_with_stdio(false);  // else standard input is read byte by byte
   // For bash: no option that people give.
   if (argc > 1 && std::string_view(argv[1]) == "--complete") {

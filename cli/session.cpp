@@ -100,9 +100,10 @@ void session::run_request(const request& asked, std::size_t number) {
   if (!refused) refused = refuse_deletion(asked);
   const auto* order = std::get_if<access_order>(&asked);
   if (!refused && is_watch(asked)) remark_before_watch(asked);
+  const bool is_shown_again = watch_ && style_.is_for_terminal && style_.format == output_format::console && is_refreshed(asked);
   auto given = refused ? to_answer(asked, std::move(*refused), std::chrono::steady_clock::now())
                      : order != nullptr && order->login != new_login::none ? run_with_login(*order)
-                     : is_watch(asked) ? watch_(asked, [this](const std::vector<answer>& lines) { return print_lines(lines); })
+                     : is_watch(asked) || is_shown_again ? watch_(asked, [this](const std::vector<answer>& lines) { return print_lines(lines); })
                                        : run_(asked);
   if (const auto* watched = std::get_if<watched_answer>(&given.what); watched != nullptr && watched->is_output_closed) {
     has_ended_ = true;  // and that is no failure: `watch k | head -1`
@@ -287,7 +288,8 @@ bool session::print_lines(const std::vector<answer>& lines) {
 
 void session::write(const answer& a, const json::value& id) {
   const auto text = format_answer(a, style_, id);
-  if (a.is_error() || !page_ || !page_(text)) (a.is_error() ? error_output_ : output_) << text;
+  const auto* top = std::get_if<top_answer>(&a.what);
+  if (a.is_error() || (top != nullptr && top->is_redrawn) || !page_ || !page_(text)) (a.is_error() ? error_output_ : output_) << text;
 }
 
 void session::remark_access(const answer& a) {

@@ -60,6 +60,10 @@ result<access_report> enable_user(client& kahuna, const std::string& name) {
   return kahuna.change_access(access::set_disabled{name, false});
 }
 
+result<access_report> limit_user(client& kahuna, const std::string& name, const access::rate_limits& limits) {
+  return kahuna.change_access(access::set_limits{name, limits});
+}
+
 result<access_report> revoke_certificates(client& kahuna, const std::string& name) {
   return kahuna.change_access(access::revoke_certificates{name});
 }

@@ -55,6 +55,9 @@ result<access_report> drop_password(client& kahuna, const std::string& name);
 result<access_report> disable_user(client& kahuna, const std::string& name);
 result<access_report> enable_user(client& kahuna, const std::string& name);
 
+// Replaces the user's rate limits, which each node enforces for itself. Requests beyond them get `overloaded`.
+result<access_report> limit_user(client& kahuna, const std::string& name, const access::rate_limits& limits);
+
 // Makes all certificates issued to the user until now invalid. A password or secret stays valid (`login` in the report).
 result<access_report> revoke_certificates(client& kahuna, const std::string& name);
 

@@ -28,6 +28,7 @@
 #include "core/access/access_command.hpp"
 #include "core/base/errc.hpp"
 #include "core/api/operation.hpp"
+#include "core/base/memory_claim.hpp"
 #include "core/routing/membership_command.hpp"
 #include "messages/access_messages.hpp"
 
@@ -61,6 +62,9 @@ struct client_options {
   caf::actor_system* system = nullptr;
   // Of a member's program, which shows the node's certificate: the user for whom it asks, by whose rights it is judged.
   std::optional<messages::act_for> act_for{};
+  // Of a program that passes on the requests of others, as a node's http port does: lists and watches count the pages that they hold
+  // against this budget, and get `overloaded` beyond it. Nodes leave it to that program to report the addresses of its callers.
+  std::shared_ptr<memory_budget> relay_budget{};
 };
 
 struct access_report;
@@ -141,6 +145,8 @@ class client {
   void submit_locks(const lock_query& query, std::function<void(result<lock_list>)> done);
   result<std::vector<listed_session>> sessions(const std::string& prefix = {});
   void submit_sessions(const std::string& prefix, std::function<void(result<std::vector<listed_session>>)> done);
+  void submit_sessions(const std::string& prefix, std::shared_ptr<result_meter> meter,
+                       std::function<void(result<std::vector<listed_session>>)> done);
 
   // Any single-key operation without waiting: `done` runs once, on a thread of the client's, and must not block.
   void submit(kv::operation op, std::function<void(kv::operation_response)> done);
@@ -178,6 +184,11 @@ class client {
   // Errors: unavailable (no node answered).
   result<cluster_overview> inspect_cluster(std::optional<std::uint32_t> described = std::nullopt);
   void submit_inspection(std::optional<std::uint32_t> described, std::function<void(result<cluster_overview>)> done);
+
+  // The same with the `load` of each member: who has caused it in the last minute, and the slowest requests. kv::join_reports() adds them up.
+  // It needs the right `operate`.
+  result<cluster_overview> inspect_load();
+  void submit_load_inspection(std::function<void(result<cluster_overview>)> done);
 
   // Has the node of that name lead a partition, and waits until it does, within the timeout. Errors: invalid_argument (no such
   // partition, node, or replica there), unavailable (that node does not answer), timeout (another one leads, or nobody).

@@ -435,7 +435,7 @@ void submit_list(self_pointer self, list_query query, std::chrono::milliseconds 
 
 void submit_inquiry(self_pointer self, cluster_submission& asked) {
   auto& state = self->state;
-  messages::cluster_request question{state.next_token++, std::nullopt};
+  messages::cluster_request question{state.next_token++, std::nullopt, asked.with_load};
   if (asked.described) question.described = partition_id{*asked.described};
   client_state::inquiry inquiry{cluster_inquiry(question, now_of(self) + asked.patience), std::move(asked.done)};
   for (node_slot slot = 0; slot < state.connections.size(); ++slot) ask_where_it_stands(self, slot, inquiry.progress);
@@ -515,6 +515,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
         options.certs, state.login != nullptr ? security::own_certificate::unused : security::own_certificate::if_there);
   state.hello.role = messages::connection_role::client;
   state.hello.client_id = random_number();
+  if (options.is_relay) state.hello.zone = messages::relay_mark;
   client_core_options core_options;
   core_options.endpoints = std::move(options.endpoints);
   core_options.are_nodes_certified = state.certificates != nullptr;

@@ -41,6 +41,7 @@ struct client_actor_options {
   std::string user{};
   std::string password{};
   std::optional<messages::act_for> act_for{};
+  bool is_relay = false;  // it has a client_options::relay_budget
 };
 
 // Answered once a node has said welcome; with an error once all that answer refuse, or where none did within `patience`.
@@ -92,6 +93,7 @@ struct cluster_submission {
   std::optional<std::uint32_t> described;
   std::chrono::milliseconds patience{0};
   std::function<void(result<cluster_overview>)> done;
+  bool with_load = false;
 };
 
 // Tells the leader of a partition to hand over to the node of that name. What comes of it is seen by asking for the cluster.

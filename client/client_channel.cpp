@@ -1,11 +1,14 @@
 #include "client/client_channel.hpp"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <variant>
 
 #include "client/internal/answers.hpp"
+#include "core/base/memory_claim.hpp"
 
 namespace kahuna::client {
 
@@ -41,6 +44,51 @@ void read_clocks(const client_channel& channel, std::function<void(result<timest
   for (std::uint32_t p = 0; p < channel.slices.partitions; ++p)
     channel.ask(kv::read_clock_request{partition_id{p}},
                 [round](kv::operation_response response) { round->take(std::move(response)); });
+}
+
+namespace {
+
+// Used only by answers, which come on one thread.
+struct held_pages {
+  // A reader holds the page that it works on, and the one that it has read ahead.
+  static constexpr std::size_t copies = 2;
+
+  explicit held_pages(std::shared_ptr<memory_budget> budget) : claim(std::move(budget)) {}
+
+  bool replace(partition_id partition, std::size_t bytes) {
+    const auto weight = bytes > small_bytes_max ? copies * bytes : 0;
+    auto& before = by_partition[partition];
+    if (!claim.resize(claim.bytes() - before + weight)) return false;
+    before = weight;
+    return true;
+  }
+
+  memory_claim claim;
+  std::map<partition_id, std::size_t> by_partition;
+};
+
+// nullopt: the request does not read a page.
+std::optional<partition_id> partition_paged_by(const kv::operation& op) {
+  if (const auto* scan = std::get_if<kv::scan_by_prefix_request>(&op)) return scan->partition;
+  if (const auto* changes = std::get_if<kv::changes_request>(&op)) return changes->partition;
+  return std::holds_alternative<kv::get_by_bucket_request>(op) ? std::optional(partition_id{}) : std::nullopt;
+}
+
+}  // namespace
+
+client_channel counting_pages(client_channel channel, std::shared_ptr<memory_budget> budget) {
+  channel.ask_within = [ask = std::move(channel.ask_within), held = std::make_shared<held_pages>(std::move(budget))](
+                           kv::operation op, std::chrono::milliseconds timeout, client_channel::answered done) {
+    const auto partition = partition_paged_by(op);
+    if (!partition) return ask(std::move(op), timeout, std::move(done));
+    // A request may wait for long after its watch has ended.
+    ask(std::move(op), timeout, [weak = std::weak_ptr(held), partition, done = std::move(done)](kv::operation_response page) {
+      const auto pages = std::holds_alternative<error>(page) ? nullptr : weak.lock();
+      if (pages != nullptr && !pages->replace(*partition, kv::payload_bytes(page))) page = no_memory_left();
+      done(std::move(page));
+    });
+  };
+  return channel;
 }
 
 }  // namespace kahuna::client

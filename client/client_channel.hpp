@@ -4,11 +4,13 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string_view>
 #include <utility>
 
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
+#include "core/base/memory_budget.hpp"
 #include "core/base/time.hpp"
 #include "core/routing/hash_slices.hpp"
 
@@ -29,6 +31,10 @@ struct client_channel {
   void ask(kv::operation op, answered done) const { ask_within(std::move(op), timeout, std::move(done)); }
   partition_id partition_of(std::string_view key) const { return routing::partition_of_key(slices, key); }
 };
+
+// Returns a channel that counts the pages of one list or watch against the budget. A page counts until its partition sends the
+// next one, or the last copy of the channel ends. A page for which there is no room is replaced by `overloaded`.
+client_channel counting_pages(client_channel channel, std::shared_ptr<memory_budget> budget);
 
 // Returns the highest clock of all partitions: no write acknowledged before this call has a higher stamp. `done`: as in
 // ask_within. Reports the first error.

@@ -28,8 +28,8 @@ class page_reading : public std::enable_shared_from_this<page_reading<Request>> 
   // `is_cut`: a partition has more rows than were asked for.
   using done_function = std::function<void(result<rows>, bool is_cut)>;
 
-  page_reading(client_channel channel, done_function done)
-      : channel_(std::move(channel)), missing_(channel_.slices.partitions), done_(std::move(done)) {}
+  page_reading(client_channel channel, std::shared_ptr<result_meter> meter, done_function done)
+      : channel_(std::move(channel)), meter_(std::move(meter)), missing_(channel_.slices.partitions), done_(std::move(done)) {}
 
   // `request`: for the first page of a partition. Ends after `wanted` rows; 0: reads all.
   void read(Request request, std::uint32_t wanted) {
@@ -61,11 +61,14 @@ class page_reading : public std::enable_shared_from_this<page_reading<Request>> 
     if (!page && !failure_) failure_ = page.error();
     if (failure_) return std::nullopt;
     auto& found = rows_of(*page);
+    const auto before = bytes_;
     for (const auto& row : found) bytes_ += kv::bytes_of(row);
     if (bytes_ > coordination_list_bytes_max) {
       failure_ = error{errc::invalid_argument, "the list has more than 64 MiB; ask for a part of it, by a prefix"};
       return std::nullopt;
     }
+    if (meter_ != nullptr) failure_ = meter_->add(bytes_ - before);
+    if (failure_) return std::nullopt;
     const auto count = static_cast<std::uint32_t>(found.size());
     std::move(found.begin(), found.end(), std::back_inserter(rows_));
     if (!goes_on(*page)) return std::nullopt;
@@ -76,6 +79,7 @@ class page_reading : public std::enable_shared_from_this<page_reading<Request>> 
   }
 
   const client_channel channel_;
+  const std::shared_ptr<result_meter> meter_;
   std::mutex mutex_;
   rows rows_;
   std::optional<error> failure_;
@@ -122,19 +126,19 @@ void list_locks(const client_channel& channel, const lock_query& query, std::fun
     }
     done(std::move(list));
   };
-  const auto pages = std::make_shared<reading>(channel, join);
+  const auto pages = std::make_shared<reading>(channel, query.meter, join);
   for (std::uint32_t number = 0; number < channel.slices.partitions; ++number)
     pages->read({.partition = partition_id{number}, .prefix = query.prefix, .after = query.after}, query.limit);
 }
 
 void list_sessions(const client_channel& channel, const std::string& prefix,
-                   std::function<void(result<std::vector<listed_session>>)> done) {
+                   std::function<void(result<std::vector<listed_session>>)> done, std::shared_ptr<result_meter> meter) {
   using reading = page_reading<kv::sessions_request>;
   const auto join = [done = std::move(done)](result<std::vector<kv::listed_session>> found, bool) {
     if (!found) return done(found.error());
     done(join_parts(std::move(*found)));
   };
-  const auto pages = std::make_shared<reading>(channel, join);
+  const auto pages = std::make_shared<reading>(channel, std::move(meter), join);
   for (std::uint32_t number = 0; number < channel.slices.partitions; ++number)
     pages->read({.partition = partition_id{number}, .prefix = prefix}, 0);
 }

@@ -5,12 +5,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "client/client_channel.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
+#include "core/base/memory_claim.hpp"
 
 namespace kahuna::client {
 
@@ -18,9 +20,10 @@ namespace kahuna::client {
 inline constexpr std::size_t coordination_list_bytes_max = 64 << 20;
 
 struct lock_query {
-  std::string prefix{};     // of the locks' names; empty: all locks
-  std::string after{};      // only locks greater than this name
-  std::uint32_t limit = 0;  // 0: all
+  std::string prefix{};                   // of the locks' names; empty: all locks
+  std::string after{};                    // only locks greater than this name
+  std::uint32_t limit = 0;                // 0: all
+  std::shared_ptr<result_meter> meter{};  // as in list_options
 };
 
 struct lock_list {
@@ -47,6 +50,7 @@ std::vector<listed_session> join_parts(std::vector<kv::listed_session> parts);
 void list_locks(const client_channel& channel, const lock_query& query, std::function<void(result<lock_list>)> done);
 // `prefix`: only sessions with keys or locks under it, and only those keys and locks; empty: all.
 void list_sessions(const client_channel& channel, const std::string& prefix,
-                   std::function<void(result<std::vector<listed_session>>)> done);
+                   std::function<void(result<std::vector<listed_session>>)> done,
+                   std::shared_ptr<result_meter> meter = nullptr);
 
 }  // namespace kahuna::client

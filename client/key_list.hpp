@@ -1,11 +1,13 @@
 // Lists of keys as a client asks for them and gets them: joined from pages.
 #pragma once
 
+#include <memory>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "core/api/operation.hpp"
+#include "core/base/memory_claim.hpp"
 
 namespace kahuna::client {
 
@@ -21,6 +23,7 @@ struct list_options {
   std::string after{};        // only keys greater than this
   timestamp as_of{};          // what was live then; 0 = now
   bool is_as_of_now = false;  // of a scan: one moment for all partitions, which sees everything that was acknowledged before
+  std::shared_ptr<result_meter> meter{};  // counts a list that is joined, and ends one that is too large; nullptr: nothing does
 };
 
 enum class list_kind : std::uint8_t { bucket, scan };

@@ -10,8 +10,11 @@ namespace kahuna::client {
 
 namespace {
 
-// A page may have 1 MiB: with more partitions than this, no pages are read ahead.
+// With more partitions than this, no pages are read ahead.
 constexpr std::size_t parts_read_ahead_max = 64;
+// The pages of all partitions share this size, which bounds the memory of a reading and what it has under way on a slow link.
+constexpr std::size_t all_pages_bytes = kv::page_bytes_max;
+constexpr std::size_t page_bytes_min = 16 << 10;
 
 // A key with the prefix for each part of a reading.
 std::vector<std::string> names_of(std::size_t parts, const std::string& prefix) {
@@ -116,9 +119,11 @@ void prefix_reading::ask_page(std::size_t number) {
   auto view = p.view;
   if (options_.as_of != timestamp{}) view = {options_.as_of, unix_ms(options_.as_of)};
   const auto prefix = p.first_byte != 0 ? std::string(1, static_cast<char>(p.first_byte)) : argument_;
-  channel_.ask(kv::scan_by_prefix_request{prefix, options_.space, partition_id{static_cast<std::uint32_t>(number)}, p.after,
-                                          options_.limit, view},
-               take);
+  channel_.ask(
+      kv::scan_by_prefix_request{prefix, options_.space, partition_id{static_cast<std::uint32_t>(number)}, p.after,
+                                 options_.limit, view,
+                                 static_cast<std::uint32_t>(std::max(all_pages_bytes / parts_.size(), page_bytes_min))},
+      take);
 }
 
 // If the partition's leader does not know empty prefixes, prepares to ask by first byte.

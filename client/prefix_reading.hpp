@@ -3,9 +3,10 @@
 //   auto reading = kahuna.read_prefix("services/", {.is_as_of_now = true});
 //   reading->next([](result<std::vector<kv::listed_key>> batch) { … });       // an empty batch: that was all
 //
-// Holds at most two pages of each partition in memory, or one if there is a limit. A bucket is in one partition, and takes one
-// page. With a moment (list_options::as_of, is_as_of_now) this is one consistent read: each partition first answers a read as
-// of the moment, so that it has applied everything earlier; then every page is read as of it.
+// Holds at most two pages of each partition in memory, or one if there is a limit; the more partitions, the smaller the pages.
+// A bucket is in one partition, and takes one page. With a moment (list_options::as_of, is_as_of_now) this is one consistent
+// read: each partition first answers a read as of the moment, so that it has applied everything earlier; then every page is
+// read as of it.
 //
 // Nodes of the first release do not know empty prefixes, and are asked for keys by first byte.
 //

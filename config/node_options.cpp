@@ -54,7 +54,8 @@ po::options_description describe_options() {
       ("max-value-size", text(), "size of the largest value, up to 16MiB. Give all nodes the same limit (default: 1MiB)")
       ("history-max-revisions", text(), "number of revisions of each key that compaction keeps (default: 0, which keeps all)")
       ("history-max-age", text(), "how long old revisions are kept before compaction, such as 7d (default: 0, which keeps them forever)")
-      ("ephemeral-max-bytes", text(), "memory for ephemeral keys (default: 256MiB)")
+      ("memory", text(), "memory that caches, memtables, ephemeral keys, requests and answers share. It is at least 256MiB (default: 80% of the container's limit, if there is one)")
+      ("ephemeral-max-bytes", text(), "memory for ephemeral keys (default: 256MiB, or an eighth of --memory if that is less)")
       ("disk-reserve", text(), "free space below which the disk counts as full. It is at least 512MiB, but at most a quarter of the disk (default: 5% of the disk, up to 8GiB)")
       ("partition-threads", text(), "number of threads for partitions, up to 256. With 0, they run on the network thread (default: half of the cores if there are at least 4, otherwise 0)")
       ("join", text(), "HOST:PORT of a member of the cluster to join. Run kahuna-cli cluster add first")
@@ -467,6 +468,12 @@ result<node_options> parse(const settings& given) {
   read.text("history-max-age", doubt_age_limit);
   read.time("history-max-age", options.history_max_age_ms, 0, many);
   read.size("ephemeral-max-bytes", options.ephemeral_max_bytes, 1, many);
+  options.is_ephemeral_max_given = read.has("ephemeral-max-bytes");
+  read.text("memory", [&](const std::string& value) -> std::optional<std::string> {
+    options.memory_bytes = parse_bytes(value).value_or(0);
+    if (options.memory_bytes >= memory_bytes_min && options.memory_bytes <= many) return std::nullopt;
+    return "is not a size of at least 256MiB; give a whole number with a unit, such as 1536MiB or 2GiB";
+  });
   read.size("disk-reserve", options.disk_reserve_bytes, routing::reserve_min, many);
   read.number("partition-threads", options.partition_threads, 0, 256);
   read.text("join", [&](const std::string& value) { return take_endpoint(value, options.join.emplace()); });

@@ -23,6 +23,8 @@ enum class read_mode : unsigned char { lease, read_index };
 enum class http_service : unsigned char { by_protection, everything, state };
 enum class log_format : unsigned char { text, json };
 
+inline constexpr std::size_t memory_bytes_min = 256 << 20;
+
 struct node_options {
   std::string node_id = "n1";
   endpoint listen{"127.0.0.1", 4870};
@@ -44,6 +46,8 @@ struct node_options {
   std::uint64_t history_max_revisions = 0;
   std::uint64_t history_max_age_ms = 0;
   std::size_t ephemeral_max_bytes = 256 << 20;
+  bool is_ephemeral_max_given = false;
+  std::size_t memory_bytes = 0;  // 0: by the container's limit, if there is one
   std::uint64_t disk_reserve_bytes = 0;  // 0: by the size of the disk
   std::optional<std::uint32_t> partition_threads;  // 0: none of their own; nothing: by the number of cores
   std::optional<endpoint> join;  // of a member of a cluster that runs

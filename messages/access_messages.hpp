@@ -87,6 +87,6 @@ struct access_news {
 };
 
 template <>
-inline constexpr std::array<growth, 2> growths_of<access::access_command>{{{3, 12}, {5, 14}}};
+inline constexpr std::array<growth, 3> growths_of<access::access_command>{{{3, 12}, {5, 14}, {6, 15}}};
 
 }  // namespace kahuna::messages

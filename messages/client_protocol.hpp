@@ -14,11 +14,13 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/base/disk_pace.hpp"
 #include "core/base/ids.hpp"
 #include "core/base/role_kind.hpp"
+#include "core/api/load_report.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/fields.hpp"
 #include "core/routing/acquaintance.hpp"
@@ -36,6 +38,8 @@ inline constexpr std::uint16_t protocol_version_max = format_level_max;
 
 inline constexpr std::uint32_t handshake_frame_bytes_max = 4096;
 inline constexpr std::size_t zone_bytes_max = 64;
+// In the hello of a client that passes on the requests of a node's http port, which counts their addresses itself.
+inline constexpr std::string_view relay_mark = "http";
 inline constexpr std::size_t frame_header_bytes = 4;  // the length; the kind is the first byte counted
 
 // The largest frame after the handshake, in a cluster whose values have at most this many bytes: a set carries up to two
@@ -98,7 +102,7 @@ struct hello {
   std::uint64_t client_id = 0;    // for a client: random, the first half of its request identities; never 0
   std::uint32_t election_timeout_ms = 0;  // for a node: must be the same everywhere, because leases depend on it
   bool is_probe = false;          // for a node: only asks whether it would be accepted, and is not remembered
-  std::string zone{};             // for a node: its location as configured, at most zone_bytes_max
+  std::string zone{};             // for a node: its location as configured, at most zone_bytes_max; for a client: relay_mark or empty
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
@@ -225,8 +229,15 @@ struct leaders {
 struct cluster_request {
   std::uint64_t token = 0;  // the client's, returned in the reply
   std::optional<partition_id> described;  // adds the description of this partition's replica to the reply
+  bool with_load = false;                 // adds the load of the last minute
 
-  KAHUNA_FIELDS(cluster_request, token, described)
+  friend bool operator==(const cluster_request&, const cluster_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive& token& described;
+    if (class_version >= 1) archive& with_load;
+  }
 };
 
 // Tells the leader of a partition to hand it over. Any other node ignores it;
@@ -368,12 +379,14 @@ struct cluster_reply {
   std::vector<replica_report> replicas;
   std::vector<node_condition> conditions{};  // of the node itself, and of those that have reported
   answered_requests answered{};
+  std::optional<kv::load_report> load{};  // if it was asked for
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive& token& node& alive& leaders& replicas;
     if (class_version >= 1) archive& conditions;
     if (class_version >= 2) archive& answered;
+    if (class_version >= 3) archive& load;
   }
 };
 
@@ -384,7 +397,8 @@ BOOST_CLASS_VERSION(kahuna::messages::welcome, 1)
 BOOST_CLASS_VERSION(kahuna::messages::map_news, 1)
 BOOST_CLASS_VERSION(kahuna::messages::client_request, 1)
 BOOST_CLASS_VERSION(kahuna::messages::replica_report, 1)
-BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 2)
+BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 1)
+BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 3)
 BOOST_CLASS_VERSION(kahuna::messages::node_condition, 2)
 BOOST_CLASS_VERSION(kahuna::routing::join_cluster, 1)
 
@@ -396,7 +410,9 @@ inline constexpr std::array<growth, 2> growths_of<client_request>{{{1, 0}, {5, 1
 template <>
 inline constexpr std::array<growth, 2> growths_of<replica_report>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 3> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}}};
+inline constexpr std::array<growth, 2> growths_of<cluster_request>{{{1, 0}, {6, 1}}};
+template <>
+inline constexpr std::array<growth, 4> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}, {6, 3}}};
 template <>
 inline constexpr std::array<growth, 3> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}}};
 template <>

@@ -83,6 +83,13 @@ void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   settings.audited = &secured.auditor();
   settings.replica_states = replica_states;
   settings.threads = threads;
+  settings.http_load = http_load;
+  settings.request_bytes_max = memory.native_requests;
+  settings.unread_bytes_max = std::min(settings.unread_bytes_max, memory.native_answers / 2);
+  settings.connection_unread_bytes_max = std::min(settings.connection_unread_bytes_max, memory.native_answers / 3);
+  if (memory.native_unfinished != 0)
+    settings.unfinished_frames_max = std::clamp<std::size_t>(
+        memory.native_unfinished / messages::frame_bytes_max(settings.value_bytes_max), 4, settings.unfinished_frames_max);
   gateway = caf::actor_cast<actors::gateway_handle>(system.middleman().spawn_broker(actors::gateway_actor, settings, cluster));
 }
 

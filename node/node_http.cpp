@@ -3,6 +3,7 @@
 #include <climits>
 #include <utility>
 
+#include "node/monitoring/http_load.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
 #include "web/api/api_door.hpp"
@@ -15,7 +16,7 @@ namespace kahuna::node {
 
 namespace {
 
-// Scrapes and probes wait for the node's state, up to two seconds each.
+// They check passwords, read and write long messages, and wait for the history of keys.
 constexpr std::size_t http_workers = 4;
 
 std::string without_scheme(const std::string& url) {
@@ -52,23 +53,24 @@ std::string own_endpoint(const config::node_options& options) {
 
 }  // namespace
 
-web::api::api_settings running_node::implementation::api_settings() const {
-  web::api::api_settings settings;
+web::common::front_settings running_node::implementation::front_settings() const {
+  web::common::front_settings settings;
   settings.cluster.endpoints = {own_endpoint(options)};
   settings.cluster.system = &http->actors();
   settings.certs = options.certs;
   settings.users = [users = access] {
     const bool is_compared = users->is_compared();
-    return web::api::known_users{users->newest(), is_compared};
+    return web::common::known_users{users->newest(), is_compared};
   };
   settings.places = [places = http_places] {
-    std::vector<web::api::node_place> reached;
+    std::vector<web::common::node_place> reached;
     for (auto& place : places->all())
       if (!place.url.empty()) reached.push_back({std::move(place.node), std::move(place.url)});
     return reached;
   };
   settings.identity = [places = http_places] { return places->identity(); };
   settings.value_bytes_max = static_cast<std::uint32_t>(options.max_value_size);
+  settings.memory = http_budget;
   return settings;
 }
 
@@ -99,11 +101,12 @@ std::optional<start_failure> running_node::implementation::open_http() {
 
   if (serves_data(options, *listening)) {
     http_places->heard(member.self, own_http_url(*listening));
+    const auto front = std::make_shared<web::common::front>(front_settings(), http->thread());
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.
-    doors.push_back(std::make_unique<web::original::original_door>(api_settings(), http->thread()));
-    doors.push_back(std::make_unique<web::api::api_door>(api_settings(), http->thread()));
-    doors.push_back(std::make_unique<web::etcd::etcd_door>(
-        api_settings(), web::etcd::identities{member.newest.cluster_id, member.self.value}, http->thread()));
+    doors.push_back(std::make_unique<web::original::original_door>(front));
+    doors.push_back(std::make_unique<web::api::api_door>(front));
+    doors.push_back(
+        std::make_unique<web::etcd::etcd_door>(front, web::etcd::identities{member.newest.cluster_id, member.self.value}));
     doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
   } else if (options.http_serves == config::http_service::by_protection) {
     events->write(severity::info, "http port tells the state alone",
@@ -123,6 +126,8 @@ std::optional<start_failure> running_node::implementation::open_http() {
   serving.origins.names = own_names(options);
   serving.origins.is_own_name = [places = http_places](const std::string& name) { return is_of_member(*places, name); };
   serving.answered = [this](std::string_view door, int status) { metrics.http_answered(door, status); };
+  serving.memory = http_budget;
+  serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(std::move(*listening), std::move(serving), std::move(doors));
   return std::nullopt;
 }

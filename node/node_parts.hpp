@@ -38,8 +38,9 @@
 #include "actors/partition/replica_host_actor.hpp"
 #include "actors/shared_access_record.hpp"
 #include "actors/shared_damage_report.hpp"
-#include "actors/shared_memory_budget.hpp"
 #include "actors/shared_permits.hpp"
+#include "config/memory_plan.hpp"
+#include "core/base/shared_memory_budget.hpp"
 #include "core/replica/automatic_rejoin.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
 #include "node/monitoring/node_door.hpp"
@@ -53,8 +54,8 @@
 #include "persistence/data_store.hpp"
 #include "web/web_system.hpp"
 
-namespace kahuna::web::api {
-struct api_settings;
+namespace kahuna::web::common {
+struct front_settings;
 }
 
 namespace kahuna::node {
@@ -91,6 +92,7 @@ struct running_node::implementation {
         system(config) {}
 
   std::optional<start_failure> start();
+  std::optional<start_failure> divide_memory();
   std::optional<start_failure> bind_ports();
   std::optional<start_failure> open_http();
   void spawn_cluster(bool is_for_this_machine);
@@ -109,7 +111,7 @@ struct running_node::implementation {
   bool is_to_rejoin();
   void stay(const std::string& reason);
   std::string metrics_text();
-  web::api::api_settings api_settings() const;
+  web::common::front_settings front_settings() const;
   std::string own_http_url(const std::vector<messages::listener>& listening) const;
   void hand_over();
   void stop_actors();
@@ -125,7 +127,12 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_addresses> http_places = std::make_shared<actors::shared_addresses>();
   shared_format_level level;  // the level at which the cluster writes, as this node knows it
   prometheus_metrics metrics;
-  std::shared_ptr<actors::shared_memory_budget> ephemeral_budget;
+  config::memory_plan memory;
+  std::shared_ptr<shared_memory_budget> ephemeral_budget;
+  std::shared_ptr<shared_memory_budget> partition_budget;
+  std::shared_ptr<shared_memory_budget> transaction_budget;
+  std::shared_ptr<shared_memory_budget> http_budget;
+  std::shared_ptr<actors::shared_load_meter> http_load = std::make_shared<actors::shared_load_meter>();
   std::shared_ptr<actors::shared_replica_states> replica_states = std::make_shared<actors::shared_replica_states>();
   std::shared_ptr<actors::thread_load> threads = std::make_shared<actors::thread_load>();
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);

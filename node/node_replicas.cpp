@@ -34,7 +34,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.raft.partition = id;
   settings.raft.self = member.self;
   settings.raft.voters = std::move(founders);
-  settings.raft.options = raft_options_of(options, id, partitions, budget);
+  settings.raft.options = raft_options_of(options, id, partitions, budget, memory.log_cache);
   settings.raft.found = *found;
   settings.raft.log = opened.reader.get();
   settings.raft.seed = random_number();
@@ -44,7 +44,8 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.metrics = &metrics;
   settings.options.self = member.self;
   settings.options.bounds.value_bytes_max = options.max_value_size;
-  settings.options.cache_bytes_max = share_of(version_cache_bytes, partitions);
+  settings.options.cache_bytes_max = share_of(memory.version_cache, partitions);
+  settings.options.request_budget = partition_budget;
   settings.options.pending_bytes_max =
       std::min(settings.options.pending_bytes_max, std::max<std::size_t>(budget.pending_bytes_max / partitions, 1 << 20));
   settings.options.history = {options.history_max_revisions, options.history_max_age_ms};
@@ -58,6 +59,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.manager.options.may_commit_jointly = true;
   settings.manager.options.written_bytes_max = options.max_value_size + (1 << 20);
   settings.manager.options.answered_bytes_max = options.max_value_size + (1 << 20);
+  settings.manager.options.budget = transaction_budget;
   settings.manager.seed = random_number();
   settings.manager.clock = &clock;
   settings.manager.metrics = &metrics;

@@ -29,10 +29,10 @@ std::size_t share_of(std::size_t bytes, std::uint32_t partitions) {
 }
 
 raft::raft_options raft_options_of(const config::node_options& options, partition_id log, std::uint32_t partitions,
-                                   const routing::disk_budget& budget) {
+                                   const routing::disk_budget& budget, std::size_t cache_bytes) {
   const auto logs = options.shares_log && log == replica::shared_log ? 1 : partitions;
   raft::raft_options raft;
-  raft.cached_log_bytes_max = share_of(raft_log_cache_bytes, logs);
+  raft.cached_log_bytes_max = share_of(cache_bytes, logs);
   raft.log_bytes_kept = share_of(budget.log_bytes_kept, partitions);
   raft.log_bytes_max = share_of(budget.log_bytes_max, partitions);
   raft.heartbeat_interval = std::chrono::milliseconds(options.heartbeat_interval_ms);

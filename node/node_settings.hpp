@@ -11,10 +11,6 @@
 
 namespace kahuna::node {
 
-// For all partitions of a node together.
-inline constexpr std::size_t version_cache_bytes = 64 << 20;
-inline constexpr std::size_t raft_log_cache_bytes = 16 << 20;
-
 // Half of the cores: the others serve the threads of the network and the log. One thread too many costs a fifth of the
 // throughput by switching. With few cores, the network's own thread does the work better.
 std::uint32_t partition_threads_of(const config::node_options& options);
@@ -27,7 +23,7 @@ std::size_t share_of(std::size_t bytes, std::uint32_t partitions);
 
 // Limits of kept entries are for each partition that the log carries. The shared log has the memory of all logs.
 raft::raft_options raft_options_of(const config::node_options& options, partition_id log, std::uint32_t partitions,
-                                   const routing::disk_budget& budget);
+                                   const routing::disk_budget& budget, std::size_t cache_bytes);
 
 std::uint64_t random_number();
 

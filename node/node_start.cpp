@@ -2,6 +2,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "core/base/text/units.hpp"
 #include "core/routing/membership/formation.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
@@ -33,6 +34,7 @@ std::variant<std::unique_ptr<running_node>, start_failure> running_node::start(c
 
 std::optional<start_failure> running_node::implementation::start() {
   for (const auto& doubt : options.doubtful_variables) events->write(severity::warn, "unknown setting", {{"reason", doubt}});
+  if (auto failure = divide_memory()) return failure;
   if (const auto failure = secured.open()) return start_failure{2, failure->message};
   const auto choice = secured.choice();
   auto inspected = persistence::data_directory::inspect(options.data_dir);
@@ -71,7 +73,7 @@ std::optional<start_failure> running_node::implementation::start() {
   acquaintances->take_map(member.newest);
 
   watch_disk();
-  ephemeral_budget = std::make_shared<actors::shared_memory_budget>(options.ephemeral_max_bytes, member.newest.partitions);
+  ephemeral_budget = std::make_shared<shared_memory_budget>(memory.ephemeral_keys, member.newest.partitions);
   if (auto failure = bind_ports()) return failure;
   if (member.is_new && member.is_founder)
     if (const auto refusal =
@@ -91,7 +93,19 @@ std::optional<start_failure> running_node::implementation::start() {
                  {"bound", bound},
                  {"data_dir", options.data_dir},
                  {"members", std::to_string(member.newest.members.size())},
-                 {"partitions", std::to_string(member.newest.partitions)}});
+                 {"partitions", std::to_string(member.newest.partitions)},
+                 {"memory", memory.total != 0 ? format_bytes(memory.total) : "unlimited"}});
+  return std::nullopt;
+}
+
+std::optional<start_failure> running_node::implementation::divide_memory() {
+  auto plan = config::plan_memory(options, config::read_container_limit());
+  if (!plan) return start_failure{2, plan.error().message};
+  memory = std::move(*plan);
+  if (!memory.warning.empty()) events->write(severity::warn, "too little memory", {{"reason", memory.warning}});
+  partition_budget = std::make_shared<shared_memory_budget>(memory.partitions, 1);
+  transaction_budget = std::make_shared<shared_memory_budget>(memory.transactions, 1);
+  http_budget = std::make_shared<shared_memory_budget>(memory.http, 1);
   return std::nullopt;
 }
 
@@ -115,12 +129,14 @@ std::optional<start_failure> running_node::implementation::open_data() {
   identity.is_founder = member.is_founder;
   identity.newest = member.newest;
   const auto fatal = [this](const error& e) { end_by(begin_anew_if_damaged(options, e)); };
-  auto opened =
-      persistence::data_directory::open(options.data_dir, identity, fatal, options.disk_reserve_bytes, &pace.calls(),
-                                        member.known, [report = damages](const error& e) { report->note(e.message); });
+  auto opened = persistence::data_directory::open(options.data_dir, identity, fatal, options.disk_reserve_bytes, &pace.calls(),
+                                                  member.known, [report = damages](const error& e) { report->note(e.message); },
+                                                  {memory.block_cache, memory.memtable});
   if (const auto* wrong = std::get_if<persistence::open_failure>(&opened)) return failure_of(*wrong);
   directory = std::move(std::get<std::unique_ptr<persistence::data_directory>>(opened));
   budget = routing::budget_of(disk->look().marks);
+  // A memtable that fills up before the flush would be written as a file of its own.
+  budget.log_bytes_to_flush = std::min(budget.log_bytes_to_flush, memory.memtable / 4 * 3);
   if (member.is_new) events->write(severity::info, "data directory made", {{"data_dir", options.data_dir}});
   if (!options.empty_config.empty())
     events->write(severity::warn, "the configuration file sets nothing", {{"file", options.empty_config}});

@@ -237,7 +237,7 @@ bool data_directory::delete_damaged(const std::string& path) {
 open_result<std::unique_ptr<data_directory>> data_directory::open(const std::string& path, const identity& expected,
                                                                   fatal_handler fatal, std::uint64_t reserve_wanted, disk_calls* calls,
                                                                   const std::vector<routing::acquaintance>& met,
-                                                                  const damage_handler& damaged) {
+                                                                  const damage_handler& damaged, const store_memory& memory) {
   const disk_calls::call waiting(calls, disk_calls::kind::thorough);
   std::error_code failure;
   if (auto wrong = make_directory(path)) return std::move(*wrong);
@@ -250,7 +250,8 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   fs::remove_all(path + '/' + copy_name, failure);
   const auto marks = look_for_room(path, reserve_wanted);
   if (!marks) return open_failure{false, marks.error().message, true};
-  const auto buffer_bytes = routing::budget_of(*marks).write_buffer_bytes;
+  const auto buffer_bytes = std::min(routing::budget_of(*marks).write_buffer_bytes, memory.write_buffer_bytes);
+  const auto cache = make_block_cache(memory.block_cache_bytes);
 
   // Under the lock: nobody changes it between the look and the opening.
   auto inspected = inspect(path);
@@ -264,9 +265,9 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
     for (const auto* leftover : {"log", "data", "log.synced", access_name}) fs::remove_all(path + '/' + leftover, failure);
   }
 
-  auto log = open_rocksdb({.path = path + "/log", .kept = journal::own, .may_create = is_new, .write_buffer_bytes = buffer_bytes, .nearby = raft_log_writes, .room = opened->room_, .calls = calls, .damaged = damaged});
+  auto log = open_rocksdb({.path = path + "/log", .kept = journal::own, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes, .nearby = raft_log_writes, .room = opened->room_, .calls = calls, .damaged = damaged});
   if (!log) return failure_of(log.error(), path + "/log");
-  auto data = open_rocksdb({.path = path + "/data", .kept = journal::none, .may_create = is_new, .write_buffer_bytes = buffer_bytes, .nearby = data_store_writes, .room = opened->room_, .calls = calls, .damaged = damaged});
+  auto data = open_rocksdb({.path = path + "/data", .kept = journal::none, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes, .nearby = data_store_writes, .room = opened->room_, .calls = calls, .damaged = damaged});
   if (!data) return failure_of(data.error(), path + "/data");
   auto mark = synced_mark::open(path + "/log.synced", is_new, calls);
   if (!mark) return failure_of(mark.error(), path + "/log.synced");

@@ -103,7 +103,7 @@ class data_directory {
   static open_result<std::unique_ptr<data_directory>> open(const std::string& path, const identity& expected, fatal_handler fatal,
                                                            std::uint64_t reserve_wanted = 0, disk_calls* calls = nullptr,
                                                            const std::vector<routing::acquaintance>& met = {},
-                                                           const damage_handler& damaged = nullptr);
+                                                           const damage_handler& damaged = nullptr, const store_memory& memory = {});
 
   // Gives up a directory whose node never voted, so that inspect() finds nothing. Returns whether it did.
   static open_result<bool> give_up_unused(const std::string& path, const identity& found, fatal_handler fatal);

@@ -24,6 +24,8 @@ constexpr std::size_t ignored_body_bytes_max = 64 << 20;
 // Longer pieces are not copied into their chunk.
 constexpr std::size_t copied_bytes_max = 16 * 1024;
 
+constexpr int grpc_unavailable = 14;
+
 const refusal too_many_bodies{503, "this node holds too many unanswered request bodies; retry"};
 
 // An EventSource never connects again after a status other than 200.
@@ -46,6 +48,10 @@ class http_exchange final : public exchange {
   void answer(int status, fields head, std::string body) override {
     if (on_ != nullptr) on_->answer(status, head, std::move(body));
   }
+  void answer_in_parts(int status, fields head, std::vector<std::string> body) override {
+    if (on_ != nullptr) on_->answer(status, head, {}, std::move(body));
+  }
+  bool is_gone() const override { return on_ == nullptr; }
   void begin(int status, fields head) override {
     if (on_ != nullptr) on_->begin(status, head);
   }
@@ -85,7 +91,13 @@ class connection::turn {
 };
 
 connection::connection(connection_keeper& keeper, std::uint64_t number, int socket, speech speaks, caller from)
-    : keeper_(keeper), number_(number), stream_(socket), speaks_(speaks), from_(std::move(from)) {
+    : keeper_(keeper),
+      number_(number),
+      stream_(socket),
+      speaks_(speaks),
+      from_(std::move(from)),
+      unsent_claim_(keeper.memory()),
+      body_claim_(keeper.memory()) {
   events_ = wanted_events();
   watch_time(true);
 }
@@ -99,7 +111,11 @@ void connection::close() {
   if (place_) keeper_.waiting().erase(*std::exchange(place_, std::nullopt));
   hold_body(0);
   if (auto* exchange = std::exchange(serving_, nullptr)) exchange->detach();
-  if (http2_ != nullptr) http2_->close();
+  if (http2_ != nullptr) {
+    // Tells the caller which calls were not begun, if the socket takes that at once.
+    stream_.send(http2_->close());
+    stream_.flush();
+  }
   note_hanging_up();
   keeper_.bury(number_);
 }
@@ -120,12 +136,15 @@ void connection::handle(std::uint32_t events) {
 bool connection::has_unread() const { return is_reading() && !stream_.is_full() && stream_.peek(); }
 
 void connection::look(clock::time_point now) {
-  if (phase_ == phase::over) return;
+  if (phase_ == phase::over || (waits_for_ == wait::none && http2_ == nullptr)) return;
   const turn one(*this);
   const bool is_idle = waits_for_ == wait::request && !stream_.has_unsent();
   const bool may_stay = !keeper_.is_draining() && (stream_.tls() == nullptr || !keeper_.is_outdated(*stream_.tls()));
   if (is_idle && !may_stay) return close();
-  if (http2_ != nullptr && keeper_.is_draining()) http2_->drain();
+  if (http2_ != nullptr) {
+    const auto& times = keeper_.times();
+    keeper_.is_draining() ? http2_->drain() : http2_->look(now, {times.body_max, times.stalled_max, times.stream_stalled_max});
+  }
   if (waits_for_ == wait::none || now < deadline_) return;
   const bool has_asked = phase_ == phase::reading && reader_.has_begun() && !stream_.has_unsent();
   if (!has_asked) return close();
@@ -165,6 +184,7 @@ void connection::receive() {
   }
   if (phase_ == phase::calls) return receive_calls(*said);
   if (phase_ == phase::reading) {
+    if (!reader_.has_begun()) begun_at_ = clock::now();
     if (!said->empty() && !take_preface(*said)) reader_.read(*said);
     return;
   }
@@ -202,6 +222,12 @@ void connection::receive_calls(std::string_view said) {
 bool connection::serve(std::shared_ptr<rpc_exchange> call) {
   auto* by = keeper_.find_for_rpc(call->asked());
   if (by == nullptr) return false;
+  calls_door_ = by->name();
+  if (waits_for_ != wait::none && waits_for_ != wait::room && !keeper_.has_place()) {
+    keeper_.count(by, 503);
+    call->end(grpc_unavailable, "this node serves its maximum number of connections; retry");
+    return true;
+  }
   keeper_.count(by, 200);
   try {
     by->serve_rpc(std::move(call));
@@ -209,6 +235,11 @@ bool connection::serve(std::shared_ptr<rpc_exchange> call) {
     keeper_.failed(*by, thrown.what());
   }
   return true;
+}
+
+void connection::report(served_call call) {
+  call.address = from_.address;
+  keeper_.report(call);
 }
 
 void connection::wake() { const turn one(*this); }
@@ -237,7 +268,9 @@ bool connection::step() {
 
 bool connection::hold_body(std::size_t bytes) {
   const auto more = static_cast<std::ptrdiff_t>(bytes) - static_cast<std::ptrdiff_t>(std::exchange(body_bytes_, bytes));
-  return more == 0 || keeper_.hold_body_bytes(more);
+  if (more == 0) return true;
+  const bool is_within_bodies = keeper_.hold_body_bytes(more) || bytes <= small_bytes_max;
+  return body_claim_.resize(bytes) && is_within_bodies;
 }
 
 void connection::admit() {
@@ -271,6 +304,7 @@ void connection::serve() {
   takes_chunks_ = reader_.takes_chunks();
   auto asked = reader_.take();
   ++requests_;
+  received_at_ = clock::now();
   asked.from = known_caller();
   is_body_sent_ = asked.method != "HEAD";
   is_for_event_source_ = is_from_event_source(asked);
@@ -317,16 +351,37 @@ void connection::put_head(int status, const fields& head, answer_framing framing
   stream_.send(answer_head(status, head, framing, keeper_.date(), admitted_.added));
 }
 
-void connection::answer(int status, const fields& head, std::string body) {
+void connection::report_request(int status, std::size_t answer_bytes, bool is_stream) {
+  served_call call{admitted_.by != nullptr ? admitted_.by->name() : "none",
+                   {},
+                   1,
+                   body_bytes_ + answer_bytes,
+                   status == 429 || status == 503};
+  if (serving_ != nullptr && !is_stream && !serving_->record().is_lasting) {
+    const auto& record = serving_->record();
+    call.answered = {serving_->asked().method, serving_->asked().path(), record.user, begun_at_, received_at_,
+                     record.identified_at};
+  }
+  report(call);
+}
+
+// The body is `body`, followed by `rest`.
+void connection::answer(int status, const fields& head, std::string body, std::vector<std::string> rest) {
   if (phase_ != phase::serving) return;
   const turn one(*this);
   if (is_for_event_source_ && (status == 429 || status == 503 || status == 504))
     return answer(200, {{"Content-Type", "text/event-stream"}, {"Cache-Control", "no-store"}},
                   "retry: 1000\ndata: " + body + '\n');
   // A door that answers HEAD without a body does not know the length that GET would have.
-  const bool is_length_known = is_body_sent_ || !body.empty();
-  put_head(status, head, {is_length_known ? answer_framing::body::sized : answer_framing::body::none, body.size()});
-  if (is_body_sent_) stream_.send(std::move(body));
+  auto size = body.size();
+  for (const auto& part : rest) size += part.size();
+  const bool is_length_known = is_body_sent_ || size != 0;
+  report_request(status, size, false);
+  put_head(status, head, {is_length_known ? answer_framing::body::sized : answer_framing::body::none, size});
+  if (is_body_sent_) {
+    stream_.send(std::move(body));
+    for (auto& part : rest) stream_.send(std::move(part));
+  }
   finish();
 }
 
@@ -334,6 +389,7 @@ void connection::begin(int status, const fields& head) {
   if (phase_ != phase::serving) return;
   const turn one(*this);
   is_chunked_ = takes_chunks_;
+  report_request(status, 0, true);
   put_head(status, head, {is_chunked_ ? answer_framing::body::chunked : answer_framing::body::to_end});
   phase_ = phase::streaming;
 }
@@ -342,6 +398,7 @@ void connection::write(std::string piece, std::function<void()> taken) {
   if (phase_ != phase::streaming) return;
   const turn one(*this);
   if (!is_body_sent_) piece.clear();
+  report({admitted_.by->name(), {}, 0, piece.size()});
   if (is_chunked_ && !piece.empty()) {
     char size[20];
     const auto digits = static_cast<std::size_t>(std::snprintf(size, sizeof size, "%zx\r\n", piece.size()));
@@ -391,6 +448,8 @@ void connection::finish() {
   if (auto* exchange = std::exchange(serving_, nullptr)) exchange->detach();
   hold_body(0);
   admitted_ = {};
+  // The next request may have arrived already.
+  if (reader_.has_begun()) begun_at_ = clock::now();
   // Destroyed later, since it may own the caller.
   if (left_) keeper_.post([dropped = std::exchange(left_, {})] {});
 }
@@ -416,6 +475,7 @@ void connection::settle() {
   }
   if (phase_ == phase::calls && http2_->is_over() && !stream_.has_unsent()) close();
   if (phase_ == phase::over) return;
+  unsent_claim_.force(stream_.held_bytes());
   watch_time(has_progress);
   if (const auto events = wanted_events(); events != events_) keeper_.want(*this, events_ = events);
 }
@@ -435,6 +495,7 @@ bool connection::flush() {
 connection::wait connection::waits_for() const {
   if (stream_.has_unsent()) return wait::room;
   if (phase_ == phase::leaving) return wait::farewell;
+  if (phase_ == phase::calls && http2_->has_only_unfinished_head()) return wait::rest_of_head;
   if (phase_ == phase::calls) return http2_->has_calls() ? wait::none : wait::request;
   if (phase_ != phase::reading) return wait::none;
   if (reader_.now() == request_reader::state::body) return wait::rest_of_body;

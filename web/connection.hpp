@@ -14,7 +14,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "core/base/memory_claim.hpp"
 #include "web/answer_head.hpp"
 #include "web/door.hpp"
 #include "web/http2_session.hpp"
@@ -26,9 +28,10 @@ namespace kahuna::web {
 struct connection_times {
   std::chrono::milliseconds head_max{5'000};  // from its first byte; also for a TLS handshake
   std::chrono::milliseconds body_max{30'000};
-  std::chrono::milliseconds idle_max{60'000};     // before the next request
-  std::chrono::milliseconds stalled_max{10'000};  // while the caller reads nothing of the answer
-  std::chrono::milliseconds farewell_max{1'000};  // for the caller to close, after the last answer
+  std::chrono::milliseconds idle_max{60'000};            // before the next request
+  std::chrono::milliseconds stalled_max{10'000};         // while the caller reads nothing of the answer
+  std::chrono::milliseconds stream_stalled_max{60'000};  // likewise, for a lasting call by gRPC
+  std::chrono::milliseconds farewell_max{1'000};         // for the caller to close, after the last answer
 };
 
 struct admission {
@@ -53,6 +56,10 @@ class connection_keeper {
   virtual void count(const door* by, int status) = 0;
   // The door for a gRPC call; nullptr: there is none.
   virtual door* find_for_rpc(const request& head) = 0;
+  // Whether another connection may be served: some places are kept for probes.
+  virtual bool has_place() const = 0;
+  virtual const std::shared_ptr<memory_budget>& memory() const = 0;
+  virtual void report(const served_call& call) = 0;
   virtual std::size_t rpc_message_bytes_max() const = 0;
   // False: held bodies would take more memory than allowed. A negative number releases memory.
   virtual bool hold_body_bytes(std::ptrdiff_t bytes) = 0;
@@ -96,7 +103,7 @@ class connection final : private http2_carrier {
   bool has_unread() const;
 
   void handle(std::uint32_t events);
-  // Closes the connection after a timeout, or if it is idle and may not stay.
+  // Ends calls or the connection after a timeout, and closes it if it is idle and may not stay.
   void look(clock::time_point now);
   void close();
 
@@ -127,6 +134,9 @@ class connection final : private http2_carrier {
   caller from() const override { return calls_from_; }
   std::size_t message_bytes_max() const override { return keeper_.rpc_message_bytes_max(); }
   bool hold_bytes(std::ptrdiff_t bytes) override { return keeper_.hold_body_bytes(bytes); }
+  std::shared_ptr<memory_budget> memory() const override { return keeper_.memory(); }
+  std::string_view door_name() const override { return calls_door_; }
+  void report(served_call call) override;
   void wake() override;
   void post(std::function<void()> what) override { keeper_.post(std::move(what)); }
   bool step();
@@ -136,7 +146,7 @@ class connection final : private http2_carrier {
   bool hold_body(std::size_t bytes);
 
   // Called by the exchange being served.
-  void answer(int status, const fields& head, std::string body);
+  void answer(int status, const fields& head, std::string body, std::vector<std::string> rest = {});
   void begin(int status, const fields& head);
   void write(std::string piece, std::function<void()> taken);
   void end();
@@ -144,6 +154,7 @@ class connection final : private http2_carrier {
   void hear_leaving(std::function<void()> left);
 
   void put_head(int status, const fields& head, answer_framing framing);
+  void report_request(int status, std::size_t answer_bytes, bool is_stream);
   void finish();
   void note_hanging_up();
 
@@ -162,6 +173,8 @@ class connection final : private http2_carrier {
   std::string preface_;  // the part received so far
   std::unique_ptr<http2_session> http2_;
   caller calls_from_;
+  std::string_view calls_door_;  // of the newest call
+  memory_claim unsent_claim_;
   phase phase_ = phase::reading;
   bool is_in_turn_ = false;
   bool has_hung_up_ = false;      // while being served
@@ -182,7 +195,10 @@ class connection final : private http2_carrier {
   admission admitted_;
   http_exchange* serving_ = nullptr;
   std::function<void()> left_;
+  memory_claim body_claim_;
   std::size_t body_bytes_ = 0;  // counted as held
+  clock::time_point begun_at_{};
+  clock::time_point received_at_{};
   bool is_kept_alive_ = false;
   bool takes_chunks_ = false;
   bool is_chunked_ = false;

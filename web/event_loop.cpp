@@ -43,7 +43,8 @@ event_loop::event_loop(std::size_t workers, event_log& events)
       alarm_(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK)) {
   KAHUNA_CHECK(epoll_ >= 0 && bell_ >= 0 && alarm_ >= 0, errno);
   KAHUNA_CHECK(watch(bell_, EPOLLIN, bell_number) && watch(alarm_, EPOLLIN, alarm_number), errno);
-  for (std::size_t i = 0; i < workers; ++i) workers_.emplace_back([this] { serve_jobs(); });
+  for (std::size_t i = 0; i < workers; ++i) workers_.emplace_back([this] { serve_jobs(usual_); });
+  for (std::size_t i = 0; i < probe_workers; ++i) workers_.emplace_back([this] { serve_jobs(probes_); });
 }
 
 event_loop::~event_loop() {
@@ -51,11 +52,11 @@ event_loop::~event_loop() {
     const std::lock_guard guard(mutex_);
     is_ending_ = true;
   }
-  wanted_.notify_all();
+  for (auto* queue : {&usual_, &probes_}) queue->wanted.notify_all();
   for (auto& worker : workers_) worker.join();
   // On this thread, to which their captured objects belong.
   std::exchange(posted_, {}).clear();
-  std::exchange(jobs_, {}).clear();
+  for (auto* queue : {&usual_, &probes_}) std::exchange(queue->jobs, {}).clear();
   plan_.reset();
   for (const auto descriptor : {alarm_, bell_, epoll_}) ::close(descriptor);
 }
@@ -157,22 +158,22 @@ void event_loop::run_due() {
   set_alarm();
 }
 
-void event_loop::run_on_worker(task run, task done) {
+void event_loop::enqueue(job_queue& queue, job next) {
   {
     const std::lock_guard guard(mutex_);
     if (is_ending_) return;
-    jobs_.push_back({std::move(run), std::move(done)});
+    queue.jobs.push_back(std::move(next));
   }
-  wanted_.notify_one();
+  queue.wanted.notify_one();
 }
 
-void event_loop::serve_jobs() {
+void event_loop::serve_jobs(job_queue& queue) {
   std::unique_lock guard(mutex_);
   for (;;) {
-    wanted_.wait(guard, [this] { return is_ending_ || !jobs_.empty(); });
+    queue.wanted.wait(guard, [&] { return is_ending_ || !queue.jobs.empty(); });
     if (is_ending_) return;
-    auto next = std::move(jobs_.front());
-    jobs_.pop_front();
+    auto next = std::move(queue.jobs.front());
+    queue.jobs.pop_front();
     guard.unlock();
     // The job's captured objects belong to the server's thread, and are destroyed there, even after an exception.
     const bool is_done = run_safely(next.run);

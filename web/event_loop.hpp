@@ -59,12 +59,20 @@ class event_loop final : public executor {
     task done;
   };
 
-  void run_on_worker(task run, task done) override;
+  struct job_queue {
+    std::deque<job> jobs;
+    std::condition_variable wanted;
+  };
+  static constexpr std::size_t probe_workers = 2;
+
+  void run_on_worker(task run, task done) override { enqueue(usual_, {std::move(run), std::move(done)}); }
+  void run_for_probe(task run, task done) override { enqueue(probes_, {std::move(run), std::move(done)}); }
+  void enqueue(job_queue& queue, job next);
   // False: an exception.
   bool run_safely(const task& what);
   void run_due();
   void set_alarm();
-  void serve_jobs();
+  void serve_jobs(job_queue& queue);
 
   event_log& events_;
   int epoll_;
@@ -79,8 +87,8 @@ class event_loop final : public executor {
   std::vector<task> posted_;
   task wakes_;
   std::thread::id thread_;  // the loop's, with `wakes_`
-  std::deque<job> jobs_;
-  std::condition_variable wanted_;
+  job_queue usual_;
+  job_queue probes_;
   bool is_ending_ = false;
   std::vector<std::thread> workers_;
 };

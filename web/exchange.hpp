@@ -10,8 +10,10 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "web/request.hpp"
+#include "web/served_call.hpp"
 
 namespace kahuna::web {
 
@@ -26,9 +28,16 @@ class exchange {
   // Leaves asked().body empty.
   std::string take_body() { return std::exchange(asked_.body, {}); }
 
+  call_record& record() { return record_; }
+  // Whether the connection has closed before the answer has ended.
+  virtual bool is_gone() const { return false; }
+
   // `head` describes the body, such as by Content-Type. The server adds Content-Length, Date and the connection's fields, and
   // leaves out the body for HEAD.
   virtual void answer(int status, fields head, std::string body) = 0;
+
+  // The same for a long body, whose parts need not be joined.
+  virtual void answer_in_parts(int status, fields head, std::vector<std::string> body);
 
   // Begins an answer of unknown length. Each piece is sent at once.
   virtual void begin(int status, fields head) = 0;
@@ -44,6 +53,7 @@ class exchange {
 
  private:
   request asked_;
+  call_record record_;
 };
 
 }  // namespace kahuna::web

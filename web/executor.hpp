@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -23,13 +24,17 @@ class executor {
   // From any thread: runs `what` on the server's thread, after this returns and in order. Dropped if the server ends first.
   virtual void post(task what) = 0;
 
+  // Probes have workers of their own, so that they are answered while all others are busy.
+  enum class lane : std::uint8_t { usual, probes };
+
   // Runs `job` on a worker, then `done` with its result on the server's thread. Both are dropped if the server ends first.
   template <class Job, class Done>
-  void work(Job job, Done done) {
+  void work(Job job, Done done, lane on = lane::usual) {
     using value = decltype(job());
     auto made = std::make_shared<std::unique_ptr<value>>();
-    run_on_worker([made, job = std::move(job)]() mutable { *made = std::make_unique<value>(job()); },
-                  [made, done = std::move(done)]() mutable { done(std::move(**made)); });
+    task run = [made, job = std::move(job)]() mutable { *made = std::make_unique<value>(job()); };
+    task then = [made, done = std::move(done)]() mutable { done(std::move(**made)); };
+    on == lane::probes ? run_for_probe(std::move(run), std::move(then)) : run_on_worker(std::move(run), std::move(then));
   }
 
   // Only on the server's thread.
@@ -38,6 +43,7 @@ class executor {
 
  protected:
   virtual void run_on_worker(task job, task done) = 0;
+  virtual void run_for_probe(task job, task done) { run_on_worker(std::move(job), std::move(done)); }
 };
 
 }  // namespace kahuna::web

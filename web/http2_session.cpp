@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "core/base/memory_claim.hpp"
 #include "web/target.hpp"
 
 namespace kahuna::web {
@@ -21,7 +22,14 @@ constexpr std::size_t head_bytes_max = 32 * 1024;
 constexpr std::size_t prefix_bytes = 5;  // of a message: whether it is compressed, and its length
 constexpr std::int32_t connection_window = 4 << 20;
 constexpr std::uint32_t stream_window = 1 << 20;
-constexpr int unknown_method = 12, internal = 13, exhausted = 8, unavailable = 14;
+// What a call and a waiting message take of memory besides their bytes.
+constexpr std::size_t call_bytes = 2048, message_bytes = 128;
+// A caller that takes less within the time limit has stalled.
+constexpr std::size_t progress_bytes = 16 << 10;
+// A call with more unread answers is reset when the memory has no room for the next one.
+constexpr std::size_t unread_bytes_tolerated = 4 << 20;
+constexpr std::string_view too_many_requests = "etcdserver: too many requests";
+constexpr int unknown_method = 12, internal = 13, exhausted = 8, unavailable = 14, deadline_exceeded = 4;
 
 nghttp2_nv field_of(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) { return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data())); };
@@ -45,12 +53,10 @@ std::string encoded(std::string_view text) {
   return out;
 }
 
-std::string framed(std::string message) {
-  const auto size = message.size();
-  std::array<char, prefix_bytes> prefix{};
+std::string prefix_of(std::size_t size) {
+  std::string prefix(prefix_bytes, '\0');
   for (std::size_t i = 1; i < prefix_bytes; ++i) prefix[i] = static_cast<char>(size >> (8 * (prefix_bytes - 1 - i)));
-  message.insert(0, prefix.data(), prefix.size());
-  return message;
+  return prefix;
 }
 
 }  // namespace
@@ -58,7 +64,8 @@ std::string framed(std::string message) {
 // One call. Owned by the session until it is closed; the exchange refers to it until then.
 class http2_stream : public std::enable_shared_from_this<http2_stream> {
  public:
-  http2_stream(http2_session& session, std::int32_t id) : session_(&session), id_(id) {}
+  http2_stream(http2_session& session, std::int32_t id)
+      : session_(&session), id_(id), input_claim_(session.memory_), output_claim_(session.memory_) {}
 
   // --- what the caller says
 
@@ -77,9 +84,9 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   }
   void take_head() { has_head_ = true; }
   void take_data(std::string_view bytes) {
-    if (is_over_) return;
+    if (is_over_ || has_ended_) return;
     received_ += bytes;
-    if (!hold(received_.size() + waiting_bytes_)) fail(exhausted, "etcdserver: too many requests");
+    if (!hold(received_.size() + waiting_bytes_)) fail(exhausted, too_many_requests);
   }
   void take_end() { has_input_ended_ = true; }
 
@@ -87,28 +94,62 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   void look() {
     if (is_over_) return;
     if (has_head_ && !std::exchange(is_served_, true)) serve();
-    while (!is_over_ && take_message()) {
+    std::string_view rest = received_;
+    while (!is_over_ && !has_ended_ && take_message(rest)) {
     }
+    if (has_ended_ || rest.empty())
+      std::string().swap(received_);
+    else
+      received_.erase(0, received_.size() - rest.size());
     are_all_here_ = has_input_ended_;
     give();
   }
 
+  // `is_connection_stalled`: the caller takes no answer of any call.
+  void look_at_times(http2_session::clock::time_point now, const http2_times& times, bool is_connection_stalled) {
+    if (is_over_) return;
+    const auto waited = [now](http2_session::clock::time_point& since, bool is_waiting) {
+      if (!is_waiting || since == http2_session::clock::time_point{})
+        since = is_waiting ? now : http2_session::clock::time_point{};
+      return is_waiting ? now - since : http2_session::clock::duration{};
+    };
+    const bool is_message_due = !has_ended_ && (!received_.empty() || (messages_count_ == 0 && !record_.is_lasting));
+    if (waited(silent_since_, is_message_due) >= times.message_max) {
+      leave(*carrier_);
+      return fail(deadline_exceeded,
+                  "the request did not arrive within " + std::to_string(times.message_max.count() / 1000) + " s");
+    }
+    // On a slow link a call may have to wait for its turn.
+    const bool is_held_back =
+        is_connection_stalled || nghttp2_session_get_stream_remote_window_size(session_->session_, id_) <= 0;
+    const bool has_progress = taken_bytes_ >= progress_bytes;
+    if (has_progress) taken_bytes_ = 0;
+    const auto stalled = waited(stalled_since_, !outgoing_.empty() && !has_progress);
+    if (is_held_back && stalled >= (record_.is_lasting ? times.stream_stalled_max : times.stalled_max)) drop();
+  }
+
   void closed() {
     is_over_ = true;
+    drop_outgoing();
     session_ = nullptr;
     hold(0);
+    input_claim_.force(0);
     take_ = nullptr;
-    outgoing_.clear();
   }
   // The caller has left. Tells the door later, since a door may be calling.
   void leave(http2_carrier& carrier) {
     if (left_) carrier.post(std::exchange(left_, {}));
     if (take_) carrier.post([dropped = std::exchange(take_, {})] {});
   }
+  bool has_head() const { return has_head_; }
   bool has_ended() const { return has_ended_; }
   bool has_input_ended() const { return has_input_ended_; }
 
   // --- the door's side
+
+  call_record& record() { return record_; }
+  std::size_t unread_bytes() const { return session_ != nullptr ? session_->unread_bytes_ : 0; }
+  void ask_for_pause(std::chrono::milliseconds pause) { pause_ = std::to_string(pause.count()); }
 
   void listen(std::function<void(std::optional<std::string>)> take) {
     if (is_over_) return;
@@ -127,7 +168,12 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
 
   void send(std::string message, std::function<void()> taken) {
     if (is_over_ || has_ended_) return;
-    outgoing_.push_back({framed(std::move(message)), 0, std::move(taken)});
+    if (unread_bytes_ > unread_bytes_tolerated && !output_claim_.fits(unread_bytes_ + message.size())) {
+      drop();
+      return session_->carrier_.wake();
+    }
+    carrier_->report({door_, {}, 0, message.size()});
+    put(std::move(message), std::move(taken));
     if (!has_begun_) return begin();
     resume();
     session_->carrier_.wake();
@@ -136,7 +182,8 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   void answer(std::string message) {
     if (is_over_ || std::exchange(has_ended_, true)) return;
     code_ = "0";
-    outgoing_.push_back({framed(std::move(message)), 0, {}});
+    report_end(message.size(), false);
+    put(std::move(message), {});
     has_begun_ ? resume() : submit_head();
     drop_callbacks();
     session_->carrier_.wake();
@@ -146,10 +193,11 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     if (is_over_ || std::exchange(has_ended_, true)) return;
     code_ = std::to_string(code);
     text_ = encoded(text);
+    report_end(0, code == exhausted);
     if (!std::exchange(has_begun_, true)) {
       std::vector head{field_of(":status", "200"), field_of("content-type", "application/grpc"),
-                       field_of("grpc-status", code_)};
-      if (!text_.empty()) head.push_back(field_of("grpc-message", text_));
+                       field_of("grpc-accept-encoding", "identity")};
+      add_status(head);
       nghttp2_submit_response(session_->session_, id_, head.data(), head.size(), nullptr);
     } else {
       resume();
@@ -167,6 +215,54 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
 
   void serve();
 
+  void put(std::string message, std::function<void()> taken) {
+    auto prefix = prefix_of(message.size());
+    // A long message is not moved to make room for its prefix.
+    if (message.size() > small_bytes_max)
+      queue(std::move(prefix), {});
+    else
+      message.insert(0, prefix);
+    queue(std::move(message), std::move(taken));
+  }
+
+  void queue(std::string bytes, std::function<void()> taken) {
+    count_unread(unread_bytes_ + message_bytes + bytes.size());
+    outgoing_.push_back({std::move(bytes), 0, std::move(taken)});
+  }
+
+  void count_unread(std::size_t bytes) {
+    if (session_ != nullptr) session_->unread_bytes_ += bytes - unread_bytes_;
+    output_claim_.force(unread_bytes_ = bytes);
+  }
+
+  void drop_outgoing() {
+    outgoing_.clear();
+    count_unread(0);
+  }
+
+  // The caller does not read. The status could only follow the answers, so the stream is reset.
+  void drop() {
+    leave(*carrier_);
+    reset(NGHTTP2_CANCEL);
+    // Later, since their callbacks may own the caller.
+    carrier_->post([dropped = std::exchange(outgoing_, {})] {});
+    count_unread(0);
+  }
+
+  void add_status(std::vector<nghttp2_nv>& head) const {
+    head.push_back(field_of("grpc-status", code_));
+    if (!text_.empty()) head.push_back(field_of("grpc-message", text_));
+    if (!pause_.empty()) head.push_back(field_of("grpc-retry-pushback-ms", pause_));
+  }
+
+  void report_end(std::size_t answer_bytes, bool is_refused) {
+    if (door_.empty()) door_ = carrier_->door_name();
+    served_call call{door_, {}, messages_count_ == 0 ? 1u : 0u, answer_bytes, is_refused};
+    if (!record_.is_lasting && messages_count_ != 0)
+      call.answered = {"gRPC", path_, record_.user, begun_at_, received_at_, record_.identified_at};
+    carrier_->report(call);
+  }
+
   void submit_head() {
     has_begun_ = true;
     const std::array head{field_of(":status", "200"), field_of("content-type", "application/grpc")};
@@ -180,7 +276,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   }
 
   void fail(int code, std::string_view text) {
-    received_.clear();
+    std::string().swap(received_);
     messages_.clear();
     hold(waiting_bytes_ = 0);
     end(code, text);
@@ -193,15 +289,17 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
 
   bool hold(std::size_t bytes) {
     const auto more = static_cast<std::ptrdiff_t>(bytes) - static_cast<std::ptrdiff_t>(std::exchange(held_bytes_, bytes));
-    return more == 0 || carrier_ == nullptr || carrier_->hold_bytes(more);
+    if (more == 0) return true;
+    const bool is_within_bodies = carrier_->hold_bytes(more) || bytes <= small_bytes_max;
+    return input_claim_.resize(call_bytes + head_bytes_ + bytes) && is_within_bodies;
   }
 
-  // False: no complete message has arrived.
-  bool take_message() {
-    if (received_.size() < prefix_bytes) return false;
+  // Takes it off the beginning of `rest`. False: no complete message has arrived.
+  bool take_message(std::string_view& rest) {
+    if (rest.size() < prefix_bytes) return false;
     std::size_t size = 0;
-    for (std::size_t i = 1; i < prefix_bytes; ++i) size = size << 8 | static_cast<unsigned char>(received_[i]);
-    if (received_[0] != 0) {
+    for (std::size_t i = 1; i < prefix_bytes; ++i) size = size << 8 | static_cast<unsigned char>(rest[i]);
+    if (rest[0] != 0) {
       fail(unknown_method, "compressed messages are not supported; send grpc-encoding: identity");
       return false;
     }
@@ -209,10 +307,13 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
       fail(exhausted, "etcdserver: request is too large");
       return false;
     }
-    if (received_.size() < prefix_bytes + size) return false;
-    messages_.push_back(received_.substr(prefix_bytes, size));
-    received_.erase(0, prefix_bytes + size);
-    waiting_bytes_ += size;
+    if (rest.size() < prefix_bytes + size) return false;
+    messages_.emplace_back(rest.substr(prefix_bytes, size));
+    rest.remove_prefix(prefix_bytes + size);
+    waiting_bytes_ += message_bytes + size;
+    silent_since_ = {};
+    if (messages_count_++ == 0) received_at_ = http2_session::clock::now();
+    carrier_->report({door_, {}, 1, size});
     return true;
   }
 
@@ -220,12 +321,12 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     while (take_ && !is_over_ && !messages_.empty()) {
       auto message = std::move(messages_.front());
       messages_.pop_front();
-      waiting_bytes_ -= message.size();
+      waiting_bytes_ -= message_bytes + message.size();
       // A copy, since the call may end within it.
       const auto take = take_;
       take(std::move(message));
     }
-    if (!is_over_) hold(received_.size() + waiting_bytes_);
+    if (!is_over_ && !hold(received_.size() + waiting_bytes_) && waiting_bytes_ != 0) fail(exhausted, too_many_requests);
     if (take_ && !is_over_ && are_all_here_ && !std::exchange(is_end_told_, true)) {
       const auto take = take_;
       take(std::nullopt);
@@ -239,6 +340,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   static ssize_t read_outgoing(nghttp2_session* session, std::int32_t id, std::uint8_t* to, std::size_t room,
                                std::uint32_t* flags, nghttp2_data_source* source, void*) {
     auto& self = *static_cast<http2_stream*>(source->ptr);
+    if (self.is_over_) return NGHTTP2_ERR_DEFERRED;
     std::size_t count = 0;
     while (count < room && !self.outgoing_.empty()) {
       auto& next = self.outgoing_.front();
@@ -248,12 +350,16 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
       next.sent += part;
       if (next.sent < next.bytes.size()) break;
       if (next.taken) self.carrier_->post(std::move(next.taken));
+      self.count_unread(self.unread_bytes_ - message_bytes - next.bytes.size());
       self.outgoing_.pop_front();
+      self.stalled_since_ = {};
     }
+    self.taken_bytes_ += count;
+    self.session_->taken_bytes_ += count;
     if (self.outgoing_.empty() && self.has_ended_) {
       *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-      std::vector trailer{field_of("grpc-status", self.code_)};
-      if (!self.text_.empty()) trailer.push_back(field_of("grpc-message", self.text_));
+      std::vector<nghttp2_nv> trailer;
+      self.add_status(trailer);
       nghttp2_submit_trailer(session, id, trailer.data(), trailer.size());
     } else if (count == 0) {
       self.is_deferred_ = true;
@@ -276,7 +382,20 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   std::function<void(std::optional<std::string>)> take_;
   std::function<void()> left_;
   std::list<piece> outgoing_;
-  std::string code_, text_;
+  std::size_t unread_bytes_ = 0;  // of them
+  std::size_t taken_bytes_ = 0;   // since the last progress
+  memory_claim input_claim_;      // also for the call itself
+  memory_claim output_claim_;
+  // Since when the caller is waited for, as look_at_times() has seen it; the epoch: it is not.
+  http2_session::clock::time_point silent_since_{};
+  http2_session::clock::time_point stalled_since_{};
+  call_record record_;
+  std::string_view door_;
+  std::string path_;
+  std::size_t messages_count_ = 0;
+  http2_session::clock::time_point begun_at_{};
+  http2_session::clock::time_point received_at_{};  // its first message
+  std::string code_, text_, pause_;
   bool has_head_ = false;
   bool is_served_ = false;
   bool has_input_ended_ = false;
@@ -298,6 +417,9 @@ class stream_exchange final : public rpc_exchange {
   ~stream_exchange() override { on_->end(internal, "this call failed; see the node's log"); }
 
   void listen(std::function<void(std::optional<std::string>)> take) override { on_->listen(std::move(take)); }
+  call_record& record() override { return on_->record(); }
+  std::size_t unread_bytes() const override { return on_->unread_bytes(); }
+  void ask_for_pause(std::chrono::milliseconds pause) override { on_->ask_for_pause(pause); }
   void begin() override { on_->begin(); }
   void send(std::string message, std::function<void()> taken) override { on_->send(std::move(message), std::move(taken)); }
   void answer(std::string message) override { on_->answer(std::move(message)); }
@@ -316,8 +438,11 @@ void http2_stream::serve() {
   asked_.from = carrier_->from();
   auto call = std::make_shared<stream_exchange>(std::move(asked_), shared_from_this());
   if (session_->is_draining_) return call->end(unavailable, "etcdserver: server stopped");
-  const auto path = call->asked().path();
-  if (!carrier_->serve(call)) call->end(unknown_method, "there is no " + path + " here");
+  if (!input_claim_.resize(call_bytes + head_bytes_ + held_bytes_)) return fail(exhausted, too_many_requests);
+  begun_at_ = http2_session::clock::now();
+  path_ = call->asked().path();
+  if (!carrier_->serve(call)) call->end(unknown_method, "there is no " + path_ + " here");
+  door_ = carrier_->door_name();
 }
 
 struct http2_session::callbacks {
@@ -404,7 +529,7 @@ http2_session::http2_session(http2_carrier& carrier) : carrier_(carrier) {
 }
 
 http2_session::~http2_session() {
-  close();
+  leave_all();
   nghttp2_session_del(session_);
 }
 
@@ -444,10 +569,34 @@ void http2_session::drain() {
   }
 }
 
-void http2_session::close() {
+bool http2_session::has_only_unfinished_head() const { return streams_.size() == 1 && !streams_.begin()->second->has_head(); }
+
+void http2_session::look(clock::time_point now, const http2_times& times) {
+  if (unread_bytes_ == 0 || taken_bytes_ >= progress_bytes || progressed_at_ == clock::time_point{}) {
+    progressed_at_ = now;
+    taken_bytes_ = 0;
+  }
+  const bool is_stalled = now - progressed_at_ >= times.stalled_max;
+  // A copy, since a call that ends may be erased.
+  std::vector<std::shared_ptr<http2_stream>> all;
+  all.reserve(streams_.size());
+  for (const auto& [id, stream] : streams_) all.push_back(stream);
+  for (const auto& stream : all) stream->look_at_times(now, times, is_stalled);
+}
+
+std::string http2_session::close() {
+  leave_all();
+  // After this frame nghttp2 sends nothing. It may have sent one of its own, about a violation of the protocol.
+  if (nghttp2_session_want_read(session_) != 0) nghttp2_session_terminate_session(session_, NGHTTP2_NO_ERROR);
+  return take_output(progress_bytes);
+}
+
+void http2_session::leave_all() {
   for (const auto& [id, stream] : std::exchange(streams_, {})) {
     if (!stream->has_ended()) stream->leave(carrier_);
     stream->closed();
+    // nghttp2 refers to it until the session ends.
+    left_.push_back(stream);
   }
   touched_.clear();
 }

@@ -4,6 +4,7 @@
 // nghttp2 does frames, header compression and flow control. Other requests are told to use HTTP/1.1.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -11,7 +12,9 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "core/base/memory_budget.hpp"
 #include "web/request.hpp"
 #include "web/rpc_exchange.hpp"
 
@@ -32,13 +35,27 @@ class http2_carrier {
   virtual std::size_t message_bytes_max() const = 0;
   // False: unread messages would take more memory than allowed. A negative number releases memory.
   virtual bool hold_bytes(std::ptrdiff_t bytes) = 0;
+  // Counts calls, with their messages and unread answers; nullptr: nothing does.
+  virtual std::shared_ptr<memory_budget> memory() const { return nullptr; }
+  // Of the door that serve() has passed the last call to; constant text.
+  virtual std::string_view door_name() const { return {}; }
+  // Adds the caller's address.
+  virtual void report(served_call) {}
   // Bytes are ready to be sent.
   virtual void wake() = 0;
   virtual void post(std::function<void()> what) = 0;
 };
 
+// How long a call may wait for its caller.
+struct http2_times {
+  std::chrono::milliseconds message_max;         // for the rest of a message, or for the first one of a call that does not last
+  std::chrono::milliseconds stalled_max;         // while the caller takes nothing of the answer
+  std::chrono::milliseconds stream_stalled_max;  // likewise, for a call that lasts
+};
+
 class http2_session {
  public:
+  using clock = std::chrono::steady_clock;
   static constexpr std::string_view preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
   static constexpr std::uint32_t streams_max = 4'096;
 
@@ -54,23 +71,32 @@ class http2_session {
   std::string take_output(std::size_t bytes);
 
   bool has_calls() const { return !streams_.empty(); }
+  bool has_only_unfinished_head() const;
+  // Ends the calls that have waited too long for their caller. To be called several times a second.
+  void look(clock::time_point now, const http2_times& times);
   // Both sides have ended the connection.
   bool is_over() const;
   // Takes no new calls.
   void drain();
-  // The connection has closed, so all callers have left.
-  void close();
+  // The connection closes, so all callers have left. Returns the last bytes for the other side: a GOAWAY frame.
+  std::string close();
 
  private:
   friend class http2_stream;
   struct callbacks;
 
   void dispatch();
+  void leave_all();
 
   http2_carrier& carrier_;
   nghttp2_session* session_ = nullptr;
   std::map<std::int32_t, std::shared_ptr<http2_stream>> streams_;
   std::map<std::int32_t, std::shared_ptr<http2_stream>> touched_;  // those that received something since the last look
+  std::vector<std::shared_ptr<http2_stream>> left_;                // after close()
+  const std::shared_ptr<memory_budget> memory_ = carrier_.memory();
+  std::size_t unread_bytes_ = 0;  // of all answers
+  std::size_t taken_bytes_ = 0;   // of them, since the last progress
+  clock::time_point progressed_at_{};
   bool is_draining_ = false;
 };
 

@@ -5,6 +5,8 @@
 // - After the caller has left, all functions do nothing.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string>
@@ -12,6 +14,7 @@
 #include <utility>
 
 #include "web/request.hpp"
+#include "web/served_call.hpp"
 
 namespace kahuna::web {
 
@@ -24,6 +27,10 @@ class rpc_exchange {
 
   // Without a body: listen() passes the messages.
   const request& asked() const { return asked_; }
+
+  virtual call_record& record() { return record_; }
+  // The bytes of all answers on this call's connection that the caller has not taken.
+  virtual std::size_t unread_bytes() const { return 0; }
 
   // Passes the messages in order, then nullopt after the last one. Those received already are passed at once. `take` is dropped
   // when the call has ended, so it may own the exchange. An empty function: messages wait for the next listen().
@@ -38,6 +45,8 @@ class rpc_exchange {
     send(std::move(message));
     end(0);
   }
+  // Makes end() tell the caller how long to wait before it repeats the call.
+  virtual void ask_for_pause(std::chrono::milliseconds) {}
   // `code`: gRPC's, 0 for success.
   virtual void end(int code, std::string_view text = {}) = 0;
 
@@ -46,6 +55,7 @@ class rpc_exchange {
 
  private:
   request asked_;
+  call_record record_;
 };
 
 }  // namespace kahuna::web

@@ -26,6 +26,16 @@ constexpr int taken_in_a_row = 64;
 
 constexpr std::chrono::milliseconds look_interval{250};
 
+// A machine that has vanished sends nothing, not even a reset. Its connections end after 30 s without an acknowledgement.
+// Accepted sockets inherit these options.
+void detect_vanished_callers(int listening) {
+  const auto set = [listening](int level, int name, int value) { ::setsockopt(listening, level, name, &value, sizeof value); };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 15);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 30'000);
+}
+
 std::string address_of(int socket) {
   sockaddr_storage address{};
   socklen_t size = sizeof address;
@@ -53,6 +63,7 @@ server::~server() {
 
 void server::listen(std::vector<messages::listener> listening) {
   for (auto& listener : listening) {
+    detect_vanished_callers(listener.socket);
     if (!loop_.watch(listener.socket, EPOLLIN, listening_.size()))
       events_.write(severity::error, "the http port is not served", {{"address", listener.address}});
     listening_.push_back(std::move(listener));
@@ -121,9 +132,8 @@ bool server::make_place() {
 
 void server::look_at_times() {
   const auto now = connection::clock::now();
-  // A copy, since look() removes connections from the list.
-  const std::vector<connection*> all(waiting_.begin(), waiting_.end());
-  for (auto* one : all) one->look(now);
+  // A connection that closes is erased in a later turn.
+  for (const auto& [number, one] : connections_) one->look(now);
   look_ = connections_.empty() ? nullptr : loop_.after(look_interval, [this] { look_at_times(); });
 }
 
@@ -154,13 +164,20 @@ admission server::admit(const request& head, bool is_over_tls) {
     admitted.added = sharing_fields(options_.origins, head);
     one->add_common_fields(admitted.added);
     admitted.refused = check_origin(options_.origins, head, is_over_tls);
-    const auto busy = connections_.size() - waiting_.size();
-    if (!admitted.refused && busy >= options_.connections_max - options_.connections_max / 8)
+    if (!admitted.refused && !has_place())
       admitted.refused = refusal{503, "this node serves its maximum number of requests; retry"};
     return admitted;
   }
   admitted.refused = refusal{404, "there is no " + head.path() + " here"};
   return admitted;
+}
+
+bool server::has_place() const {
+  return connections_.size() - waiting_.size() < options_.connections_max - options_.connections_max / 8;
+}
+
+void server::report(const served_call& call) {
+  if (options_.served) options_.served(call);
 }
 
 void server::count(const door* by, int status) {

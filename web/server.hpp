@@ -29,12 +29,15 @@ struct server_options {
   std::size_t connections_max = 64;
   std::size_t kept_free = 0;  // descriptors left for other uses
   std::size_t rpc_message_bytes_max = 4 * 1024 * 1024;
-  std::size_t held_bytes_max = 64 * 1024 * 1024;  // of requests not answered yet
+  std::size_t held_bytes_max = 64 * 1024 * 1024;  // of large requests that are arriving, or not answered yet
+  // Counts those, open calls and unread answers, together with what the doors hold; nullptr: there is no bound.
+  std::shared_ptr<memory_budget> memory{};
   // nullptr: every caller is trusted, in clear text. Else all addresses but loopback require TLS.
   std::shared_ptr<const security::certificate_files> certificates{};
   bool is_plain_allowed = false;  // while a cluster is being secured: callers in clear text remain trusted
   origin_rules origins{};
   std::function<void(std::string_view door, int status)> answered{};  // for metrics
+  std::function<void(const served_call&)> served{};                   // for `top`
   connection_times times{};
 };
 
@@ -64,6 +67,9 @@ class server final : private connection_keeper {
   admission admit(const request& head, bool is_over_tls) override;
   void count(const door* by, int status) override;
   door* find_for_rpc(const request& head) override;
+  bool has_place() const override;
+  const std::shared_ptr<memory_budget>& memory() const override { return options_.memory; }
+  void report(const served_call& call) override;
   std::size_t rpc_message_bytes_max() const override { return options_.rpc_message_bytes_max; }
   bool hold_body_bytes(std::ptrdiff_t bytes) override;
   std::string_view date() override;

@@ -44,6 +44,12 @@ std::string name_of(const cluster_state& state, node_id node) {
   return m != nullptr ? m->name : std::to_string(node.value);
 }
 
+bool has_limits(const access::access_command& command) {
+  const auto* restored = std::get_if<access::restore_access>(&command);
+  if (restored == nullptr) return std::holds_alternative<access::set_limits>(command);
+  return std::ranges::any_of(restored->record.users, [](const access::user& one) { return !one.limits.is_none(); });
+}
+
 // An older release ignores the record, and would allow everything to every client.
 std::optional<error> why_unchangeable(const cluster_state& state) {
   if (state.members->map().level >= level_of_access) return std::nullopt;
@@ -264,6 +270,8 @@ void cluster_access::take_command(access_asked& asked) {
     why = why_in_vain(state, !command.asker.empty());
   else if (is_change)
     why = why_unchangeable(state);
+  if (!why && has_limits(command.what) && state.members->map().level < access::format_level_of_rate_limits)
+    why = error{errc::unavailable, "limits can't be set while a node runs an older release; upgrade all nodes, then retry"};
   if (why) return answer(token, {0, std::move(why), {}, {}});
   step(std::move(command));
 }

@@ -15,6 +15,11 @@ access::rights granted_rights(const access::access_record& record, const securit
                                                      : access::rights::of(record, identity.name);
 }
 
+access::rate_limits limits_of(const access::access_record& record, const security::identity& identity) {
+  const auto* known = identity.kind == security::owner_kind::user ? access::find_user(record, identity.name) : nullptr;
+  return known != nullptr ? known->limits : access::rate_limits{};
+}
+
 // Nodes and users may share names.
 std::string text_hashed(const security::identity& identity) {
   return identity.kind == security::owner_kind::node ? security::uri_of(identity) : identity.name;
@@ -50,9 +55,13 @@ client_rights::client_rights(peer_identity owner, std::uint64_t said_number, con
     : owner_(std::move(owner)),
       said_number_(said_number),
       number_(security::client_number(text_hashed(owner_.identity), said_number)),
-      rights_(granted_rights(record, owner_.identity)) {}
+      rights_(granted_rights(record, owner_.identity)),
+      limits_(limits_of(record, owner_.identity)) {}
 
-void client_rights::judge_by(const access::access_record& record) { rights_ = granted_rights(record, owner_.identity); }
+void client_rights::judge_by(const access::access_record& record) {
+  rights_ = granted_rights(record, owner_.identity);
+  limits_ = limits_of(record, owner_.identity);
+}
 
 std::optional<error> client_rights::refusal(const kv::operation& op) const { return rights_.refusal(op); }
 

@@ -30,6 +30,7 @@ class client_rights {
 
   const peer_identity& owner() const { return owner_; }
   const access::rights& rights() const { return rights_; }
+  const access::rate_limits& limits() const { return limits_; }
   // The client's unique number in the cluster.
   std::uint64_t number() const { return number_; }
   // The same for any number that the client gives for itself, or for a client whose request it passes on.
@@ -46,6 +47,7 @@ class client_rights {
   std::uint64_t said_number_;
   std::uint64_t number_;
   access::rights rights_;
+  access::rate_limits limits_;
 };
 
 // When users last lost rights: their transactions that began earlier must end. While some nodes still judge by the older

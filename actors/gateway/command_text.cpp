@@ -40,6 +40,7 @@ command_text words_of(const access::access_command& command) {
                         [](const show_access&) { return line("user", "show"); },
                         [](const save_access&) { return line("backup", "of users"); },
                         [](const restore_access&) { return line("restore", "of users"); },
+                        [](const set_limits& c) { return line("user limit", c.name + ' ' + text_of(c.limits)); },
                     },
                     command);
 }

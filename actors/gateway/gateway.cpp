@@ -88,6 +88,7 @@ void take_link_broken(gateway_pointer self, const link_broken& broken) {
 // that wait for a change or a lock are answered here, since their deadlines are far away.
 void take_ended(gateway_pointer self, const gateway_connection& connection) {
   end_waiting_of(self, connection);
+  count_load(self->state, connection, now_of(*self));
   if (!connection.is_node() || connection.hello.is_probe) return;
   const auto lost = self->state.requests->those([&](const gateway_request& request) {
     return request.forwarded_to == connection.node && (request.is_waiting || !connection.is_renewed);
@@ -106,6 +107,7 @@ void on_tick(gateway_pointer self) {
   state.connections->close_distrusted(now);
   state.connections->log_plain_peers(now);
   tick_access(self);
+  tick_load(self);
 }
 
 // --- the end ------------------------------------------------------------------------------------------------------
@@ -126,6 +128,7 @@ void on_stop(gateway_pointer self) {
   if (std::exchange(state.is_stopping, true)) return leave(self);
   for (const auto& request : state.requests->those([](const gateway_request&) { return true; }))
     answer_lost(self, request, errc::unavailable, "this node is stopping; ask another");
+  tick_load(self);
   state.outbox->drain();
   if (state.connections->unread_bytes() == 0) return leave(self);
   self->delayed_send(self, state.settings.farewell_timeout, stop{});
@@ -149,6 +152,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   const auto now = now_of(*self);
   state.routes = gateway_routes(settings.map.partitions);
   state.outbox = std::make_unique<gateway_outbox>(self);
+  state.load = std::make_unique<gateway_load>(now);
   state.settings = std::move(settings);
   state.cluster = std::move(cluster);
   state.log = std::make_unique<rate_limited_log>(*state.settings.events);
@@ -169,7 +173,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
       // What comes with every operation first: CAF tries them one after the other.
       [=](const caf::io::new_data_msg& message) { take_data(self, message); },
       [=](partition_replies& replies) {
-        for (auto& reply : replies.replies) answer(self, reply.origin, std::move(reply.response));
+        for (auto& reply : replies.replies) answer(self, reply.origin, std::move(reply.response), reply.evaluated_at);
       },
       [=](const drain&) { self->state.outbox->drain(); },
       [=](const caf::io::new_connection_msg& message) { self->state.connections->open(message.handle, self->state.is_stopping, now_of(*self)); },

@@ -19,6 +19,7 @@
 //   gateway_requests     what is under way: the requesters, and the deadlines; core/api/request_route.hpp finds the way
 //   gateway_waiting      those of them that wait for a change or a lock, when whoever asked goes or loses the right to it
 //   gateway_access       who clients are, and what they may do
+//   gateway_load         who causes load, and the limits of users
 //   gateway_routes       where partitions are: replicas here, links to other nodes, and leaders
 //   gateway_outbox       what has collected for others, to be sent at the next drain
 //   clock_monitor        how far this machine's clock is off
@@ -32,6 +33,7 @@
 
 #include "actors/cluster/clock_monitor.hpp"
 #include "actors/gateway/gateway_access.hpp"
+#include "actors/gateway/gateway_load.hpp"
 #include "actors/gateway/gateway_outbox.hpp"
 #include "actors/gateway/gateway_requests.hpp"
 #include "actors/gateway/gateway_routes.hpp"
@@ -56,6 +58,7 @@ struct gateway_state {
   std::unique_ptr<gateway_requests> requests;
   std::unique_ptr<clock_monitor> clock;
   std::unique_ptr<gateway_access> access;  // where there are certificates
+  std::unique_ptr<gateway_load> load;
   std::unique_ptr<gateway_outbox> outbox;
   caf::actor handshaker;  // where there are certificates
 };

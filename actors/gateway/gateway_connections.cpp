@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t nodes_addresses_max = 1024;
 constexpr std::size_t plain_addresses_max = 1024;
 constexpr std::size_t plain_named_max = 10;
+// A client that leaves less unread holds no memory worth its connection.
+constexpr std::size_t stalled_bytes_min = 256 << 10;
 constexpr duration plain_telling_interval = std::chrono::minutes(1);
 
 // IPv6 sockets show IPv4 addresses as ::ffff:10.0.0.1.
@@ -71,6 +73,7 @@ void gateway_connections::open(caf::io::connection_handle handle, bool is_stoppi
     return;
   }
   auto connection = std::make_unique<gateway_connection>(next_number_++, owner_, handle, now);
+  connection->read_at = now;
   connection->stream.start();
   if (settings_.certificates != nullptr) {
     connection->judged_by = settings_.certificates->current();
@@ -88,6 +91,12 @@ void gateway_connections::let_in(gateway_connection& connection) {
   if (connection.hello.role == messages::connection_role::client) {
     connection.peer = messages::frame_sender::client;
     connection.client_id = connection.hello.client_id;
+    const auto* owner = connection.owner();
+    if (owner != nullptr) connection.user = owner->kind == security::owner_kind::user ? owner->name : security::text_of(*owner);
+    // Where there are logins, only a member may say that it passes requests on.
+    connection.is_relay = owner != nullptr ? !connection.acts_from.empty() : connection.hello.zone == messages::relay_mark;
+    connection.address =
+        plain_address(connection.acts_from.empty() ? owner_.remote_addr(connection.stream.handle()) : connection.acts_from);
   } else {
     connection.peer = messages::frame_sender::node;
     connection.node = connection.hello.node;
@@ -122,6 +131,7 @@ void gateway_connections::count_connection(const gateway_connection& connection,
 
 void gateway_connections::transferred(gateway_connection& connection, std::size_t bytes) {
   connection.stream.transferred(bytes);
+  connection.has_read = true;
   count_unread(connection, connection.stream.unsent_bytes());
 }
 
@@ -148,21 +158,28 @@ void gateway_connections::close_unread(instant now) {
 }
 
 void gateway_connections::close_fullest(std::size_t gateway_connection::* bytes, std::string_view reason, instant now) {
-  const auto fullest = std::max_element(connections_.begin(), connections_.end(),
-                                        [&](const auto& a, const auto& b) { return (*a.second).*bytes < (*b.second).*bytes; });
+  // Other nodes come last: their connections carry the heartbeats.
+  const auto rank = [&](const auto& entry) {
+    const auto held = (*entry.second).*bytes;
+    return std::pair(held != 0 && !entry.second->is_node(), held);
+  };
+  const auto fullest = std::ranges::max_element(connections_, {}, rank);
   close(*fullest->second, reason, "", now);
 }
 
 void gateway_connections::close_overdue(instant now) {
   std::vector<std::pair<std::uint64_t, std::string_view>> overdue;
   for (const auto& [handle, connection] : connections_) {
+    if (std::exchange(connection->has_read, false) || connection->unread_bytes < stalled_bytes_min || !connection->is_client())
+      connection->read_at = now;
     if (connection->is_handshaking() && now > connection->opened_at + settings_.handshake_timeout)
       overdue.emplace_back(connection->number, "no hello in time");
     else if (connection->frame_began_at != instant{} && now > connection->frame_began_at + settings_.frame_timeout)
       overdue.emplace_back(connection->number, "a frame took too long");
     else if (now > connection->heard_at + settings_.silence_timeout)
       overdue.emplace_back(connection->number, "silence");
-    else if (connection->unread_bytes > 2 * settings_.connection_unread_bytes_max)
+    else if (connection->unread_bytes > 2 * settings_.connection_unread_bytes_max ||
+             now > connection->read_at + settings_.unread_timeout)
       overdue.emplace_back(connection->number, "answers are not read");
   }
   for (const auto& [number, reason] : overdue)

@@ -21,6 +21,7 @@
 #include "actors/gateway/accepted_channel.hpp"
 #include "actors/gateway/gateway_settings.hpp"
 #include "actors/rate_limited_log.hpp"
+#include "core/access/load_meter.hpp"
 #include "core/base/ids.hpp"
 #include "core/base/time.hpp"
 #include "messages/client_protocol.hpp"
@@ -56,12 +57,21 @@ struct gateway_connection {
   std::optional<peer_identity> logged_in;
   std::string acts_from;  // the user's address, if a member acts for it
 
+  // Of a client, for `top` and for rate limits.
+  std::string user;
+  std::string address;
+  bool is_relay = false;    // it passes on requests of the http port
+  access::load_count load;  // since the last tick
+
   instant opened_at;
+  instant read_at{};  // the last tick by which it had taken some of its unread bytes, or had few
+  bool has_read = false;
   instant heard_at;
   instant frame_began_at{};          // while a frame is half received
   std::uint64_t large_frame = 0;     // its number if it comes in parts, else 0
   std::uint64_t map_version = 0;     // of the last partition map sent
   std::size_t unread_bytes = 0;      // as counted in the sum of all connections
+  std::size_t reply_bytes = 0;       // of the large ones in `replies`
   std::size_t unfinished_bytes = 0;  // of a half received frame; likewise
   std::size_t requests = 0;          // under way, without those that wait for a change or a lock
   std::size_t cluster_requests = 0;  // likewise

@@ -214,12 +214,15 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
   const auto& settings = state.settings;
   observe(self, body.observed);
   const auto refuse = [&](const messages::client_request& request, error why) {
-    settings.metrics->operation_answered(request.op.index(), kv::space_of(request.op), why, duration{});
+    note_refused(self, connection, request, why);
     answer_client(self, connection.number, request.sequence, request.attempt, std::move(why));
   };
   const auto* rights = rights_of(state, connection);
   for (auto& request : body.requests) {
     const bool is_waiting = kv::wait_ms_of(request.op) != 0;
+    const bool has_too_much_unread =
+        connection.unread_bytes > settings.connection_unread_bytes_max ||
+        (connection.unread_bytes != 0 && state.connections->unread_bytes() > settings.unread_bytes_max);
     if (state.is_stopping) {
       refuse(request, {errc::unavailable, "this node is stopping; ask another"});
     } else if (kv::is_internal(request.op)) {
@@ -229,10 +232,9 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
     } else if (auto denied = rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt) {
       refuse(request, std::move(*denied));
     } else if ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
-               refusal_now(state, request.op, "this node") || connection.unread_bytes > settings.connection_unread_bytes_max ||
-               (connection.unread_bytes != 0 && state.connections->unread_bytes() > settings.unread_bytes_max)) {
+               refusal_now(state, request.op, "this node") || (has_too_much_unread && !access::is_renewal(request.op))) {
       refuse(request, {errc::overloaded, "this node is overloaded; retry after 50 ms"});
-    } else {
+    } else if (rights == nullptr || !refuse_beyond_limits(self, connection, *rights, request)) {
       if (!is_waiting) ++connection.requests;
       const client_connection asking{connection.number, request.sequence, request.attempt};
       const auto client = take_origin(connection, request);
@@ -270,8 +272,9 @@ complaint take(gateway_pointer self, gateway_connection& connection, const messa
   if (connection.cluster_requests >= state.settings.connection_cluster_requests_max ||
       connection.stream.unsent_bytes() > state.settings.connection_unread_bytes_max)
     return std::nullopt;
-  // Descriptions name clients and keys.
-  if (asked.described && refuse_order(self, connection, asked.token, access::right::operate)) return std::nullopt;
+  // Descriptions and the load name clients and keys.
+  if ((asked.described || asked.with_load) && refuse_order(self, connection, asked.token, access::right::operate))
+    return std::nullopt;
   ++connection.cluster_requests;
   const auto finish = [self, number = connection.number](const auto& answer_connection) {
     auto* asking = self->state.connections->find(number);
@@ -284,9 +287,9 @@ complaint take(gateway_pointer self, gateway_connection& connection, const messa
           [=](const node_status& status) {
             finish([&](gateway_connection& asking) {
               send_map(self, asking);
-              self->state.connections->send(
-                  asking, frame_kind::cluster_reply,
-                  cluster_reply_of(self->state.settings.self, asked, status, self->state.requests->answered()));
+              auto reply = cluster_reply_of(self->state.settings.self, asked, status, self->state.requests->answered());
+              if (asked.with_load) reply.load = report_load(self);
+              self->state.connections->send(asking, frame_kind::cluster_reply, reply);
             });
           },
           [=](const caf::error&) { finish([](gateway_connection&) {}); });

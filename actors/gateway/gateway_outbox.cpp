@@ -50,10 +50,16 @@ void gateway_outbox::to_client(gateway_connection& connection, messages::client_
   want_drain();
 }
 
+void gateway_outbox::count_reply(gateway_connection& connection, std::size_t bytes) {
+  connection.reply_bytes += bytes;
+  reply_bytes_ += bytes;
+}
+
 void gateway_outbox::drain() {
   auto& state = self_->state;
   const auto& wiring = state.routes.wiring();
   is_drain_sent_ = false;
+  reply_bytes_ = 0;
   for (auto& [partition, requests] : std::exchange(to_partitions_, {}))
     if (const auto* carrier = state.routes.carrier_of(partition))
       self_->send(*carrier, client_operations{std::move(requests), partition});
@@ -77,6 +83,7 @@ void gateway_outbox::drain() {
     auto* connection = state.connections->find(number);
     if (connection == nullptr) continue;
     auto replies = std::exchange(connection->replies, {});
+    connection->reply_bytes = 0;
     replies.now = state.settings.clock->now();
     messages::send_in_batches(replies, &messages::client_replies::replies, [&](const messages::client_replies& batch) {
       state.connections->send(*connection, messages::frame_kind::client_replies, batch);

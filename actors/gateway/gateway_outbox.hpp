@@ -36,6 +36,9 @@ class gateway_outbox {
   void forward(node_id to, messages::forwarded_request request);
   void return_to(node_id asking, messages::forwarded_reply reply);
   void to_client(gateway_connection& connection, messages::client_reply reply);
+  // Counts the bytes of a large reply until the next drain, from which on the connection counts them as unread.
+  void count_reply(gateway_connection& connection, std::size_t bytes);
+  std::size_t reply_bytes() const { return reply_bytes_; }
 
   void drain();
 
@@ -44,6 +47,7 @@ class gateway_outbox {
 
   const gateway_pointer self_;
   bool is_drain_sent_ = false;
+  std::size_t reply_bytes_ = 0;
   std::map<partition_id, std::vector<kv::partition_request>> to_partitions_;
   std::map<partition_id, std::vector<std::uint64_t>> dropped_;  // tokens
   std::map<partition_id, std::vector<raft::peer_message>> to_raft_peers_;

@@ -64,6 +64,23 @@ void ask_for_access(gateway_pointer self, gateway_connection& connection, messag
 void take_access_answered(gateway_pointer self, const access_answered& answered);
 void take_access_changed(gateway_pointer self, const access_changed& news);
 
+// --- gateway_load.cpp
+
+// Charges the request to its user. Returns true if it is beyond the user's limits: then it will be refused.
+bool refuse_beyond_limits(gateway_pointer self, gateway_connection& connection, const client_rights& client,
+                          const messages::client_request& request);
+// Counts a client's request that was refused before it was routed.
+void note_refused(gateway_pointer self, gateway_connection& connection, const messages::client_request& request,
+                  const error& why);
+// Counts a client's request with its answer. `connection`: nullptr if it has ended. `evaluated_at`: see kv::partition_reply.
+void note_answered(gateway_state& state, gateway_connection* connection, const gateway_request& request,
+                   const kv::operation_response& response, std::size_t answer_bytes, instant evaluated_at, instant now);
+// Adds the connection's load since the last tick to its user and its address.
+void count_load(gateway_state& state, const gateway_connection& connection, instant now);
+void tick_load(gateway_pointer self);
+// Includes the http port.
+kv::load_report report_load(gateway_pointer self);
+
 // --- gateway_requests.cpp
 
 // Sends a request to its partition, and the answer back to `from`. `client`: the client that it is for; 0: none.
@@ -71,13 +88,13 @@ void take_access_changed(gateway_pointer self, const access_changed& news);
 void route(gateway_pointer self, const requester& from, std::uint64_t client, messages::client_request&& request,
            routing::may_go way, std::uint64_t lost_at_ms = 0);
 // Does nothing if the request has ended.
-void answer(gateway_pointer self, std::uint64_t token, kv::operation_response response);
+void answer(gateway_pointer self, std::uint64_t token, kv::operation_response response, instant evaluated_at = {});
 void answer_client(gateway_pointer self, std::uint64_t connection, std::uint64_t sequence, std::uint32_t attempt,
                    kv::operation_response response);
 // Answers requests whose deadlines have passed.
 void answer_late(gateway_pointer self, instant now);
 void take_manager_requests(gateway_pointer self, manager_requests& asked);
-// Returns an error if the node is stopping, or has too many requests under way. Clients have further limits.
+// Returns an error if the node is stopping, or has too many requests or bytes under way. Clients have further limits.
 // `node`: this node's name in the message.
 std::optional<error> refusal_now(const gateway_state& state, const kv::operation& op, std::string_view node);
 

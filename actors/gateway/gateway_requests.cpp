@@ -45,13 +45,32 @@ void answer_client(gateway_pointer self, std::uint64_t connection_number, std::u
 
 namespace {
 
+// Whether a large answer fits among those that clients have not read. A quarter is left for other answers.
+bool has_room(const gateway_state& state, const gateway_connection& connection, std::size_t bytes) {
+  const auto& settings = state.settings;
+  const auto own = connection.unread_bytes + connection.reply_bytes;
+  const auto all = state.connections->unread_bytes() + state.outbox->reply_bytes();
+  const auto fits = [&](std::size_t used, std::size_t most) { return used < bytes || used + bytes <= most / 4 * 3; };
+  return fits(own, 2 * settings.connection_unread_bytes_max) && fits(all, 2 * settings.unread_bytes_max);
+}
+
 void answer_to(gateway_pointer self, const client_connection& client, const gateway_request& request,
-               kv::operation_response response) {
+               kv::operation_response response, instant evaluated_at) {
   auto& state = self->state;
+  const auto now = now_of(*self);
   auto* connection = state.connections->find(client.number);
+  auto bytes = kv::payload_bytes(response);
+  if (bytes > small_bytes_max && connection != nullptr) {
+    if (request.is_repeatable && !has_room(state, *connection, bytes)) {
+      response = no_memory_left();
+      bytes = 0;
+    }
+    state.outbox->count_reply(*connection, bytes);
+  }
   state.requests->count_answered(request, response);
+  note_answered(state, connection, request, response, bytes, evaluated_at, now);
   if (!request.is_waiting) {
-    state.settings.metrics->operation_answered(request.operation, request.space, response, now_of(*self) - request.arrived_at);
+    state.settings.metrics->operation_answered(request.operation, request.space, response, now - request.arrived_at);
     if (connection != nullptr) --connection->requests;
   } else if (connection != nullptr) {
     state.settings.metrics->operation_answered(request.operation, request.space, response, std::nullopt);
@@ -60,15 +79,16 @@ void answer_to(gateway_pointer self, const client_connection& client, const gate
   answer_client(self, client.number, client.sequence, client.attempt, std::move(response));
 }
 
-void answer_to(gateway_pointer self, const peer_node& peer, const gateway_request&, kv::operation_response response) {
+void answer_to(gateway_pointer self, const peer_node& peer, const gateway_request&, kv::operation_response response, instant) {
   self->state.outbox->return_to(peer.node, {peer.token, std::move(response)});
 }
 
-void answer_to(gateway_pointer self, const local_manager& manager, const gateway_request&, kv::operation_response response) {
+void answer_to(gateway_pointer self, const local_manager& manager, const gateway_request&, kv::operation_response response,
+               instant) {
   self->state.outbox->to_manager(manager.partition, {manager.token, std::move(response)});
 }
 
-void answer_to(gateway_pointer, const no_requester&, const gateway_request&, const kv::operation_response&) {}
+void answer_to(gateway_pointer, const no_requester&, const gateway_request&, const kv::operation_response&, instant) {}
 
 // Returns the numbers that the client itself uses, if it is connected here.
 std::string words_of_identity(gateway_state& state, const gateway_request& request) {
@@ -94,10 +114,10 @@ void tell_late(gateway_state& state, const gateway_request& request, instant now
 
 }  // namespace
 
-void answer(gateway_pointer self, std::uint64_t token, kv::operation_response response) {
+void answer(gateway_pointer self, std::uint64_t token, kv::operation_response response, instant evaluated_at) {
   const auto request = self->state.requests->end(token);
   if (!request) return;
-  std::visit([&](const auto& from) { answer_to(self, from, *request, std::move(response)); }, request->from);
+  std::visit([&](const auto& from) { answer_to(self, from, *request, std::move(response), evaluated_at); }, request->from);
 }
 
 void answer_late(gateway_pointer self, instant now) {
@@ -175,8 +195,11 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
                                                    wait_ms != 0,
                                                    judged_when_waiting(state, from, request.op),
                                                    is_read(request.op),
-                                                   counts_as(request.op)},
+                                                   counts_as(request.op),
+                                                   kv::is_repeatable_read(request.op),
+                                                   kv::payload_bytes(request.op)},
                                                   deadline);
+  if (std::holds_alternative<client_connection>(from)) entry->subject.note(kv::subject_of(request.op));
   if (const auto* asking = std::get_if<client_connection>(&from);
       asking != nullptr && state.settings.audited->takes_writes() &&
       (entry->is_write || kv::is_claim(request.op) || std::holds_alternative<kv::transaction_request>(request.op)))
@@ -214,7 +237,10 @@ std::optional<error> refusal_now(const gateway_state& state, const kv::operation
   const auto& requests = *state.requests;
   const bool is_full = kv::wait_ms_of(op) != 0 ? requests.waiting() >= state.settings.waiting_requests_max
                                                : requests.working() >= state.settings.requests_max;
-  if (is_full) return error{errc::overloaded, std::string(node) + " is overloaded; retry"};
+  // What partitions ask each other belongs to a transaction that was admitted, and may end it.
+  const auto bytes = requests.large_bytes() != 0 && !kv::is_internal(op) ? kv::payload_bytes(op) : 0;
+  const bool is_too_large = bytes > small_bytes_max && requests.large_bytes() + bytes > state.settings.request_bytes_max;
+  if (is_full || is_too_large) return error{errc::overloaded, std::string(node) + " is overloaded; retry"};
   return std::nullopt;
 }
 

@@ -5,20 +5,25 @@
 // Requests that wait for a change or a lock (kv::wait_ms_of) are counted separately: there may be many, and they cost little.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "core/access/load_meter.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/audit.hpp"
 #include "core/base/clocks/deadline_wheel.hpp"
 #include "core/base/ids.hpp"
+#include "core/base/memory_claim.hpp"
 #include "core/base/time.hpp"
 #include "core/kv/txn/partition_request.hpp"
 #include "messages/client_protocol.hpp"
@@ -49,6 +54,22 @@ struct audited_write {
 
 enum class counted : std::uint8_t { nothing, read, write };
 
+// The beginning of what a request names, for `top`. It has a fixed size, so that it costs no allocation.
+class noted_subject {
+ public:
+  void note(const kv::request_subject& subject) {
+    size_ = static_cast<std::uint8_t>(subject.name.copy(bytes_.data(), bytes_.size()));
+    bucket_size_ = static_cast<std::uint8_t>(std::min<std::size_t>(subject.bucket.size(), size_));
+  }
+  std::string_view name() const { return {bytes_.data(), size_}; }
+  std::string_view bucket() const { return {bytes_.data(), bucket_size_}; }
+
+ private:
+  std::array<char, access::load_meter::name_bytes_max> bytes_{};
+  std::uint8_t size_ = 0;
+  std::uint8_t bucket_size_ = 0;
+};
+
 struct gateway_request {
   requester from;
   kv::request_identity identity;  // of a client's request
@@ -63,6 +84,9 @@ struct gateway_request {
   std::shared_ptr<const kv::operation> judged{};   // of a waiting client: judged again when its rights change
   bool is_read = false;                            // has no effect but its answer
   counted counts_as = counted::nothing;            // in answered_requests
+  bool is_repeatable = false;                      // see kv::is_repeatable_read()
+  std::size_t bytes = 0;                           // of its keys and values
+  noted_subject subject{};                         // of a client's request
 };
 
 class gateway_requests {
@@ -72,12 +96,14 @@ class gateway_requests {
 
   std::size_t waiting() const { return waiting_; }
   std::size_t working() const { return requests_.size() - waiting_; }
+  std::size_t large_bytes() const { return large_bytes_; }
 
   // Valid until the next one is added.
   std::pair<std::uint64_t, gateway_request*> add(const gateway_request& request, instant deadline) {
     const auto token = next_token_++;
     deadlines_.add(token, deadline);
     if (request.is_waiting) ++waiting_;
+    if (request.bytes > small_bytes_max) large_bytes_ += request.bytes;
     if (const auto* client = waiting_client(request)) waiting_of_clients_.emplace(client->number, token);
     return {token, &requests_.emplace(token, request).first->second};
   }
@@ -95,6 +121,7 @@ class gateway_requests {
     std::optional<gateway_request> ended(found->second);
     requests_.erase(found);
     if (ended->is_waiting) --waiting_;
+    if (ended->bytes > small_bytes_max) large_bytes_ -= ended->bytes;
     if (const auto* client = waiting_client(*ended)) waiting_of_clients_.erase({client->number, token});
     return ended;
   }
@@ -143,6 +170,7 @@ class gateway_requests {
 
   std::unordered_map<std::uint64_t, gateway_request> requests_;  // by token
   std::size_t waiting_ = 0;
+  std::size_t large_bytes_ = 0;                                           // of the large requests
   std::set<std::pair<std::uint64_t, std::uint64_t>> waiting_of_clients_;  // (connection, token)
   std::uint64_t next_token_;
   deadline_wheel deadlines_;

@@ -11,6 +11,7 @@
 #include "actors/node_metrics.hpp"
 #include "actors/shared_access_record.hpp"
 #include "actors/shared_acquaintances.hpp"
+#include "actors/shared_load_meter.hpp"
 #include "actors/shared_replica_states.hpp"
 #include "core/base/audit.hpp"
 #include "core/base/event_log.hpp"
@@ -45,15 +46,18 @@ struct gateway_settings {
   std::shared_ptr<const shared_replica_states> replica_states =
       std::make_shared<shared_replica_states>();  // of the replicas here
   std::shared_ptr<thread_load> threads = std::make_shared<thread_load>();
+  std::shared_ptr<shared_load_meter> http_load{};  // nullptr: there is no http port
 
   std::size_t connections_max = 4096;
   std::size_t handshakes_max = 1024;                 // connections that have not said an accepted hello
   std::size_t connection_requests_max = 16'384;      // under way, per connection
   std::size_t requests_max = 262'144;                // under way in all
   std::size_t waiting_requests_max = 131'072;        // for a change or a lock, in all; apart from the two above
+  std::size_t request_bytes_max = 512 << 20;         // of the large requests under way, in all
   std::size_t connection_cluster_requests_max = 16;  // unanswered, per connection; more are dropped
   // Answers that peers have not read, per connection and in all. Above the limit, requests of such connections are refused
-  // (overloaded); above twice the limit, the connection with the most unread bytes is closed.
+  // (overloaded); above twice the limit, the connection with the most unread bytes is closed. A large answer to a read that
+  // would come near that is replaced by that refusal.
   std::size_t connection_unread_bytes_max = 64 << 20;
   std::size_t unread_bytes_max = 128 << 20;
   // Limits the memory for half received frames of all connections, in frames of the largest size.
@@ -62,6 +66,7 @@ struct gateway_settings {
   duration handshake_timeout = std::chrono::seconds(5);
   duration frame_timeout = std::chrono::seconds(30);           // from a frame's first byte to its last
   duration silence_timeout = std::chrono::seconds(30);         // between any two bytes; both sides ping more often
+  duration unread_timeout = std::chrono::seconds(30);          // while a client takes none of its large answers
   duration farewell_timeout = std::chrono::milliseconds(300);  // to read a stopping node's last answers
   std::uint32_t budget_ms_max = 60'000;
 };

@@ -8,6 +8,7 @@
 #include "actors/fatal.hpp"
 #include "actors/partition/transaction_manager_actor.hpp"
 #include "core/base/overloaded.hpp"
+#include "core/kv/partition/work_share.hpp"
 #include "core/replica/logs/log_moves.hpp"
 #include "core/routing/leader_setting.hpp"
 #include "messages/codec/portable_archive.hpp"
@@ -194,6 +195,93 @@ void take_for(self_pointer self, Message& message, const Step& step) {
   if (to) self->send(to, std::move(message));
 }
 
+void evaluate(self_pointer self, client_operations& operations) {
+  take_for(self, operations, [&](kv::partition_core& core) {
+    core.step(kv::operations{std::move(operations.requests), self->state.settings.clock->now()}, now_of(*self));
+  });
+}
+
+// All partitions on a thread share its time.
+thread_local kv::work_share long_work;
+
+void evaluate_long(self_pointer self, client_operations& one) {
+  const auto began = now_of(*self);
+  evaluate(self, one);
+  // Only time that has passed is noted: a simulated clock stands still.
+  if (const auto ended = now_of(*self); ended > began) long_work.note(began, ended);
+}
+
+constexpr std::size_t backlog_bytes_max = 8 << 20;
+
+std::size_t backlog_bytes_of(const client_operations& one) { return 128 + kv::payload_bytes(one.requests.front().op); }
+
+void drop_from_backlog(partition_state& state, std::vector<std::uint64_t> origins) {
+  std::ranges::sort(origins);
+  std::erase_if(state.backlog, [&](const client_operations& one) {
+    const bool is_gone = std::ranges::binary_search(origins, one.requests.front().origin);
+    if (is_gone) state.backlog_bytes -= backlog_bytes_of(one);
+    return is_gone;
+  });
+}
+
+void take_operations(self_pointer self, client_operations& operations) {
+  auto& backlog = self->state.backlog;
+  auto& all = operations.requests;
+  if (std::ranges::none_of(all, kv::may_take_long, &kv::partition_request::op)) return evaluate(self, operations);
+  client_operations others{{}, operations.partition, operations.passed_on};
+  const auto evaluate_others = [&] {
+    if (!others.requests.empty()) evaluate(self, others);
+    others = {{}, operations.partition, operations.passed_on};
+  };
+  partition_replies refused;
+  for (auto& request : all) {
+    const bool may_take_long = kv::may_take_long(request.op);
+    const auto pause = may_take_long ? long_work.pause_at(now_of(*self)) : duration{};
+    const bool is_to_wait = may_take_long && (!backlog.empty() || pause != duration{});
+    if (!may_take_long || (is_to_wait && kv::is_surely_short(request.op))) {
+      others.requests.push_back(std::move(request));
+      continue;
+    }
+    client_operations one{{}, operations.partition, operations.passed_on};
+    one.requests.push_back(std::move(request));
+    if (const auto origin = one.requests.front().origin;
+        is_to_wait && self->state.backlog_bytes > backlog_bytes_max && !kv::is_from_manager(origin)) {
+      refused.replies.push_back({origin, error{errc::overloaded, "too many long requests wait; retry after 100 ms"}});
+    } else if (is_to_wait) {
+      if (backlog.empty()) self->delayed_send(self, pause, backlog_due{});
+      self->state.backlog_bytes += backlog_bytes_of(one);
+      backlog.push_back(std::move(one));
+    } else {
+      evaluate_others();
+      evaluate_long(self, one);
+    }
+  }
+  evaluate_others();
+  if (!refused.replies.empty()) self->send(self->state.gateway, std::move(refused));
+}
+
+void take_backlog(self_pointer self) {
+  // An answer after the deadline would be in vain. The client asks again.
+  constexpr std::chrono::milliseconds answer_time{100};
+  auto& backlog = self->state.backlog;
+  bool has_worked = false;
+  partition_replies refused;
+  for (; !backlog.empty() && long_work.pause_at(now_of(*self)) == duration{}; backlog.pop_front()) {
+    self->state.backlog_bytes -= backlog_bytes_of(backlog.front());
+    const auto& request = backlog.front().requests.front();
+    if (request.deadline != instant{} && now_of(*self) + answer_time > request.deadline && !kv::is_from_manager(request.origin)) {
+      refused.replies.push_back({request.origin, error{errc::unavailable, "the node is busy with other long requests; retry"}});
+    } else {
+      evaluate_long(self, backlog.front());
+      has_worked = true;
+    }
+  }
+  if (!refused.replies.empty()) self->send(self->state.gateway, std::move(refused));
+  // After a turn of this partition, those that have waited meanwhile come first.
+  if (!backlog.empty())
+    self->delayed_send(self, long_work.pause_at(now_of(*self)) + std::chrono::microseconds(has_worked ? 500 : 0), backlog_due{});
+}
+
 // --- logs
 
 // An older partition map may name former voters. Those of partitions that share a log are the same, and stay so.
@@ -247,12 +335,15 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
 
   return {
       [=](client_operations& operations) {
-        take_for(self, operations, [&](kv::partition_core& core) {
-          core.step(kv::operations{std::move(operations.requests), self->state.settings.clock->now()}, now_of(*self));
-        });
+        take_operations(self, operations);
+        settle(self);
+      },
+      [=](const backlog_due&) {
+        take_backlog(self);
         settle(self);
       },
       [=](requesters_gone& gone) {
+        if (!self->state.backlog.empty()) drop_from_backlog(self->state, gone.origins);
         take_for(self, gone, [&](kv::partition_core& core) { core.step(kv::gone_requesters{std::move(gone.origins)}, now_of(*self)); });
         settle(self);
       },

@@ -2,6 +2,7 @@
 // state, also of other partitions that its log carries. A thin shell around a replica::log_driver: message → input → step → drain.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -74,6 +75,10 @@ struct partition_state {
   std::map<partition_id, home_of_carried> homes;
   std::vector<kv::joint_commit> joint_commits;  // for the end of this turn
   bool is_drain_sent = false;
+  // Requests that may take long, one in each message, while their share of the thread is used up (core/kv/partition/work_share.hpp).
+  // A backlog_due is on its way unless this is empty.
+  std::deque<client_operations> backlog;
+  std::size_t backlog_bytes = 0;
   bool is_fault_told = false;
 };
 

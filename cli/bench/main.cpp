@@ -10,6 +10,7 @@
 #include "cli/bench/bench_options.hpp"
 #include "cli/bench/coordination_load.hpp"
 #include "cli/bench/load.hpp"
+#include "client/internal/first_process.hpp"
 #include "client/password_source.hpp"
 
 namespace {
@@ -75,6 +76,7 @@ void print_json(const load_report& report) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  kahuna::client::end_by_signals_as_first_process();
   take_all_open_files();
   const auto parsed = parse_bench_options(argc, argv);
   if (!parsed) return fail(2, parsed.error().message);

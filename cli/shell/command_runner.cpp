@@ -1,5 +1,8 @@
 #include "cli/shell/command_runner.hpp"
 
+#include <sys/ioctl.h>
+#include <unistd.h>
+
 #include <unistd.h>
 
 #include <chrono>
@@ -158,13 +161,13 @@ void command_runner::start_list(kv::list_command what, client::transaction* open
   // One as of a moment reads the past like everybody else; one that is over says so.
   const bool is_of_moment = open != nullptr && open->is_open() && open->moment() != timestamp{};
   if (is_of_moment && what.as_of == timestamp{}) what.as_of = open->moment();
-  client::list_options options{.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of, .is_as_of_now = what.is_as_of_now};
+  client::list_options options{.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of, .is_as_of_now = what.is_as_of_now, .meter = context_.meter};
   if (open != nullptr && !(is_of_moment && what.is_scan)) {
     if (what.is_scan && open->is_open())
       return done(error{errc::invalid_argument, "a scan is no consistent read, so a transaction can't have it; read buckets instead"});
     return open->submit_list(what.prefix_or_bucket, options, listed);
   }
-  if (what.content != kv::list_content::entries) return start_names(connection_, what, std::move(done));
+  if (what.content != kv::list_content::entries) return start_names(connection_, what, std::move(done), context_.meter);
   connection_.submit_list({what.is_scan ? client::list_kind::scan : client::list_kind::bucket, what.prefix_or_bucket, options}, listed);
 }
 
@@ -188,13 +191,13 @@ void command_runner::start_statement(const kv::statement& statement, done_functi
           constexpr std::size_t at_once = 256;
           // One step of a transaction at a time.
           if (open != nullptr) return start_several([open](const kv::operation& op, auto told) { open->submit(step_of(op), std::move(told)); }, what, 1, done);
-          start_several([this](kv::operation op, auto told) { connection_.submit(std::move(op), std::move(told)); }, what, at_once, done);
+          start_several([this](kv::operation op, auto told) { connection_.submit(std::move(op), std::move(told)); }, what, at_once, done, context_.meter);
         } else if constexpr (std::is_same_v<what_type, kv::history_command>) {
           if (open != nullptr) return done(not_in_transaction(statement.op_name));
-          locks_.run_aside([this, what] { return read_history(connection_, what); }, done);
+          locks_.run_aside([this, what] { return read_history(connection_, what, context_.meter.get()); }, done);
         } else if constexpr (std::is_same_v<what_type, kv::undo_command>) {
           if (open != nullptr) return done(not_in_transaction(statement.op_name));
-          locks_.run_aside([this, what] { return undo(connection_, what); }, done);
+          locks_.run_aside([this, what] { return undo(connection_, what, context_.meter.get()); }, done);
         } else if constexpr (std::is_same_v<what_type, kv::delete_many_command>) {
           if (open != nullptr) return done(error{errc::invalid_argument, "a transaction can't delete by prefix or bucket; delete single keys in it, or end it first"});
           start_delete_many(connection_, what, done);
@@ -271,6 +274,10 @@ void command_runner::start(const request& asked, done_function done) {
       const auto changed = set_mode(connection_, {.mode = mode});
       return changed ? outcome(mode_answer{mode}) : outcome(changed.error());
     }, std::move(done));
+  if (command.what == inspection::top)
+    return connection_.submit_load_inspection([rows = command.rows, done = std::move(done)](const result<client::cluster_overview>& overview) {
+      done(overview ? outcome(top_of(*overview, rows)) : outcome(overview.error()));
+    });
   const auto described = command.what == inspection::partition ? std::optional(command.partition) : std::nullopt;
   connection_.submit_inspection(described, [command, done = std::move(done)](result<client::cluster_overview> overview) {
     done(overview ? inspected(command, std::move(*overview)) : outcome(overview.error()));
@@ -284,7 +291,32 @@ answer command_runner::run(const request& asked) {
   return given;
 }
 
+answer command_runner::refresh_top(const request& asked, const watch_printer& show, const std::function<watch_wish()>& look) {
+  constexpr std::chrono::seconds period{2};
+  constexpr std::chrono::milliseconds look_period{50};
+  for (bool is_first = true;; is_first = false) {
+    auto given = run(asked);
+    auto* top = std::get_if<top_answer>(&given.what);
+    // Nodes under heavy load may miss a turn.
+    if (top == nullptr && (is_first || std::get<error>(given.what).code != errc::unavailable)) return given;
+    if (top != nullptr) top->is_redrawn = true;
+    if (winsize size{}; top != nullptr && ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row != 0)
+      fit_to_screen(*top, size.ws_row);
+    if (!show({given})) return given;
+    for (const auto until = std::chrono::steady_clock::now() + period; std::chrono::steady_clock::now() < until;) {
+      if (look() != watch_wish::go_on) return given;
+      std::this_thread::sleep_for(look_period);
+    }
+  }
+}
+
+bool is_refreshed(const request& asked) {
+  const auto* command = std::get_if<operator_command>(&asked);
+  return command != nullptr && command->what == inspection::top && !command->is_once;
+}
+
 answer command_runner::watch(const request& asked, const watch_printer& show, const std::function<watch_wish()>& look) {
+  if (is_refreshed(asked)) return refresh_top(asked, show, look);
   // It would hold the transaction's locks for as long as it runs.
   if (has_transaction()) return to_answer(asked, not_in_transaction(std::get<kv::statement>(asked).op_name), std::chrono::steady_clock::now());
   return run_watch(connection_, asked, show, look, notice_, context_.is_connected);

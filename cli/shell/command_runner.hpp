@@ -22,6 +22,7 @@ struct runner_context {
   std::string self{};                    // the user who is connected, "" on an open cluster
   std::string certs{};                   // the folder of --certs; "": none
   std::function<bool()> is_connected{};  // whether any node is reached; empty: always
+  std::shared_ptr<result_meter> meter{};  // counts the answer of a single command while it is built; nullptr: nothing does
 };
 
 // Owned by whoever runs a shell's commands, one at a time. At its end it rolls an open transaction back, and waits for that.
@@ -30,7 +31,7 @@ class command_runner {
   // The connection must outlive this. `notice` hears how far a command is that takes its time, on a thread of the client's; it must not
   // block, and may be empty.
   explicit command_runner(client::client& connection, std::function<void(const std::string&)> notice = nullptr, runner_context context = {})
-      : connection_(connection), notice_(std::move(notice)), context_(std::move(context)), locks_(connection) {}
+      : connection_(connection), notice_(std::move(notice)), context_(std::move(context)), locks_(connection, context_.meter) {}
   ~command_runner();
   command_runner(const command_runner&) = delete;
   command_runner& operator=(const command_runner&) = delete;
@@ -45,7 +46,7 @@ class command_runner {
   // To be told of each answer that start() gave and somebody waited for; run() does so itself.
   void take(const request& asked, const answer& given) { locks_.take(asked, given); }
 
-  // Requires that it is a watch (watch_command.hpp).
+  // Requires that it is a watch (watch_command.hpp), or `top`, which is then shown again and again.
   answer watch(const request& asked, const watch_printer& show, const std::function<watch_wish()>& look);
 
   // Whether one was begun and neither committed nor rolled back, also one that was aborted.
@@ -59,6 +60,7 @@ class command_runner {
   void start_list(kv::list_command what, client::transaction* open, std::function<void(outcome)> done);
   void start_statement(const kv::statement& statement, std::function<void(outcome)> done);
   void start_access(const access_order& order, std::function<void(outcome)> done);
+  answer refresh_top(const request& asked, const watch_printer& show, const std::function<watch_wish()>& look);
   void begin(const kv::begin_command& command, std::function<void(outcome)> done);
   void end(kv::transaction_step step, std::function<void(outcome)> done);
 
@@ -84,6 +86,9 @@ class command_runner {
   std::atomic<bool> is_leaving_ = false;
   std::mutex leaving_;
 };
+
+// Whether it is a `top` that a terminal refreshes.
+bool is_refreshed(const request& asked);
 
 // Whether the cluster may be another after it.
 bool is_write(const request& asked);

@@ -157,7 +157,11 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
     auto next = all.next();
     if (!next) return next.error();
     if (!*next) break;
-    bytes += bytes_of(**next) + ((*next)->present ? (*next)->present->value.size() : 0);
+    const auto more = bytes_of(**next) + ((*next)->present ? (*next)->present->value.size() : 0);
+    bytes += more;
+    // As a difference, as JSON, and as text.
+    if (auto why = limits.meter != nullptr ? limits.meter->reserve(4 * (sizeof **next + more)) : std::nullopt)
+      return std::move(*why);
     plan.differences.push_back(std::move(**next));
     if ((limits.keys != 0 && plan.differences.size() > limits.keys) || (limits.bytes != 0 && bytes > limits.bytes))
       return error{errc::invalid_argument,

@@ -26,6 +26,7 @@ struct key_selection {
 struct change_limits {
   std::size_t keys = 0;
   std::size_t bytes = 0;
+  result_meter* meter = nullptr;  // claims their memory
 };
 
 struct change_plan {

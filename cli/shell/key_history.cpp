@@ -92,36 +92,52 @@ result<part> find_part(client::client& connection, const kv::history_command& wa
   return found;
 }
 
-// Reads the changes of a part that ends before now, page by page. Error: history_collected, as for a watch.
-result<std::vector<kv::key_change>> read_past(client::client& connection, const std::string& key, const part& wanted) {
-  std::vector<kv::key_change> changes;
+// The changes that were read so far, oldest first.
+struct change_list {
+  std::optional<error> add(std::vector<kv::key_change> more, timestamp until) {
+    for (auto& change : more) {
+      if (until != timestamp{} && change.modified > until) continue;
+      if (meter != nullptr)
+        if (auto why = meter->add(change.key, change.value.view())) return why;
+      all.push_back(std::move(change));
+    }
+    return std::nullopt;
+  }
+
+  result_meter* meter = nullptr;
+  std::vector<kv::key_change> all{};
+};
+
+// Reads the changes of a part page by page. Error: history_collected, as for a watch.
+result<std::vector<kv::key_change>> read_part(client::client& connection, const std::string& key, const part& wanted,
+                                              result_meter* meter) {
+  change_list changes{meter};
+  const bool is_up_to_now = wanted.until == timestamp{};
   kv::changes_request asked{.name = key, .after = wanted.after, .until = wanted.until};
-  while (asked.after < wanted.until) {
+  for (bool has_more = true; is_up_to_now ? has_more : asked.after < wanted.until;) {
     auto page = client::answer_as<kv::changes_response>(
         client::wait_for<kv::operation_response>([&](auto done) { connection.submit(asked, std::move(done)); }));
     if (!page) return page.error();
     if (page->oldest != timestamp{})
       return error{errc::history_collected, "changes are kept since " + std::to_string(page->oldest.value)};
-    for (auto& change : page->changes)
-      if (change.modified <= wanted.until) changes.push_back(std::move(change));
-    if (page->upto <= asked.after)
+    if (auto why = changes.add(std::move(page->changes), wanted.until)) return std::move(*why);
+    if (!is_up_to_now && page->upto <= asked.after)
       return error{errc::unavailable, "a transaction that writes " + escape_text(key) + " is undecided; retry"};
-    asked.after = page->upto;
+    has_more = page->has_more && page->upto > asked.after;
+    asked.after = std::max(asked.after, page->upto);
   }
-  return changes;
-}
-
-result<std::vector<kv::key_change>> read_part(client::client& connection, const std::string& key, const part& wanted) {
-  if (wanted.until != timestamp{}) return read_past(connection, key, wanted);
-  auto reading =
-      connection.watch({.key = key, .after = client::watch_position(wanted.after), .order = client::watch_order::all});
-  auto told = reading.sync();
-  return told ? result<std::vector<kv::key_change>>(std::move(told->changes)) : told.error();
+  if (!is_up_to_now) return std::move(changes.all);
+  // A watch also waits for what was acknowledged, and is held back by a transaction.
+  auto rest =
+      connection.watch({.key = key, .after = client::watch_position(asked.after), .order = client::watch_order::all}).sync();
+  if (!rest) return rest.error();
+  if (auto why = changes.add(std::move(rest->changes), {})) return std::move(*why);
+  return std::move(changes.all);
 }
 
 // Keys of etcd's clients have the revisions of their whole key space. A read at such a revision finds the key's last change up
 // to it.
-outcome read_history_in_etcd(client::client& connection, const kv::history_command& wanted) {
+outcome read_history_in_etcd(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
   history_answer told;
   auto next = wanted.before ? *wanted.before - 1 : std::numeric_limits<std::int64_t>::max();
   while (next > 0) {
@@ -130,6 +146,8 @@ outcome read_history_in_etcd(client::client& connection, const kv::history_comma
     if (found->revision == kv::no_revision) break;
     told.has_more = told.changes.size() == wanted.limit;
     if (told.has_more) break;
+    if (meter != nullptr)
+      if (auto why = meter->add(wanted.key, found->value.view())) return std::move(*why);
     kv::key_change change;
     change.kind = found->is_found ? kv::change_kind::set : kv::change_kind::deleted;
     change.key = wanted.key;
@@ -144,13 +162,13 @@ outcome read_history_in_etcd(client::client& connection, const kv::history_comma
 
 }  // namespace
 
-outcome read_history(client::client& connection, const kv::history_command& wanted) {
-  if (wanted.space == kv::durability::etcd) return read_history_in_etcd(connection, wanted);
+outcome read_history(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
+  if (wanted.space == kv::durability::etcd) return read_history_in_etcd(connection, wanted, meter);
   auto found = find_part(connection, wanted);
   if (!found) return found.error();
   if (found->is_empty) return history_answer{};
   for (;;) {
-    auto changes = read_part(connection, wanted.key, *found);
+    auto changes = read_part(connection, wanted.key, *found, meter);
     if (changes) {
       if (wanted.before) std::erase_if(*changes, [&](const auto& change) { return change.revision >= *wanted.before; });
       const bool is_cut = changes->size() > wanted.limit;

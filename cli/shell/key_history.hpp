@@ -7,7 +7,7 @@
 
 namespace kahuna::cli {
 
-// Waits for the answer.
-outcome read_history(client::client& connection, const kv::history_command& wanted);
+// Waits for the answer. `meter` counts the changes as they are read; nullptr: nothing does.
+outcome read_history(client::client& connection, const kv::history_command& wanted, result_meter* meter = nullptr);
 
 }  // namespace kahuna::cli

@@ -121,15 +121,17 @@ void lock_runner::start(const kv::holders_command& what, done_function done) {
 }
 
 void lock_runner::start(const kv::locks_command& what, done_function done) {
-  connection_.submit_locks({what.prefix, what.after, what.limit}, [done = std::move(done)](result<client::lock_list> list) {
-    done(list ? outcome(locks_answer{std::move(*list)}) : outcome(list.error()));
-  });
+  connection_.submit_locks({what.prefix, what.after, what.limit, meter_},
+                           [done = std::move(done)](result<client::lock_list> list) {
+                             done(list ? outcome(locks_answer{std::move(*list)}) : outcome(list.error()));
+                           });
 }
 
 void lock_runner::start(const kv::sessions_command& what, done_function done) {
-  connection_.submit_sessions(what.prefix, [done = std::move(done)](result<std::vector<client::listed_session>> sessions) {
-    done(sessions ? outcome(sessions_answer{std::move(*sessions)}) : outcome(sessions.error()));
-  });
+  connection_.submit_sessions(what.prefix, meter_,
+                              [done = std::move(done)](result<std::vector<client::listed_session>> sessions) {
+                                done(sessions ? outcome(sessions_answer{std::move(*sessions)}) : outcome(sessions.error()));
+                              });
 }
 
 void lock_runner::start(const kv::attach_request& what, done_function done) {

@@ -19,7 +19,8 @@ class lock_runner {
   using done_function = std::function<void(outcome)>;
 
   // The connection must outlive this.
-  explicit lock_runner(client::client& connection) : connection_(connection) {}
+  explicit lock_runner(client::client& connection, std::shared_ptr<result_meter> meter = nullptr)
+      : connection_(connection), meter_(std::move(meter)) {}
   lock_runner(const lock_runner&) = delete;
   lock_runner& operator=(const lock_runner&) = delete;
   // Releases the locks taken here, except those for a time.
@@ -53,7 +54,8 @@ class lock_runner {
 
   std::vector<taken_lock>::iterator find(const std::string& name, timestamp token);
   client::client& connection_;
-  std::vector<taken_lock> taken_;  // in the order of their locking
+  std::shared_ptr<result_meter> meter_;  // counts the lists of locks and sessions
+  std::vector<taken_lock> taken_;        // in the order of their locking
   std::thread aside_;
 };
 

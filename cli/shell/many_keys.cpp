@@ -20,7 +20,8 @@ struct names_reading : std::enable_shared_from_this<names_reading> {
   kv::list_command wanted;
   std::function<void(outcome)> done;
   client::key_list names;
-  std::map<std::string, std::uint64_t, std::less<>> buckets;
+  std::shared_ptr<result_meter> meter;
+  std::map<std::string, bucket_size, std::less<>> buckets;
   std::uint64_t count = 0;
 
   void go_on() {
@@ -32,36 +33,43 @@ struct names_reading : std::enable_shared_from_this<names_reading> {
     if (found->empty()) return done(answer());
     for (auto& item : *found) {
       ++count;
-      if (wanted.content == kv::list_content::buckets) note_bucket(item.key);
+      if (wanted.content == kv::list_content::buckets)
+        if (auto why = note_bucket(item)) return done(std::move(*why));
       if (wanted.content != kv::list_content::keys) continue;
       if (wanted.limit != 0 && names.items.size() == wanted.limit) {
         names.has_more = true;
         return done(answer());
       }
+      if (auto why = count_row(item.key)) return done(std::move(*why));
       item.value = shared_bytes();
       names.items.push_back(std::move(item));
     }
     go_on();
   }
 
-  void note_bucket(std::string_view key) {
-    const auto name = routing::bucket_of(key);
-    const auto known = buckets.find(name);
-    if (known != buckets.end())
-      ++known->second;
-    else
-      buckets.emplace(name, 1);
+  std::optional<error> count_row(std::string_view name) const { return meter != nullptr ? meter->add(name, {}) : std::nullopt; }
+
+  std::optional<error> note_bucket(const kv::listed_key& key) {
+    const auto name = routing::bucket_of(key.key);
+    auto known = buckets.find(name);
+    if (known == buckets.end()) {
+      if (auto why = count_row(name)) return why;
+      known = buckets.emplace(name, bucket_size{}).first;
+    }
+    ++known->second.keys;
+    known->second.bytes += key.key.size() + key.value.size();
+    return std::nullopt;
   }
 
   outcome answer() {
     if (wanted.content == kv::list_content::keys) return names_answer{std::move(names)};
     if (wanted.content == kv::list_content::count) return count_answer{count};
     buckets_answer found;
-    for (auto& [name, keys] : buckets) {
+    for (auto& [name, size] : buckets) {
       if (name.empty())
-        found.keys_in_none = keys;
+        found.in_none = size;
       else
-        found.buckets.emplace_back(name, keys);
+        found.buckets.emplace_back(name, size);
     }
     return found;
   }
@@ -139,6 +147,7 @@ struct several_operations : std::enable_shared_from_this<several_operations> {
   kv::several_keys_command wanted;
   std::size_t at_once;
   std::function<void(outcome)> done;
+  std::shared_ptr<result_meter> meter;
 
   std::recursive_mutex mutex;
   std::vector<kv::get_response> got;
@@ -166,7 +175,10 @@ struct several_operations : std::enable_shared_from_this<several_operations> {
     const std::lock_guard guard(mutex);
     --under_way;
     all.take(response);
-    if (auto* found = std::get_if<kv::get_response>(&response)) got[place] = std::move(*found);
+    if (auto* found = std::get_if<kv::get_response>(&response); found != nullptr && !all.failure) {
+      if (meter != nullptr) all.failure = meter->add({}, found->value.view());
+      got[place] = std::move(*found);
+    }
     go_on();
   }
 
@@ -182,8 +194,13 @@ struct several_operations : std::enable_shared_from_this<several_operations> {
 }  // namespace
 
 void start_several(key_requester ask, const kv::several_keys_command& wanted, std::size_t at_once,
-                   std::function<void(outcome)> done) {
-  std::make_shared<several_operations>(std::move(ask), wanted, at_once, std::move(done))->go_on();
+                   std::function<void(outcome)> done, std::shared_ptr<result_meter> meter) {
+  if (meter != nullptr)
+    for (const auto& key : wanted.keys)
+      if (auto why = meter->add(key, {})) return done(std::move(*why));
+  const auto several = std::make_shared<several_operations>(std::move(ask), wanted, at_once, std::move(done));
+  several->meter = std::move(meter);
+  several->go_on();
 }
 
 // Programs act on the error code, so a partial deletion must not have the code of an error without changes.
@@ -215,8 +232,10 @@ error not_confirmed(const kv::delete_many_command& wanted) {
           "this deletes all keys" + range_of(wanted, false) + "; write yes at the end of the command to do it"};
 }
 
-void start_names(client::client& connection, const kv::list_command& wanted, std::function<void(outcome)> done) {
+void start_names(client::client& connection, const kv::list_command& wanted, std::function<void(outcome)> done,
+                 std::shared_ptr<result_meter> meter) {
   const auto names = std::make_shared<names_reading>();
+  names->meter = std::move(meter);
   const auto is_now = wanted.as_of == timestamp{};
   // One more key shows whether more follow.
   const auto limit = wanted.limit == 0 ? 0 : wanted.limit + 1;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "cli/shell/language/command_language.hpp"
@@ -13,9 +14,12 @@
 
 namespace kahuna::cli {
 
+// Below, `meter` counts the answer while it is built; nullptr: nothing does.
+
 // Lists names or buckets, or counts keys; holds only the shown rows in memory. `done` runs once, on a thread of the client's or
 // before this returns, and must not block.
-void start_names(client::client& connection, const kv::list_command& wanted, std::function<void(outcome)> done);
+void start_names(client::client& connection, const kv::list_command& wanted, std::function<void(outcome)> done,
+                 std::shared_ptr<result_meter> meter = nullptr);
 
 // Finds and deletes keys, many at a time; keys set meanwhile may stay. The client must outlive it.
 void start_delete_many(client::client& connection, const kv::delete_many_command& wanted, std::function<void(outcome)> done);
@@ -32,7 +36,7 @@ error not_confirmed(const kv::delete_many_command& wanted);
 // Reads or deletes each key, `at_once` at a time. `ask` sends one operation.
 using key_requester = std::function<void(kv::operation, std::function<void(kv::operation_response)>)>;
 void start_several(key_requester ask, const kv::several_keys_command& wanted, std::size_t at_once,
-                   std::function<void(outcome)> done);
+                   std::function<void(outcome)> done, std::shared_ptr<result_meter> meter = nullptr);
 
 // The error of a deletion that stopped early because of `why`. `is_unknown`: further keys may have been deleted.
 error deletion_stopped(std::uint64_t deleted, bool is_unknown, const error& why);

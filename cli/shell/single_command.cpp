@@ -74,7 +74,8 @@ struct only_reads {
   bool operator()(const access_order& order) const { return std::holds_alternative<access::show_access>(order.what); }
   bool operator()(const operator_command& order) const {
     using enum inspection;
-    return order.what == cluster || order.what == status || order.what == partition || order.what == settings;
+    return order.what == cluster || order.what == status || order.what == partition || order.what == settings ||
+           order.what == top;
   }
   template <class Command>
   bool operator()(const Command&) const {
@@ -90,6 +91,17 @@ std::optional<error> refusal_of(const request& asked) {
   const auto* statement = std::get_if<kv::statement>(&asked);
   auto why = statement != nullptr ? std::visit(reason_against{}, statement->what) : std::string();
   return why.empty() ? std::nullopt : std::optional(error{errc::invalid_argument, std::move(why)});
+}
+
+// What a command needs that runs on a thread of its own; 0: it does not.
+std::size_t thread_bytes_of(const request& asked) {
+  constexpr std::size_t thread_bytes = 1 << 20, password_bytes = 33 << 20;
+  if (const auto* order = std::get_if<access_order>(&asked))
+    return order->login == new_login::password ? password_bytes : order->login == new_login::secret ? thread_bytes : 0;
+  if (const auto* command = std::get_if<operator_command>(&asked))
+    return command->what == inspection::set_mode ? thread_bytes : 0;
+  const auto& what = std::get<kv::statement>(asked).what;
+  return std::holds_alternative<kv::history_command>(what) || std::holds_alternative<kv::undo_command>(what) ? thread_bytes : 0;
 }
 
 void bound(request& asked, std::uint32_t keys_max) {
@@ -138,8 +150,11 @@ void submit_command(client::client& connection, std::string_view text, const sin
     return tell(to_answer(
         asked, error{errc::permission_denied, "this command could change something, and changes are not allowed"}, began));
   bound(asked, options.keys_max);
+  if (auto why = options.meter != nullptr ? options.meter->reserve(thread_bytes_of(asked)) : std::nullopt)
+    return tell(to_answer(asked, std::move(*why), began));
   // The pending answer keeps the runner alive.
-  const auto runner = std::make_shared<command_runner>(connection, nullptr, runner_context{.self = options.self});
+  const auto runner =
+      std::make_shared<command_runner>(connection, nullptr, runner_context{.self = options.self, .meter = options.meter});
   const auto run = [runner, tell, began](const request& wanted, const std::string& secret) {
     runner->start(wanted, [runner, tell, began, wanted, secret](outcome came) {
       auto given = to_answer(wanted, std::move(came), began);

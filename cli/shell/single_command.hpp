@@ -10,11 +10,12 @@
 // 4. Commands that need an interactive shell are refused with invalid_argument: begin, commit, rollback, require, watch,
 // observe, session, end session, a set with session, a lock without ex, unlock without a token, clear and exit. The same
 // applies to a deletion of many keys without `yes`.
-// 5. Lists are held in memory, so servers should limit their size by `keys_max`.
+// 5. Lists are held in memory, so servers should limit their size by `keys_max` and `meter`.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,6 +31,8 @@ struct single_command_options {
   std::uint32_t keys_max =
       0;  // the longest list that a command without a limit returns, with a note if more follow; 0: no bound
   bool is_read_only = false;  // commands that could change something are refused with permission_denied
+  std::shared_ptr<result_meter>
+      meter{};  // counts the answer while it is built, and the memory of a thread; nullptr: nothing does
 };
 
 struct command_reply {

@@ -36,9 +36,9 @@ std::string set_at(const kv::listed_key& key) { return "  set " + write_date(uni
 
 }  // namespace
 
-outcome undo(client::client& connection, const kv::undo_command& wanted) {
+outcome undo(client::client& connection, const kv::undo_command& wanted, result_meter* meter) {
   const key_selection range{wanted.kind, wanted.name, wanted.space};
-  const change_limits limits{wanted.keys_max, wanted.keys_max != 0 ? bytes_of_answer_max : 0};
+  const change_limits limits{wanted.keys_max, wanted.keys_max != 0 ? bytes_of_answer_max : 0, meter};
   const bool was_shown = wanted.plan != nullptr || wanted.shown != timestamp{};
   auto plan = wanted.plan;
   for (int comparison = 0; comparison < comparisons_max; ++comparison) {

@@ -13,7 +13,7 @@
 namespace kahuna::cli {
 
 // Waits for the answers.
-outcome undo(client::client& connection, const kv::undo_command& wanted);
+outcome undo(client::client& connection, const kv::undo_command& wanted, result_meter* meter = nullptr);
 
 // Returns the question for a user who was shown the differences; nullopt: there is nothing to write, or it was written.
 std::optional<std::string> question_about(const undo_answer& shown);

@@ -57,7 +57,12 @@ result<std::vector<listed_session>> client::sessions(const std::string& prefix) 
 }
 
 void client::submit_sessions(const std::string& prefix, std::function<void(result<std::vector<listed_session>>)> done) {
-  list_sessions(implementation_->channel(implementation_->choose_lane()), prefix, std::move(done));
+  submit_sessions(prefix, nullptr, std::move(done));
+}
+
+void client::submit_sessions(const std::string& prefix, std::shared_ptr<result_meter> meter,
+                             std::function<void(result<std::vector<listed_session>>)> done) {
+  list_sessions(implementation_->channel(implementation_->choose_lane()), prefix, std::move(done), std::move(meter));
 }
 
 }  // namespace kahuna::client

@@ -6,6 +6,7 @@
 #include "core/base/check.hpp"
 #include "core/api/operation_routing.hpp"
 #include "core/api/validation.hpp"
+#include "core/base/text/units.hpp"
 #include "messages/connection/certificate_rules.hpp"
 
 namespace kahuna::client {
@@ -29,6 +30,14 @@ constexpr std::chrono::seconds reached_within{1}, let_in_within{3};
 
 // Whether it matters to whoever asked that it may have been done.
 bool leaves_traces(const kv::operation& op) { return kv::is_write(op) || kv::is_claim(op); }
+
+// A part of a long read. It gets slower under load and on a slow link, since a failure would waste the parts before it.
+bool is_page(const kv::operation& op) {
+  if (const auto* range = std::get_if<kv::etcd_read_request>(&op)) return !range->after.empty() || range->method == kv::etcd_method::state;
+  const auto* changes = std::get_if<kv::changes_request>(&op);
+  return std::holds_alternative<kv::scan_by_prefix_request>(op) || std::holds_alternative<kv::get_by_bucket_request>(op) ||
+         (changes != nullptr && changes->until != timestamp{} && changes->wait_ms == 0);
+}
 
 // Of a write that may have been applied, once nobody judges it any more: nodes refuse a user before they look for what became of it.
 error unknown_before(const error& refusal) { return {errc::timeout, "the write may have been applied before this: " + refusal.message}; }
@@ -144,7 +153,9 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
   if (request.waits_until != instant{}) limit_wait(request.op, request.waits_until - now);
   const bool is_led_there = slots_[*slot].node == leaders_[request.partition->value].leader;
   const auto left_until = is_led_there ? request.waits_until : std::min(request.waits_until, now + options_.attempt_timeout);
-  request.attempt_ends = std::min(request.deadline, std::max(now, left_until) + options_.attempt_timeout);
+  // A page may still be on its way: asking for it again at the same pace would only add to the load.
+  const auto attempt_time = options_.attempt_timeout * (is_page(request.op) ? 1 << std::min(request.silent_attempts, 5u) : 1);
+  request.attempt_ends = std::min(request.deadline, std::max(now, left_until) + attempt_time);
   ++request.attempts;
   slots_[*slot].outbox.push_back(sequence);
   slots_[*slot].at.insert(sequence);
@@ -152,14 +163,14 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
 }
 
 // After a pause that is drawn anew and grows, so that many clients of a cluster without a leader do not come in step.
-void client_core::wait(std::uint64_t sequence, instant now) {
+void client_core::wait(std::uint64_t sequence, instant now, duration at_least) {
   auto& request = requests_.at(sequence);
   leave_slot(sequence, request);
   waiting_.insert(sequence);
   const auto most = std::min(options_.backoff_max, options_.backoff_min * (1 << std::min(request.attempts, 6u)));
   const auto pause = duration(dice_.between(static_cast<std::uint64_t>(options_.backoff_min.count()),
                                             static_cast<std::uint64_t>(most.count())));
-  request.retry_at = std::min(request.deadline, now + pause);
+  request.retry_at = std::min(request.deadline, now + std::max(pause, at_least));
   due_.add(sequence, request.retry_at);
 }
 
@@ -425,6 +436,13 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
       request.last_error = *failure;
       return retry(reply.sequence, now);
     case errc::overloaded:
+      if (is_current && is_page(request.op)) {
+        const std::chrono::milliseconds pause(std::min<std::int64_t>(retry_pause_ms(failure->message).value_or(0), 60'000));
+        if (now + pause + options_.backoff_max >= request.deadline) break;
+        request.last_error = *failure;
+        return wait(reply.sequence, now, pause);
+      }
+      [[fallthrough]];
     case errc::read_only:
       if (!is_current) return;
       if (!request.may_be_applied) break;
@@ -457,6 +475,7 @@ void client_core::on_due(std::uint64_t sequence, instant now) {
   auto& request = found->second;
   if (request.at) {
     if (now < request.attempt_ends) return;  // of an earlier attempt
+    ++request.silent_attempts;
     // It was sent and not answered: whatever it was, it may have been done.
     request.may_be_applied |= leaves_traces(request.op);
     if (!request.last_error) request.last_error = error{errc::unavailable, slots_[*request.at].address + " did not answer in time"};

@@ -135,6 +135,7 @@ class client_core {
     instant attempt_ends{};
     instant retry_at{};       // while waiting
     std::uint32_t attempts = 0;
+    std::uint32_t silent_attempts = 0;  // of them those that were not answered in time
     bool may_be_applied = false;
     std::optional<request_origin> origin{};
 
@@ -146,7 +147,7 @@ class client_core {
   void dispatch(std::uint64_t sequence, instant now);
   std::optional<node_slot> choose_slot(const pending_request& request) const;
   const slot_state* find_too_old(const pending_request& request) const;
-  void wait(std::uint64_t sequence, instant now);
+  void wait(std::uint64_t sequence, instant now, duration at_least = {});
   void retry(std::uint64_t sequence, instant now);
   void assign_partition(std::uint64_t sequence, pending_request& request);
   std::uint64_t floor_of(partition_id partition) const;

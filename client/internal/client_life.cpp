@@ -62,7 +62,7 @@ result<std::shared_ptr<client::implementation>> client::implementation::start(cl
     auto listener = i == 0 ? options.connection_changed : std::function<void(bool)>();
     begun->lanes.emplace_back().actor =
         spawn_client(system, {options.endpoints, options.timeout, std::move(listener), options.certs, options.user,
-                              std::string(secret.view()), options.act_for});
+                              std::string(secret.view()), options.act_for, options.relay_budget != nullptr});
   }
   begun->options = std::move(options);
   return begun;
@@ -86,20 +86,21 @@ void client::implementation::meet_cluster(std::function<void(std::optional<error
 
 client_channel client::implementation::channel(std::size_t lane, bool is_view_told) {
   const auto& found = lanes[lane].found;
-  return {.ask_within =
-              [self = weak_from_this(), lane, is_view_told](kv::operation op, std::chrono::milliseconds timeout,
-                                                            client_channel::answered done) {
-                const auto open = self.lock();
-                if (open == nullptr) return done(closed_error());
-                open->submit_on(lane, {std::move(op), timeout, std::move(done), is_view_told});
-              },
-          .run_later =
-              [self = weak_from_this()](duration pause, std::function<void()> run) {
-                if (const auto open = self.lock()) open->run_later(pause, std::move(run));
-              },
-          .slices = found.slices,
-          .timeout = options.timeout,
-          .client_id = found.client_id};
+  client_channel plain{.ask_within =
+                           [self = weak_from_this(), lane, is_view_told](kv::operation op, std::chrono::milliseconds timeout,
+                                                                         client_channel::answered done) {
+                             const auto open = self.lock();
+                             if (open == nullptr) return done(closed_error());
+                             open->submit_on(lane, {std::move(op), timeout, std::move(done), is_view_told});
+                           },
+                       .run_later =
+                           [self = weak_from_this()](duration pause, std::function<void()> run) {
+                             if (const auto open = self.lock()) open->run_later(pause, std::move(run));
+                           },
+                       .slices = found.slices,
+                       .timeout = options.timeout,
+                       .client_id = found.client_id};
+  return options.relay_budget != nullptr ? counting_pages(std::move(plain), options.relay_budget) : plain;
 }
 
 void client::implementation::shut_down() {

@@ -153,6 +153,18 @@ void client::submit_inspection(std::optional<std::uint32_t> described, std::func
                                     surely_called(std::move(done))});
 }
 
+result<cluster_overview> client::inspect_load() {
+  return wait_for<result<cluster_overview>>([&](auto done) { submit_load_inspection(std::move(done)); });
+}
+
+void client::submit_load_inspection(std::function<void(result<cluster_overview>)> done) {
+  if (implementation_->made_in.is_inherited()) return done(inherited_error());
+  // Nodes under heavy load answer late, and are those that matter.
+  caf::anon_send(implementation_->lanes.front().actor,
+                 cluster_submission{std::nullopt, std::min(implementation_->options.timeout, 2 * inspection_patience),
+                                    surely_called(std::move(done)), true});
+}
+
 namespace {
 
 const member_overview* member_of(const cluster_overview& overview, const std::string& name) {

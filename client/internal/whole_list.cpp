@@ -39,6 +39,9 @@ struct joining : std::enable_shared_from_this<joining> {
   void take(result<std::vector<kv::listed_key>> batch) {
     if (!batch) return take_failure(batch.error());
     const bool is_over = batch->empty();
+    if (const auto& meter = query.options.meter)
+      for (const auto& key : *batch)
+        if (auto why = meter->add(key.key, key.value.view())) return done(std::move(*why));
     if (list.items.empty())
       list.items = std::move(*batch);
     else
@@ -74,7 +77,8 @@ void read_whole_list(client_channel channel, list_query query, std::function<voi
       ask(std::move(op), std::max(std::chrono::milliseconds(1), std::min(left, timeout)), std::move(answer));
     };
   }
-  joined->channel = std::move(channel);
+  const auto& meter = query.options.meter;
+  joined->channel = meter != nullptr ? counting_pages(std::move(channel), meter->budget()) : std::move(channel);
   joined->query = std::move(query);
   joined->done = std::move(done);
   joined->begin();

@@ -223,7 +223,7 @@ export class Core {
       this.queue.failed(triedAt, why.message);
       if (isUnknown ? effect === 'once' : request.notRetried?.includes(why.answer.code)) break;
       needed = why instanceof RequestTimeout ? timeout / 10 : Math.min(timeout / 20, 250);
-      await pauses.take(deadline - now()).catch(ignore);
+      await pauses.take(deadline - now(), why.message).catch(ignore);
     }
     const applied = effect && isUnknown ? 'unknown' : 'no';
     // The signal of a lock aborts with an error of this client, which must not deny the write.

@@ -120,8 +120,10 @@ export class Pauses {
     this.#next = pauseFirst;
   }
 
-  async take(most = Infinity) {
-    await sleep(Math.min(this.#next * (0.5 + Math.random() / 2), most), this.#signal, this.#isBackground);
+  /** A node's `message` may ask for a longer pause. */
+  async take(most = Infinity, message = '') {
+    const asked = Number(/retry after (\d+) ms/.exec(message)?.[1] ?? 0);
+    await sleep(Math.min(Math.max(this.#next * (0.5 + Math.random() / 2), asked), most), this.#signal, this.#isBackground);
     this.#next = Math.min(this.#next * 2, pauseLast);
   }
 }

@@ -172,6 +172,17 @@ struct change {
     return std::nullopt;
   }
 
+  refusal operator()(const set_limits& what) {
+    if (what.name == administrator) {
+      if (what.limits.is_none()) return std::nullopt;
+      return wrong_command("admin can't be limited: give programs users of their own, and limit those");
+    }
+    const auto found = existing_user(what.name);
+    if (!found) return found.error();
+    (*found)->limits = what.limits;
+    return std::nullopt;
+  }
+
   refusal operator()(const revoke_certificates& what) {
     if (what.name == administrator && find_user(record, what.name) == nullptr) {
       user entry;
@@ -304,7 +315,8 @@ struct change {
           !are_good(role.grants))
         return damaged(role.name);
     for (const auto& user : saved.users) {
-      const bool has_rights = !user.roles.empty() || !user.grants.empty() || user.login || user.is_disabled;
+      const bool has_rights =
+          !user.roles.empty() || !user.grants.empty() || user.login || user.is_disabled || !user.limits.is_none();
       if (!is_access_name(user.name) || check_login(user.login) || (user.name == administrator && has_rights) ||
           !are_good(user.grants) || !std::is_sorted(user.roles.begin(), user.roles.end()))
         return damaged(user.name);

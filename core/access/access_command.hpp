@@ -108,9 +108,18 @@ struct restore_access {
   KAHUNA_FIELDS(restore_access, record)
 };
 
+// Replaces both limits of a user.
+struct set_limits {
+  std::string name;
+  rate_limits limits{};
+
+  KAHUNA_FIELDS(set_limits, name, limits)
+};
+
 // The order is on the wire: append only.
-using access_command = std::variant<add_user, remove_user, set_login, set_disabled, revoke_certificates, add_role, remove_role,
-                                    give_role, take_role, give_rights, take_rights, show_access, save_access, restore_access>;
+using access_command =
+    std::variant<add_user, remove_user, set_login, set_disabled, revoke_certificates, add_role, remove_role, give_role,
+                 take_role, give_rights, take_rights, show_access, save_access, restore_access, set_limits>;
 
 inline bool only_reads(const access_command& command) {
   return std::holds_alternative<show_access>(command) || std::holds_alternative<save_access>(command);

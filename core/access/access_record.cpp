@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text/units.hpp"
 #include "core/base/text/utf8.hpp"
 
 namespace kahuna::access {
@@ -36,6 +37,7 @@ std::size_t grant_bytes(const std::vector<grant>& grants) {
 std::size_t user_bytes(const user& u) {
   auto bytes =
       2 * version_bytes + text_bytes(u.name) + number_bytes(u.roles.size()) + grant_bytes(u.grants) + 2 + 3 * time_bytes;
+  bytes += version_bytes + number_bytes(u.limits.requests_per_second) + number_bytes(u.limits.bytes_per_second);
   for (const auto& name : u.roles) bytes += text_bytes(name);
   if (u.login)
     bytes += version_bytes + text_bytes(u.login->salt) + number_bytes(u.login->cost) + text_bytes(u.login->stored_key) +
@@ -125,6 +127,13 @@ std::string text_of(const grant& given) {
       return what + " on prefix " + word_of(given.name);
   }
   return what;
+}
+
+std::string text_of(const rate_limits& limits) {
+  if (limits.is_none()) return "off";
+  const auto requests = limits.requests_per_second != 0 ? std::to_string(limits.requests_per_second) + "/s" : std::string();
+  if (limits.bytes_per_second == 0) return requests;
+  return requests + (requests.empty() ? "" : " ") + format_exact_bytes(limits.bytes_per_second) + "/s";
 }
 
 std::string word_of(std::string_view name) {

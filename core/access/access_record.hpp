@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/fields.hpp"
+#include "core/base/format_level.hpp"
 
 namespace kahuna::access {
 
@@ -55,6 +56,18 @@ struct verifier {
   KAHUNA_FIELDS(verifier, salt, cost, stored_key, server_key)
 };
 
+// What a user may ask of each node (rate_limiter.hpp); 0: no limit.
+struct rate_limits {
+  std::uint64_t requests_per_second = 0;
+  std::uint64_t bytes_per_second = 0;  // of keys and values, in requests and answers
+
+  bool is_none() const { return requests_per_second == 0 && bytes_per_second == 0; }
+
+  KAHUNA_FIELDS(rate_limits, requests_per_second, bytes_per_second)
+};
+
+inline constexpr format_level format_level_of_rate_limits = 6;
+
 struct user {
   std::string name;
   std::vector<std::string> roles{};  // sorted
@@ -64,8 +77,15 @@ struct user {
   std::uint64_t certificates_since_ms = 0;  // Unix time; earlier certificates are refused
   std::uint64_t login_since_ms = 0;         // Unix time; sessions of earlier logins end
   std::uint64_t lost_at_ms = 0;             // Unix time of the last loss of a right; 0: never
+  rate_limits limits{};
 
-  KAHUNA_FIELDS(user, name, roles, grants, login, is_disabled, certificates_since_ms, login_since_ms, lost_at_ms)
+  friend bool operator==(const user&, const user&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & name & roles & grants & login & is_disabled & certificates_since_ms & login_since_ms & lost_at_ms;
+    if (class_version >= 1) archive & limits;
+  }
 };
 
 struct role {
@@ -119,5 +139,7 @@ std::size_t encoded_bytes_bound(const access_record& record);
 std::string_view text_of(right what);
 std::string text_of(const grant& given);
 std::string word_of(std::string_view name);
+// As in commands: "500/s 5MiB/s", or "off".
+std::string text_of(const rate_limits& limits);
 
 }  // namespace kahuna::access

@@ -148,6 +148,7 @@ needs needs_of(const access_command& command, std::string_view asker) {
                         [](const show_access&) { return needs{}; },
                         [](const save_access&) { return needs{administrating}; },
                         [](const restore_access&) { return needs{administrating}; },
+                        [](const set_limits&) { return needs{administrating}; },
                     },
                     command);
 }

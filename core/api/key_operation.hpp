@@ -280,8 +280,15 @@ struct scan_by_prefix_request {
   std::string after{};
   std::uint32_t limit = 0;
   read_view view{};
+  std::uint32_t page_bytes = 0;  // not 0: asks for a smaller page than page_bytes_max; nodes below level 6 ignore it
 
-  KAHUNA_FIELDS(scan_by_prefix_request, prefix, space, partition, after, limit, view)
+  friend bool operator==(const scan_by_prefix_request&, const scan_by_prefix_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & prefix & space & partition & after & limit & view;
+    if (class_version >= 1) archive & page_bytes;
+  }
 };
 
 struct listed_key {

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "core/api/etcd_ranges.hpp"
+#include "core/routing/hash_slices.hpp"
+
 namespace kahuna::kv {
 
 KAHUNA_COMPILE_VARIANT(operation)
@@ -242,6 +245,55 @@ std::uint32_t wait_ms_of(const operation& op) {
   if (const auto* events = std::get_if<etcd_watch_request>(&op)) return events->wait_ms;
   const auto* claim = std::get_if<claim_request>(&op);
   return claim != nullptr ? claim->wait_ms : 0;
+}
+
+namespace {
+
+template <class... Requests>
+bool is_one_of(const operation& op) {
+  return (std::holds_alternative<Requests>(op) || ...);
+}
+
+request_subject subject_named(std::string_view name) {
+  if (is_lock_key(name)) name = lock_name(name);
+  return {name, routing::bucket_of(name)};
+}
+
+template <class Request>
+request_subject subject_in(const Request& request) {
+  if constexpr (std::is_same_v<Request, transaction_request>) {
+    if (const auto* list = std::get_if<get_by_bucket_request>(&request.step)) return subject_in(*list);
+    request_subject first;
+    for_each_keyed(request.step, [&](const auto& keyed) {
+      if (first.name.empty()) first = subject_named(keyed.key);
+    });
+    return first;
+  } else if constexpr (std::is_same_v<Request, changes_request>) {
+    return request.kind == watched_kind::bucket ? request_subject{request.name, request.name} : subject_named(request.name);
+  } else if constexpr (requires { request.key; }) {
+    return subject_named(request.key);
+  } else if constexpr (requires { request.bucket; }) {
+    return {request.bucket, request.bucket};
+  } else if constexpr (requires { request.prefix; }) {
+    return subject_named(request.prefix);
+  } else if constexpr (requires { request.first; }) {
+    return subject_named(request.first);
+  } else if constexpr (requires { request.method; }) {
+    return subject_named(first_key_of(request.method, request.message.view()));
+  } else {
+    return {};
+  }
+}
+
+}  // namespace
+
+bool is_repeatable_read(const operation& op) {
+  return is_one_of<get_request, exists_request, get_by_bucket_request, scan_by_prefix_request, changes_request, holders_request,
+                   locks_request, sessions_request, etcd_read_request, etcd_watch_request>(op);
+}
+
+request_subject subject_of(const operation& op) {
+  return std::visit([](const auto& request) { return subject_in(request); }, op);
 }
 
 bool is_claim(const operation& op) { return operation_rows[op.index()].is_claim; }

@@ -82,6 +82,16 @@ bool is_internal(const operation& op);
 // How long a node may wait before it answers; 0: it answers as soon as it can.
 std::uint32_t wait_ms_of(const operation& op);
 
+// Whether it only reads, so that its answer may be dropped, and the request refused as if it had not been evaluated.
+bool is_repeatable_read(const operation& op);
+
+// The key, bucket or prefix that a request names first; empty: it names none. A view into the request.
+struct request_subject {
+  std::string_view name{};
+  std::string_view bucket{};  // of a key or a prefix: the part before its last slash
+};
+request_subject subject_of(const operation& op);
+
 // Whether it can change the holders of a lock.
 bool is_claim(const operation& op);
 

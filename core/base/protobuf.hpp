@@ -180,11 +180,12 @@ inline constexpr int depth_max = 300;
 
 class reader {
  public:
-  reader(std::string_view in, int depth) : fields_(in), depth_(depth) {}
+  // `items_left`: how many items of lists may still follow, also in nested messages.
+  reader(std::string_view in, int depth, std::size_t& items_left) : fields_(in), depth_(depth), items_left_(items_left) {}
 
   template <message M>
   bool read(M& m) {
-    while (fields_.next()) {
+    while (is_good_ && fields_.next()) {
       is_taken_ = false;
       m.fields(*this);
     }
@@ -209,6 +210,8 @@ class reader {
         for (std::uint64_t one = 0; !packed.empty(); field.push_back(static_cast<item>(one)))
           if (!field_reader::take_varint(packed, one)) return fail();
       } else {
+        if (items_left_ == 0) return fail();
+        --items_left_;
         take(field.emplace_back());
       }
     } else if constexpr (holder<Field>) {
@@ -217,7 +220,7 @@ class reader {
       else
         take(*(field = std::make_unique<typename Field::element_type>()));
     } else if constexpr (message<Field>) {
-      reader within(fields_.bytes(), depth_ + 1);
+      reader within(fields_.bytes(), depth_ + 1, items_left_);
       if (!fields_.has_bytes() || depth_ == depth_max || !within.read(field)) fail();
     } else if constexpr (std::is_same_v<Field, std::string>) {
       fields_.has_bytes() ? void(field = fields_.bytes()) : fail();
@@ -237,17 +240,25 @@ class reader {
 
   field_reader fields_;
   int depth_;
+  std::size_t& items_left_;
   bool is_good_ = true;
   bool is_taken_ = false;
 };
 
-// nullopt: the bytes are not such a message.
+// nullopt: the bytes are not such a message, or its lists have more than `items_left` items. An empty item takes two bytes in
+// the message, and perhaps hundreds in memory.
 template <message M>
-std::optional<M> decode(std::string_view in) {
+std::optional<M> decode(std::string_view in, std::size_t& items_left) {
   M m;
-  reader from(in, 0);
+  reader from(in, 0, items_left);
   if (!from.read(m)) return std::nullopt;
   return m;
+}
+
+template <message M>
+std::optional<M> decode(std::string_view in) {
+  auto items_left = in.size();
+  return decode<M>(in, items_left);
 }
 
 }  // namespace kahuna::protobuf

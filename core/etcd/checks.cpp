@@ -1,8 +1,11 @@
 #include "core/etcd/checks.hpp"
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/etcd/key_state.hpp"
@@ -36,10 +39,18 @@ std::optional<failure> check_operations(const txn_request& asked, std::size_t al
 // may delete all keys from some key on, and put one of them.
 struct written {
   std::set<std::string> puts{};
-  std::vector<key_range> deletes{};
+  std::map<std::string, std::string> deletes{};  // ranges that do not overlap: the end by the first key
 
   bool deletes_key(const std::string& key) const {
-    return std::any_of(deletes.begin(), deletes.end(), [&](const key_range& range) { return range.contains(key); });
+    const auto after = deletes.upper_bound(key);
+    return after != deletes.begin() && key < std::prev(after)->second;
+  }
+  void add_delete(std::string first, std::string end) {
+    if (end <= first) return;
+    auto at = deletes.upper_bound(first);
+    if (at != deletes.begin() && std::prev(at)->second >= first) first = (--at)->first;
+    for (; at != deletes.end() && at->first <= end; at = deletes.erase(at)) end = std::max(end, at->second);
+    deletes.emplace(std::move(first), std::move(end));
   }
   // Returns false if the key would be written twice.
   bool add_put(const std::string& key) { return !deletes_key(key) && puts.insert(key).second; }
@@ -50,11 +61,19 @@ std::optional<written> written_by(const std::vector<request_op>& branch) {
   written all;
   for (const auto& op : branch)
     if (const auto& gone = op.request_delete_range)
-      all.deletes.push_back(gone->range_end.empty() ? range_of_key(gone->key) : key_range{gone->key, gone->range_end});
+      all.add_delete(gone->key, gone->range_end.empty() ? gone->key + '\0' : gone->range_end);
   for (const auto& op : branch) {
     if (!op.request_txn) continue;
-    const auto then = written_by(op.request_txn->success), otherwise = written_by(op.request_txn->failure);
+    auto then = written_by(op.request_txn->success), otherwise = written_by(op.request_txn->failure);
     if (!then || !otherwise) return std::nullopt;
+    // Each level of a chain of inner txns would copy everything again.
+    if (then->puts.size() + then->deletes.size() < otherwise->puts.size() + otherwise->deletes.size()) then.swap(otherwise);
+    if (all.puts.empty() && all.deletes.empty()) {
+      all = std::move(*then);
+      all.puts.merge(otherwise->puts);
+      for (const auto& [first, end] : otherwise->deletes) all.add_delete(first, end);
+      continue;
+    }
     for (const auto& key : then->puts)
       if (!all.add_put(key)) return std::nullopt;
     for (const auto& key : otherwise->puts) {
@@ -62,7 +81,7 @@ std::optional<written> written_by(const std::vector<request_op>& branch) {
       if (!all.puts.insert(key).second && !then->puts.contains(key)) return std::nullopt;
     }
     for (const auto* inner : {&*then, &*otherwise})
-      all.deletes.insert(all.deletes.end(), inner->deletes.begin(), inner->deletes.end());
+      for (const auto& [first, end] : inner->deletes) all.add_delete(first, end);
   }
   for (const auto& op : branch)
     if (op.request_put && !all.add_put(op.request_put->key)) return std::nullopt;

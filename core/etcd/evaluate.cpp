@@ -16,7 +16,12 @@ constexpr std::size_t key_bytes_max = 4'096;
 constexpr std::size_t changed_key_bytes_max = 4 << 20;
 // A request is evaluated in one step, which blocks its partition meanwhile. Only a Range outside of a txn is read in pages.
 constexpr std::size_t keys_looked_at_max = 100'000;
-constexpr std::size_t range_bytes_max = 4 << 20;
+// Of keys and values that comparisons and operations read. Those that are deleted count a quarter, since they are read once.
+constexpr std::size_t bytes_looked_at_max = 64 << 20;
+// Of the values that puts with `ignore_value` write again, before the last of them: they go into the log entry too.
+constexpr std::size_t rewritten_bytes_max = 3 << 20;
+
+std::size_t bytes_of(const key_value& one) { return one.key.size() + one.value.size(); }
 
 template <class Number>
 int order_of(const Number& a, const Number& b) {
@@ -36,7 +41,7 @@ bool holds(const compare& one, const key_value& found) {
       order = order_of(found.mod_revision, one.mod_revision.value_or(0));
       break;
     case compare_target::value:
-      order = order_of(found.value, one.value.value_or(""));
+      order = order_of<std::string_view>(found.value, one.value ? std::string_view(*one.value) : std::string_view());
       break;
     case compare_target::lease:
       order = order_of(found.lease, one.lease.value_or(0));
@@ -71,20 +76,29 @@ class evaluator {
     if (found) {
       made.create_revision = found->create_revision;
       made.version = found->version + 1;
-      if (asked.ignore_value) made.value = found->value;
+      if (asked.ignore_value && rewritten_bytes_ + changed_key_bytes_ > rewritten_bytes_max)
+        return fail(error_of(failure::request_too_large));
+      if (asked.ignore_value) rewritten_bytes_ += (made.value = found->value).size();
+      if (asked.prev_kv && !add_to_answer(*found)) return false;
       if (asked.ignore_lease) made.lease = found->lease;
     }
+    if (found) hidden_bytes_ += bytes_of(*found);
     const auto lease_before = found ? found->lease : 0;
     if (asked.prev_kv) answer.prev_kv = std::move(found);
     return change({asked.key, std::move(made), lease_before});
   }
 
   bool erase(const delete_range_request& asked, delete_range_response& answer) {
+    const auto range = range_of(asked.key, asked.range_end);
+    if (!pass_written(range)) return false;
     std::vector<key_value> found;
-    const auto damage = current_.walk(range_of(asked.key, asked.range_end), [&](key_value&& one) {
-      if (!asked.prev_kv) one.value = {};
+    const auto damage = current_.walk(range, [&](key_value&& one) {
+      const auto bytes = bytes_of(one);
+      hidden_bytes_ += bytes;
+      if (asked.prev_kv && !add_to_answer(one)) return false;
+      if (!asked.prev_kv) std::string().swap(one.value);
       found.push_back(std::move(one));
-      return look();
+      return look(bytes / 4);
     });
     if (damage) return fail(*damage);
     if (why) return false;
@@ -96,7 +110,10 @@ class evaluator {
   }
 
   bool read(const range_request& asked, range_response& answer) {
-    const page_limits limits{keys_looked_at_max - looked_at_, range_bytes_max};
+    if (!pass_written(range_of(asked.key, asked.range_end))) return false;
+    // A page is cut once it has reached a limit, so each has one more than is left.
+    const page_limits limits{keys_looked_at_max - std::min(looked_at_, keys_looked_at_max),
+                             answer_bytes_max - answer_bytes_ + 1, bytes_looked_at_max - bytes_looked_at_ + 1};
     result<range_page> page{range_page{}};
     if (asked.revision <= 0) {
       page = evaluate_range(asked, current_, {}, limits, 0, nullptr);
@@ -111,7 +128,8 @@ class evaluator {
     if (!page->next.empty()) return fail(error_of(failure::answer_too_large));
     answer = std::move(page->answer);
     looked_at_ += static_cast<std::size_t>(answer.count);
-    return true;
+    return std::ranges::all_of(answer.kvs, [&](const key_value& one) { return add_to_answer(one); }) &&
+           look_at(0, page->bytes_looked_at);
   }
 
   // Chooses the branches of this txn and of the inner ones, in order, before any operation is done.
@@ -187,12 +205,29 @@ class evaluator {
     return false;
   }
 
-  // To be called for each key that is read. Returns false after too many.
-  bool look() { return ++looked_at_ <= keys_looked_at_max || fail(error_of(failure::request_too_large)); }
+  // These count what a request costs while it is evaluated. They return false beyond the limits.
+  bool look_at(std::size_t keys, std::size_t bytes) {
+    looked_at_ += keys;
+    bytes_looked_at_ += bytes;
+    return (looked_at_ <= keys_looked_at_max && bytes_looked_at_ <= bytes_looked_at_max) ||
+           fail(error_of(failure::request_too_large));
+  }
+  bool look(std::size_t bytes) { return look_at(1, bytes); }
+  bool add_to_answer(const key_value& one) {
+    answer_bytes_ += bytes_of(one);
+    return answer_bytes_ <= answer_bytes_max || fail(error_of(failure::answer_too_large));
+  }
+  // A walk over the range also reads the former versions of the keys that this request has written, without showing them.
+  bool pass_written(const key_range& range) {
+    for (auto at = written_.lower_bound(range.from); at != written_.end() && range.contains(at->first); ++at)
+      if (!look(hidden_bytes_ / written_.size())) return false;
+    return true;
+  }
 
   result<std::optional<key_value>> find(const std::string& key) {
     auto found = current_.find(key);
     if (!found) why = found.error();
+    if (found && *found && !look_at(0, bytes_of(**found))) return *why;
     return found;
   }
 
@@ -210,7 +245,7 @@ class evaluator {
     const auto damage = space_.newest().walk(range_of(one.key, one.range_end), [&](key_value&& found) {
       is_any = true;
       is_true = holds(one, found);
-      return is_true && look();
+      return look(bytes_of(found)) && is_true;
     });
     if (damage) fail(*damage);
     if (why) return std::nullopt;
@@ -243,7 +278,11 @@ class evaluator {
   layered_state::changes written_;
   const layered_state current_;
   std::size_t changed_key_bytes_ = 0;
+  std::size_t rewritten_bytes_ = 0;
+  std::size_t hidden_bytes_ = 0;  // of the former versions of the keys in written_
   std::size_t looked_at_ = 0;
+  std::size_t bytes_looked_at_ = 0;
+  std::size_t answer_bytes_ = 0;
 };
 
 template <class Request, class Run>

@@ -3,6 +3,7 @@
 // As in etcd 3.5, comparisons see the state before the txn, and each operation sees the changes of those before it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -29,6 +30,9 @@ class key_space {
   virtual result<std::unique_ptr<key_state>> at(std::int64_t revision) const = 0;
   virtual bool has_lease(std::int64_t id) const = 0;
 };
+
+// Of the answer to a request that is evaluated in one step. It travels in one frame.
+inline constexpr std::size_t answer_bytes_max = 4 << 20;
 
 struct key_change {
   std::string key{};

@@ -124,11 +124,12 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
   std::size_t bytes = 0, looked_at = 0;
   bool is_cut = false;
   const auto damage = state.walk(range, [&](key_value&& found) {
-    if (looked_at == limits.keys || bytes >= limits.bytes) {
+    if (looked_at == limits.keys || bytes >= limits.bytes || page.bytes_looked_at >= limits.bytes_looked_at) {
       is_cut = true;
       return false;
     }
     ++looked_at;
+    page.bytes_looked_at += found.key.size() + found.value.size();
     ++at.count;
     at.last = found.key;
     if (asked.count_only || !passes(asked, found)) return true;

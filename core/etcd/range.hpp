@@ -18,8 +18,10 @@ namespace kahuna::etcd {
 struct page_limits {
   std::size_t keys = 10'000;  // looked at
   std::size_t bytes = 1 << 20;
+  std::size_t bytes_looked_at = 8 << 20;
 };
-inline constexpr page_limits no_limits{static_cast<std::size_t>(-1), static_cast<std::size_t>(-1)};
+inline constexpr page_limits no_limits{static_cast<std::size_t>(-1), static_cast<std::size_t>(-1),
+                                       static_cast<std::size_t>(-1)};
 
 // Remembers how many keys follow the last one of an answer with a limit, since clients ask for the rest with the next request.
 class count_memory {
@@ -41,6 +43,7 @@ class count_memory {
 struct range_page {
   range_response answer{};
   std::string next{};  // not empty: more pages follow
+  std::size_t bytes_looked_at = 0;
 };
 
 // `after`: `next` of the previous page. Errors: data_corrupted, failure::invalid_sort_option.

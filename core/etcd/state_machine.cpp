@@ -16,8 +16,6 @@ namespace {
 
 constexpr std::size_t bytes_of_a_change = 64;  // in an entry, besides its key and value
 constexpr std::size_t waiting_events_max = 131'072;
-// An answer travels in one frame.
-constexpr std::size_t answer_bytes_max = 4 << 20;
 
 const error forgotten{errc::timeout, "the request was applied before, and its answer is forgotten"};
 const error under_way_yet{errc::unavailable, "a revision that the request reads is being written; retry"};
@@ -439,6 +437,10 @@ void state_machine::await_events(const kv::partition_request& request, waiting_w
 }
 
 bool state_machine::tell(const waiting_watches::wait& asked, std::int64_t from) {
+  if (auto refusal = host_.why_no_more_answers()) {
+    host_.reply_now(asked.origin, std::move(*refusal));
+    return true;
+  }
   return asked.changes ? answer_changes(asked, from) : answer_events(asked.origin, asked.asked, from);
 }
 

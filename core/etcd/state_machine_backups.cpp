@@ -160,7 +160,8 @@ std::optional<error> state_machine::add_changes(const kv::etcd_state_request& wa
 }
 
 result<state_machine::written> state_machine::replace(std::string_view message, timestamp stamp, instant now) {
-  auto asked = protobuf::decode<kv::etcd_replace_request>(message);
+  std::size_t records_left = 65'536;
+  auto asked = protobuf::decode<kv::etcd_replace_request>(message, records_left);
   if (!asked) return error_of(failure::malformed);
   const bool is_restoring = asked->revision_min != 0;
   if (is_restoring && host_.view().mode != kv::partition_mode::restoring)

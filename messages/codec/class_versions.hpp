@@ -18,6 +18,9 @@
 namespace kahuna::raft {
 struct configuration;
 }
+namespace kahuna::access {
+struct user;
+}
 namespace kahuna::kv {
 struct write_batch;
 struct write_result;
@@ -42,6 +45,8 @@ BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
 BOOST_CLASS_VERSION(kahuna::kv::vote, 1)
 BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 2)
 BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
+BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 1)
+BOOST_CLASS_VERSION(kahuna::access::user, 1)
 
 namespace kahuna::messages {
 
@@ -110,6 +115,12 @@ inline constexpr std::array<growth, 2> growths_of<kv::changes_request>{{{4, 0}, 
 // How long changes are held back.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::changes_response>{{{4, 0}, {6, 1}}};
+// The size of a page.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}}};
+// Rate limits.
+template <>
+inline constexpr std::array<growth, 2> growths_of<access::user>{{{1, 0}, {6, 1}}};
 
 namespace detail {
 

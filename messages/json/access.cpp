@@ -82,6 +82,8 @@ void put_user(value& object, const access::access_record& record, const access::
   object["login"] = login_of(user);
   object["disabled"] = user.is_disabled;
   if (user.certificates_since_ms != 0) object["certificates_since"] = user.certificates_since_ms;
+  if (user.limits.requests_per_second != 0) object["requests_per_second"] = user.limits.requests_per_second;
+  if (user.limits.bytes_per_second != 0) object["bytes_per_second"] = user.limits.bytes_per_second;
   object["roles"] = user.roles;
   put_rights(object, rights_of(record, user));
 }

@@ -1,5 +1,6 @@
 #include "messages/json/bytes.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include "core/base/text/utf8.hpp"
@@ -58,6 +59,39 @@ std::optional<std::string> from_base64(std::string_view text) {
   return bytes;
 }
 
+std::string to_base64url(std::string_view bytes) {
+  auto text = to_base64(bytes);
+  std::replace(text.begin(), text.end(), '+', '-');
+  std::replace(text.begin(), text.end(), '/', '_');
+  text.erase(text.find_last_not_of('=') + 1);
+  return text;
+}
+
+std::optional<std::string> from_base64url(std::string_view text) {
+  if (text.find_first_of("+/=") != text.npos) return std::nullopt;
+  std::string standard(text);
+  std::replace(standard.begin(), standard.end(), '-', '+');
+  std::replace(standard.begin(), standard.end(), '_', '/');
+  return from_base64(standard);
+}
+
 std::string to_line(const value& what) { return what.dump(-1, ' ', false, value::error_handler_t::replace); }
+
+std::string to_log_line(const value& what) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  const auto line = to_line(what);
+  std::string escaped;
+  escaped.reserve(line.size());
+  for (std::size_t i = 0; i < line.size(); ++i) {
+    const bool is_c1 = line[i] == '\xc2' && static_cast<unsigned char>(line[i + 1]) < 0xa0;
+    if (!is_c1 && line[i] != '\x7f') {
+      escaped += line[i];
+      continue;
+    }
+    const auto code = static_cast<unsigned char>(line[is_c1 ? ++i : i]);
+    escaped += {'\\', 'u', '0', '0', digits[code >> 4], digits[code & 15]};
+  }
+  return escaped;
+}
 
 }  // namespace kahuna::json

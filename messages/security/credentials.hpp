@@ -51,6 +51,8 @@ class credentials {
   // For tls_channel. Thread safe, like OpenSSL's contexts. Without an own certificate accepting() is nullptr.
   ssl_ctx_st* accepting() const;
   ssl_ctx_st* dialing() const;
+  // The authorities whose certificates of users are trusted.
+  stack_st_X509* authorities_of_users() const;
 
  private:
   struct contents;

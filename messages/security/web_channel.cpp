@@ -60,6 +60,10 @@ std::shared_ptr<const web_context> web_context::make(std::shared_ptr<const crede
   SSL_CTX_set_max_cert_list(context, certificates_bytes_max);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_cert_verify_callback(context, take_any, nullptr);
+  // Without their names, a browser would offer all its personal certificates (RFC 5246, section 7.4.4).
+  auto* authorities = own->authorities_of_users();
+  for (int i = 0; i < sk_X509_num(authorities); ++i)
+    if (SSL_CTX_add_client_CA(context, sk_X509_value(authorities, i)) != 1) return nullptr;
   return std::shared_ptr<const web_context>(new web_context(std::move(own), made.release()));
 }
 

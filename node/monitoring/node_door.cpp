@@ -131,7 +131,7 @@ void node_door::serve(std::shared_ptr<web::exchange> asking) {
         security::wipe(authorization);
         return found;
       },
-      [asking](reply found) { tell(*asking, std::move(found)); });
+      [asking](reply found) { tell(*asking, std::move(found)); }, web::executor::lane::probes);
 }
 
 }  // namespace kahuna::node

@@ -394,6 +394,16 @@ std::string prometheus_metrics::text(const routing::partition_map& map, const pa
         .add(static_cast<double>(reading->ephemeral_bytes));
     family_builder(families, "kahuna_ephemeral_max_bytes", "What ephemeral keys may take (ephemeral-max-bytes).", MetricType::Gauge)
         .add(static_cast<double>(reading->ephemeral_bytes_max));
+    family_builder(families, "kahuna_memory_budget_bytes", "The node's memory budget (memory); 0: it has none.", MetricType::Gauge)
+        .add(static_cast<double>(reading->memory_bytes_max));
+    {
+      family_builder used(families, "kahuna_request_memory_bytes", "Memory of requests and answers under way.", MetricType::Gauge);
+      for (const auto& part : reading->request_memory) used.add(static_cast<double>(part.bytes), {label("part", part.name)});
+    }
+    {
+      family_builder most(families, "kahuna_request_memory_max_bytes", "What they may take before large ones are refused.", MetricType::Gauge);
+      for (const auto& part : reading->request_memory) most.add(static_cast<double>(part.bytes_max), {label("part", part.name)});
+    }
     family_builder(families, "kahuna_clock_ahead_seconds", "This machine's clock less the cluster's time, by which keys expire.", MetricType::Gauge)
         .add(std::chrono::duration<double>(reading->clock_ahead).count());
   }

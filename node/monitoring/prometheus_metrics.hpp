@@ -4,6 +4,7 @@
 // counters end in _total.
 #pragma once
 
+#include <vector>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -44,6 +45,13 @@ struct node_reading {
   std::size_t ephemeral_bytes_max = 0;
   std::chrono::milliseconds clock_ahead{};
   actors::disk_reading disk;
+  std::size_t memory_bytes_max = 0;  // 0: there is no budget
+  struct memory_part {
+    std::string name;
+    std::size_t bytes = 0;
+    std::size_t bytes_max = 0;
+  };
+  std::vector<memory_part> request_memory{};
 };
 
 class prometheus_metrics final : public actors::node_metrics {

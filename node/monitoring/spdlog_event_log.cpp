@@ -4,6 +4,11 @@
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
+
+#include "core/base/text/utf8.hpp"
+#include "messages/json/bytes.hpp"
+
 namespace kahuna::node {
 
 namespace {
@@ -20,7 +25,8 @@ spdlog::level::level_enum level_of(severity level) {
 }
 
 bool needs_quotes(const std::string& value) {
-  return value.empty() || value.find_first_of(" =\"\n\t") != std::string::npos;
+  const auto is_special = [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == '=' || c == '"' || c == '\x7f' || c == '\xc2'; };
+  return value.empty() || std::any_of(value.begin(), value.end(), is_special) || !is_utf8(value);
 }
 
 class spdlog_event_log final : public event_log {
@@ -41,7 +47,7 @@ class spdlog_event_log final : public event_log {
  private:
   std::string text_line(std::string_view event, std::initializer_list<event_field> fields) const {
     auto line = node_ + ' ' + std::string(event);
-    // What strangers sent may hold anything: dump() quotes and escapes it.
+    // What strangers sent may hold anything: it is quoted and escaped as in JSON.
     for (const auto& field : fields)
       line += ' ' + std::string(field.name) + '=' + (needs_quotes(field.value) ? quoted(field.value) : field.value);
     return line;
@@ -55,11 +61,11 @@ class spdlog_event_log final : public event_log {
     line["node"] = node_;
     line["event"] = event;
     for (const auto& field : fields) line[std::string(field.name)] = field.value;
-    return line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return json::to_log_line(line);
   }
 
   static std::string quoted(const std::string& value) {
-    return nlohmann::json(value).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return json::to_log_line(json::value(value));
   }
 
   log_format format_;

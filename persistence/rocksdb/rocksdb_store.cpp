@@ -2,6 +2,7 @@
 
 #include <sys/resource.h>
 
+#include <thread>
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -28,6 +29,7 @@
 #include "core/base/check.hpp"
 #include "persistence/tombstone_space.hpp"
 #include "persistence/rocksdb/journal_files.hpp"
+#include "persistence/rocksdb/compaction_pace.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
@@ -44,11 +46,8 @@ constexpr std::size_t erased_per_flush = 50'000;
 constexpr std::size_t erased_window = 4'096;
 constexpr std::size_t erased_in_window = 1'024;
 
-// The pace of merges. RocksDB keeps it between the highest one and a 20th of that, and raises it by a 20th every 100 periods while
-// that is too little.
-constexpr std::int64_t paced_bytes_a_second_max = 1 << 30;
-constexpr std::int64_t pace_period_us = 5'000;
-constexpr std::uint64_t paced_room_min = 1 << 30;  // of what compaction_room allows
+// Merges are paced while compaction_room allows so much.
+constexpr std::uint64_t paced_room_min = 1 << 30;
 // Written to the disk while a file grows, not when it is complete.
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
 
@@ -121,25 +120,36 @@ class compaction_listener final : public rocksdb::EventListener {
 };
 
 // Of merges alone: until the data is flushed, the log can't be shortened. Where space is short, merges give some back, so they are
-// not paced either.
+// not paced either. RocksDB's own limiter is not used: before version 8.7 it loses wake-ups when two threads wait.
 class compaction_rate final : public rocksdb::RateLimiter {
  public:
   explicit compaction_rate(std::shared_ptr<compaction_room> room) : room_(std::move(room)) {}
 
   using RateLimiter::Request;
-  void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics* statistics) override {
-    if (priority != rocksdb::Env::IO_HIGH && room_->left() >= paced_room_min) paced_->Request(bytes, priority, statistics);
+  // Flushes are IO_HIGH, and everything is IO_USER while writes stall.
+  void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) override {
+    if (priority != rocksdb::Env::IO_LOW || room_->left() < paced_room_min) return;
+    std::unique_lock guard(mutex_);
+    const auto pause = pace_.take(bytes, instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch())));
+    guard.unlock();
+    std::this_thread::sleep_for(pause);
   }
-  void SetBytesPerSecond(std::int64_t bytes) override { paced_->SetBytesPerSecond(bytes); }
-  std::int64_t GetSingleBurstBytes() const override { return paced_->GetSingleBurstBytes(); }
-  std::int64_t GetTotalBytesThrough(rocksdb::Env::IOPriority priority) const override { return paced_->GetTotalBytesThrough(priority); }
-  std::int64_t GetTotalRequests(rocksdb::Env::IOPriority priority) const override { return paced_->GetTotalRequests(priority); }
-  std::int64_t GetBytesPerSecond() const override { return paced_->GetBytesPerSecond(); }
+  void SetBytesPerSecond(std::int64_t) override {}
+  std::int64_t GetSingleBurstBytes() const override {
+    const std::lock_guard guard(mutex_);
+    return pace_.burst_bytes();
+  }
+  std::int64_t GetTotalBytesThrough(rocksdb::Env::IOPriority) const override { return 0; }
+  std::int64_t GetTotalRequests(rocksdb::Env::IOPriority) const override { return 0; }
+  std::int64_t GetBytesPerSecond() const override {
+    const std::lock_guard guard(mutex_);
+    return pace_.rate();
+  }
 
  private:
   const std::shared_ptr<compaction_room> room_;
-  const std::unique_ptr<rocksdb::RateLimiter> paced_{
-      rocksdb::NewGenericRateLimiter(paced_bytes_a_second_max, pace_period_us, 10, rocksdb::RateLimiter::Mode::kWritesOnly, true)};
+  mutable std::mutex mutex_;
+  compaction_pace pace_;
 };
 
 class nearby_prefix final : public rocksdb::SliceTransform {
@@ -503,7 +513,7 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
 
 rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(settings.block_cache_bytes);
+  table.block_cache = settings.block_cache;
   rocksdb::ColumnFamilyOptions options;
   // The defaults of RocksDB 7.8, which cannot read the tables that version 9 writes by default. So a data directory opens with either.
   table.format_version = 5;
@@ -544,6 +554,11 @@ rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHand
 
 }  // namespace
 
+std::shared_ptr<rocksdb::Cache> make_block_cache(std::size_t bytes) {
+  // Few shards, since each has to hold blocks with the largest values.
+  return rocksdb::NewLRUCache(bytes, 2);
+}
+
 compaction_room::compaction_room() : files_(rocksdb::NewSstFileManager(rocksdb::Env::Default())) {}
 
 void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) {
@@ -555,7 +570,9 @@ void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) 
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + free_bytes + unfinished_bytes_max);
 }
 
-result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& settings) {
+result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& wanted) {
+  auto settings = wanted;
+  if (settings.block_cache == nullptr) settings.block_cache = make_block_cache(store_memory{}.block_cache_bytes);
   for (const auto kind : {rocksdb::Env::Priority::LOW, rocksdb::Env::Priority::HIGH})
     rocksdb::Env::Default()->SetBackgroundThreads(threads_of_each_kind, kind);
   auto options = database_options(settings);

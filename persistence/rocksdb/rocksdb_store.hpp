@@ -14,6 +14,7 @@
 #include "persistence/ordered_store.hpp"
 
 namespace rocksdb {
+class Cache;
 class SstFileManager;
 }
 
@@ -41,11 +42,19 @@ enum class journal : std::uint8_t {
   none,  // elsewhere: after a crash the store is what it was at its last flush, all families as of the same write
 };
 
+// What the stores of a data directory may keep in memory.
+struct store_memory {
+  std::size_t block_cache_bytes = 128 << 20;  // of all
+  std::size_t write_buffer_bytes = 32 << 20;  // of one memtable; a family has up to three
+};
+
+std::shared_ptr<rocksdb::Cache> make_block_cache(std::size_t bytes);
+
 struct rocksdb_settings {
   std::string path;
   journal kept = journal::own;
   bool may_create = false;  // where it is not there
-  std::size_t block_cache_bytes = 64 << 20;
+  std::shared_ptr<rocksdb::Cache> block_cache = nullptr;  // of all families, and perhaps of other stores; nullptr: its own
   std::size_t write_buffer_bytes = 32 << 20;
   std::optional<nearby_writes> nearby = std::nullopt;  // of all families
   std::shared_ptr<compaction_room> room = nullptr;

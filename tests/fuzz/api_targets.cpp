@@ -10,8 +10,8 @@
 #include "tests/fuzz/fuzz_target.hpp"
 #include "web/api/conditions.hpp"
 #include "web/api/tickets.hpp"
-#include "web/api/tokens.hpp"
 #include "web/api/transaction_request.hpp"
+#include "web/common/tokens.hpp"
 
 namespace kahuna::fuzz {
 
@@ -41,10 +41,10 @@ void fuzz_ticket(std::string_view input) {
   if (kind == 3) check_ticket(text, web::api::transaction_in);
   if (kind != 4) return;
   // Only what was signed is a token.
-  const auto token = web::api::read_token(text, token_key, 5);
+  const auto token = web::common::read_token(text, token_key, 5);
   if (!token) return;
-  const auto signed_text = web::api::from_base64url(web::api::sign_token(*token, token_key));
-  KAHUNA_CHECK(token->until_ms > 5 && signed_text == web::api::from_base64url(text), text);
+  const auto signed_text = json::from_base64url(web::common::sign_token(*token, token_key));
+  KAHUNA_CHECK(token->until_ms > 5 && signed_text == json::from_base64url(text), text);
 }
 
 std::vector<std::string> tickets() {
@@ -57,7 +57,7 @@ std::vector<std::string> tickets() {
           "\2" + web::api::to_ticket({one, several}),
           "\2" + web::api::to_ticket({one}),
           "\3" + web::api::to_ticket(web::api::open_transaction{{}, 3, 7, true}),
-          "\4" + web::api::sign_token({"ann", 1, 9}, token_key)};
+          "\4" + web::common::sign_token({"ann", 1, 9}, token_key)};
 }
 
 // The body of a transaction.

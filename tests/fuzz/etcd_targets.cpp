@@ -1,5 +1,7 @@
 // Input from etcd's clients: their messages as protocol buffers and as JSON, and the frames of HTTP/2 around them.
 #include <algorithm>
+#include <chrono>
+#include <ctime>
 #include <deque>
 #include <functional>
 #include <map>
@@ -16,8 +18,8 @@
 #include "tests/fuzz/allocation_meter.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
-#include "web/etcd/grpc_call.hpp"
-#include "web/etcd/json_messages.hpp"
+#include "web/common/json_messages.hpp"
+#include "web/common/protocol_forms.hpp"
 #include "web/http2_session.hpp"
 
 namespace kahuna::fuzz {
@@ -25,6 +27,26 @@ namespace kahuna::fuzz {
 namespace {
 
 using kv::etcd_method;
+
+// Checks at its end that this thread has worked for a time that is linear in the size of an input. The factor is that of a
+// build with sanitizers on a slow machine.
+class time_bound {
+ public:
+  explicit time_bound(std::size_t input_bytes) : input_bytes_(input_bytes) {}
+  time_bound(const time_bound&) = delete;
+  time_bound& operator=(const time_bound&) = delete;
+  ~time_bound() { KAHUNA_CHECK(used_us() - began_us_ <= 200'000 + 20 * input_bytes_, used_us() - began_us_, input_bytes_); }
+
+ private:
+  static std::size_t used_us() {
+    timespec used{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return static_cast<std::size_t>(used.tv_sec * 1'000'000 + used.tv_nsec / 1'000);
+  }
+
+  const std::size_t input_bytes_;
+  const std::size_t began_us_ = used_us();
+};
 
 // --- messages -----------------------------------------------------------------------------------------------------
 
@@ -39,10 +61,12 @@ void check_message(std::string_view input) {
 
 template <class Message>
 void check_json(std::string_view input) {
-  const auto read = web::etcd::from_json<Message>(input);
+  // Only an object may cost more than its bytes, as a message in a list that grows.
+  const allocation_bound bound{32, 4096 + 4096 * static_cast<std::size_t>(std::ranges::count(input, '{'))};
+  const auto read = read_within(bound, input.size(), [&] { return web::common::from_json<Message>(input); });
   if (!read) return;
-  const auto written = web::etcd::json_of(*read);
-  const auto again = web::etcd::from_json<Message>(written);
+  const auto written = web::common::json_of(*read);
+  const auto again = web::common::from_json<Message>(written);
   KAHUNA_CHECK(again && protobuf::encode(*again) == protobuf::encode(*read), written);
 }
 
@@ -159,14 +183,19 @@ void fuzz_etcd_json(std::string_view input) {
                                                   check_json<etcd::watch_response>, check_json<etcd::lease_grant_request>};
   byte_source source(input);
   const auto check = checks[source.take_byte() % std::size(checks)];
-  const auto values = web::etcd::values_in(source.rest());
+  const time_bound in_time(input.size());
+  const auto values = web::common::values_in(source.rest());
   if (!values) return;
   for (const auto value : *values) check(value);
 }
 
 std::vector<std::string> etcd_json_seeds() {
+  // A reader that parsed each level by itself would copy this text forty times.
+  std::string nested = R"({"success":[{"requestPut":{"key":")" + std::string(3'000, 'A') + R"("}}]})";
+  for (int level = 0; level < 20; ++level) nested = R"({"success":[{"requestTxn":)" + nested + "}]}";
   return {
-      std::string(1, '\0') + web::etcd::json_of(sample_txn()),
+      std::string(1, '\0') + nested,
+      std::string(1, '\0') + web::common::json_of(sample_txn()),
       std::string(1, '\0') + R"({"compare":[{"key":"YQ","target":"MOD","modRevision":3,"result":2}],"success":[]})",
       R"({"key":"AA==","rangeEnd":"AA==","limit":"3","sort_order":"DESCEND","keys_only":true,"x":[{"y":null}]} {"key":"_-8="})",
       "\2{\"events\":[{\"kv\":{\"key\":\"YQ==\",\"version\":\"1\"}}],\"cancel_reason\":\"a \\u00e9\"}",
@@ -179,7 +208,7 @@ std::vector<std::string> etcd_json_seeds() {
 struct echoing_carrier final : web::http2_carrier {
   bool serve(std::shared_ptr<web::rpc_exchange> call) override {
     if (const auto limit = call->asked().head.find("grpc-timeout")) {
-      const auto time = web::etcd::timeout_in(*limit);
+      const auto time = web::common::timeout_in(*limit);
       KAHUNA_CHECK(!time || time->count() >= 0, *limit);
     }
     call->when_left([] {});
@@ -197,24 +226,31 @@ struct echoing_carrier final : web::http2_carrier {
     KAHUNA_CHECK(held >= 0, held);
     return held <= 10'000;
   }
+  std::shared_ptr<memory_budget> memory() const override { return budget; }
   void wake() override {}
   void post(std::function<void()> what) override { posted.push_back(std::move(what)); }
   void run_posted() {
     for (; !posted.empty(); posted.pop_front()) posted.front()();
   }
 
+  std::shared_ptr<memory_budget> budget = std::make_shared<local_memory_budget>(64 << 10, 1);
   std::ptrdiff_t held = 0;
   std::deque<std::function<void()>> posted{};
 };
 
 // Blocks of a connection, after its preface. Whatever they are, no call remains at its end.
 void fuzz_http2(std::string_view input) {
+  const time_bound in_time(input.size());
+  const allocation_meter meter;
   echoing_carrier carrier;
   {
     web::http2_session session(carrier);
     bool is_good = session.receive(web::http2_session::preface);
+    web::http2_session::clock::time_point now{};
     for (byte_source source(input); !source.is_empty() && is_good;) {
       is_good = session.receive(source.take_block());
+      using std::chrono::seconds;
+      if (is_good) session.look(now += seconds(4), {seconds(30), seconds(10), seconds(60)});
       carrier.run_posted();
       while (!session.take_output(4'096).empty()) carrier.run_posted();
     }
@@ -223,6 +259,10 @@ void fuzz_http2(std::string_view input) {
     KAHUNA_CHECK(!session.has_calls() && carrier.held == 0, carrier.held);
   }
   carrier.run_posted();
+  KAHUNA_CHECK(carrier.budget->used() == 0, carrier.budget->used());
+  // A byte of a head may stand for a field of 4 KiB in the table of header compression, which is copied twice.
+  const auto heads = 16 * 1024 * std::min<std::size_t>(input.size(), 4 * web::http2_session::streams_max);
+  KAHUNA_CHECK(meter.total_bytes() <= heads + 256 * input.size() + (64 << 10), meter.total_bytes(), input.size());
 }
 
 std::string http2_frame(int type, int flags, int stream, const std::string& payload) {

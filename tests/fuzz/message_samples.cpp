@@ -274,7 +274,8 @@ std::vector<access::access_command> access_commands() {
           access::revoke_certificates{"ann"},     access::add_role{"web"},
           access::remove_role{"web"},             access::give_role{"web", "ann"},
           access::take_role{"web", "ann"},        access::give_rights{ann.grants, "ann"},
-          access::take_rights{ann.grants, "web"}, access::show_access{}, access::save_access{}, access::restore_access{{.version = 3}}};
+          access::take_rights{ann.grants, "web"}, access::show_access{}, access::save_access{}, access::restore_access{{.version = 3}},
+          access::set_limits{"ann", {500, 5 << 20}}};
 }
 
 }  // namespace kahuna::fuzz

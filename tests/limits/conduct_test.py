@@ -194,6 +194,65 @@ def show_handshake() -> None:
             node.wait()
 
 
+class Budget(WithNodes):
+    def test_watches_do_not_keep_their_last_events(self) -> None:
+        cluster = self.start(memory=256 * MIB)
+        succeeds(EtcdGrpc(cluster).set("k", b"x" * MIB))
+        watch = m.etcd_watch("k", start_revision=1)
+        with Http2(cluster.nodes[0].http_port, is_kept=False) as connection:
+            # Together the events would exceed the cap.
+            for _ in range(330):
+                stream = connection.begin(watch.grpc_path)
+                connection.send(stream, framed(to_protobuf(watch.message)), is_last=False)
+                while connection.replies[stream].size < MIB:
+                    connection.receive()
+            self.assertEqual(cluster.faults(), [])
+
+    def test_values_that_replace_small_ones_count_toward_the_transactions(self) -> None:
+        cluster = self.start(memory=256 * MIB)
+        caller, outcomes = Http(cluster), []
+        for number in range(30):
+            key = f"b{number}/k"
+            ticket = succeeds(caller.transaction([{"op": "set", "key": key, "value": "x"}], commit=False)).fields["transaction"]
+            answer = caller.transaction([{"op": "set", "key": key, "value": "x" * MIB}], commit=False, transaction=ticket)
+            outcomes.append(answer.fields["status"])
+        self.assertEqual((outcomes[0], outcomes[-1]), ("open", "aborted"))
+        used, size = (cluster.nodes[0].metric(f'kahuna_request_memory_{what}{{part="transactions"}}') for what in ("bytes", "max_bytes"))
+        self.assertLessEqual(used, size)
+
+    def test_what_can_never_fit_is_not_worth_a_retry(self) -> None:
+        caller = Http(self.start(memory=256 * MIB))
+        keys = [f"large/{number}" for number in range(20)]
+        for key in keys:
+            succeeds(caller.set(key, b"x" * MIB))
+        self.assertRegex(caller.list("large/", limit=20).text, "^400 .*--memory")
+        answer = succeeds(caller.transaction([], commit=False))
+        while answer.is_ok:
+            answer = caller.transaction([{"op": "get", "key": keys.pop()}], commit=False,
+                                        transaction=re.search(r'"transaction":"([^"]+)"', answer.text)[1])
+        self.assertRegex(answer.text, "^400 .*--memory")
+
+
+class LimitedUser(WithNodes):
+    def test_etcd_lock_is_taken_and_given_back(self) -> None:
+        cluster = self.start(is_secured=True)
+        caller, lease = EtcdGrpc(cluster, "ann", cluster.add_user("ann")), 0x694D7A1C0B3E5F02
+        succeeds(caller.ask(m.etcd_grant(600, lease)))
+        cluster.run("user", "limit", "ann", "1/s")
+        # The call makes its key, and then has to wait for its reads.
+        succeeds(caller.ask(m.Call("", "/v3lockpb.Lock/Lock", {(1, "name"): b"jobs", (2, "lease"): lease})))
+        caller.set("debt")
+        succeeds(caller.ask(m.Call("", "/v3lockpb.Lock/Unlock", {(1, "key"): b"jobs/%x" % lease})))
+
+    def test_shell_lists_keys(self) -> None:
+        cluster = self.start(["--partitions", "8"], is_secured=True)
+        cluster.add_user("ann")
+        cluster.run("set", "a/b", "1")
+        cluster.run("user", "limit", "ann", "3/s")
+        self.assertEqual(cluster.run("keys", "a/", user="ann"), "a/b\n")
+        self.assertRegex(cluster.run("user", "list"), r"ann .* 3/s")
+
+
 class Logs(WithNodes):
     def check_log(self, options: list[str], name: str) -> None:
         cluster = self.start([*OPTIONS, "--audit-writes", *options])
@@ -297,6 +356,19 @@ class Top(WithNodes):
         cluster.run("grant", "operate", "to", "ann")
         for answer in ask_both():
             self.assertIn("users", succeeds(answer).fields)
+
+    def test_hides_the_id_of_a_session(self) -> None:
+        cluster = self.start()
+        session = Http(cluster).ask("POST", "/v1/sessions").fields["session"]
+        request = http_request("PUT", f"/v1/sessions/{session}")
+        with connect(cluster.nodes[0].http_port) as connection:
+            # The pause makes it the slowest request.
+            connection.sendall(request[:-1])
+            time.sleep(1)
+            connection.sendall(request[-1:])
+            self.assertIn(b" 200 ", connection.recv(100))
+        subjects = [slow["subject"] for slow in cluster.ask("top", "limit", "50")["slowest"]]
+        self.assertEqual([subject for subject in subjects if subject.startswith("/v1/sessions/")], ["/v1/sessions/ID"])
 
     def test_escapes_names(self) -> None:
         cluster = self.start()

@@ -156,8 +156,7 @@ class Flood:
 
 def print_nodes(cluster: Cluster) -> None:
     for node in cluster.nodes:
-        keeper = "a control group" if node.group else "a watchdog"
-        print(f"{node.name}: at most {node.peak // MIB} MiB resident, under a cap of {node.cap // MIB} MiB by {keeper}")
+        print(f"{node.name}: at most {node.peak // MIB} MiB resident, under a cap of {node.cap // MIB} MiB")
 
 
 def flood_with_requests(options: argparse.Namespace) -> list[str]:

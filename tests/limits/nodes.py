@@ -41,43 +41,19 @@ def wait_for(what: str, look: Callable[[], object], seconds: float = PATIENCE_SE
     return found
 
 
-def make_memory_group(name: str, cap: int) -> Optional[Path]:
-    """Makes a control group below that of this process. Returns None if that is not possible, or KAHUNA_TEST_CAP is `watchdog`."""
-    if os.environ.get("KAHUNA_TEST_CAP") == "watchdog":
-        return None
-    for line in Path("/proc/self/cgroup").read_text().splitlines():
-        _, controllers, own = line.split(":", 2)
-        if controllers and "memory" not in controllers.split(","):
-            continue
-        group = Path(f"/sys/fs/cgroup/{controllers}{own}/{name}")
-        try:
-            if not (group.parent / "cgroup.procs").exists():
-                continue
-            group.mkdir()
-            (group / ("memory.limit_in_bytes" if controllers else "memory.max")).write_text(str(cap))
-            return group
-        except OSError:
-            with contextlib.suppress(OSError):
-                group.rmdir()
-    return None
-
-
 class Node:
-    """A process that is killed when it exceeds its cap, by the kernel if it has a control group, and otherwise by a watchdog."""
+    """A process that is killed when the peak of its resident memory, as the kernel records it, exceeds its cap."""
 
     def __init__(self, name: str, port: int, http_port: int, folder: Path, command: list[str], cap: int, open_files: int) -> None:
         self.name, self.port, self.http_port, self.cap = name, port, http_port, cap
         self.log = folder / f"{name}.log"
         self.peak = 0  # resident bytes
-        self.group = make_memory_group(f"{folder.name}-{name}", cap)
 
         def prepare() -> None:
             end_with_parent()
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
             if open_files:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (open_files, open_files))
-            if self.group:
-                (self.group / "cgroup.procs").write_text(str(os.getpid()))
 
         with open(self.log, "wb") as log:
             # A large disk would count as nearly full with 20 GiB free.
@@ -88,7 +64,7 @@ class Node:
     def _watch(self) -> None:
         while self.process.returncode is None:
             self._note_peak()
-            if self.peak > self.cap and not self.group:
+            if self.peak > self.cap:
                 self.process.kill()
             time.sleep(0.1)
 
@@ -125,8 +101,6 @@ class Node:
     def end(self) -> None:
         self.process.kill()
         self.process.wait()
-        if self.group:
-            self.group.rmdir()
 
 
 class Cluster:

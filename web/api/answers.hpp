@@ -13,6 +13,6 @@ namespace kahuna::web::api {
 json::value json_of_outcome(cli::outcome what, std::optional<std::string> key = {}, std::optional<std::string> lock = {});
 
 // Answers with 200, or an error's status.
-void answer_outcome(call& call, std::optional<std::string> key, cli::outcome what);
+void answer_outcome(const call_pointer& call, std::optional<std::string> key, cli::outcome what);
 
 }  // namespace kahuna::web::api

@@ -25,7 +25,7 @@ void refuse(exchange& call, const error& why) {
   // Browsers get no Basic challenge, for which they would show their own dialog.
   if (why.code == errc::unauthenticated && !call.asked().head.find("Sec-Fetch-Site"))
     head.add("WWW-Authenticate", "Basic realm=\"kahuna\"");
-  if (why.code == errc::unavailable || why.code == errc::overloaded) head.add("Retry-After", "1");
+  common::add_retry_after(head, common::pause_for(why));
   answer(call, status_of(why.code), object_of(why), std::move(head));
 }
 
@@ -35,12 +35,6 @@ bool has_key(const request& asked, std::string_view key) {
 }
 
 }  // namespace
-
-api_door::api_door(api_settings settings, executor& thread)
-    : settings_(std::move(settings)),
-      thread_(thread),
-      logins_(settings_.cluster, settings_.certs, thread),
-      callers_(settings_.users, thread) {}
 
 bool api_door::takes(const request& head) const {
   const auto match = find_route(head.method, head.path());
@@ -52,6 +46,7 @@ std::size_t api_door::body_bytes_max(const request& head) const {
   // The body of a wrong method is read, so that the answer is 405 and not 413.
   if (match.found == nullptr) return settings_.value_bytes_max;
   if (match.found->body == body_kind::none) return 0;
+  if (head.path() == login_path) return common::login_bytes_max;
   return match.found->body == body_kind::value ? settings_.value_bytes_max
                                                : settings_.value_bytes_max + body_bytes_besides_values;
 }
@@ -85,27 +80,20 @@ void api_door::serve(std::shared_ptr<exchange> call) {
     return refuse(*call, {errc::unauthenticated, "this port serves a single user: open the complete address that was printed"});
   }
   if (asked.path() == login_path) return log_in(call);
-  if (asked.from.is_trusted) return serve_for(call, match, std::nullopt);
-  callers_.identify(asked, [this, call, match = std::move(match)](const result<messages::act_for>& who) {
-    who ? serve_for(call, match, *who) : refuse(*call, who.error());
-  });
+  front_->identify(asked, call->record(),
+                   [this, call, match = std::move(match)](result<std::shared_ptr<common::principal>> by) {
+                     by ? serve_as(call, match, std::move(*by)) : refuse(*call, by.error());
+                   });
 }
 
-void api_door::serve_for(const std::shared_ptr<exchange>& call, const route_match& match,
-                         const std::optional<messages::act_for>& who) {
-  logins_.find(who, [this, call, match](result<std::shared_ptr<principal>> by) {
-    if (!by) return refuse(*call, by.error());
-    serve_as(call, match, std::move(*by));
-  });
-}
-
-void api_door::serve_as(const std::shared_ptr<exchange>& call, const route_match& match, std::shared_ptr<principal> by) {
+void api_door::serve_as(const std::shared_ptr<exchange>& call, const route_match& match,
+                        std::shared_ptr<common::principal> by) {
   if (match.found->serve == nullptr) return tell_places(*call);
   const auto name = call->asked().asks_for.find("name");
   if (name && !match.rest.empty())
     return refuse(*call, {errc::invalid_argument, "name: the path has a name already; give only one of them"});
   match.found->serve(
-      std::make_shared<api::call>(call, std::string(name.value_or(match.rest)), std::move(by), thread_, lasting_));
+      std::make_shared<api::call>(call, std::string(name.value_or(match.rest)), std::move(by), front_->context()));
 }
 
 void api_door::tell_places(exchange& call) const {
@@ -123,7 +111,7 @@ void api_door::tell_places(exchange& call) const {
 void api_door::log_in(const std::shared_ptr<exchange>& call) {
   if (call->asked().from.is_trusted)
     return refuse(*call, {errc::invalid_argument, "this cluster is open and has no logins: send requests without one"});
-  callers_.log_in(call->asked(), call->take_body(), [call](const result<std::pair<std::string, login_token>>& made) {
+  front_->log_in(call->asked(), call->take_body(), [call](const result<std::pair<std::string, common::login_token>>& made) {
     if (!made) return refuse(*call, made.error());
     json::value object;
     object["token"] = made.value().first;

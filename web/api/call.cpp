@@ -6,7 +6,6 @@
 
 #include "cli/shell/language/moment.hpp"
 #include "core/base/text/units.hpp"
-#include "messages/json/answers.hpp"
 
 namespace kahuna::web::api {
 
@@ -46,43 +45,6 @@ std::string expected(std::string_view name, std::string_view what, std::string_v
 
 bool is_in_seconds(std::string_view moment) { return moment.size() == 10 && number_of<std::uint64_t>(moment); }
 
-int status_of(errc code) {
-  switch (code) {
-    case errc::invalid_argument:
-      return 400;
-    case errc::unauthenticated:
-      return 401;
-    case errc::permission_denied:
-      return 403;
-    case errc::aborted:
-      return 409;
-    case errc::lost:
-    case errc::history_collected:
-      return 410;
-    case errc::overloaded:
-      return 429;
-    case errc::unavailable:
-    case errc::not_leader:
-    case errc::view_lost:
-      return 503;
-    case errc::timeout:
-    case errc::leadership_lost:
-      return 504;
-    case errc::read_only:
-      return 507;
-    case errc::data_corrupted:
-    case errc::internal:
-      return 500;
-  }
-  return 500;
-}
-
-json::value object_of(const error& why) {
-  json::value object;
-  json::put_answer(object, why);
-  return object;
-}
-
 result<request_identity> identity_in(std::string_view field) {
   const auto wrong = [](std::string_view part) {
     return invalid("Kahuna-Request: " + std::string(part) +
@@ -116,25 +78,9 @@ result<request_identity> identity_in(std::string_view field) {
   return identity;
 }
 
-void lasting_requests::add(const std::shared_ptr<ender>& end) {
-  if (has_ended_) return (*end)();
-  // Drops ended requests, so that a server that runs for long keeps at most twice the number of open ones.
-  if (all_.size() >= 2 * looked_at_ + 16) {
-    std::erase_if(all_, [](const auto& one) { return one.expired(); });
-    looked_at_ = all_.size();
-  }
-  all_.push_back(end);
-}
-
-void lasting_requests::end_all() {
-  has_ended_ = true;
-  for (const auto& one : std::exchange(all_, {}))
-    if (const auto end = one.lock()) (*end)();
-}
-
-call::call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<principal> by, executor& thread,
-           std::shared_ptr<lasting_requests> lasting)
-    : with_(std::move(with)), rest_(std::move(rest)), by_(std::move(by)), thread_(thread), lasting_(std::move(lasting)) {
+call::call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<common::principal> by,
+           std::shared_ptr<common::call_context> context)
+    : cluster_call(std::move(by), std::move(context)), with_(std::move(with)), rest_(std::move(rest)) {
   constexpr std::chrono::milliseconds usual(5'000), longest(60'000);
   timeout_ = time("timeout", usual);
   if (timeout_.count() < 1 || timeout_ > longest) wrong(invalid("timeout: expected 1ms to 60s"));
@@ -145,11 +91,6 @@ call::call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<pri
     identity_ = *identity;
   else
     wrong(identity.error());
-}
-
-void call::when_ending(std::function<void()> end) {
-  end_ = std::make_shared<lasting_requests::ender>(std::move(end));
-  lasting_->add(end_);
 }
 
 bool call::accepts(std::string_view media_type) const {
@@ -222,7 +163,13 @@ bool call::is_refused() {
 void call::submit(kv::operation op, std::function<void(kv::operation_response)> done) {
   if (identity_ && (kv::is_write(op) || kv::is_claim(op)))
     return submit_as({identity_->client, identity_->number, identity_->floor}, std::move(op), std::move(done));
-  cluster().submit(std::move(op), {.timeout = timeout_}, here<kv::operation_response>(std::move(done)));
+  send(std::move(op), {.timeout = timeout_}, std::move(done));
+}
+
+void call::send(kv::operation op, const client::submit_options& how, std::function<void(kv::operation_response)> done) {
+  send_to_cluster(std::move(op), how, [self = shared_from_this(), done = std::move(done)](kv::operation_response response) {
+    done(std::move(response));
+  });
 }
 
 void call::submit_as(client::request_origin origin, kv::operation op, std::function<void(kv::operation_response)> done) {
@@ -234,7 +181,7 @@ void call::submit_as(client::request_origin origin, kv::operation op, std::funct
     // for any time; the lock's record shows what the earlier tries have done.
     origin.age = kv::is_claim(op) ? std::min(identity_->age, claim_age_max) : identity_->age;
   }
-  cluster().submit(std::move(op), {.timeout = timeout_, .origin = origin}, here<kv::operation_response>(std::move(done)));
+  send(std::move(op), {.timeout = timeout_, .origin = origin}, std::move(done));
 }
 
 // Creating a watch without reading it sends nothing.
@@ -243,15 +190,20 @@ std::vector<partition_id> call::partitions() { return cluster().watch({.prefix =
 
 // --- answers ------------------------------------------------------------------------------------------------------
 
-void call::answer(int status, const json::value& body, fields head) {
+void call::answer(int status, json::value body, fields head) {
   head.add("Content-Type", "application/json");
-  with_->answer(status, std::move(head), json::to_line(body) + '\n');
+  if (!has_long_result()) return with_->answer(status, std::move(head), json::to_line(body) + '\n');
+  thread().work(
+      [body = std::make_shared<json::value>(std::move(body))] { return json::to_line(std::exchange(*body, {})) + '\n'; },
+      [self = shared_from_this(), status, head = std::move(head)](std::string text) {
+        self->with_->answer(status, head, std::move(text));
+      });
 }
 
 void call::fail(const error& why) {
-  fields head;
-  if (why.code == errc::overloaded || why.code == errc::unavailable) head.add("Retry-After", "1");
-  answer(status_of(why.code), object_of(why), std::move(head));
+  fields head{{"Content-Type", "application/json"}};
+  common::add_retry_after(head, common::pause_for(why));
+  with_->answer(status_of(why.code), std::move(head), json::to_line(object_of(why)) + '\n');
 }
 
 }  // namespace kahuna::web::api

@@ -18,18 +18,17 @@
 #include "client/internal/answers.hpp"
 #include "core/api/operation.hpp"
 #include "messages/json/bytes.hpp"
+#include "web/common/cluster_call.hpp"
+#include "web/common/protocol_forms.hpp"
 #include "web/exchange.hpp"
-#include "web/executor.hpp"
 
 namespace kahuna::web::api {
 
+using common::object_of;
+using common::status_of;
+
 // Whether a moment was given as a Unix time in seconds. As milliseconds it would be a day of 1970.
 bool is_in_seconds(std::string_view moment);
-
-int status_of(errc code);
-
-// With `status`, `code`, `applied` and `message`.
-json::value object_of(const error& why);
 
 // A program's identity for a request, so that a repetition is applied once (Kahuna-Request).
 struct request_identity {
@@ -50,44 +49,17 @@ struct moment {
   bool is_now = false;  // given as "now"
 };
 
-// A user, with the client that sends this user's requests to the cluster.
-struct principal {
-  std::string user{};  // "" on an open cluster
-  client::client cluster;
-};
-
-// Requests that last, such as watches and claims that wait. They must not delay the end of the server.
-class lasting_requests {
+class call final : public common::cluster_call, public std::enable_shared_from_this<call> {
  public:
-  using ender = std::function<void()>;
-
-  // `end` is called once if the server ends first. Nothing is called once the last owner has released `end`.
-  void add(const std::shared_ptr<ender>& end);
-  void end_all();
-
- private:
-  std::vector<std::weak_ptr<ender>> all_;
-  std::size_t looked_at_ = 0;  // their number when ended ones were last dropped
-  bool has_ended_ = false;
-};
-
-class call : public std::enable_shared_from_this<call> {
- public:
-  // `rest`: the part of the path after the route's fixed part. `thread` outlives this.
-  call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<principal> by, executor& thread,
-       std::shared_ptr<lasting_requests> lasting);
+  // `rest`: the part of the path after the route's fixed part.
+  call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<common::principal> by,
+       std::shared_ptr<common::call_context> context);
 
   const request& asked() const { return with_->asked(); }
   exchange& with() { return *with_; }
   const std::string& rest() const { return rest_; }
-  const std::string& user() const { return by_->user; }
-  client::client& cluster() { return by_->cluster; }
-  executor& thread() { return thread_; }
   // Whether Accept names this media type.
   bool accepts(std::string_view media_type) const;
-
-  // `end` runs if the server ends first, and must answer the caller at once. It must not own this object.
-  void when_ending(std::function<void()> end);
 
   // --- parameters of the query
   bool has(std::string_view name) const;
@@ -121,25 +93,15 @@ class call : public std::enable_shared_from_this<call> {
   partition_id partition_of(const std::string& key);
   std::vector<partition_id> partitions();
 
-  // Makes a callback, to be called once, that continues on the server's thread.
-  template <class Answer, class Then>
-  std::function<void(Answer)> here(Then then) {
-    return [self = shared_from_this(), then = std::move(then)](Answer answer) mutable {
-      self->thread_.post([then = std::move(then), answer = std::move(answer)]() mutable { then(std::move(answer)); });
-    };
-  }
-
   // --- answers
-  void answer(int status, const json::value& body, fields head = {});
+  void answer(int status, json::value body, fields head = {});
   void fail(const error& why);
 
  private:
+  void send(kv::operation op, const client::submit_options& how, std::function<void(kv::operation_response)> done);
+
   std::shared_ptr<exchange> with_;
   const std::string rest_;
-  std::shared_ptr<principal> by_;
-  executor& thread_;
-  std::shared_ptr<lasting_requests> lasting_;
-  std::shared_ptr<lasting_requests::ender> end_;
   std::chrono::milliseconds timeout_{0};
   std::optional<request_identity> identity_;
   std::optional<error> wrong_;

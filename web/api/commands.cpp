@@ -25,8 +25,8 @@ void serve_history(const call_pointer& call) {
   wanted.space = call->space();
   if (call->is_refused()) return;
   // Blocks until the answers come, so it needs a worker.
-  call->thread().work([call, wanted] { return cli::read_history(call->cluster(), wanted); },
-                      [call](cli::outcome told) { answer_outcome(*call, call->rest(), std::move(told)); });
+  call->thread().work([call, wanted, meter = call->meter()] { return cli::read_history(call->cluster(), wanted, meter.get()); },
+                      [call](cli::outcome told) { answer_outcome(call, call->rest(), std::move(told)); });
 }
 
 void serve_command(const call_pointer& call) {
@@ -34,18 +34,28 @@ void serve_command(const call_pointer& call) {
     call->wrong({errc::invalid_argument,
                  "Kahuna-Request: a repeated command would run twice; find out whether it has run, and send it as a new one"});
   if (call->is_refused()) return;
-  cli::submit_command(
-      call->cluster(), call->with().take_body(),
-      {.self = call->user(), .keys_max = keys_of_command_max, .is_read_only = call->flag("read_only")},
-      [call](const cli::command_reply& reply) {
-        const auto status = reply.failure() ? status_of(*reply.failure()) : 200;
-        const bool is_text = call->accepts("text/plain");
-        const fields head{{"Content-Type", is_text ? "text/plain; charset=utf-8" : "application/json"}};
-        // Some commands answer on their own thread.
-        call->thread().post([call, status, head, body = is_text ? reply.text() : json::to_line(reply.json()) + '\n'] {
-          call->with().answer(status, head, body);
-        });
-      });
+  const cli::single_command_options options{
+      .self = call->user(), .keys_max = keys_of_command_max, .is_read_only = call->flag("read_only"), .meter = call->meter()};
+  const auto answer = [call, is_text = call->accepts("text/plain")](const cli::command_reply& reply) {
+    // Some commands answer on their own thread.
+    call->thread().post([call, is_text, reply = std::make_shared<const cli::command_reply>(reply)] {
+      const auto* failure = std::get_if<error>(&reply->given.what);
+      fields head{{"Content-Type", is_text ? "text/plain; charset=utf-8" : "application/json"}};
+      if (failure != nullptr) common::add_retry_after(head, common::pause_for(*failure));
+      const auto write = [reply, is_text] { return is_text ? reply->text() : json::to_line(reply->json()) + '\n'; };
+      const auto send = [call, head, status = failure != nullptr ? status_of(failure->code) : 200](std::string body) {
+        call->with().answer(status, head, std::move(body));
+      };
+      call->has_long_result() ? call->thread().work(write, send) : send(write());
+    });
+  };
+  const bool is_long = call->asked().body.size() > common::bytes_handled_here;
+  const auto run = [call, options, answer, text = std::make_shared<const std::string>(call->with().take_body())] {
+    cli::submit_command(call->cluster(), *text, options, answer);
+    return true;
+  };
+  if (is_long) return call->thread().work(run, [](bool) {});
+  run();
 }
 
 void serve_status(const call_pointer& call) {

@@ -97,7 +97,12 @@ void serve_get(const call_pointer& call) {
     put_validators(head, answer.modified);
     head.set_lines("Vary: Accept\r\n");
     if (is_known_to(*call, answer)) return call->with().answer(304, std::move(head), "");
-    if (call->accepts("application/json")) return call->answer(200, as_object(), std::move(head));
+    if (call->accepts("application/json")) {
+      // A worker writes a value that is counted as long.
+      if (answer.value.size() > common::bytes_handled_here)
+        if (const auto why = call->meter()->add("", answer.value.view())) return call->fail(*why);
+      return call->answer(200, as_object(), std::move(head));
+    }
     // Keeps browsers from guessing the value's type, and from running it.
     head.set_lines(
         "Vary: Accept\r\n"

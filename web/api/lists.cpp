@@ -7,39 +7,17 @@
 #include <vector>
 
 #include "client/prefix_reading.hpp"
+#include "core/base/text/json_escapes.hpp"
 #include "web/api/list_rows.hpp"
 #include "web/api/services.hpp"
 #include "web/api/tickets.hpp"
+#include "web/common/bucket_pages.hpp"
 
 namespace kahuna::web::api {
 
 namespace {
 
-constexpr std::size_t object_bytes_max = 64 << 20;
-// Workers write larger pages as JSON.
-constexpr std::size_t bytes_written_here = 64 << 10;
-
-using keys_came = std::function<void(result<std::vector<kv::listed_key>>)>;
-
-// Pages of one bucket, with one view.
-struct bucket_pages : std::enable_shared_from_this<bucket_pages> {
-  call_pointer call;
-  kv::get_by_bucket_request request;
-  bool is_complete = false;
-
-  void next(keys_came done) {
-    if (is_complete) return done(std::vector<kv::listed_key>());
-    call->submit(request, [self = shared_from_this(), done = std::move(done)](kv::operation_response response) {
-      auto page = client::answer_as<kv::list_response>(std::move(response));
-      if (!page) return done(page.error());
-      self->is_complete = page->continue_after.empty();
-      self->request.after = page->continue_after;
-      self->request.view = page->view;
-      if (page->items.empty() && !self->is_complete) return self->next(done);
-      done(std::move(page->items));
-    });
-  }
-};
+constexpr std::size_t object_bytes_max = result_meter::bytes_max;
 
 struct written_rows {
   std::string text{};
@@ -47,9 +25,11 @@ struct written_rows {
 };
 
 struct listing : std::enable_shared_from_this<listing> {
-  listing(call_pointer by, list_form wanted) : call(std::move(by)), form(wanted), rows(std::move(wanted)) {}
+  listing(call_pointer by, list_form wanted)
+      : call(std::move(by)), form(wanted), rows(std::move(wanted)), held(call->memory()) {}
 
   void next() {
+    if (call->with().is_gone()) return;
     auto came = [self = shared_from_this()](result<std::vector<kv::listed_key>> keys) {
       if (!keys) return self->fail(keys.error());
       if (keys->empty()) return self->finish();
@@ -61,9 +41,16 @@ struct listing : std::enable_shared_from_this<listing> {
 
   void take(std::vector<kv::listed_key> keys) {
     std::size_t bytes = 0;
-    for (const auto& key : keys) bytes += key.key.size() + (form.names_only ? 0 : key.value.size());
-    const auto write = [self = shared_from_this(), keys = std::move(keys)] { return self->write(keys); };
-    if (bytes <= bytes_written_here) return take_written(write());
+    for (const auto& key : keys) {
+      const auto value = form.names_only ? std::string_view() : key.value.view();
+      bytes += key.key.size() + value.size() + (value.size() > small_bytes_max ? escape_bytes(value) : 0);
+    }
+    // The keys, their rows, and the text that joins those.
+    if (!held.resize(body_bytes + (bytes > small_bytes_max ? 3 * bytes : bytes))) return fail(no_memory_left());
+    const auto write = [self = shared_from_this(), keys = std::make_shared<std::vector<kv::listed_key>>(std::move(keys))] {
+      return self->write(std::exchange(*keys, {}));
+    };
+    if (bytes <= common::bytes_handled_here) return take_written(write());
     call->thread().work(write, [self = shared_from_this()](written_rows written) { self->take_written(std::move(written)); });
   }
 
@@ -81,11 +68,12 @@ struct listing : std::enable_shared_from_this<listing> {
   }
 
   void take_written(written_rows written) {
+    body_bytes += is_lines ? 0 : written.text.size();
+    held.force(body_bytes);
     if (written.has_more || !is_lines) {
-      if (is_lines && !written.text.empty()) put(std::move(written.text), {});
-      body += is_lines ? "" : written.text;
+      if (!written.text.empty()) is_lines ? put(std::move(written.text), {}) : body.push_back(std::move(written.text));
       if (written.has_more) return finish();
-      if (body.size() > object_bytes_max)
+      if (body_bytes > object_bytes_max)
         return call->answer(
             413, object_of({errc::invalid_argument,
                             "the list is longer than 64 MiB; ask with Accept: application/x-ndjson, or with limit"}));
@@ -109,12 +97,12 @@ struct listing : std::enable_shared_from_this<listing> {
   // Kahuna-As-Of lets the caller continue a list that was cut off, or cut by its limit, in the same state.
   fields head_of(std::string media_type) const {
     fields head{{"Content-Type", std::move(media_type)}, {"Vary", "Accept"}};
-    const auto moment = bucket != nullptr ? bucket->request.as_of : reading->moment();
+    const auto moment = bucket != nullptr ? bucket->request().as_of : reading->moment();
     if (moment != timestamp{})
       head.add("Kahuna-As-Of", std::to_string(moment.value));
-    else if (bucket != nullptr && bucket->request.space == kv::durability::persistent &&
-             bucket->request.view.visible != timestamp{})
-      head.add("Kahuna-As-Of", to_ticket(bucket->request.view));
+    else if (bucket != nullptr && bucket->request().space == kv::durability::persistent &&
+             bucket->request().view.visible != timestamp{})
+      head.add("Kahuna-As-Of", to_ticket(bucket->request().view));
     return head;
   }
 
@@ -135,8 +123,10 @@ struct listing : std::enable_shared_from_this<listing> {
     // The items are JSON already.
     auto text = json::to_line(end);
     text.pop_back();
-    text += ",\"items\":[" + body + (rows.has_more() ? "],\"more\":true}\n" : "]}\n");
-    call->with().answer(200, head_of("application/json"), std::move(text));
+    body.insert(body.begin(), text + ",\"items\":[");
+    body.emplace_back(rows.has_more() ? "],\"more\":true}\n" : "]}\n");
+    call->with().answer_in_parts(200, head_of("application/json"), std::move(body));
+    held.force(0);
   }
 
   void fail(const error& why) {
@@ -150,10 +140,12 @@ struct listing : std::enable_shared_from_this<listing> {
   list_rows rows;
   client::list_options options;
   bool is_lines = false;
-  std::shared_ptr<bucket_pages> bucket;             // either this
+  std::shared_ptr<common::bucket_pages> bucket;     // either this
   std::shared_ptr<client::prefix_reading> reading;  // or this
   std::string skipped_to;
-  std::string body;
+  std::vector<std::string> body;  // the items so far, of a list in one object
+  std::size_t body_bytes = 0;
+  memory_claim held;
   bool has_begun = false;
 };
 
@@ -179,16 +171,14 @@ void serve_list(const call_pointer& call) {
   const bool is_each_told = form.contains.empty() && !form.with_folders;
   const auto wanted = is_each_told && form.limit != 0 && form.limit != ~std::uint32_t{0} ? form.limit + 1 : 0;
   if (call->has("bucket")) {
-    auto bucket = call->text("bucket");
-    if (bucket.ends_with('/')) bucket.pop_back();
-    list->bucket = std::make_shared<bucket_pages>();
-    list->bucket->call = call;
-    list->bucket->request = {.bucket = std::move(bucket),
-                             .space = call->space(),
-                             .after = form.after,
-                             .limit = wanted,
-                             .view = view.value_or(kv::read_view{}),
-                             .as_of = as_of.stamp};
+    const kv::get_by_bucket_request first{.bucket = call->text("bucket"),
+                                          .space = call->space(),
+                                          .after = form.after,
+                                          .limit = wanted,
+                                          .view = view.value_or(kv::read_view{}),
+                                          .as_of = as_of.stamp};
+    list->bucket = std::make_shared<common::bucket_pages>(
+        [call](kv::operation op, auto done) { call->submit(std::move(op), std::move(done)); }, first);
   } else {
     const bool is_after_folder = form.with_folders && form.after.starts_with(form.prefix) &&
                                  form.after.size() > form.prefix.size() && form.after.ends_with('/');

@@ -48,6 +48,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
         self->has_left = true;
         self->take_back();
       });
+    call->with().record().is_lasting = wait.count() != 0;
     call->when_ending([self = weak_from_this()] {
       if (const auto claim = self.lock()) claim->stop();
     });
@@ -184,10 +185,11 @@ void serve_locks(const call_pointer& call) {
   client::lock_query query{call->text("prefix"), call->text("after")};
   query.limit = static_cast<std::uint32_t>(std::min<std::int64_t>(call->number("limit", 1, 0), ~std::uint32_t{0}));
   if (call->is_refused()) return;
+  query.meter = call->meter();
   using found = result<client::lock_list>;
   call->cluster().submit_locks(query, call->here<found>([call](found list) {
     if (!list) return call->fail(list.error());
-    call->answer(200, json_of_outcome(cli::locks_answer{std::move(*list)}));
+    answer_outcome(call, {}, cli::locks_answer{std::move(*list)});
   }));
 }
 

@@ -129,9 +129,9 @@ void serve_session_end(const call_pointer& call) {
 void serve_sessions(const call_pointer& call) {
   if (call->is_refused()) return;
   using found = result<std::vector<client::listed_session>>;
-  call->cluster().submit_sessions(call->text("prefix"), call->here<found>([call](found sessions) {
+  call->cluster().submit_sessions(call->text("prefix"), call->meter(), call->here<found>([call](found sessions) {
     if (!sessions) return call->fail(sessions.error());
-    call->answer(200, json_of_outcome(cli::sessions_answer{std::move(*sessions)}));
+    answer_outcome(call, {}, cli::sessions_answer{std::move(*sessions)});
   }));
 }
 

@@ -51,7 +51,7 @@ std::string text_of(const client::watch_position& position) {
   if (stamps.size() == 1 && position.terms.empty()) return std::to_string(earliest.value);
   position_ticket packed{earliest, {}, position.terms};
   for (const auto stamp : stamps) packed.later.push_back(stamp.value - earliest.value);
-  return '~' + to_base64url(messages::encode(packed));
+  return '~' + json::to_base64url(messages::encode(packed));
 }
 
 std::optional<client::watch_position> position_in(std::string_view text) {
@@ -60,7 +60,7 @@ std::optional<client::watch_position> position_in(std::string_view text) {
     if (!moment) return std::nullopt;
     return *moment == 0 ? client::watch_position() : client::watch_position(kv::moment_of(*moment));
   }
-  const auto bytes = from_base64url(text.substr(1));
+  const auto bytes = json::from_base64url(text.substr(1));
   const auto packed = bytes ? messages::decode<position_ticket>(*bytes) : result<position_ticket>(error{});
   if (!packed || packed->later.empty() || packed->later.size() > partitions_max || packed->terms.size() > packed->later.size())
     return std::nullopt;
@@ -71,22 +71,6 @@ std::optional<client::watch_position> position_in(std::string_view text) {
 }
 
 }  // namespace
-
-std::string to_base64url(std::string_view bytes) {
-  auto text = json::to_base64(bytes);
-  std::replace(text.begin(), text.end(), '+', '-');
-  std::replace(text.begin(), text.end(), '/', '_');
-  text.erase(text.find_last_not_of('=') + 1);
-  return text;
-}
-
-std::optional<std::string> from_base64url(std::string_view text) {
-  if (text.find_first_of("+/=") != text.npos) return std::nullopt;
-  std::string standard(text);
-  std::replace(standard.begin(), standard.end(), '-', '+');
-  std::replace(standard.begin(), standard.end(), '_', '/');
-  return json::from_base64(standard);
-}
 
 std::string to_ticket(const kv::session_reference& session) {
   return json::session_name(session.number) + '-' + std::to_string(session.ttl_ms);
@@ -146,10 +130,10 @@ std::optional<kv::read_view> view_in(std::string_view ticket) {
   return kv::read_view{timestamp{*visible}, *judged_ms};
 }
 
-std::string to_ticket(const open_transaction& transaction) { return to_base64url(messages::encode(transaction)); }
+std::string to_ticket(const open_transaction& transaction) { return json::to_base64url(messages::encode(transaction)); }
 
 result<open_transaction> transaction_in(std::string_view ticket) {
-  const auto bytes = from_base64url(ticket);
+  const auto bytes = json::from_base64url(ticket);
   auto transaction = bytes ? messages::decode<open_transaction>(*bytes) : result<open_transaction>(error{});
   if (!transaction) return not_ours("transaction");
   return transaction;

@@ -55,8 +55,4 @@ struct open_transaction {
 std::string to_ticket(const open_transaction& transaction);
 result<open_transaction> transaction_in(std::string_view ticket);
 
-// RFC 4648 §5, without padding: URLs need no escapes for it.
-std::string to_base64url(std::string_view bytes);
-std::optional<std::string> from_base64url(std::string_view text);
-
 }  // namespace kahuna::web::api

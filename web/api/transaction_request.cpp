@@ -6,7 +6,7 @@
 #include "core/api/request_digest.hpp"
 #include "core/api/validation.hpp"
 #include "messages/json/answers.hpp"
-#include "web/api/json_fields.hpp"
+#include "web/common/json_fields.hpp"
 
 namespace kahuna::web::api {
 
@@ -15,12 +15,12 @@ namespace {
 constexpr std::size_t operations_max = 10'000;
 
 template <class Request>
-void read_conditions(json_fields& fields, Request& request) {
+void read_conditions(common::json_fields& fields, Request& request) {
   if (auto value = fields.bytes("cmp")) request.if_value = shared_bytes(std::move(*value));
   request.if_revision = fields.number("cmprev");
 }
 
-kv::step_operation read_keyed(json_fields& fields, const std::string& op) {
+kv::step_operation read_keyed(common::json_fields& fields, const std::string& op) {
   const auto space = fields.flag("ephemeral") ? kv::durability::ephemeral : kv::durability::persistent;
   const auto key = fields.bytes("key");
   if (!key) fields.wrong("key is missing");
@@ -66,7 +66,7 @@ kv::step_operation read_keyed(json_fields& fields, const std::string& op) {
   return add;
 }
 
-bucket_reading read_bucket(json_fields& fields) {
+bucket_reading read_bucket(common::json_fields& fields) {
   fields.allow({"op", "bucket", "bucket_base64", "ephemeral", "after", "after_base64", "limit", "page"});
   auto bucket = fields.bytes("bucket");
   if (!bucket) fields.wrong("bucket is missing");
@@ -82,7 +82,7 @@ bucket_reading read_bucket(json_fields& fields) {
 }
 
 result<transaction_order::operation> read_operation(std::string_view text, std::size_t place) {
-  json_fields fields(text, "operation " + std::to_string(place));
+  common::json_fields fields(text, "operation " + std::to_string(place));
   const auto op = fields.text("op");
   transaction_order::operation read;
   if (op == "require") {
@@ -108,7 +108,7 @@ result<transaction_order::operation> read_operation(std::string_view text, std::
 }  // namespace
 
 result<transaction_order> read_transaction_order(std::string_view body) {
-  json_fields fields(body, "transaction");
+  common::json_fields fields(body, "transaction");
   fields.allow({"operations", "commit", "rollback", "transaction", "timeout", "locking"});
   transaction_order order;
   order.is_commit = !fields.has("commit") || fields.flag("commit");

@@ -19,6 +19,7 @@
 #include "client/internal/machine.hpp"
 #include "core/api/answer_digest.hpp"
 #include "core/api/request_digest.hpp"
+#include "core/base/text/json_escapes.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/security/client_number.hpp"
 #include "web/api/receipts.hpp"
@@ -29,7 +30,6 @@ namespace kahuna::web::api {
 
 namespace {
 
-constexpr std::size_t results_bytes_max = 64 << 20;
 // The number of each commit with a receipt. It is above those of all steps.
 constexpr std::uint64_t receipt_sequence = std::uint64_t{1} << 32;
 
@@ -114,9 +114,12 @@ struct transacting : std::enable_shared_from_this<transacting> {
     if (const auto* failure = std::get_if<error>(&response)) return split(step, *failure) ? go_on() : fail(*failure);
     ++open.steps;
     open.heard = kv::digest_of(open.heard, response);
-    results_bytes += kv::payload_bytes(response);
-    if (results_bytes > results_bytes_max)
-      return fail({errc::invalid_argument, "the results are longer than 64 MiB; read less in one request"});
+    if (const auto why = count(response)) {
+      if (why->code != errc::overloaded)
+        return fail({errc::invalid_argument, "the results are longer than 64 MiB; read less in one request"});
+      roll_back();
+      return call->fail(*why);
+    }
     if (const auto* several = std::get_if<kv::several_response>(&response))
       take_answers(several->answers);
     else if (const auto* page = std::get_if<kv::list_response>(&response))
@@ -124,6 +127,20 @@ struct transacting : std::enable_shared_from_this<transacting> {
     else if (const auto* require = std::get_if<kv::require_request>(&step))
       results.push_back(result_of(*require));
     go_on();
+  }
+
+  // Returns an error if the results are too long, or the memory has no room for them.
+  std::optional<error> count(const kv::operation_response& response) const {
+    const auto bytes = kv::payload_bytes(response);
+    if (bytes == 0) return std::nullopt;
+    std::size_t escapes = 0;
+    if (const auto* page = std::get_if<kv::list_response>(&response))
+      for (const auto& item : page->items) escapes += escape_bytes(item.value.view());
+    if (const auto* several = std::get_if<kv::several_response>(&response))
+      for (const auto& answer : several->answers)
+        if (const auto* got = std::get_if<kv::get_response>(&answer)) escapes += escape_bytes(got->value.view());
+    auto why = call->meter()->add(bytes);
+    return why ? why : call->meter()->reserve(2 * escapes);
   }
 
   // Replaces a step that has read too much, and so was not taken, by its two halves. False: the failure has another cause.
@@ -231,7 +248,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
 
   // The commit timestamp follows the status.
   void answer(int status, json::value object, timestamp modified) {
-    if (status != 200 || modified == timestamp{}) return call->answer(status, object);
+    if (status != 200 || modified == timestamp{}) return call->answer(status, std::move(object));
     // The stamps of the steps were provisional.
     if (object.contains("results"))
       for (auto& result : object["results"])
@@ -240,7 +257,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
     stamped["status"] = nullptr;
     json::put_modified(stamped, modified);
     for (auto& [name, field] : object.items()) stamped[name] = std::move(field);
-    call->answer(status, stamped);
+    call->answer(status, std::move(stamped));
   }
 
   call_pointer call;
@@ -250,18 +267,24 @@ struct transacting : std::enable_shared_from_this<transacting> {
   std::deque<kv::transaction_step> steps;  // not answered yet
   open_transaction open;
   json::value results = json::value::array();  // one for each operation so far
-  std::size_t results_bytes = 0;
-  kv::list_response list;              // the pages so far of the bucket that is being read
-  std::optional<std::size_t> refused;  // the place of the first write that was not done
+  kv::list_response list;                      // the pages so far of the bucket that is being read
+  std::optional<std::size_t> refused;          // the place of the first write that was not done
 };
 
 }  // namespace
 
 void serve_transaction(const call_pointer& call) {
   if (call->is_refused()) return;
-  auto order = read_transaction_order(call->asked().body);
-  if (!order) return call->fail(order.error());
-  std::make_shared<transacting>(call, std::move(*order))->go_on();
+  const auto read = [call] { return read_transaction_order(call->asked().body); };
+  const auto begin = [call](result<transaction_order> order) {
+    if (!order) return call->fail(order.error());
+    std::make_shared<transacting>(call, std::move(*order))->go_on();
+  };
+  const auto bytes = call->asked().body.size();
+  if (bytes <= common::bytes_handled_here) return begin(read());
+  // An operation of 30 bytes takes some hundred as a request, a step and a result.
+  if (const auto why = call->meter()->reserve(std::min<std::size_t>(32 * bytes, bytes + (8 << 20)))) return call->fail(*why);
+  call->thread().work(read, begin);
 }
 
 }  // namespace kahuna::web::api

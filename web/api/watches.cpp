@@ -92,6 +92,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
 
   void start() {
     call->with().when_left([self = shared_from_this()] { self->stop(); });
+    call->with().record().is_lasting = true;
     call->when_ending([self = weak_from_this()] {
       if (const auto stream = self.lock()) stream->leave();
     });

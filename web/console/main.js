@@ -14,9 +14,11 @@ import { isLoggedIn, login, logout, state } from './server.js';
 import { Sessions } from './sessions.js';
 import { Shell } from './shell.js';
 import { isSpace } from './spaces.js';
+import { Top } from './top.js';
 
 const views = [
   ['/cluster', 'Cluster', Cluster],
+  ['/top', 'Top', Top],
   ['/keys', 'Keys', Keys],
   ['/live', 'Live', Live],
   ['/locks', 'Locks', Locks],

@@ -4,12 +4,32 @@
 
 namespace kahuna::web::etcd {
 
+void call::make_lasting(call_record& record) {
+  record.is_lasting = true;
+  when_ending([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->stop({grpc_code::unavailable, "etcdserver: server stopped"});
+  });
+}
+
 void call::submit(kv::operation op, answered done) {
   if (by_ == nullptr) return;
-  cluster().submit(std::move(op), {.timeout = timeout()},
-                   here<kv::operation_response>([done = std::move(done)](kv::operation_response response) {
-                     done(client::answer_as<kv::etcd_response>(std::move(response)));
-                   }));
+  if (const auto* asked = std::get_if<kv::etcd_watch_request>(&op); asked != nullptr && asked->wait_ms != 0)
+    if (const auto [place, is_new] = waits_.try_emplace(asked->watch); is_new)
+      place->second = {.first = asked->first, .range_end = asked->range_end, .watch = asked->watch};
+  send_to_cluster(std::move(op), {.timeout = timeout()},
+                  [self = shared_from_this(), done = std::move(done)](kv::operation_response response) {
+                    done(client::answer_as<kv::etcd_response>(std::move(response)));
+                  });
+}
+
+void call::end_wait(std::uint64_t watch) {
+  auto known = waits_.extract(watch);
+  if (known && by_ != nullptr) cluster().submit(std::move(known.mapped()), [](const kv::operation_response&) {});
+}
+
+void call::release() {
+  while (!waits_.empty()) end_wait(waits_.begin()->first);
+  by_ = nullptr;
 }
 
 void call::ask(kv::operation op, std::function<void(kv::etcd_response)> then) {

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,10 +17,10 @@
 #include "client/internal/answers.hpp"
 #include "core/api/etcd_operation.hpp"
 #include "core/etcd/messages.hpp"
-#include "web/api/call.hpp"
+#include "web/common/cluster_call.hpp"
 #include "web/etcd/status.hpp"
-#include "web/executor.hpp"
 #include "web/request.hpp"
+#include "web/served_call.hpp"
 
 namespace kahuna::web::etcd {
 
@@ -34,13 +35,10 @@ struct identities {
   std::uint64_t member = 0;
 };
 
-class call : public std::enable_shared_from_this<call> {
+class call : public common::cluster_call, public std::enable_shared_from_this<call> {
  public:
-  call(std::shared_ptr<api::principal> by, executor& thread, const identities& ids)
-      : by_(std::move(by)), thread_(thread), ids_(ids) {}
-  virtual ~call() = default;
-  call(const call&) = delete;
-  call& operator=(const call&) = delete;
+  call(std::shared_ptr<common::principal> by, std::shared_ptr<common::call_context> context, const identities& ids)
+      : cluster_call(std::move(by), std::move(context)), ids_(ids) {}
 
   // --- the caller
   virtual const request& asked() const = 0;
@@ -60,9 +58,12 @@ class call : public std::enable_shared_from_this<call> {
     if (left) left();
     release();
   }
+  // The call waits for as long as its caller likes, and ends with the server.
+  void make_lasting(call_record& record);
   // Whether the call has ended or the caller has left, so that nothing more needs to be done.
   virtual bool is_over() const = 0;
-  // Passes the messages of a stream in order, then nullopt after the last one.
+  // Passes the messages of a stream in order, then nullopt after the last one. An empty function: they may wait for the next
+  // listen().
   virtual void listen(std::function<void(std::optional<std::string>)> take) = 0;
   // Whether a stream must end while the cluster has no leader.
   virtual bool requires_leader() const { return false; }
@@ -76,15 +77,15 @@ class call : public std::enable_shared_from_this<call> {
   void fail(const error& why) { end(status_of(why)); }
 
   // --- the cluster
-  executor& thread() const { return thread_; }
-  client::client& cluster() { return by_->cluster; }
-  const std::string& user() const { return by_->user; }
-
   // Asks nothing if the call is over.
   using answered = std::function<void(result<kv::etcd_response>)>;
   void submit(kv::operation op, answered done);
   // Errors end the call.
   void ask(kv::operation op, std::function<void(kv::etcd_response)> then);
+  // Tells the leader that the request of this watch need not wait any longer. The end of the call does so for all.
+  void end_wait(std::uint64_t watch);
+  // The watch has no request under way, and asks no more.
+  void forget_wait(std::uint64_t watch) { waits_.erase(watch); }
 
   response_header header_of(const kv::etcd_response& told) const {
     return {ids_.cluster, told.member.value, told.revision, told.term.value};
@@ -94,25 +95,16 @@ class call : public std::enable_shared_from_this<call> {
   // Returns a message with only its header, which all answers have.
   std::string with_header(const kv::etcd_response& told) const;
 
-  // Makes a callback, to be called once, that continues on the server's thread with an answer from a client's thread.
-  template <class Answer, class Then>
-  std::function<void(Answer)> here(Then then) {
-    return [self = shared_from_this(), then = std::move(then)](Answer answer) mutable {
-      self->thread_.post([then = std::move(then), answer = std::move(answer)]() mutable { then(std::move(answer)); });
-    };
-  }
-
  protected:
   // Releases the caller's client when the call is over. Pending requests to the cluster refer to this call, and would otherwise
   // keep that client for as long as a watch may wait.
-  void release() { by_ = nullptr; }
+  void release();
 
   std::function<void()> left_{};
 
  private:
-  std::shared_ptr<api::principal> by_;
-  executor& thread_;
   const identities ids_;
+  std::map<std::uint64_t, kv::etcd_watch_request> waits_;  // by watch: the request that ends its wait
 };
 
 using call_pointer = std::shared_ptr<call>;

@@ -15,7 +15,7 @@ const status no_leader{grpc_code::unavailable, "election: no leader"};
 const status no_key{grpc_code::invalid_argument, "\"leader\" field must be provided"};
 
 void answer_campaign(const call_pointer& call, const campaign_request& wanted, const turn& own) {
-  await_turn(call, wanted.name, own, [=](const response_header&) {
+  await_turn(call, wanted.name, own, false, [=](const response_header&) {
     call->answer(protobuf::encode(campaign_response{own.header, leader_key{wanted.name, own.key, own.revision, own.lease}}));
   });
 }

@@ -1,43 +1,18 @@
 #include "web/etcd/grpc_call.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
+
+#include "web/common/protocol_forms.hpp"
 
 namespace kahuna::web::etcd {
 
-std::optional<std::chrono::milliseconds> timeout_in(std::string_view text) {
-  if (text.size() < 2 || text.size() > 9) return std::nullopt;
-  std::int64_t number = 0;
-  const auto* end = text.data() + text.size() - 1;
-  if (const auto read = std::from_chars(text.data(), end, number); read.ec != std::errc() || read.ptr != end || number < 0)
-    return std::nullopt;
-  using std::chrono::duration_cast;
-  using std::chrono::milliseconds;
-  switch (text.back()) {
-    case 'H':
-      return std::chrono::hours(number);
-    case 'M':
-      return std::chrono::minutes(number);
-    case 'S':
-      return std::chrono::seconds(number);
-    case 'm':
-      return milliseconds(number);
-    case 'u':
-      return duration_cast<milliseconds>(std::chrono::microseconds(number));
-    case 'n':
-      return duration_cast<milliseconds>(std::chrono::nanoseconds(number));
-    default:
-      return std::nullopt;
-  }
-}
-
-grpc_call::grpc_call(std::shared_ptr<rpc_exchange> with, std::shared_ptr<api::principal> by, executor& thread,
-                     const identities& ids)
-    : call(std::move(by), thread, ids), with_(std::move(with)) {
+grpc_call::grpc_call(std::shared_ptr<rpc_exchange> with, std::shared_ptr<common::principal> by,
+                     std::shared_ptr<common::call_context> context, const identities& ids)
+    : call(std::move(by), std::move(context), ids), with_(std::move(with)) {
   const auto& head = with_->asked().head;
   if (const auto said = head.find("grpc-timeout"))
-    if (const auto time = timeout_in(*said)) deadline_ = thread.now() + *time;
+    if (const auto time = common::timeout_in(*said)) deadline_ = thread().now() + *time;
   requires_leader_ = head.find("hasleader") == "true";
 }
 
@@ -57,9 +32,13 @@ void grpc_call::begin(const method& what) {
       self->stop({grpc_code::deadline_exceeded, "context deadline exceeded"});
     });
   }
-  if (what.is_stream) return what.serve(shared_from_this(), {});
+  if (what.is_stream) {
+    make_lasting(with_->record());
+    return what.serve(shared_from_this(), {});
+  }
   with_->listen([self = std::static_pointer_cast<grpc_call>(shared_from_this()), &what](std::optional<std::string> message) {
     if (std::exchange(self->is_served_, true)) return;
+    if (message && what.may_wait) self->make_lasting(self->with_->record());
     message ? what.serve(self, std::move(*message)) : self->end({grpc_code::invalid_argument, "the call has no message"});
   });
 }
@@ -72,6 +51,7 @@ void grpc_call::end(const status& how) {
   if (std::exchange(is_over_, true)) return;
   timer_.reset();
   left_ = nullptr;
+  if (how.pause) with_->ask_for_pause(*how.pause);
   with_->end(static_cast<int>(how.code), how.message);
   release();
 }

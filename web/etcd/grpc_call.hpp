@@ -12,12 +12,10 @@
 
 namespace kahuna::web::etcd {
 
-// Reads a `grpc-timeout`, such as "250m" for 250 ms; nullopt: invalid.
-std::optional<std::chrono::milliseconds> timeout_in(std::string_view text);
-
 class grpc_call final : public call {
  public:
-  grpc_call(std::shared_ptr<rpc_exchange> with, std::shared_ptr<api::principal> by, executor& thread, const identities& ids);
+  grpc_call(std::shared_ptr<rpc_exchange> with, std::shared_ptr<common::principal> by,
+            std::shared_ptr<common::call_context> context, const identities& ids);
 
   // Serves a method once its first message has arrived, and a stream at once.
   void begin(const method& what);
@@ -32,6 +30,9 @@ class grpc_call final : public call {
   std::chrono::milliseconds timeout() const override;
 
  private:
+  std::size_t result_copies() const override { return 2; }
+  std::size_t unread_bytes() const override { return with_->unread_bytes(); }
+
   const std::shared_ptr<rpc_exchange> with_;
   std::optional<executor::clock::time_point> deadline_;
   executor::timer timer_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/api/etcd_ranges.hpp"
+#include "core/etcd/checks.hpp"
 #include "core/etcd/range.hpp"
 #include "web/etcd/services.hpp"
 
@@ -13,7 +14,8 @@ namespace {
 
 using kv::etcd_method;
 
-constexpr std::size_t range_bytes_max = 64 << 20;
+// Sorting decodes the answer, where a short key takes several times its bytes.
+constexpr std::size_t sorted_copies = 4;
 
 void serve_write(const call_pointer& call, etcd_method method, std::string message) {
   call->ask(kv::etcd_write_request{method, std::move(message)},
@@ -30,25 +32,31 @@ struct range_reading : std::enable_shared_from_this<range_reading> {
   }
 
   void take(kv::etcd_response told, std::int64_t revision) {
+    if (revision == 0 && told.next.empty()) return call->answer(call->with_header(told));
+    if (const auto why = call->meter()->add(told.message.size()))
+      return call->end(why->code == errc::overloaded ? status_of(*why) : refused(kahuna::etcd::failure::answer_too_large));
     if (revision == 0) {
       answer = call->with_header(told);
       revision = told.revision;
-      if (told.next.empty()) return call->answer(std::move(answer));
     } else {
       answer += told.message.view();
     }
-    if (answer.size() > range_bytes_max) return call->end(refused(kahuna::etcd::failure::answer_too_large));
     if (!told.next.empty()) return read(revision, std::move(told.next));
     finish();
   }
 
   void finish() {
-    const auto range = protobuf::decode<kahuna::etcd::range_request>(asked.view());
+    auto range = protobuf::decode<kahuna::etcd::range_request>(asked.view());
     if (!range || !kahuna::etcd::is_sorted(*range)) return call->answer(std::move(answer));
-    auto whole = protobuf::decode<kahuna::etcd::range_response>(answer);
-    if (!whole) return call->fail({errc::internal, "cannot decode the pages of a range"});
-    kahuna::etcd::finish_range(*range, *whole);
-    call->answer(protobuf::encode(*whole));
+    if (const auto why = call->meter()->reserve(sorted_copies * answer.size())) return call->fail(*why);
+    call->thread().work(
+        [self = shared_from_this(), range = std::move(*range)]() -> result<std::string> {
+          auto whole = protobuf::decode<kahuna::etcd::range_response>(std::exchange(self->answer, {}));
+          if (!whole) return error{errc::internal, "cannot decode the pages of a range"};
+          kahuna::etcd::finish_range(range, *whole);
+          return protobuf::encode(*whole);
+        },
+        [call = call](result<std::string> sorted) { sorted ? call->answer(std::move(*sorted)) : call->fail(sorted.error()); });
   }
 
   const call_pointer call;
@@ -72,6 +80,7 @@ void serve_compact(const call_pointer& call, std::string message) {
 
 // A transaction without writes in any branch needs no log entry.
 void serve_txn(const call_pointer& call, std::string message) {
+  if (kahuna::etcd::has_too_many_parts(message)) return call->end(refused(kahuna::etcd::failure::too_many_operations));
   const auto named = kv::ranges_of(etcd_method::txn, message);
   const bool is_read = named && std::none_of(named->begin(), named->end(), [](const auto& range) { return range.is_written; });
   if (!is_read) return serve_write(call, etcd_method::txn, std::move(message));

@@ -1,8 +1,8 @@
 // etcd's Lease service.
 #include <memory>
-#include <random>
 #include <utility>
 
+#include "client/internal/machine.hpp"
 #include "web/etcd/services.hpp"
 
 namespace kahuna::web::etcd {
@@ -13,17 +13,15 @@ using kv::etcd_method;
 namespace messages = kahuna::etcd;
 
 constexpr int revocations_max = 5;
+// Of a stream. Further ones wait in its connection, where the server counts their memory.
+constexpr std::size_t renewals_under_way_max = 256;
 
 void serve_read(const call_pointer& call, etcd_method method, std::string message) {
   call->ask(kv::etcd_read_request{method, std::move(message), 0, {}},
             [call](const kv::etcd_response& told) { call->answer(call->with_header(told)); });
 }
 
-std::int64_t random_id() {
-  std::random_device device;
-  const auto drawn = (std::uint64_t{device()} << 32 | device()) >> 1;
-  return static_cast<std::int64_t>(drawn != 0 ? drawn : 1);
-}
+std::int64_t random_id() { return static_cast<std::int64_t>(client::random_number() >> 1 | 1); }
 
 // Revoking a lease deletes its keys, which needs the right to write each of them. So the request names the keys, and is
 // repeated if others were added meanwhile.
@@ -46,17 +44,22 @@ void revoke(const call_pointer& call, std::int64_t id, int tries) {
 struct renewals : std::enable_shared_from_this<renewals> {
   explicit renewals(call_pointer by) : call(std::move(by)) {}
 
+  void listen() {
+    call->listen([self = shared_from_this()](std::optional<std::string> message) { self->take(std::move(message)); });
+  }
+
   void take(std::optional<std::string> message) {
     if (!message) {
       is_ending = true;
       return end_if_done();
     }
-    ++open;
+    if (++open == renewals_under_way_max) call->listen({});
     call->submit(kv::etcd_read_request{etcd_method::lease_keep_alive, std::move(*message), 0, {}},
                  [self = shared_from_this()](const result<kv::etcd_response>& told) {
-                   --self->open;
+                   const bool was_paused = self->open-- == renewals_under_way_max;
                    if (!told) return self->call->fail(told.error());
                    self->call->send(self->call->with_header(*told));
+                   if (was_paused) self->listen();
                    self->end_if_done();
                  });
   }
@@ -86,9 +89,7 @@ void serve_lease_revoke(const call_pointer& call, std::string message) {
   revoke(call, asked->id, 1);
 }
 
-void serve_lease_keep_alive(const call_pointer& call, std::string) {
-  call->listen([all = std::make_shared<renewals>(call)](std::optional<std::string> message) { all->take(std::move(message)); });
-}
+void serve_lease_keep_alive(const call_pointer& call, std::string) { std::make_shared<renewals>(call)->listen(); }
 
 void serve_lease_time_to_live(const call_pointer& call, std::string message) {
   serve_read(call, etcd_method::lease_time_to_live, std::move(message));

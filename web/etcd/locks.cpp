@@ -8,16 +8,8 @@ void serve_lock(const call_pointer& call, std::string message) {
   const auto wanted = protobuf::decode<lock_request>(message);
   if (!wanted) return call->end(refused(kahuna::etcd::failure::malformed));
   enter(call, wanted->name, wanted->lease, {}, [call, name = wanted->name](const turn& own) {
-    await_turn(call, name, own, [call, own](const response_header& header) {
-      // The lease may have ended while this caller waited.
-      kahuna::etcd::range_request still{.key = own.key};
-      call->ask(kv::etcd_read_request{kv::etcd_method::range, protobuf::encode(still), 0, {}},
-                [=](const kv::etcd_response& told) {
-                  const auto found = protobuf::decode<kahuna::etcd::range_response>(told.message.view());
-                  if (!found || found->kvs.empty()) return call->end({grpc_code::unavailable, "mutex: session is expired"});
-                  call->answer(protobuf::encode(lock_response{header, own.key}));
-                });
-    });
+    await_turn(call, name, own, true,
+               [call, own](const response_header& header) { call->answer(protobuf::encode(lock_response{header, own.key})); });
   });
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "web/etcd/json_messages.hpp"
+#include "web/common/json_messages.hpp"
 #include "web/etcd/service_messages.hpp"
 #include "web/etcd/services.hpp"
 
@@ -15,7 +15,8 @@ namespace messages = kahuna::etcd;
 template <class Request, class Response>
 constexpr method row(std::string_view grpc_path, std::string_view json_path, void (*serve)(const call_pointer&, std::string),
                      std::string_view other_json_path = {}) {
-  return {grpc_path, {json_path, other_json_path}, false, message_of_json<Request>, json_of_message<Response>, serve};
+  return {grpc_path, {json_path, other_json_path}, false, common::message_of_json<Request>, common::json_of_message<Response>,
+          serve};
 }
 
 constexpr method stream(method of) {
@@ -23,11 +24,16 @@ constexpr method stream(method of) {
   return of;
 }
 
+constexpr method waiting(method of) {
+  of.may_wait = true;
+  return of;
+}
+
 constexpr method watching = {"/etcdserverpb.Watch/Watch",
                              {"/watch", ""},
                              true,
                              watch_message_of,
-                             json_of_message<messages::watch_response>,
+                             common::json_of_message<messages::watch_response>,
                              serve_watch};
 
 constexpr std::array rows{
@@ -56,9 +62,9 @@ constexpr std::array rows{
     row<empty_request, auth_status_response>("/etcdserverpb.Auth/AuthStatus", "/auth/status", serve_auth_status),
     // Served by the door itself, since the caller is unknown before this call.
     row<authenticate_request, authenticate_response>("/etcdserverpb.Auth/Authenticate", "/auth/authenticate", nullptr),
-    row<lock_request, lock_response>("/v3lockpb.Lock/Lock", "/lock/lock", serve_lock),
+    waiting(row<lock_request, lock_response>("/v3lockpb.Lock/Lock", "/lock/lock", serve_lock)),
     row<unlock_request, messages::empty_response>("/v3lockpb.Lock/Unlock", "/lock/unlock", serve_unlock),
-    row<campaign_request, campaign_response>("/v3electionpb.Election/Campaign", "/election/campaign", serve_campaign),
+    waiting(row<campaign_request, campaign_response>("/v3electionpb.Election/Campaign", "/election/campaign", serve_campaign)),
     row<proclaim_request, messages::empty_response>("/v3electionpb.Election/Proclaim", "/election/proclaim", serve_proclaim),
     row<leader_request, leader_response>("/v3electionpb.Election/Leader", "/election/leader", serve_leader),
     stream(row<leader_request, leader_response>("/v3electionpb.Election/Observe", "/election/observe", serve_observe)),

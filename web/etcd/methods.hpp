@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,9 +15,10 @@ struct method {
   std::string_view grpc_path;                  // "/etcdserverpb.KV/Range"
   std::array<std::string_view, 2> json_paths;  // "/kv/range", after the version; the second may be empty
   bool is_stream = false;
-  std::optional<std::string> (*message_of)(std::string_view json);
+  std::optional<std::string> (*message_of)(std::string_view json, std::size_t& items_left);
   std::string (*json_of)(std::string_view message);
   void (*serve)(const call_pointer& call, std::string message);  // a stream is served without a message
+  bool may_wait = false;  // for as long as its caller likes, although it has a single answer
 };
 
 // nullptr: there is no such method.

@@ -22,7 +22,7 @@ void serve_lease_keep_alive(const call_pointer& call, std::string message);
 void serve_lease_time_to_live(const call_pointer& call, std::string message);
 void serve_lease_leases(const call_pointer& call, std::string message);
 // watches.cpp
-std::optional<std::string> watch_message_of(std::string_view json);
+std::optional<std::string> watch_message_of(std::string_view json, std::size_t& items_left);
 void serve_watch(const call_pointer& call, std::string message);
 // cluster.cpp
 void serve_member_list(const call_pointer& call, std::string message);

@@ -2,6 +2,7 @@
 
 #include "messages/json/bytes.hpp"
 #include "web/answer_head.hpp"
+#include "web/common/protocol_forms.hpp"
 
 namespace kahuna::web::etcd {
 
@@ -15,7 +16,7 @@ status status_of(const error& why) {
     case errc::unauthenticated:
       return {grpc_code::unauthenticated, "etcdserver: invalid auth token"};
     case errc::overloaded:
-      return {grpc_code::resource_exhausted, "etcdserver: too many requests"};
+      return {grpc_code::resource_exhausted, "etcdserver: too many requests", common::pause_for(why)};
     case errc::read_only:
       return {grpc_code::resource_exhausted, "etcdserver: mvcc: database space exceeded"};
     case errc::data_corrupted:
@@ -30,7 +31,12 @@ status status_of(const error& why) {
   }
 }
 
-status refused(kahuna::etcd::failure what) { return {kahuna::etcd::code_of(what), kahuna::etcd::error_of(what).message}; }
+status refused(kahuna::etcd::failure what) {
+  // Clients compare only the texts that etcd has too.
+  const auto* limits =
+      what == kahuna::etcd::failure::answer_too_large ? " (a Range returns at most 64 MiB, other calls 4 MiB)" : "";
+  return {kahuna::etcd::code_of(what), kahuna::etcd::error_of(what).message + limits};
+}
 
 int http_status_of(grpc_code code) {
   switch (code) {

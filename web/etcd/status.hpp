@@ -1,6 +1,8 @@
 // The status with which a call of etcd's API ends: gRPC's code, and the text that clients compare.
 #pragma once
 
+#include <chrono>
+#include <optional>
 #include <string>
 
 #include "core/base/errc.hpp"
@@ -13,6 +15,7 @@ using kahuna::etcd::grpc_code;
 struct status {
   grpc_code code = grpc_code::ok;
   std::string message{};
+  std::optional<std::chrono::milliseconds> pause{};  // before a call that was refused as one too many is repeated
 
   bool is_ok() const { return code == grpc_code::ok; }
 };

@@ -3,8 +3,9 @@
 #include <charconv>
 #include <chrono>
 #include <memory>
-#include <random>
 #include <utility>
+
+#include "client/internal/machine.hpp"
 
 namespace kahuna::web::etcd {
 
@@ -45,14 +46,27 @@ void run(const call_pointer& call, const messages::txn_request& txn,
             });
 }
 
-void read(const call_pointer& call, const messages::range_request& range,
+bool is_transient(const error& why) {
+  return why.code == errc::unavailable || why.code == errc::timeout || why.code == errc::overloaded;
+}
+
+void after_pause(const call_pointer& call, std::function<void()> then) {
+  const auto timer = std::make_shared<executor::timer>();
+  *timer = call->thread().after(pause, [timer, then = std::move(then)] { then(); });
+}
+
+// `is_in_queue`: the call has made its key. If it failed now, that key would keep all others waiting, so the read is repeated.
+void read(const call_pointer& call, const messages::range_request& range, bool is_in_queue,
           std::function<void(messages::range_response, response_header)> then) {
-  call->ask(kv::etcd_read_request{etcd_method::range, protobuf::encode(range), 0, {}},
-            [call, then = std::move(then)](const kv::etcd_response& told) {
-              auto answer = protobuf::decode<messages::range_response>(told.message.view());
-              if (!answer) return call->fail({errc::internal, "cannot decode the answer to a range"});
-              then(std::move(*answer), call->header_of(told));
-            });
+  call->submit(kv::etcd_read_request{etcd_method::range, protobuf::encode(range), 0, {}},
+               [=, then = std::move(then)](const result<kv::etcd_response>& told) {
+                 if (!told && is_in_queue && is_transient(told.error()))
+                   return after_pause(call, [=] { read(call, range, true, then); });
+                 if (!told) return call->fail(told.error());
+                 auto answer = protobuf::decode<messages::range_response>(told->message.view());
+                 if (!answer) return call->fail({errc::internal, "cannot decode the answer to a range"});
+                 then(std::move(*answer), call->header_of(*told));
+               });
 }
 
 void enter_with(const call_pointer& call, const std::string& name, std::int64_t lease, const std::string& value,
@@ -88,21 +102,33 @@ struct waiting_turn : std::enable_shared_from_this<waiting_turn> {
     auto range = first_below(prefix);
     range.sort_order = messages::sort_order::descend;
     range.max_create_revision = own.revision - 1;
-    read(call, range, [self = shared_from_this()](const messages::range_response& older, const response_header& header) {
+    read(call, range, true, [self = shared_from_this()](const messages::range_response& older, const response_header& header) {
       if (self->has_left) return;
-      if (older.kvs.empty()) {
-        self->is_done = true;
-        return self->then(header);
-      }
+      if (older.kvs.empty()) return self->is_checked ? self->check(header) : self->finish(header);
       kv::etcd_watch_request question{.first = older.kvs.front().key, .from = header.revision + 1, .without_puts = true};
       await_event(self->call, std::move(question), [self](const seen_event&) { self->look(); });
     });
+  }
+
+  // The lease may have ended while this caller waited.
+  void check(const response_header& reached) {
+    read(call, {.key = own.key}, true,
+         [self = shared_from_this(), reached](const messages::range_response& found, const response_header&) {
+           if (self->has_left) return;
+           found.kvs.empty() ? self->call->end({grpc_code::unavailable, "mutex: session is expired"}) : self->finish(reached);
+         });
+  }
+
+  void finish(const response_header& header) {
+    is_done = true;
+    then(header);
   }
 
   call_pointer call;
   std::string prefix;
   turn own;
   std::function<void(response_header)> then;
+  bool is_checked = false;
   bool has_left = false;
   bool is_done = false;
 };
@@ -112,18 +138,19 @@ struct waiting_turn : std::enable_shared_from_this<waiting_turn> {
 void enter(const call_pointer& call, const std::string& name, std::int64_t lease, const std::string& value,
            std::function<void(turn)> then) {
   if (lease != 0) return enter_with(call, name, lease, value, std::move(then));
-  std::random_device device;
-  const auto drawn = static_cast<std::int64_t>((std::uint64_t{device()} << 32 | device() | 1) >> 1 | 1);
+  const auto drawn = static_cast<std::int64_t>(client::random_number() >> 1 | 1);
   call->ask(
       kv::etcd_write_request{etcd_method::lease_grant, protobuf::encode(messages::lease_grant_request{own_lease_ttl, drawn})},
       [=, then = std::move(then)](const kv::etcd_response&) { enter_with(call, name, drawn, value, then); });
 }
 
-void await_turn(const call_pointer& call, const std::string& name, const turn& own, std::function<void(response_header)> then) {
+void await_turn(const call_pointer& call, const std::string& name, const turn& own, bool is_checked,
+                std::function<void(response_header)> then) {
   auto waiting = std::make_shared<waiting_turn>();
   waiting->call = call;
   waiting->prefix = name + '/';
   waiting->own = own;
+  waiting->is_checked = is_checked;
   waiting->then = std::move(then);
   call->when_left([waiting] {
     waiting->has_left = true;
@@ -148,29 +175,28 @@ void change_own(const call_pointer& call, const leader_key& own, const std::stri
 
 void find_first(const call_pointer& call, const std::string& name,
                 std::function<void(std::optional<key_value>, response_header)> then) {
-  read(call, first_below(name + '/'), [then = std::move(then)](messages::range_response found, const response_header& header) {
-    then(found.kvs.empty() ? std::nullopt : std::optional(std::move(found.kvs.front())), header);
-  });
+  read(call, first_below(name + '/'), false,
+       [then = std::move(then)](messages::range_response found, const response_header& header) {
+         then(found.kvs.empty() ? std::nullopt : std::optional(std::move(found.kvs.front())), header);
+       });
 }
 
 void await_event(const call_pointer& call, kv::etcd_watch_request question, std::function<void(seen_event)> then) {
   if (call->is_over()) return;
   question.wait_ms = wait_ms;
+  if (question.watch == 0) question.watch = client::random_number();
   call->submit(question, [=, then = std::move(then)](const result<kv::etcd_response>& told) mutable {
     if (!told) {
-      if (told.error().code != errc::unavailable && told.error().code != errc::timeout && told.error().code != errc::overloaded)
-        return call->fail(told.error());
+      if (!is_transient(told.error())) return call->fail(told.error());
       // No event is lost: the request is repeated from the same revision.
-      auto timer = std::make_shared<executor::timer>();
-      *timer = call->thread().after(pause, [=] {
-        static_cast<void>(timer);
-        await_event(call, question, then);
-      });
-      return;
+      return after_pause(call, [=] { await_event(call, question, then); });
     }
     if (told->compacted != 0) return call->end(refused(messages::failure::compacted));
     auto events = protobuf::decode<messages::watch_response>(told->message.view());
-    if (events && !events->events.empty()) return then({std::move(events->events.front()), call->header_of(*told)});
+    if (events && !events->events.empty()) {
+      call->forget_wait(question.watch);
+      return then({std::move(events->events.front()), call->header_of(*told)});
+    }
     question.from = std::max(question.from, told->revision + 1);
     await_event(call, std::move(question), std::move(then));
   });

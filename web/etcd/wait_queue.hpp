@@ -26,7 +26,9 @@ void enter(const call_pointer& call, const std::string& name, std::int64_t lease
            std::function<void(turn)> then);
 
 // Waits until all older keys below `name` are gone. If the caller leaves first, its key is deleted.
-void await_turn(const call_pointer& call, const std::string& name, const turn& own, std::function<void(response_header)> then);
+// `is_checked`: the call fails if its own key is gone by then.
+void await_turn(const call_pointer& call, const std::string& name, const turn& own, bool is_checked,
+                std::function<void(response_header)> then);
 
 // Puts the key, or deletes it without a `value`, if it still is the one created by that revision.
 void change_own(const call_pointer& call, const leader_key& own, const std::string* value,

@@ -4,11 +4,11 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <random>
 #include <utility>
 
+#include "client/internal/machine.hpp"
 #include "core/etcd/key_state.hpp"
-#include "web/etcd/json_messages.hpp"
+#include "web/common/json_messages.hpp"
 #include "web/etcd/services.hpp"
 
 namespace kahuna::web::etcd {
@@ -23,7 +23,9 @@ constexpr std::uint32_t quiet_ms = 5'000;  // after which a watch with progress_
 constexpr milliseconds pause_without_leader{200};
 constexpr milliseconds leaderless_max{3'000};
 constexpr std::int64_t no_watch = -1;
-constexpr std::size_t watches_max = 4'096;       // of a stream
+constexpr std::size_t watches_max = 4'096;  // of a stream
+// What a watch takes of memory besides its range, here and in the client.
+constexpr std::size_t watch_bytes = 2048;
 constexpr std::size_t fragment_bytes = 3 << 19;  // 1.5 MiB, as etcd's
 
 struct create_request {
@@ -76,7 +78,12 @@ struct watch_request {
   }
 };
 
+struct stream_request : watch_request {
+  std::unique_ptr<memory_claim> held{};
+};
+
 struct watched {
+  std::unique_ptr<memory_claim> held{};
   std::int64_t id = 0;
   kv::etcd_watch_request asked{};  // everything before `from` was reported
   bool is_notified = false;
@@ -101,7 +108,10 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     auto said = protobuf::decode<watch_request>(message);
     if (is_over_) return;
     if (!said) return end(refused(messages::failure::malformed));
-    orders_.push_back(std::move(*said));
+    auto held = std::make_unique<memory_claim>(asking_->memory());
+    if (orders_.size() == 2 * watches_max || !held->resize(watch_bytes + 4 * message.size()))
+      return end(status_of(no_memory_left()));
+    orders_.push_back({std::move(*said), std::move(held)});
     if (orders_.size() == 1) next_order();
   }
 
@@ -125,9 +135,9 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     ask(std::move(now), [](watch_stream& self, const result<kv::etcd_response>& told) {
       if (!told && told.error().code != errc::permission_denied) return self.retry_order(told.error());
       self.leaderless_since_.reset();
-      const auto order = std::move(self.orders_.front());
+      auto order = std::move(self.orders_.front());
       if (order.create)
-        self.create(*order.create, told);
+        self.create(*order.create, std::move(order.held), told);
       else if (told)
         self.tell_progress(*told);
       self.order_done();
@@ -146,7 +156,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
 
   // --- orders
 
-  void create(create_request wanted, const result<kv::etcd_response>& now) {
+  void create(create_request wanted, std::unique_ptr<memory_claim> held, const result<kv::etcd_response>& now) {
     if (now) newest_ = *now;
     const auto refuse = [&](std::string why) {
       messages::watch_response told;
@@ -169,6 +179,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     }
 
     watched made;
+    made.held = std::move(held);
     made.id = wanted.watch_id;
     made.is_notified = wanted.progress_notify;
     made.is_fragmented = wanted.fragment;
@@ -176,7 +187,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     made.asked.range_end = std::move(wanted.range_end);
     made.asked.from = wanted.start_revision != 0 ? wanted.start_revision : now->revision + 1;
     made.asked.wait_ms = wanted.progress_notify ? quiet_ms : wait_ms_max;
-    made.asked.watch = random_number();
+    made.asked.watch = client::random_number();
     made.asked.with_previous = wanted.prev_kv;
     for (const auto filter : wanted.filters)
       (filter == messages::event_filter::no_put ? made.asked.without_puts : made.asked.without_deletes) = true;
@@ -189,7 +200,9 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
   }
 
   void cancel(std::int64_t id) {
-    if (all_.erase(id) != 0) {
+    if (const auto gone = all_.extract(id)) {
+      asking_->end_wait(gone.mapped().asked.watch);
+      timers_.erase(id);
       messages::watch_response told;
       told.watch_id = id;
       told.canceled = true;
@@ -239,6 +252,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     }
     leaderless_since_.reset();
     newest_ = *told;
+    newest_.message = {};  // only its header is needed
     if (told->compacted != 0) return drop(id, told->compacted, {});
     const bool has_events = !told->message.empty();
     one.asked.from = std::max(one.asked.from, told->revision + 1);
@@ -261,7 +275,9 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
   }
 
   void drop(std::int64_t id, std::int64_t compacted, std::string why) {
+    asking_->forget_wait(all_.at(id).asked.watch);
     all_.erase(id);
+    timers_.erase(id);
     messages::watch_response told;
     told.watch_id = id;
     told.canceled = true;
@@ -310,6 +326,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
   bool is_to_end(const error& why) {
     const bool is_passing =
         why.code != errc::invalid_argument && why.code != errc::data_corrupted && why.code != errc::unauthenticated;
+    if (why.code == errc::overloaded) return false;
     const auto now = asking_->thread().now();
     if (!leaderless_since_) leaderless_since_ = now;
     if (is_passing && !(asking_->requires_leader() && now - *leaderless_since_ >= leaderless_max)) return false;
@@ -329,13 +346,8 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     all_.clear();
   }
 
-  static std::uint64_t random_number() {
-    std::random_device device;
-    return std::uint64_t{device()} << 32 | device() | 1;
-  }
-
   const call_pointer asking_;
-  std::deque<watch_request> orders_;
+  std::deque<stream_request> orders_;
   std::map<std::int64_t, watched> all_;
   std::int64_t next_id_ = 0;
   std::uint64_t questions_ = 0;
@@ -349,7 +361,9 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
 
 }  // namespace
 
-std::optional<std::string> watch_message_of(std::string_view json) { return message_of_json<watch_request>(json); }
+std::optional<std::string> watch_message_of(std::string_view json, std::size_t& items_left) {
+  return common::message_of_json<watch_request>(json, items_left);
+}
 
 void serve_watch(const call_pointer& call, std::string) { std::make_shared<watch_stream>(call)->start(); }
 

@@ -2,9 +2,11 @@
 // backend.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "client/key_list.hpp"
@@ -24,6 +26,10 @@ class backend {
 
   // Runs `job` on a worker, and `then` on the server's thread.
   virtual void work(std::function<void()> job, std::function<void()> then) = 0;
+
+  // These count memory until the call is over: bytes of its answer, and others. Errors: as of result_meter.
+  virtual std::optional<error> count_answer(std::size_t) { return std::nullopt; }
+  virtual std::optional<error> reserve(std::size_t) { return std::nullopt; }
 
   // Since the call arrived.
   virtual std::int64_t elapsed_ms() const = 0;

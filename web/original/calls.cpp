@@ -6,13 +6,17 @@
 #include <optional>
 #include <utility>
 
-#include "web/etcd/json_messages.hpp"
+#include "core/base/memory_claim.hpp"
+#include "web/common/json_messages.hpp"
 #include "web/original/outcomes.hpp"
 #include "web/original/services.hpp"
 
 namespace kahuna::web::original {
 
 namespace {
+
+// What an item of a call about several keys takes of memory, as a request and as an answer, besides its key and value.
+constexpr std::size_t item_bytes = 512;
 
 // Workers read and write larger messages. Protocol buffers are copied, which is faster than base64.
 template <class Job>
@@ -23,9 +27,9 @@ void handle(const backend_pointer& cluster, form how, std::size_t bytes, Job job
 }
 
 template <class Message>
-std::optional<Message> message_in(form how, const std::string& text) {
-  if (how == form::protobuf) return protobuf::decode<Message>(text);
-  auto read = etcd::from_json<Message>(text);
+std::optional<Message> message_in(form how, const std::string& text, std::size_t& items_left) {
+  if (how == form::protobuf) return protobuf::decode<Message>(text, items_left);
+  auto read = common::from_json<Message>(text, items_left);
   // In JSON, programs leave out the revision when they mean the newest.
   const auto fill = [](auto& asked) {
     if constexpr (requires { asked.revision; })
@@ -49,9 +53,10 @@ void tell(const backend_pointer& cluster, form how, Answer answer, const std::fu
   handle(
       cluster, how, bytes,
       [answer = std::make_shared<Answer>(std::move(answer)), how, written] {
-        *written = how == form::json ? etcd::json_of<etcd::json_style::whole>(*answer) : protobuf::encode(*answer);
+        *written = how == form::json ? common::json_of<common::json_style::whole>(*answer) : protobuf::encode(*answer);
       },
-      [written, done] { done(std::move(*written)); });
+      // The backend counts the answer until the connection does.
+      [cluster, written, done] { done(std::move(*written)); });
 }
 
 template <auto Serve>
@@ -60,13 +65,32 @@ template <class Request, class Answer, void (*Serve)(const backend_pointer&, Req
 struct served<Serve> {
   static void run(const backend_pointer& cluster, form how, std::string message, std::function<void(std::string)> done) {
     const auto bytes = message.size();
-    const auto read = std::make_shared<std::optional<Request>>();
+    const auto answer = [cluster, how, done = std::move(done)](Answer told) { tell(cluster, how, std::move(told), done); };
+    if (const auto why = bytes > small_bytes_max ? cluster->reserve(2 * bytes) : std::nullopt)
+      return answer(refused<Answer>(*why));
+    struct reading {
+      std::optional<Request> request{};
+      std::size_t items_left = common::items_max;
+      std::optional<std::string> excess{};
+    };
+    const auto read = std::make_shared<reading>();
     handle(
-        cluster, how, bytes, [read, how, message = std::move(message)] { *read = message_in<Request>(how, message); },
-        [cluster, how, read, done = std::move(done)] {
-          const auto answer = [cluster, how, done](Answer told) { tell(cluster, how, std::move(told), done); };
-          if (*read) return Serve(cluster, std::move(**read), answer);
-          answer(refused<Answer>(decltype(Answer::type)::invalid, "the request is not a valid message of this call"));
+        cluster, how, bytes,
+        [read, how, message = std::move(message)] {
+          read->request = message_in<Request>(how, message, read->items_left);
+          if (read->items_left == 0)
+            read->excess = "items: 10,000 at most";
+          else if (!read->request && how != form::protobuf)
+            read->excess = common::excess_nesting_in(message);
+        },
+        [cluster, read, answer] {
+          constexpr auto invalid = decltype(Answer::type)::invalid;
+          if (!read->request)
+            return answer(refused<Answer>(invalid, read->excess.value_or("the request is not a valid message of this call")));
+          const auto items = common::items_max - read->items_left;
+          if (const auto why = items != 0 ? cluster->reserve(items * item_bytes) : std::nullopt)
+            return answer(refused<Answer>(*why));
+          Serve(cluster, std::move(*read->request), answer);
         });
   }
 };

@@ -4,8 +4,9 @@
 #include <iterator>
 #include <utility>
 
-#include "client/internal/answers.hpp"
 #include "client/prefix_reading.hpp"
+#include "web/common/bucket_pages.hpp"
+#include "web/common/protocol_forms.hpp"
 
 namespace kahuna::web::original {
 
@@ -13,114 +14,92 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds pause{50};
-constexpr std::size_t list_bytes_max = 64 << 20;
-constexpr std::size_t all_lists_bytes_max = 256 << 20;
-
-}  // namespace
+constexpr milliseconds pause_min{50};
 
 // Joins the pages of a list.
 struct list_reading : std::enable_shared_from_this<list_reading> {
   using keys = std::vector<kv::listed_key>;
 
-  explicit list_reading(std::shared_ptr<cluster_backend> by) : cluster(std::move(by)) {}
-  list_reading(const list_reading&) = delete;
-  list_reading& operator=(const list_reading&) = delete;
-  ~list_reading() { *cluster->lists_ -= bytes; }
-
   void next() {
     if (cluster->has_caller_left()) return done(error{errc::unavailable, "the caller has left"});
-    prefix != nullptr ? next_of_prefix() : next_of_bucket();
+    const auto came = [self = shared_from_this()](result<keys> batch) { self->take(std::move(batch)); };
+    prefix != nullptr ? prefix->next(cluster->here<result<keys>>(came)) : bucket->next(came);
   }
 
-  void next_of_prefix() {
-    prefix->next([self = shared_from_this()](result<keys> batch) {
-      self->cluster->thread_.post([self, batch = std::make_shared<result<keys>>(std::move(batch))] {
-        if (!*batch) return self->done(batch->error());
-        const bool is_last = (*batch)->empty();
-        self->take(std::move(**batch), is_last);
-      });
-    });
+  void take(result<keys> batch) {
+    if (!batch) return done(batch.error());
+    if (batch->empty()) return done(std::move(all));
+    std::size_t bytes = 0;
+    for (const auto& key : *batch) bytes += sizeof key + key.key.size() + key.value.size();
+    if (const auto why = cluster->count_answer(bytes))
+      return done(why->code == errc::overloaded
+                      ? *why
+                      : error{errc::invalid_argument, "the list is longer than 64 MiB; read it by GET /v1/keys"});
+    std::move(batch->begin(), batch->end(), std::back_inserter(all));
+    next();
   }
 
-  void next_of_bucket() {
-    cluster->submit(bucket, [self = shared_from_this()](kv::operation_response response) {
-      auto page = client::answer_as<kv::list_response>(std::move(response));
-      if (!page) return self->done(page.error());
-      self->bucket.after = page->continue_after;
-      self->bucket.view = page->view;
-      self->take(std::move(page->items), page->continue_after.empty());
-    });
-  }
-
-  void take(keys more, bool is_last) {
-    std::size_t added = 0;
-    for (const auto& key : more) added += sizeof key + key.key.size() + key.value.size();
-    bytes += added;
-    *cluster->lists_ += added;
-    if (bytes > list_bytes_max)
-      return done(error{errc::invalid_argument, "the list is longer than 64 MiB; read it by GET /v1/keys"});
-    if (*cluster->lists_ > all_lists_bytes_max)
-      return done(error{errc::overloaded, "other lists use all memory reserved for lists; retry"});
-    std::move(more.begin(), more.end(), std::back_inserter(all));
-    is_last ? done(std::move(all)) : next();
-  }
-
-  const std::shared_ptr<cluster_backend> cluster;
+  std::shared_ptr<cluster_backend> cluster;
   std::shared_ptr<client::prefix_reading> prefix;  // either this
-  kv::get_by_bucket_request bucket{};              // or this
+  std::shared_ptr<common::bucket_pages> bucket;    // or this
   std::function<void(result<keys>)> done;
   keys all;
-  std::size_t bytes = 0;
 };
 
-cluster_backend::cluster_backend(std::shared_ptr<api::principal> by, executor& thread, milliseconds timeout, list_memory lists,
-                                 std::shared_ptr<const bool> has_left)
-    : by_(std::move(by)),
-      thread_(thread),
-      begun_(thread.now()),
+}  // namespace
+
+cluster_backend::cluster_backend(std::shared_ptr<common::principal> by, std::shared_ptr<common::call_context> context,
+                                 milliseconds timeout, std::shared_ptr<const caller_state> caller)
+    : cluster_call(std::move(by), std::move(context)),
+      begun_(thread().now()),
       deadline_(begun_ + timeout),
-      lists_(std::move(lists)),
-      has_left_(std::move(has_left)) {}
+      caller_(std::move(caller)) {}
+
+std::size_t cluster_backend::unread_bytes() const {
+  const auto call = caller_->rpc.lock();
+  return call != nullptr ? call->unread_bytes() : 0;
+}
 
 void cluster_backend::submit(kv::operation op, std::function<void(kv::operation_response)> done) {
-  const auto left = std::chrono::duration_cast<milliseconds>(deadline_ - thread_.now());
+  const auto left = std::chrono::duration_cast<milliseconds>(deadline_ - thread().now());
   const auto asked = std::make_shared<const kv::operation>(std::move(op));
-  by_->cluster.submit(*asked, {.timeout = std::max(left, milliseconds(1))},
-                      [self = shared_from_this(), asked, done = std::move(done)](kv::operation_response response) {
-                        self->thread_.post([self, asked, done, response = std::move(response)]() mutable {
-                          self->take(asked, std::move(response), done);
-                        });
-                      });
+  send_to_cluster(*asked, {.timeout = std::max(left, milliseconds(1))},
+                  [self = shared_from_this(), asked, done = std::move(done)](kv::operation_response response) {
+                    self->take(asked, std::move(response), done);
+                  });
 }
 
 // The client itself repeats `unavailable` requests.
 void cluster_backend::take(const std::shared_ptr<const kv::operation>& asked, kv::operation_response response,
                            const std::function<void(kv::operation_response)>& done) {
   const auto* failure = std::get_if<error>(&response);
-  const bool is_repeated =
-      failure != nullptr && failure->code == errc::overloaded && thread_.now() + pause < deadline_ && !has_caller_left();
+  const bool is_overloaded = failure != nullptr && failure->code == errc::overloaded;
+  const auto pause = is_overloaded ? std::max(pause_min, common::pause_for(*failure).value_or(pause_min)) : pause_min;
+  // A call that holds much memory must not wait for more.
+  const bool is_stuck = is_overloaded && has_long_result() && failure->message == no_memory_left().message;
+  const bool is_repeated = is_overloaded && !is_stuck && thread().now() + pause < deadline_ && !has_caller_left();
   if (!is_repeated) return done(std::move(response));
   const auto timer = std::make_shared<executor::timer>();
-  *timer = thread_.after(pause, [self = shared_from_this(), timer, asked, done] { self->submit(*asked, done); });
+  *timer = thread().after(pause, [self = shared_from_this(), timer, asked, done] { self->submit(*asked, done); });
 }
 
 void cluster_backend::list(client::list_query what, std::function<void(result<std::vector<kv::listed_key>>)> done) {
-  const auto reading = std::make_shared<list_reading>(shared_from_this());
+  const auto reading = std::make_shared<list_reading>();
+  reading->cluster = shared_from_this();
   reading->done = std::move(done);
   if (what.kind == client::list_kind::scan) {
-    reading->prefix = by_->cluster.read_prefix(std::move(what.argument), what.options);
+    reading->prefix = cluster().read_prefix(std::move(what.argument), what.options);
   } else {
-    if (what.argument.ends_with('/')) what.argument.pop_back();
-    reading->bucket.bucket = std::move(what.argument);
-    reading->bucket.space = what.options.space;
-    reading->bucket.as_of = what.options.as_of;
+    reading->bucket = std::make_shared<common::bucket_pages>(
+        [self = shared_from_this()](kv::operation op, auto answered) { self->submit(std::move(op), std::move(answered)); },
+        kv::get_by_bucket_request{
+            .bucket = std::move(what.argument), .space = what.options.space, .as_of = what.options.as_of});
   }
   reading->next();
 }
 
 void cluster_backend::work(std::function<void()> job, std::function<void()> then) {
-  thread_.work(
+  thread().work(
       [job = std::move(job)] {
         job();
         return true;
@@ -129,7 +108,7 @@ void cluster_backend::work(std::function<void()> job, std::function<void()> then
 }
 
 std::int64_t cluster_backend::elapsed_ms() const {
-  return std::chrono::duration_cast<milliseconds>(thread_.now() - begun_).count();
+  return std::chrono::duration_cast<milliseconds>(thread().now() - begun_).count();
 }
 
 }  // namespace kahuna::web::original

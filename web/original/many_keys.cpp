@@ -1,7 +1,10 @@
 // The original's calls about several keys. As in the original, each key is served separately.
 #include <memory>
+#include <optional>
+#include <type_traits>
 #include <utility>
 
+#include "core/base/memory_claim.hpp"
 #include "web/original/outcomes.hpp"
 
 namespace kahuna::web::original {
@@ -10,24 +13,26 @@ namespace {
 
 constexpr std::size_t items_max = 10'000;
 constexpr std::size_t items_at_a_time = 64;
-constexpr std::size_t answer_bytes_max = 64 << 20;
 
 // Serves all items, and keeps their answers in the items' order.
 template <class Request, class Answer>
 struct several : std::enable_shared_from_this<several<Request, Answer>> {
+  static constexpr bool is_read = !std::is_same_v<Answer, write_answer>;
   using service = void (*)(const backend_pointer&, Request, answered<Answer>);
 
   void go_on() {
     if (std::exchange(is_starting, true)) return;
     while (next < requests.size() && under_way < items_at_a_time) {
       const auto place = next++;
-      if (bytes > answer_bytes_max) {
-        answers[place] = refused<Answer>(key_outcome::invalid, "the answer would be longer than 64 MiB; ask for fewer keys");
+      if (!stopped && is_read && cluster->has_caller_left()) stopped = error{errc::unavailable, "the caller has left"};
+      if (stopped) {
+        answers[place] = refused<Answer>(*stopped);
         continue;
       }
       ++under_way;
       serve(cluster, std::move(requests[place]), [self = this->shared_from_this(), place](Answer answer) {
-        if constexpr (requires { answer.value; }) self->bytes += answer.value ? answer.value->size() : 0;
+        if constexpr (requires { answer.value; })
+          if (answer.value && !self->count(answer.value->size())) answer = refused<Answer>(*self->stopped);
         self->answers[place] = std::move(answer);
         --self->under_way;
         self->go_on();
@@ -35,6 +40,15 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
     }
     is_starting = false;
     if (under_way == 0 && next == requests.size()) std::exchange(done, nullptr)(std::move(answers));
+  }
+
+  // False: the value is left out, and so are all later ones.
+  bool count(std::size_t value_bytes) {
+    bytes += value_bytes;
+    if (!stopped && bytes > result_meter::bytes_max)
+      stopped = error{errc::invalid_argument, "the answer would be longer than 64 MiB; ask for fewer keys"};
+    if (!stopped) stopped = cluster->count_answer(value_bytes);
+    return !stopped;
   }
 
   backend_pointer cluster;
@@ -45,6 +59,7 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
   std::size_t next = 0;
   std::size_t under_way = 0;
   std::size_t bytes = 0;  // of values
+  std::optional<error> stopped{};
   bool is_starting = false;
 };
 

@@ -1,10 +1,11 @@
 #include "web/original/original_door.hpp"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "messages/json/bytes.hpp"
-#include "web/etcd/grpc_call.hpp"
+#include "web/common/protocol_forms.hpp"
 #include "web/original/item_stream.hpp"
 
 namespace kahuna::web::original {
@@ -45,43 +46,42 @@ void answer_json(exchange& call, int status, std::string body, fields head = {})
 void refuse_login(exchange& call, const error& why) {
   fields head;
   if (why.code == errc::unauthenticated) head.add("WWW-Authenticate", "Basic realm=\"kahuna\"");
-  answer_json(call, api::status_of(why.code), json::to_line(api::object_of(why)) + '\n', std::move(head));
+  common::add_retry_after(head, common::pause_for(why));
+  answer_json(call, common::status_of(why.code), json::to_line(common::object_of(why)) + '\n', std::move(head));
 }
 
-milliseconds patience_of(const request& asked) {
+milliseconds timeout_of(const request& asked) {
   const auto said = asked.head.find("grpc-timeout");
-  return std::clamp(said ? etcd::timeout_in(*said).value_or(usual_timeout) : usual_timeout, milliseconds(1), longest_timeout);
+  return std::clamp(said ? common::timeout_in(*said).value_or(usual_timeout) : usual_timeout, milliseconds(1), longest_timeout);
 }
 
-// Returns a flag that becomes true when the caller hangs up.
+// Returns what makes a backend for each call of this exchange, with a timeout.
 template <class Exchange>
-std::shared_ptr<const bool> departure_of(Exchange& call) {
-  const auto has_left = std::make_shared<bool>(false);
-  call.when_left([has_left] { *has_left = true; });
-  return has_left;
+auto backends_for(const std::shared_ptr<Exchange>& call, std::shared_ptr<common::call_context> context) {
+  const auto caller = std::make_shared<cluster_backend::caller_state>();
+  if constexpr (std::is_same_v<Exchange, rpc_exchange>) caller->rpc = call;
+  call->when_left([caller] { caller->has_left = true; });
+  return [caller, context = std::move(context)](const std::shared_ptr<common::principal>& by,
+                                                milliseconds timeout) -> backend_pointer {
+    return std::make_shared<cluster_backend>(by, context, timeout, caller);
+  };
 }
 
 }  // namespace
-
-original_door::original_door(api::api_settings settings, executor& thread)
-    : settings_(std::move(settings)),
-      thread_(thread),
-      logins_(settings_.cluster, settings_.certs, thread),
-      callers_(settings_.users, thread) {}
 
 // With other methods, these paths below /v1/locks/ are locks of the HTTP API.
 bool original_door::takes(const request& head) const { return head.method == "POST" && find_rest(head.path()) != nullptr; }
 
 std::size_t original_door::body_bytes_max(const request&) const {
-  return 2 * 4 * (settings_.value_bytes_max / 3 + 1) + body_bytes_besides_values;
+  return 2 * 4 * (front_->settings().value_bytes_max / 3 + 1) + body_bytes_besides_values;
 }
 
 void original_door::serve(std::shared_ptr<exchange> call) {
-  const auto has_left = departure_of(*call);
-  identify(call->asked(), [this, call, has_left](const result<std::shared_ptr<api::principal>>& by) {
+  const auto backend_for = backends_for(call, front_->context());
+  identify(call->asked(), call->record(), [call, backend_for](const result<std::shared_ptr<common::principal>>& by) {
     if (!by) return refuse_login(*call, by.error());
     find_rest(call->asked().path())
-        ->serve(backend_for(*by, usual_timeout, has_left), form::json, call->take_body(),
+        ->serve(backend_for(*by, usual_timeout), form::json, call->take_body(),
                 [call](std::string answer) { answer_json(*call, 200, std::move(answer) + '\n'); });
   });
 }
@@ -91,16 +91,16 @@ bool original_door::takes_rpc(const request& head) const {
 }
 
 void original_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
-  const auto has_left = departure_of(*call);
+  const auto backend_for = backends_for(call, front_->context());
   const auto* items = find_stream(call->asked().path());
+  call->record().is_lasting = items != nullptr;
   if (items != nullptr) call->begin();
-  identify(call->asked(), [this, call, has_left, items](const result<std::shared_ptr<api::principal>>& by) {
+  identify(call->asked(), call->record(), [call, backend_for, items](const result<std::shared_ptr<common::principal>>& by) {
     if (!by) return call->end(grpc_code_of(by.error()), by.error().message);
     if (items != nullptr)
-      return std::make_shared<item_stream>(call, *items,
-                                           [this, by = *by, has_left] { return backend_for(by, usual_timeout, has_left); })
+      return std::make_shared<item_stream>(call, *items, [by = *by, backend_for] { return backend_for(by, usual_timeout); })
           ->start();
-    call->listen([call, cluster = backend_for(*by, patience_of(call->asked()), has_left),
+    call->listen([call, cluster = backend_for(*by, timeout_of(call->asked())),
                   is_served = std::make_shared<bool>(false)](std::optional<std::string> message) {
       if (std::exchange(*is_served, true)) return;
       if (!message) return call->end(no_message, "the call has no message");
@@ -111,16 +111,9 @@ void original_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
   });
 }
 
-void original_door::identify(const request& asked, api::logins::found then) {
-  if (asked.from.is_trusted) return logins_.find(std::nullopt, std::move(then));
-  callers_.identify(without_placeholder(asked), [this, then = std::move(then)](const result<messages::act_for>& caller) {
-    caller ? logins_.find(*caller, then) : then(caller.error());
-  });
-}
-
-std::shared_ptr<backend> original_door::backend_for(const std::shared_ptr<api::principal>& by, milliseconds timeout,
-                                                    std::shared_ptr<const bool> has_left) {
-  return std::make_shared<cluster_backend>(by, thread_, timeout, lists_, std::move(has_left));
+void original_door::identify(const request& asked, call_record& record, common::logins::found then) {
+  if (asked.from.is_trusted) return front_->identify(asked, record, std::move(then));
+  front_->identify(without_placeholder(asked), record, std::move(then));
 }
 
 }  // namespace kahuna::web::original

@@ -7,10 +7,10 @@
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 
-#include "web/api/api_door.hpp"
+#include "web/common/front.hpp"
 #include "web/door.hpp"
-#include "web/executor.hpp"
 #include "web/original/calls.hpp"
 #include "web/original/cluster_backend.hpp"
 
@@ -18,8 +18,7 @@ namespace kahuna::web::original {
 
 class original_door final : public door {
  public:
-  // `thread` must outlive this.
-  original_door(api::api_settings settings, executor& thread);
+  explicit original_door(std::shared_ptr<common::front> front) : front_(std::move(front)) {}
 
   std::string_view name() const override { return "original"; }
   bool takes(const request& head) const override;
@@ -30,15 +29,9 @@ class original_door final : public door {
   void serve_rpc(std::shared_ptr<rpc_exchange> call) override;
 
  private:
-  void identify(const request& asked, api::logins::found then);
-  std::shared_ptr<backend> backend_for(const std::shared_ptr<api::principal>& by, std::chrono::milliseconds timeout,
-                                       std::shared_ptr<const bool> has_left);
+  void identify(const request& asked, call_record& record, common::logins::found then);
 
-  const api::api_settings settings_;
-  executor& thread_;
-  api::logins logins_;
-  api::callers callers_;
-  const list_memory lists_ = std::make_shared<std::size_t>(0);
+  const std::shared_ptr<common::front> front_;
 };
 
 }  // namespace kahuna::web::original

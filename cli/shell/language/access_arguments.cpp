@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
 
 namespace kahuna::cli {
@@ -125,6 +126,31 @@ bool take_rights(argument_reader& in, access_order& order) {
     order.what = access::give_rights{std::move(all), order.name};
   else
     order.what = access::take_rights{std::move(all), order.name};
+  return true;
+}
+
+bool take_rates(argument_reader& in, access::rate_limits& limits) {
+  constexpr std::string_view expected = "a rate, such as 500/s for requests or 5MiB/s for bytes, or off";
+  if (in.skip("off")) return true;
+  do {
+    if (!in.is_text()) return in.fail_expecting(expected);
+    auto amount = to_lower(in.here().text);
+    if (!amount.ends_with("/s")) return in.fail_expecting(expected);
+    amount.resize(amount.size() - 2);
+    const auto unit = amount.find_first_not_of("0123456789");
+    // 5k could mean requests or bytes.
+    const bool is_of_bytes = unit != std::string::npos;
+    if (is_of_bytes && !amount.ends_with('b')) return in.fail_expecting(expected);
+    if (is_of_bytes && unit + 1 == amount.size()) amount.pop_back();
+    const auto rate = parse_bytes(amount);
+    if (!rate) return in.fail_expecting(expected);
+    if (*rate == 0) return in.fail(in.here().column, "a rate must be above 0; to keep a user out, use user disable");
+    auto& limit = is_of_bytes ? limits.bytes_per_second : limits.requests_per_second;
+    if (limit != 0)
+      return in.fail(in.here().column, "there are two rates of the same kind; give one for requests, one for bytes, or both");
+    limit = *rate;
+    in.advance();
+  } while (in.is_text());
   return true;
 }
 

@@ -15,6 +15,9 @@ bool take_access_name(argument_reader& in, std::string_view what, std::string& n
 // Takes everything after `grant` or `revoke`; the order's empty access::give_rights or access::take_rights shows which.
 bool take_rights(argument_reader& in, access_order& order);
 
+// Takes "off", or a rate of requests, one of bytes, or both: 500/s 5MiB/s.
+bool take_rates(argument_reader& in, access::rate_limits& limits);
+
 // Replaces the commas between the rights of `grant` and `revoke` by blanks, which keeps all columns.
 std::string without_commas(std::string_view line);
 

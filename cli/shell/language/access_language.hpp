@@ -1,7 +1,8 @@
 // Parses commands about users, roles and rights, a part of the shell's language (shell_language.hpp). Pure.
 //
 //   command = "user" ( "add" name [ "with" ( "password" | "secret" ) ] | "password" name [ "off" ] | "secret" name
-//                    | "disable" name | "enable" name | "remove" name | "revoke-certificates" name | "show" name | "list" )
+//                    | "disable" name | "enable" name | "remove" name | "revoke-certificates" name | "show" name | "list"
+//                    | "limit" name ( "off" | [ number "/s" ] [ size "/s" ] ) )
 //           | "role" ( "add" name | "remove" name | "show" name | "list" )
 //           | "grant" what "to" name | "revoke" what "from" name | "whoami"
 //   what    = "role" name | ( "observe" | "operate" | "admin" ) { "," … }

@@ -178,6 +178,10 @@ argument_taker subject(std::string_view what) {
   };
 }
 
+bool take_limits(argument_reader& in, command_draft& draft) {
+  return take_rates(in, std::get<access::set_limits>(std::get<access_order>(draft.what).what).limits);
+}
+
 bool take_grants(argument_reader& in, command_draft& draft) { return take_rights(in, std::get<access_order>(draft.what)); }
 
 bool take_topic(argument_reader& in, command_draft& draft) {

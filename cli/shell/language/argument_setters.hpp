@@ -128,6 +128,8 @@ bool take_leader_choice(argument_reader& in, command_draft& draft);
 
 // Takes the user or role of an order. `what`: "the name of a user".
 argument_taker subject(std::string_view what);
+// Takes the rates of `user limit`.
+bool take_limits(argument_reader& in, command_draft& draft);
 // Takes everything after `grant` or `revoke`.
 bool take_grants(argument_reader& in, command_draft& draft);
 

@@ -9,6 +9,7 @@
 //        | "cluster" "set" "leaders" ( "auto" | "spread" | "gather" )
 //        | "cluster" "set" "mode" ( "read-only" | "open" )
 //        | "cluster" "set" [ "history-max-age" ( time | "off" ) | "history-max-revisions" ( number | "off" ) ]
+//        | "top" { "limit" number | "once" }
 //        | one about users, roles and rights (cli/shell/language/access_language.hpp)
 //        | "help" { word } | "clear" | "exit" | "quit"               done by the shell itself
 //
@@ -28,7 +29,7 @@
 
 namespace kahuna::cli {
 
-enum class inspection : std::uint8_t { cluster, status, partition, transfer_leader, add, remove, replace, compact, address, settings, set, drain, set_mode };
+enum class inspection : std::uint8_t { cluster, status, partition, transfer_leader, add, remove, replace, compact, address, settings, set, drain, set_mode, top };
 
 struct operator_command {
   std::string op_name;  // as in kv::statement
@@ -41,6 +42,8 @@ struct operator_command {
   std::optional<routing::leader_choice> leaders{};  // likewise
   std::int64_t wait_ms = 0;            // of drain: for the permission
   kv::partition_mode mode = kv::partition_mode::open;  // of set_mode
+  std::uint32_t rows = 5;              // of top: in each table
+  bool is_once = false;                // of top: it is not refreshed at a terminal
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };

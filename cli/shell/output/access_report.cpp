@@ -36,11 +36,15 @@ std::string rights_table(const std::vector<json::held_right>& rights, const std:
 
 std::string users_table(const access::access_record& record, bool is_coloured) {
   std::vector<std::vector<cell>> rows{heading({"user", "comes in by", "roles", "rights"})};
-  for (const auto& user : json::users_of(record))
+  const bool has_limits = std::ranges::any_of(record.users, [](const auto& user) { return !user.limits.is_none(); });
+  if (has_limits) rows.front() = heading({"user", "comes in by", "roles", "rights", "limit"});
+  for (const auto& user : json::users_of(record)) {
     rows.push_back({{user.name},
                     user.is_disabled ? cell{"disabled", tone::warning} : cell{std::string(json::login_of(user))},
                     {user.roles.empty() ? "-" : joined(user.roles)},
                     {user.name == access::administrator ? "all" : std::to_string(json::rights_of(record, user).size())}});
+    if (has_limits) rows.back().push_back({user.limits.is_none() ? "-" : access::text_of(user.limits)});
+  }
   return table(rows, is_coloured);
 }
 
@@ -74,6 +78,9 @@ std::string_view word_of(const access_order& order) {
     std::string_view operator()(const access::show_access&) const { return "found"; }
     std::string_view operator()(const access::save_access&) const { return "found"; }
     std::string_view operator()(const access::restore_access&) const { return "restored"; }
+    std::string_view operator()(const access::set_limits& what) const {
+      return what.limits.is_none() ? "unlimited" : "limited";
+    }
   };
   return std::visit(namer{order}, order.what);
 }
@@ -99,6 +106,9 @@ result<access_answer> answer_to(const access_order& order, access::access_record
 }
 
 std::string warning_of(const access_answer& a) {
+  if (const auto* set = std::get_if<access::set_limits>(&a.order.what);
+      set != nullptr && !set->limits.is_none() && a.self.empty())
+    return "this cluster is open, so its clients have no users; the limits apply once it is secured";
   if (!std::holds_alternative<access::revoke_certificates>(a.order.what)) return warning_of(a.order);
   const auto* user = access::find_user(a.record, a.order.name);
   if (user == nullptr || !user->login) return {};
@@ -151,9 +161,11 @@ std::string access_closing(const access_answer& a) {
     case access_view::change: {
       auto text = (is_about_rights(a.order) ? std::string() : a.order.name + " ") +
                   (a.was_there ? "is there already" : std::string(word_of(a.order)));
+      if (const auto* set = std::get_if<access::set_limits>(&a.order.what); set != nullptr && !set->limits.is_none())
+        text += " to " + access::text_of(set->limits);
       if (!a.not_reached.empty())
         text += "; " + joined(a.not_reached) + (a.not_reached.size() == 1 ? " does" : " do") +
-                " not answer, and may go by what was until then";
+                " not answer, and may still apply the former users and rights";
       return text;
     }
     case access_view::user:
@@ -163,6 +175,7 @@ std::string access_closing(const access_answer& a) {
       const auto user = user_of(a);
       auto text = user.name + " comes in by " + std::string(json::login_of(user));
       if (!user.roles.empty()) text += ", has the role" + std::string(user.roles.size() == 1 ? " " : "s ") + joined(user.roles);
+      if (!user.limits.is_none()) text += ", is limited to " + access::text_of(user.limits);
       if (user.is_disabled) text += ", is disabled";
       return json::rights_of(a.record, user).empty() ? text + ", and may do nothing yet" : text;
     }

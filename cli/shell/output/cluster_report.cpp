@@ -7,6 +7,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/json/cluster.hpp"
 #include "cli/shell/language/text_lists.hpp"
+#include "cli/shell/output/output.hpp"
 
 namespace kahuna::cli {
 
@@ -319,7 +320,7 @@ std::string partition_table(const client::partition_overview& partition, bool is
                     {decimal(state.commit_index)},
                     {decimal(state.applied_index)},
                     {state.lag ? decimal(*state.lag) : "?"}});
-    descriptions += toned(replica.node, tone::heading, is_coloured) + ": " + state.description + "\n";
+    descriptions += toned(replica.node, tone::heading, is_coloured) + ": " + escape_text(state.description) + "\n";
   }
   return table(rows, is_coloured) + descriptions;
 }

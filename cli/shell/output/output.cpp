@@ -7,6 +7,7 @@
 #include "cli/shell/output/coordination_report.hpp"
 #include "cli/shell/language/moment.hpp"
 #include "cli/shell/undo_command.hpp"
+#include "core/base/text/units.hpp"
 #include "core/base/text/utf8.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/coordination.hpp"
@@ -196,16 +197,23 @@ struct console_writer {
     return text + closing_count(names.list.items.size(), names.list.has_more);
   }
   std::string operator()(const buckets_answer& b) const {
-    std::size_t width = 0;
-    if (style.is_for_terminal)
-      for (const auto& [name, keys] : b.buckets) width = std::max(width, columns_of(escape_text(name)));
+    std::vector<std::vector<cell>> rows;
     std::string text;
-    for (const auto& [name, keys] : b.buckets) {
-      const auto shown = escape_text(name);
-      text += shown + std::string(std::max(width, columns_of(shown)) - columns_of(shown) + 1, ' ') + std::to_string(keys) + "\n";
+    for (const auto& [name, size] : b.buckets) {
+      // Programs take the last word of a line for the number of keys.
+      if (style.is_for_terminal)
+        rows.push_back({{escape_text(name)}, {std::to_string(size.keys)}, {format_bytes(size.bytes)}});
+      else
+        text += escape_text(name) + " " + std::to_string(size.keys) + "\n";
     }
     const auto count = std::to_string(b.buckets.size()) + (b.buckets.size() == 1 ? " bucket" : " buckets");
-    return text + closing(b.keys_in_none == 0 ? count : count + ", " + std::to_string(b.keys_in_none) + (b.keys_in_none == 1 ? " key" : " keys") + " in none");
+    const auto loose = b.in_none.keys;
+    return text + table(rows, style.is_coloured) + closing(loose == 0 ? count : count + ", " + std::to_string(loose) + (loose == 1 ? " key" : " keys") + " in none");
+  }
+  std::string operator()(const top_answer& t) const {
+    const auto text = top_tables(t, style.is_coloured) + top_closing(t) + " " + elapsed() + "\n";
+    // The terminal cuts long lines meanwhile, since wrapped ones would push the first table off the screen.
+    return t.is_redrawn ? "\x1b[H\x1b[2J\x1b[?7l" + text + "\x1b[?7h" : text;
   }
   std::string operator()(const count_answer& c) const {
     if (is_alone(true)) return alone(std::to_string(c.keys));
@@ -382,15 +390,18 @@ struct json_writer {
     object["status"] = "found";
     object["count"] = b.buckets.size();
     json::value items = json::value::array();
-    for (const auto& [name, keys] : b.buckets) {
+    for (const auto& [name, size] : b.buckets) {
       json::value row;
       json::put_bytes(row, "bucket", name);
-      row["keys"] = keys;
+      row["keys"] = size.keys;
+      row["bytes"] = size.bytes;
       items.push_back(std::move(row));
     }
     object["items"] = std::move(items);
-    object["keys_in_none"] = b.keys_in_none;
+    object["keys_in_none"] = b.in_none.keys;
+    object["bytes_in_none"] = b.in_none.bytes;
   }
+  void operator()(const top_answer& t) const { put_top(object, t); }
   void operator()(const count_answer& c) const {
     object["status"] = "found";
     object["count"] = c.keys;

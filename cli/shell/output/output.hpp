@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cli/shell/output/access_report.hpp"
+#include "cli/shell/output/top_report.hpp"
 #include "cli/shell/key_changes.hpp"
 #include "client/cluster_overview.hpp"
 #include "client/coordination_lists.hpp"
@@ -95,9 +96,14 @@ struct names_answer {
   client::key_list list;
 };
 
+struct bucket_size {
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;  // of their names and present values
+};
+
 struct buckets_answer {
-  std::vector<std::pair<std::string, std::uint64_t>> buckets;  // with the number of their keys, by name
-  std::uint64_t keys_in_none = 0;
+  std::vector<std::pair<std::string, bucket_size>> buckets;  // by name
+  bucket_size in_none{};
 };
 
 struct count_answer {
@@ -210,7 +216,7 @@ using outcome = std::variant<error, kv::set_response, kv::get_response, kv::exis
                              access_answer, kv::attach_response, changed_answer, reset_answer, current_answer, watched_answer,
                              holders_answer, locked_answer, busy_answer, kv::release_response, kv::relock_response, kv::require_response,
                              session_answer, session_end_answer, several_answer, history_answer, drain_answer, undo_answer, mode_answer,
-                             locks_answer, sessions_answer>;
+                             locks_answer, sessions_answer, top_answer>;
 
 struct answer {
   std::string op_name;             // as in kv::statement; empty where the line was no statement

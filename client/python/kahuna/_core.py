@@ -127,6 +127,7 @@ class Tries:
                     self._take_refusal(refused)
                     if isinstance(refused, errors.Overloaded):
                         pauses.last_at_least(0.1)
+                        pauses.ask_for(str(refused))
                     if isinstance(refused, errors.RequestTimeout) and deadline - now() < seconds / 10:
                         break  # too little time for another try, whose error would tell less
                 except OSError as broken:

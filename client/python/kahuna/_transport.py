@@ -7,6 +7,7 @@ so that running such a coroutine is one call (`_sockets.run`).
 from __future__ import annotations
 
 import random
+import re
 import selectors
 import ssl
 import time
@@ -115,12 +116,19 @@ class Pauses:
 
     def reset(self) -> None:
         self._next = PAUSE_FIRST
+        self._asked = 0.0
+
+    def ask_for(self, message: str) -> None:
+        """Makes the next pause as long as the node's message asks for."""
+        if named := re.search(r"retry after (\d+) ms", message):
+            self._asked = int(named[1]) / 1000
 
     def last_at_least(self, seconds: float) -> None:
         self._next = max(self._next, seconds)
 
     async def take(self, most: float = PAUSE_LAST) -> None:
-        await self._transport.wait(min(self._next * random.uniform(0.5, 1.0), max(0.0, most)), self._stop)
+        pause, self._asked = max(self._next * random.uniform(0.5, 1.0), self._asked), 0.0
+        await self._transport.wait(min(pause, max(0.0, most)), self._stop)
         self._next = min(self._next * 2, PAUSE_LAST)
 
 

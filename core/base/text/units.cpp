@@ -103,10 +103,39 @@ std::optional<std::uint64_t> parse_bytes(std::string_view text) {
   const auto letter = std::string_view("kmgt").find(rest.empty() ? '?' : rest.front());
   if (letter == std::string_view::npos) return std::nullopt;
   rest.remove_prefix(1);
-  if (!rest.empty() && rest != "b" && rest != "ib") return std::nullopt;
+  if (!rest.empty() && rest != "b" && rest != "i" && rest != "ib") return std::nullopt;
   const auto unit = std::uint64_t{1} << (10 * (letter + 1));
   if (*number > std::numeric_limits<std::uint64_t>::max() / unit) return std::nullopt;
   return *number * unit;
+}
+
+namespace {
+
+constexpr std::array<std::string_view, 5> byte_units{"B", "KiB", "MiB", "GiB", "TiB"};
+
+}  // namespace
+
+std::string format_exact_bytes(std::uint64_t bytes) {
+  std::size_t unit = 0;
+  for (; bytes != 0 && bytes % 1024 == 0 && unit + 1 < byte_units.size(); ++unit) bytes /= 1024;
+  return std::to_string(bytes) + std::string(byte_units[unit]);
+}
+
+std::string format_bytes(std::uint64_t bytes) {
+  std::size_t unit = 0;
+  while (unit + 1 < byte_units.size() && bytes >> (10 * (unit + 1)) != 0) ++unit;
+  const auto whole = bytes >> (10 * unit);
+  const auto tenth = unit == 0 ? 0 : (bytes >> (10 * (unit - 1))) % 1024 * 10 / 1024;
+  return std::to_string(whole) + (unit != 0 && whole < 10 ? "." + std::to_string(tenth) : "") + std::string(byte_units[unit]);
+}
+
+std::optional<std::int64_t> retry_pause_ms(std::string_view message) {
+  constexpr std::string_view before = "retry after ", after = " ms";
+  const auto at = message.rfind(before);
+  if (at == std::string_view::npos || !message.ends_with(after)) return std::nullopt;
+  message.remove_suffix(after.size());
+  const auto pause = parse_duration_ms(message.substr(std::min(at + before.size(), message.size())));
+  return pause && *pause >= 0 ? pause : std::nullopt;
 }
 
 std::string format_utc(std::uint64_t unix_ms, const char* form) {

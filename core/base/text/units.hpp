@@ -20,6 +20,14 @@ std::optional<std::string> doubt_age_limit(std::string_view text);
 // blank may precede the unit.
 std::optional<std::uint64_t> parse_bytes(std::string_view text);
 
+// "5MiB", "1500B": in the largest unit that leaves nothing out, so that it can be given again.
+std::string format_exact_bytes(std::uint64_t bytes);
+// "512B", "1.5KiB", "23MiB": rounded for people.
+std::string format_bytes(std::uint64_t bytes);
+
+// Returns the pause that the message of an `overloaded` error asks for by its end, "retry after 50 ms"; nullopt: it names none.
+std::optional<std::int64_t> retry_pause_ms(std::string_view message);
+
 // Formats a Unix time in UTC, in a form of strftime() without names. Empty if the text would be longer than 39 bytes.
 std::string format_utc(std::uint64_t unix_ms, const char* form);
 

@@ -140,9 +140,11 @@ void watch_feed::tell(watch_table::range& range, instant now) {
       return c.after == after && c.with_previous == asked.with_previous && c.latest == asked.latest &&
              c.with_extensions == asked.with_extensions;
     });
-    if (same == pages.end())
-      same = pages.insert(
-          same, computed{after, asked.with_previous, asked.latest, asked.with_extensions, page(asked, after, reached)});
+    if (same == pages.end()) {
+      auto refusal = host_.why_no_more_answers();
+      same = pages.insert(same, computed{after, asked.with_previous, asked.latest, asked.with_extensions,
+                                         refusal ? std::move(*refusal) : page(asked, after, reached)});
+    }
     if (!same->page || is_to_be_told(*same->page)) answers.emplace_back(origin, same->page);
   }
   if (reached < newest()) waits_.note_unsettled(range, std::max(changed_from, reached + 1));

@@ -26,7 +26,8 @@ constexpr std::uint32_t wanted_checkpoint_entries_min = 64;
 partition_core::partition_core(partition_id id, partition_options options, partition_store& store, batch_decoder decode)
     : id_(id), options_(options), store_(store), decode_(std::move(decode)), applied_index_(store.applied_index()),
       held_(options.history_held_for), persistent_(store, options.cache_bytes_max, held_), ephemeral_(id, clock_, options.ephemeral_budget), participant_(*this, transactions_),
-      session_manager_(*this, participant_, sessions_), feed_(*this, store, transactions_, ephemeral_, participant_, held_), history_(options.history) {
+      session_manager_(*this, participant_, sessions_), feed_(*this, store, transactions_, ephemeral_, participant_, held_), history_(options.history),
+      claim_(options.request_budget) {
   etcd_ = std::make_unique<etcd::state_machine>(static_cast<etcd::host&>(*this), store, persistent_);
   clock_.observe(store.applied_stamp());
   const auto load = [&](client_window window) { window_.load(std::move(window), window_.resident_bytes() < options_.window_bytes_max); };
@@ -81,9 +82,11 @@ void partition_core::step(partition_input input, instant now) {
                  [&](const gone_requesters& gone) { forget(gone); },
              },
              input);
-  if (!is_serving()) return;
-  expired_ms_ = 0;  // of the last operation
-  feed_.answer_ephemeral(now);
+  if (is_serving()) {
+    expired_ms_ = 0;  // of the last operation
+    feed_.answer_ephemeral(now);
+  }
+  claim_.force(large_bytes());
 }
 
 void partition_core::evaluate_waiting(instant now) {
@@ -91,8 +94,7 @@ void partition_core::evaluate_waiting(instant now) {
   while (is_serving() && !waiting_for_no_op_.empty()) {
     auto [request, bytes] = std::move(waiting_for_no_op_.front());
     waiting_for_no_op_.pop_front();
-    --pending_requests_;
-    pending_bytes_ -= bytes;
+    let_go(bytes);
     stamp_ = clock_.last();
     evaluate(std::move(request), now);
   }
@@ -107,6 +109,8 @@ partition_ready partition_core::take_ready() {
     reads_under_way_.emplace(read_id, std::exchange(unconfirmed_, {}));
     ready_.reads.push_back({read_id});
   }
+  delivered_bytes_ = dropped_bytes_ = 0;
+  claim_.force(large_bytes());
   return std::exchange(ready_, {});
 }
 
@@ -145,13 +149,13 @@ void partition_core::drop_overlay() {
     for (auto& reply : replies) refuse(reply);
   for (auto& reply : unconfirmed_) refuse(reply);
   for (auto& [request, bytes] : waiting_for_no_op_) {
-    --pending_requests_;
-    pending_bytes_ -= bytes;
+    let_go(bytes);
     reply_now(request.origin, not_leader(id_));
   }
   if (!proposals_.empty()) KAHUNA_SOMETIMES("partition.overlay_dropped");
   if (ephemeral_.store().keys() != 0) KAHUNA_SOMETIMES("partition.ephemeral_keys_dropped");
   proposals_.clear();
+  proposed_bytes_ = 0;
   applied_proposals_ = 0;
   open_batch_.reset();
   open_batch_bytes_ = 0;
@@ -203,6 +207,7 @@ void partition_core::apply(const raft::log_entry& entry, instant now) {
   if (!recall_clients(*proposals_.front().batch)) return;
   auto proposal = std::move(proposals_.front());
   proposals_.pop_front();
+  proposed_bytes_ -= proposal.bytes;
   const auto number = ++applied_proposals_;
   apply_batch(entry.index, *proposal.batch);
   persistent_.took_proposal(*proposal.batch, number);
@@ -219,8 +224,7 @@ void partition_core::apply(const raft::log_entry& entry, instant now) {
       release(reply);
       continue;
     }
-    --pending_requests_;
-    pending_bytes_ -= reply.bytes;
+    let_go(reply.bytes);
     reply_when_read_is_safe(std::move(reply), now);
   }
 }
@@ -318,8 +322,7 @@ void partition_core::forget(const gone_requesters& gone) {
     const auto& [request, bytes] = waiting;
     // A write is done even if its client is gone.
     if (!all.contains(request.origin) || wait_ms_of(request.op) == 0) return false;
-    --pending_requests_;
-    pending_bytes_ -= bytes;
+    let_go(bytes);
     return true;
   });
 }

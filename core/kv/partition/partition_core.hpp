@@ -36,6 +36,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "core/base/memory_claim.hpp"
 #include "core/base/clocks/hlc.hpp"
 #include "core/etcd/host.hpp"
 #include "core/kv/mvcc/ephemeral_space.hpp"
@@ -134,6 +135,7 @@ class partition_core final : private etcd::host {
   struct proposal_under_way {
     std::shared_ptr<const write_batch> batch;
     std::vector<pending_reply> waiting;
+    std::size_t bytes = 0;                   // of the batch, once it is closed
     std::uint64_t confirmed_reads_upto = 0;  // by id; they were asked before it was proposed
   };
 
@@ -209,6 +211,15 @@ class partition_core final : private etcd::host {
 
   // --- partition_replies.cpp
   static error not_leader(partition_id id);
+  error overloaded_here() const;
+  // A request or a reply of this size begins to wait here, or ends to.
+  void hold(std::size_t bytes);
+  void let_go(std::size_t bytes);
+  // The bytes of large requests, answers and entries that are here.
+  std::size_t large_bytes() const;
+  // Whether a large request or answer may be added to them.
+  bool has_room(std::size_t bytes, std::size_t bytes_max) const;
+  std::optional<error> why_no_more_answers() const override;
   bool has_lease(instant now) const;
   void take_read_answers(const std::vector<raft::read_answer>& answers);
   static pending_reply waiting_reply(std::uint64_t origin, operation_response response, bool is_write,
@@ -312,6 +323,12 @@ class partition_core final : private etcd::host {
 
   std::size_t pending_requests_ = 0;  // without those that wait at the participant
   std::size_t pending_bytes_ = 0;
+  std::size_t large_pending_bytes_ = 0;  // of them
+  std::size_t proposed_bytes_ = 0;       // of the closed batches in proposals_
+  // Large answers since the last take_ready(): those that have left at once, and those that were dropped for lack of room.
+  std::size_t delivered_bytes_ = 0;
+  std::size_t dropped_bytes_ = 0;
+  memory_claim claim_;  // large_bytes() after the last step
   partition_ready ready_;
 };
 

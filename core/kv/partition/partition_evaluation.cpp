@@ -19,6 +19,8 @@ namespace {
 // Older requests are refused, since the window may soon forget them. Half the retention, since clocks differ.
 constexpr std::uint64_t request_age_ms_max = request_window::retention_ms / 2;
 
+// Of answers that were built in vain in one turn. Further reads are refused unseen, so that the turn ends.
+constexpr std::size_t dropped_bytes_max = 8 << 20;
 // Enough for the answer to a few deletions, which make room.
 constexpr std::size_t receipt_bytes_on_full_disks_max = 1024;
 
@@ -57,8 +59,7 @@ void partition_core::take_operations(operations input, instant now) {
       reply_now(request.origin, std::move(*refusal));
     } else if (!is_serving()) {
       const auto bytes = payload_bytes(request.op) + request_overhead_bytes;
-      ++pending_requests_;
-      pending_bytes_ += bytes;
+      hold(bytes);
       waiting_for_no_op_.emplace_back(std::move(request), bytes);
     } else {
       stamp_ = clock_.last();
@@ -78,15 +79,27 @@ std::optional<error> partition_core::admit(const partition_request& request) con
       (std::holds_alternative<participant_resolve>(asked->body) || std::holds_alternative<participant_commit>(asked->body) ||
        std::holds_alternative<participant_lookup>(asked->body) || std::holds_alternative<participant_forget>(asked->body) ||
        std::holds_alternative<participant_stop_waiting>(asked->body));
-  // So are renewals: sessions must not end because of other clients' load.
+  // So are renewals: sessions and leases must not end because of other clients' load.
   if (is_ending || std::holds_alternative<renew_request>(request.op)) return std::nullopt;
+  if (const auto* read = std::get_if<etcd_read_request>(&request.op);
+      read != nullptr && read->method == etcd_method::lease_keep_alive && read->message.size() <= request_overhead_bytes)
+    return std::nullopt;
   // Reads have a higher limit, or bursts of large reads would be refused: they share their bytes with the cache, and wait only
   // until a majority confirms them.
   const auto bytes_max =
       std::holds_alternative<get_request>(request.op) ? 4 * options_.pending_bytes_max : options_.pending_bytes_max;
-  if (pending_requests() >= options_.pending_requests_max ||
-      (pending_bytes() != 0 && pending_bytes() + payload_bytes(request.op) > bytes_max))
-    return error{errc::overloaded, "partition " + std::to_string(id_.value) + " is overloaded; retry after 50 ms"};
+  const auto bytes = payload_bytes(request.op);
+  const auto small_bytes = pending_bytes() - large_pending_bytes_;
+  const bool fits = bytes > small_bytes_max ? has_room(bytes, bytes_max) : small_bytes == 0 || small_bytes + bytes <= bytes_max;
+  if (pending_requests() >= options_.pending_requests_max || !fits) return overloaded_here();
+  // A small request may have a large effect or answer, which shows only when it is evaluated. An extension writes the value
+  // again.
+  const auto& budget = options_.request_budget;
+  const auto own = large_bytes();
+  if (own > small_bytes_max && (own > 5 * options_.pending_bytes_max ||
+                                (budget != nullptr && budget->used() - claim_.bytes() + own > budget->bytes_max() / 2 * 3)))
+    return overloaded_here();
+  if (dropped_bytes_ > dropped_bytes_max && !is_write(request.op)) return overloaded_here();
   if (!is_write(request.op) && !is_claim(request.op)) return std::nullopt;
   if (unix_ms(request.issued_at) + request_age_ms_max < unix_ms(clock_.last()))
     return error{errc::timeout, "the request was first sent more than " + std::to_string(request_age_ms_max / 1000) +
@@ -318,8 +331,8 @@ void partition_core::propose(const partition_request& request, const std::string
   open_batch_bytes_ += 64;
   if (effect) write(key, std::move(*effect), std::exchange(keeps_session_, false));
 
-  ++pending_requests_;
-  pending_bytes_ += reply.bytes;
+  hold(reply.bytes);
+  reply.reply.evaluated_at = now_;
   proposals_.back().waiting.push_back(std::move(reply));
   if (open_batch_bytes_ >= options_.batch_bytes_max) close_batch();
 }
@@ -381,6 +394,8 @@ void partition_core::close_batch() {
   if (!open_batch_) return;
   etcd_->finish_batch(*open_batch_);
   proposals_.back().batch = open_batch_;
+  proposals_.back().bytes = open_batch_bytes_;
+  proposed_bytes_ += open_batch_bytes_;
   ready_.proposal_term = role_.term;
   ready_.proposals.push_back(std::move(open_batch_));
   open_batch_.reset();

@@ -20,6 +20,8 @@ struct partition_options {
   // alone may be larger.
   std::size_t pending_requests_max = 16'384;
   std::size_t pending_bytes_max = 32 << 20;
+  // What the large ones among them may take, shared with the node's other partitions; nullptr: there is no further bound.
+  std::shared_ptr<memory_budget> request_budget{};
   std::size_t batch_bytes_max = 1 << 20;     // of one log entry, unless one operation alone is larger
   std::size_t window_clients_max = 1 << 22;  // clients that the request window remembers
   std::size_t window_bytes_max = 2 << 20;    // of their answers in memory after a checkpoint; the store has the others

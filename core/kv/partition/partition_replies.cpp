@@ -16,10 +16,52 @@ error leadership_lost(partition_id id) {
           "the leader of partition " + std::to_string(id.value) + " changed while the write was under way"};
 }
 
+// Of the answers to watches in one turn, which takes about a millisecond for each MiB.
+constexpr std::size_t answered_bytes_max = 32 << 20;
+
+// Whether the answer is that of a read, which the requester can repeat.
+bool may_be_dropped(const operation_response& response) {
+  return !std::holds_alternative<claim_response>(response) && !std::holds_alternative<error>(response);
+}
+
 }  // namespace
 
 error partition_core::not_leader(partition_id id) {
   return {errc::not_leader, "this node does not lead partition " + std::to_string(id.value)};
+}
+
+error partition_core::overloaded_here() const {
+  return {errc::overloaded, "partition " + std::to_string(id_.value) + " is overloaded; retry after 50 ms"};
+}
+
+void partition_core::hold(std::size_t bytes) {
+  ++pending_requests_;
+  pending_bytes_ += bytes;
+  if (bytes > small_bytes_max) large_pending_bytes_ += bytes;
+}
+
+void partition_core::let_go(std::size_t bytes) {
+  --pending_requests_;
+  pending_bytes_ -= bytes;
+  if (bytes > small_bytes_max) large_pending_bytes_ -= bytes;
+}
+
+// A write that waits is counted by its request or by its entry, whichever is larger.
+std::size_t partition_core::large_bytes() const {
+  return std::max(large_pending_bytes_, proposed_bytes_ + open_batch_bytes_) + participant_.waiting_bytes() + delivered_bytes_;
+}
+
+bool partition_core::has_room(std::size_t bytes, std::size_t bytes_max) const {
+  const auto own = large_bytes();
+  // One alone may exceed the partition's bound.
+  const bool is_alone = large_pending_bytes_ + participant_.waiting_bytes() + delivered_bytes_ == 0 && own <= bytes_max;
+  return (is_alone || own + bytes <= bytes_max) && claim_.fits(own + bytes);
+}
+
+std::optional<error> partition_core::why_no_more_answers() const {
+  const bool is_full =
+      delivered_bytes_ > answered_bytes_max || (delivered_bytes_ != 0 && !claim_.fits(large_bytes() + small_bytes_max));
+  return is_full ? std::optional(overloaded_here()) : std::nullopt;
 }
 
 partition_core::pending_reply partition_core::waiting_reply(std::uint64_t origin, operation_response response, bool is_write,
@@ -33,9 +75,18 @@ void partition_core::deliver(partition_reply reply) {
   replies.push_back(std::move(reply));
 }
 
-void partition_core::reply_now(std::uint64_t origin, operation_response response) { deliver({origin, std::move(response)}); }
+void partition_core::reply_now(std::uint64_t origin, operation_response response) {
+  if (const auto bytes = payload_bytes(response); bytes > small_bytes_max) delivered_bytes_ += bytes;
+  deliver({origin, std::move(response)});
+}
 
 void partition_core::reply_when_certain(proposal_number rests_on, pending_reply reply, instant now) {
+  if (reply.bytes > small_bytes_max && !reply.is_write && may_be_dropped(reply.reply.response) &&
+      !has_room(reply.bytes, 4 * options_.pending_bytes_max)) {
+    dropped_bytes_ += reply.bytes;
+    return reply_now(reply.reply.origin, overloaded_here());
+  }
+  reply.reply.evaluated_at = now;
   // The answer reveals an expiry. An entry with a later stamp must be applied first, or the key could return at the next
   // leader, whose clock may be earlier. One entry serves all expiries until now.
   if (expired_ms_ > unix_ms(store_.applied_stamp())) {
@@ -51,17 +102,19 @@ void partition_core::reply_when_certain(proposal_number rests_on, pending_reply 
 }
 
 void partition_core::reply_when_read_is_safe(pending_reply reply, instant now) {
-  if (has_lease(now) || KAHUNA_PLANTED("partition.read_not_confirmed")) return deliver(std::move(reply.reply));
-  ++pending_requests_;
-  pending_bytes_ += reply.bytes;
+  if (has_lease(now) || KAHUNA_PLANTED("partition.read_not_confirmed")) {
+    if (reply.bytes > small_bytes_max) delivered_bytes_ += reply.bytes;
+    return deliver(std::move(reply.reply));
+  }
+  hold(reply.bytes);
   unconfirmed_.push_back(std::move(reply));
 }
 
 void partition_core::reply_when_applied(proposal_number proposal, pending_reply reply) {
   KAHUNA_CHECK(proposal > applied_proposals_ && proposal <= applied_proposals_ + proposals_.size(), proposal,
                applied_proposals_, proposals_.size());
-  ++pending_requests_;
-  pending_bytes_ += reply.bytes;
+  hold(reply.bytes);
+  reply.reply.evaluated_at = now_;
   proposals_[proposal - applied_proposals_ - 1].waiting.push_back(std::move(reply));
 }
 
@@ -87,8 +140,7 @@ void partition_core::release_reads_upto(std::uint64_t read_id) {
 }
 
 void partition_core::release(pending_reply& reply) {
-  --pending_requests_;
-  pending_bytes_ -= reply.bytes;
+  let_go(reply.bytes);
   deliver(std::move(reply.reply));
 }
 

@@ -43,6 +43,8 @@ class participant_host {
   virtual void remember(const partition_request& request, const write_result& answer) = 0;
 
   // --- answers
+  // The refusal of a watch, once so many bytes were answered in this turn that no more should be built; else nullopt.
+  virtual std::optional<error> why_no_more_answers() const { return std::nullopt; }
   virtual void reply_now(std::uint64_t origin, operation_response response) = 0;
   // Depends on this proposal (0: on applied state), and on the expiries noted for the request.
   virtual void answer_when_certain(proposal_number rests_on, std::uint64_t origin, operation_response response,

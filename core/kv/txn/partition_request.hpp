@@ -50,6 +50,7 @@ struct joint_commit {
 struct partition_reply {
   std::uint64_t origin = 0;
   operation_response response;
+  instant evaluated_at{};  // instant{}: it did not wait for a quorum afterwards
 };
 
 // What the partition's transaction manager is told and asked, in this order.

@@ -49,7 +49,10 @@ void transaction_manager_core::step(manager_input input, timestamp stamp, instan
   on_tick();
 }
 
-manager_ready transaction_manager_core::take_ready() { return std::exchange(ready_, {}); }
+manager_ready transaction_manager_core::take_ready() {
+  claim_.force(kept_bytes_);
+  return std::exchange(ready_, {});
+}
 
 void transaction_manager_core::take_news(manager_news news) {
   for (const auto& change : news.changes) {

@@ -24,6 +24,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/memory_claim.hpp"
 #include "core/base/prng.hpp"
 #include "core/kv/txn/partition_request.hpp"
 #include "core/routing/partition_map.hpp"
@@ -40,6 +41,7 @@ struct manager_options {
   std::size_t read_bytes_max = 64 << 20;               // of one transaction: the keys that it reads are kept, with their values
   std::size_t kept_bytes_max = 128 << 20;              // that all have read and written, and lists that they were answered; beyond it none begins (overloaded), beyond twice as much none goes on
   std::size_t named_bytes_max = 1 << 20;               // the names of the keys that it touches: they travel with its commit
+  std::shared_ptr<memory_budget> budget{};             // for what is kept, shared with the node's other managers; nullptr: none
   bool may_commit_jointly = false;                     // whoever drives it takes joint_commits
 };
 
@@ -280,6 +282,7 @@ class transaction_manager_core {
   std::set<txn::transaction_id> questions_under_way_;
   instant apart_until_{};       // no joint commit is tried before: partitions have logs of their own
   std::size_t kept_bytes_ = 0;  // of all transactions
+  memory_claim claim_{options_.budget};  // kept_bytes_ at the last take_ready()
   // Starts at a random number: a late answer to a manager that this node had before, and dropped, matches no request of this one.
   std::uint64_t next_token_;
   std::uint64_t committed_ = 0;

@@ -323,14 +323,27 @@ void transaction_manager_core::run_step(transaction& t, const Step& step) {
 
 // Its keys are there. What is left of the step says what it was.
 void transaction_manager_core::run(transaction& t) {
+  std::size_t value_bytes = 0;
+  for_each_keyed(t.step, [&](const auto& request) {
+    if constexpr (requires { request.value.size(); }) value_bytes += request.value.size();
+  });
+  if (value_bytes != 0 && options_.budget != nullptr && !may_keep(t, value_bytes)) return;
   const auto step = std::move(t.step);
   std::visit([&](const auto& s) { run_step(t, s); }, step);
 }
 
-// Whether so much more may be kept for all of them; where not, this one is over.
+// Whether so much more may be kept for all of them; where not, the step was answered, or this one is over.
 bool transaction_manager_core::may_keep(transaction& t, std::size_t bytes) {
-  if (kept_bytes_ + bytes <= 2 * options_.kept_bytes_max) return true;
-  abort(t, "the transactions of its partition have read and written more than is kept for them; begin it again later");
+  // Small transactions may exceed the node's budget by half.
+  const auto& budget = options_.budget;
+  const auto most = budget == nullptr ? 0 : budget->bytes_max() / 2 * (t.kept_bytes() + bytes <= small_bytes_max ? 3 : 2);
+  const bool fits = budget == nullptr || budget->used() - claim_.bytes() + kept_bytes_ + bytes <= most;
+  if (fits && kept_bytes_ + bytes <= 2 * options_.kept_bytes_max) return true;
+  if (!fits && t.kept_bytes() + bytes > most)
+    answer(t, error{errc::invalid_argument,
+                    "the transaction is too large for this node's memory (--memory); split it, or read as of a moment"});
+  else
+    abort(t, "the transactions of its partition have read and written more than is kept for them; begin it again later");
   return false;
 }
 

@@ -26,6 +26,13 @@ class ForeignAnswers(Case):
         self.assertEqual(self.proxied().add(self.key(), 10), 10)
         self.assertEqual((len(self.proxy.requests), self.stored()), (7, {"k": "10"}))
 
+    def test_the_pause_that_a_refusal_names_is_kept(self):
+        said = {"status": "error", "code": "overloaded", "applied": "no", "message": "too many; retry after 1200 ms"}
+        self.proxy.rule = first(anything, Answer(429, json.dumps(said).encode()))
+        began = time.monotonic()
+        self.assertEqual(self.proxied().add(self.key()), 1)
+        self.assertGreaterEqual(time.monotonic() - began, 1.19)
+
     def test_a_refusal_that_was_cut_off_is_asked_for_again(self):
         self.proxy.rule = first(anything, Edit(body=lambda body: body[:20]))
         self.assertFalse(self.proxied().set(self.key(), "1", if_present=True))

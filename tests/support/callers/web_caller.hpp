@@ -83,10 +83,10 @@ class waiting_executor final : public web::executor {
 class web_caller {
  public:
   explicit web_caller(const std::string& endpoint) {
-    web::api::api_settings settings;
+    web::common::front_settings settings;
     settings.cluster.endpoints = {endpoint};
     settings.cluster.system = &system_;
-    door_ = std::make_unique<web::api::api_door>(std::move(settings), thread_);
+    door_ = std::make_unique<web::api::api_door>(std::make_shared<web::common::front>(std::move(settings), thread_));
   }
   ~web_caller() { door_.reset(); }
   web_caller(const web_caller&) = delete;

@@ -346,7 +346,8 @@ std::vector<std::pair<std::string, rights::access_command>> access_commands() {
           {"access-take_rights", rights::take_rights{grants, "ghost"}},
           {"access-show", rights::show_access{}},
           {"access-save", rights::save_access{}},
-          {"access-restore", rights::restore_access{{.roles = {{"not a name"}}}}}};
+          {"access-restore", rights::restore_access{{.roles = {{"not a name"}}}}},
+          {"access-limit", rights::set_limits{"nobody", {500, 0}}}};
 }
 
 template <class... Alternatives, class Samples>

@@ -728,6 +728,31 @@ CAF_TEST(what an earlier attempt of a commit was refused with is not its outcome
   CAF_CHECK_EQUAL(answer(t), "answered");
 }
 
+CAF_TEST(a page that is refused as overloaded is asked for again after the pause) {
+  open_all();
+  const auto t = submit(kv::scan_by_prefix_request{.prefix = "a"});
+  const auto refuse = [&](const std::string& pause) {
+    reply(requests.back().slot, requests.back().request.sequence, error{errc::overloaded, "too much; retry after " + pause + " ms"});
+  };
+  refuse("700");
+  pass(milliseconds(600));
+  CAF_CHECK_EQUAL(requests.size(), 1u);
+  pass(milliseconds(200));
+  CAF_CHECK_EQUAL(requests.size(), 2u);
+  // This pause would end after the deadline.
+  refuse("4500");
+  CAF_CHECK_EQUAL(answer(t), "overloaded");
+}
+
+CAF_TEST(each attempt of a page has twice the time of the one that was not answered) {
+  open_all();
+  static_cast<void>(submit(kv::scan_by_prefix_request{.prefix = "a"}, milliseconds(30'000)));
+  for (int i = 0; i < 100; ++i) pass(milliseconds(100));
+  std::vector<std::uint32_t> budgets;
+  for (const auto& sent : requests) budgets.push_back(sent.request.budget_ms);
+  CAF_CHECK(budgets == (std::vector<std::uint32_t>{1000, 2000, 4000, 8000}));
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
 
 CAF_TEST(whatever happens every request is answered once and by its deadline) {

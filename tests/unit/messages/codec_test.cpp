@@ -227,7 +227,7 @@ std::vector<access::access_command> access_commands() {
   return {add_user{"ann", sample_verifier}, remove_user{"ann"}, set_login{"ann", sample_verifier}, set_disabled{"ann"},
           revoke_certificates{"ann"}, add_role{"web"}, remove_role{"web"}, give_role{"web", "ann"}, take_role{"web", "ann"},
           give_rights{grants, "web"}, take_rights{grants, "web"}, show_access{}, save_access{},
-          restore_access{sample_record()}};
+          restore_access{sample_record()}, set_limits{"ann", {500, 5 << 20}}};
 }
 
 const act_for sample_acting{"ann", shown_by::password, 300, "5f", "10.0.0.7"};
@@ -331,7 +331,8 @@ CAF_TEST(the bytes of each record are what they were) {
                   "e8070201ac02"
                   "010084070702");
   CAF_CHECK_EQUAL(hex(encode(ping{300})), "00ac02");
-  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}})), "00ac020105");
+  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}}, 5)), "00ac020105");
+  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}, true}, 6)), "01ac02010501");
   CAF_CHECK_EQUAL(hex(encode(transfer_leader{partition_id{5}, node_id{2}})), "000502");
   CAF_CHECK_EQUAL(hex(encode(sample_cluster_reply(), 1)),
                   "0009"

@@ -28,6 +28,7 @@ struct fixture : http2_carrier {
     held += bytes;
     return held <= 10'000'000;
   }
+  std::shared_ptr<kahuna::memory_budget> memory() const override { return budget; }
   void wake() override { ++wakes; }
   void post(std::function<void()> what) override { posted.push_back(std::move(what)); }
 
@@ -49,6 +50,23 @@ struct fixture : http2_carrier {
     }
   }
 
+  // Lets the session look at its calls every second, and keeps its output from the client.
+  void pass(int seconds) {
+    using std::chrono::operator""s;
+    for (int i = 0; i < seconds; ++i) {
+      session.look(now += 1s, {30s, 10s, 60s});
+      unread += session.take_output(1 << 20);
+    }
+  }
+  void read_on() {
+    const auto told = std::exchange(unread, {});
+    nghttp2_session_mem_recv(client.session, reinterpret_cast<const std::uint8_t*>(told.data()), told.size());
+    exchange();
+  }
+
+  std::shared_ptr<kahuna::memory_budget> budget = std::make_shared<kahuna::local_memory_budget>(32 << 20, 1);
+  http2_session::clock::time_point now{};
+  std::string unread;
   int wakes = 0;
   std::ptrdiff_t held = 0;
   std::deque<std::function<void()>> posted;
@@ -205,6 +223,81 @@ CAF_TEST(a session that drains ends its calls and takes no more) {
   exchange();
   CAF_CHECK_EQUAL(client.answers[id].fields.at("grpc-status"), "14");
   CAF_CHECK(!session.has_calls());
+}
+
+CAF_TEST(a call whose message does not come ends after 30 s unless it lasts) {
+  const auto silent = client.call("/s/M", "", false);
+  const auto half = client.call("/s/M", framed("question").substr(0, 8), false);
+  const auto lasting = client.call("/s/M", "", false);
+  exchange();
+  CAF_REQUIRE_EQUAL(calls.size(), 3u);
+  calls[1]->record().is_lasting = calls[2]->record().is_lasting = true;
+  pass(30);
+  read_on();
+  CAF_CHECK(client.answers.empty());
+  pass(1);
+  read_on();
+  CAF_CHECK_EQUAL(client.answers[silent].fields["grpc-status"], "4");
+  CAF_CHECK_EQUAL(client.answers[half].fields["grpc-status"], "4");
+  CAF_CHECK(!client.answers.contains(lasting));
+}
+
+CAF_TEST(an answer that is not read is counted and then dropped) {
+  const auto unary = client.call("/s/M", framed("question"));
+  const auto stream = client.call("/s/M", framed("question"));
+  exchange();
+  CAF_REQUIRE_EQUAL(calls.size(), 2u);
+  bool has_left = false;
+  calls[1]->record().is_lasting = true;
+  calls[1]->when_left([&] { has_left = true; });
+  calls[0]->answer(std::string(2 << 20, 'a'));
+  calls[1]->send(std::string(1 << 20, 'b'));
+  pass(9);
+  CAF_CHECK_GREATER(budget->used(), 3u << 20);
+  CAF_CHECK_GREATER(calls[0]->unread_bytes(), 3u << 20);
+  pass(5);
+  CAF_CHECK(budget->used() > 1u << 20 && budget->used() < 2u << 20);
+  pass(50);
+  CAF_CHECK_EQUAL(budget->used(), 0u);
+  read_on();
+  CAF_CHECK_EQUAL(client.answers[unary].error, static_cast<std::uint32_t>(NGHTTP2_CANCEL));
+  CAF_CHECK_EQUAL(client.answers[stream].error, static_cast<std::uint32_t>(NGHTTP2_CANCEL));
+  CAF_CHECK(has_left);
+}
+
+CAF_TEST(a caller that reads slowly keeps its answer) {
+  const auto id = client.call("/s/M", framed("question"));
+  exchange();
+  calls.at(0)->answer(std::string(500'000, 'a'));
+  for (int turn = 0; turn < 30 && session.has_calls(); ++turn) {
+    pass(8);
+    const auto told = std::exchange(unread, {});
+    nghttp2_session_mem_recv(client.session, reinterpret_cast<const std::uint8_t*>(told.data()), told.size());
+    CAF_CHECK(session.receive(client.output()));
+  }
+  CAF_CHECK_EQUAL(client.answers[id].body.size(), 500'005u);
+  CAF_CHECK_EQUAL(client.answers[id].fields["grpc-status"], "0");
+}
+
+CAF_TEST(at the budget a large message is refused and a small one served) {
+  budget->take(budget->bytes_max());
+  listens_at_once = true;
+  const auto large = client.call("/s/M", framed(std::string(100'000, 'a')));
+  static_cast<void>(client.call("/s/M", framed("small")));
+  exchange();
+  CAF_CHECK_EQUAL(client.answers[large].fields["grpc-status"], "8");
+  CAF_CHECK(heard == std::vector<std::string>({"small", "end"}));
+}
+
+CAF_TEST(a refusal names its pause and the last frame of a connection is GOAWAY) {
+  const auto id = client.call("/s/M", framed("question"));
+  exchange();
+  calls.at(0)->ask_for_pause(std::chrono::milliseconds(250));
+  calls.at(0)->end(8, "too many");
+  exchange();
+  CAF_CHECK_EQUAL(client.answers[id].fields["grpc-retry-pushback-ms"], "250");
+  // Without an error; it names stream 1 as the last one that was served.
+  CAF_CHECK(session.close() == std::string("\0\0\x08\x07\0\0\0\0\0\0\0\0\x01\0\0\0\0", 17));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -13,7 +13,7 @@ using step = version_reader::step;
 // Collects a page; knows when it is full and whether anything live comes after it.
 class page_builder {
  public:
-  page_builder(const read_view& view, std::uint32_t limit) : limit_(limit) { page_.response.view = view; }
+  page_builder(const read_view& view, std::uint32_t limit, std::size_t bytes_max) : limit_(limit), bytes_max_(bytes_max) { page_.response.view = view; }
 
   step offer(std::string_view key, const version* newest) {
     if (newest == nullptr) return pass(key, nullptr);
@@ -47,10 +47,11 @@ class page_builder {
   bool is_full(std::size_t more) const {
     const auto& items = page_.response.items;
     if (limit_ != 0 && items.size() >= limit_) return true;
-    return !items.empty() && bytes_ + more > page_bytes_max;
+    return !items.empty() && bytes_ + more > bytes_max_;
   }
 
   std::uint32_t limit_;
+  std::size_t bytes_max_;
   std::size_t bytes_ = 0;
   std::size_t examined_ = 0;
   std::size_t examined_bytes_ = 0;
@@ -59,8 +60,8 @@ class page_builder {
 
 template <class Offer>
 result<list_page> walk(const version_reader& keys, std::string_view prefix, std::string_view after, std::uint32_t limit,
-                       const read_view& view, Offer offer) {
-  page_builder page(view, limit);
+                       std::size_t bytes_max, const read_view& view, Offer offer) {
+  page_builder page(view, limit, bytes_max);
   if (auto damage = keys.walk_keys(prefix, after, view.visible,
                                    [&](std::string_view key, const version* newest) { return offer(page, key, newest); }))
     return *damage;
@@ -80,7 +81,7 @@ std::string prefix_of(const scan_by_prefix_request& request) { return request.pr
 
 result<list_page> evaluate(const get_by_bucket_request& request, const version_reader& keys, const read_view& view) {
   const auto prefix = prefix_of(request);
-  return walk(keys, prefix, request.after, request.limit, view,
+  return walk(keys, prefix, request.after, request.limit, page_bytes_max, view,
               [&](page_builder& page, std::string_view key, const version* newest) -> step {
                 const auto slash = key.find('/', prefix.size());
                 if (slash == std::string_view::npos) return page.offer(key, newest);
@@ -93,7 +94,8 @@ result<list_page> evaluate(const get_by_bucket_request& request, const version_r
 }
 
 result<list_page> evaluate(const scan_by_prefix_request& request, const version_reader& keys, const read_view& view) {
-  return walk(keys, request.prefix, request.after, request.limit, view,
+  const auto bytes_max = request.page_bytes != 0 && request.page_bytes < page_bytes_max ? request.page_bytes : page_bytes_max;
+  return walk(keys, request.prefix, request.after, request.limit, bytes_max, view,
               [](page_builder& page, std::string_view key, const version* newest) -> step {
                 if (!key.starts_with(routing::reserved_prefix)) return page.offer(key, newest);
                 const auto passed = page.pass(key, newest);

@@ -77,6 +77,14 @@ export async function unknownStaysUnknown(f) {
   }));
 }
 
+export async function namedPauseIsKept(f) {
+  const { proxy, db } = await f.proxied();
+  proxy.once(/^PATCH/, call => call.answer(429, { status: 'error', code: 'overloaded', applied: 'no', message: 'retry after 1200 ms' }));
+  const began = performance.now();
+  assert.equal(await db.add(f.key('a')), 1);
+  assert.ok(performance.now() - began >= 1190);
+}
+
 export async function refusedConnectionAppliesNothing(f) {
   const address = `127.0.0.1:${await freePort()}`;
   // On a busy machine a try could time out before fetch reports the refusal.

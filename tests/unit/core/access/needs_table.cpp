@@ -152,6 +152,7 @@ const std::vector<row<access_command>> access_rows{
     {show_access{}, "", everybody},
     {save_access{}, "admin", "officer admin"},
     {restore_access{}, "admin", "officer admin"},
+    {set_limits{"ann", {500, 0}}, "admin", "officer admin"},
 };
 
 std::vector<std::pair<std::string, rights>> everyone() {

@@ -251,3 +251,81 @@ CAF_TEST(the keys that a request names are known without its values) {
   const auto telling = protobuf::encode(put_request{.key = "k", .prev_kv = true});
   CAF_CHECK(kv::ranges_of(kv::etcd_method::put, telling)->front().is_read);
 }
+
+CAF_TEST(what a txn answers and reads and writes again is counted while it is evaluated) {
+  state keys;
+  for (char name = 'a'; name <= 'h'; ++name) keys.add({name}, 2, 2, std::string((1 << 20) - 100, 'v'));
+  const auto outcome_of = [&](int count, const auto& make) {
+    txn_request asked;
+    for (int i = 0; i < count; ++i) make(asked, std::string(1, static_cast<char>('a' + i % 8)));
+    const auto made = evaluate(kv::etcd_method::txn, protobuf::encode(asked), space(keys));
+    return made ? "done" : made.error().message;
+  };
+  const auto too_large = error_of(etcd::failure::answer_too_large).message;
+  const auto too_much = error_of(etcd::failure::request_too_large).message;
+  const auto read = [](txn_request& asked, const std::string& key) {
+    asked.success.emplace_back().request_range = range_request{.key = key};
+  };
+  CAF_CHECK_EQUAL(outcome_of(4, read), "done");
+  CAF_CHECK_EQUAL(outcome_of(5, read), too_large);
+  const auto replace = [](txn_request& asked, const std::string& key) {
+    asked.success.emplace_back().request_put = put_request{.key = key, .prev_kv = true};
+  };
+  CAF_CHECK_EQUAL(outcome_of(4, replace), "done");
+  CAF_CHECK_EQUAL(outcome_of(5, replace), too_large);
+  const auto erase = [](txn_request& asked, const std::string& key) {
+    asked.success.emplace_back().request_delete_range = delete_range_request{key, {}, true};
+  };
+  CAF_CHECK_EQUAL(outcome_of(5, erase), too_large);
+  const auto keep = [](txn_request& asked, const std::string& key) {
+    asked.success.emplace_back().request_put = put_request{.key = key, .ignore_value = true};
+  };
+  CAF_CHECK_EQUAL(outcome_of(4, keep), "done");
+  CAF_CHECK_EQUAL(outcome_of(5, keep), too_much);
+  const auto compare_all = [](txn_request& asked, const std::string&) {
+    asked.compare.push_back({.target = compare_target::version, .key = "a", .version = 1, .range_end = "z"});
+  };
+  CAF_CHECK_EQUAL(outcome_of(8, compare_all), "done");
+  CAF_CHECK_EQUAL(outcome_of(9, compare_all), too_much);
+  const auto erase_all = [](txn_request& asked, const std::string&) { asked.success.push_back(delete_op("a", "z")); };
+  CAF_CHECK_EQUAL(outcome_of(2, erase_all), "done");
+  CAF_CHECK_EQUAL(outcome_of(10, erase_all), too_much);
+}
+
+CAF_TEST(a deletion reads at most 256 MiB) {
+  state keys;
+  const auto erase_all = [&] {
+    return evaluate(kv::etcd_method::delete_range, protobuf::encode(delete_range_request{"k", "l", false}), space(keys));
+  };
+  for (int i = 0; i < 255; ++i) keys.add("k" + std::to_string(i), 2, 2, std::string(1 << 20, 'v'));
+  CAF_CHECK(erase_all().has_value());
+  keys.add("kk", 2, 2, std::string(1 << 20, 'v'));
+  CAF_CHECK(!erase_all().has_value());
+}
+
+CAF_TEST(a page that only counts ends after the bytes that it may look at) {
+  state keys;
+  for (char name = 'a'; name <= 'j'; ++name) keys.add({name}, 2, 2, std::string(1 << 20, 'v'));
+  const range_request asked{.key = "a", .range_end = "z", .count_only = true};
+  const auto first = evaluate_range(asked, keys, {}, {}, 9, nullptr);
+  CAF_REQUIRE(first && !first->next.empty());
+  const auto second = evaluate_range(asked, keys, first->next, {}, 9, nullptr);
+  CAF_REQUIRE(second && second->next.empty());
+  CAF_CHECK_EQUAL(second->answer.count, 10);
+}
+
+CAF_TEST(deleted ranges that overlap or touch keep a txn from putting their keys) {
+  const auto is_refused = [](const std::string& key) {
+    return checked(all(delete_op("c", "e"), delete_op("m"), delete_op("b", "d"), inner(all(delete_op("e", "g"))), put_op(key)))
+        .has_value();
+  };
+  for (const auto* key : {"b", "d", "e", "fz", "m"}) CAF_CHECK(is_refused(key));
+  for (const auto* key : {"a", "g", "l", "ma"}) CAF_CHECK(!is_refused(key));
+}
+
+CAF_TEST(the items of a message are counted while it is decoded) {
+  const auto message = protobuf::encode(lease_revoke_request{7, {"a", "b", "c"}});
+  std::size_t enough = 3, too_few = 2;
+  CAF_CHECK(protobuf::decode<lease_revoke_request>(message, enough).has_value());
+  CAF_CHECK(!protobuf::decode<lease_revoke_request>(message, too_few).has_value());
+}

@@ -14,8 +14,8 @@
 #include "web/api/list_rows.hpp"
 #include "web/api/routes.hpp"
 #include "web/api/tickets.hpp"
-#include "web/api/tokens.hpp"
 #include "web/api/transaction_request.hpp"
+#include "web/common/tokens.hpp"
 
 using namespace kahuna;
 using namespace kahuna::web;
@@ -144,7 +144,7 @@ CAF_TEST(a transaction is read whole or not at all) {
 
 CAF_TEST(a wrong method is answered by the methods of the path also with a body) {
   testing::manual_executor thread;
-  api_door served({}, thread);
+  api_door served(std::make_shared<web::common::front>(web::common::front_settings{}, thread));
   const request wrong{"POST", {"/v1/keys/a", {}}, {}, "10", {}};
   CAF_CHECK(served.body_bytes_max(wrong) >= wrong.body.size());
   CAF_CHECK_EQUAL(served.body_bytes_max({"GET", {"/v1/keys/a", {}}, {}, {}, {}}), 0u);

@@ -3,15 +3,17 @@
 #include "caf/test/unit_test.hpp"
 
 #include "core/etcd/messages.hpp"
+#include "web/common/json_messages.hpp"
+#include "web/common/protocol_forms.hpp"
 #include "web/etcd/grpc_call.hpp"
-#include "web/etcd/json_messages.hpp"
+#include "web/etcd/json_call.hpp"
 #include "web/etcd/methods.hpp"
 
 using namespace kahuna;
 using namespace kahuna::etcd;
 using std::chrono::milliseconds;
-using web::etcd::from_json;
-using web::etcd::json_of;
+using web::common::from_json;
+using web::common::json_of;
 
 CAF_TEST(messages are written as etcd writes them) {
   range_response answer;
@@ -40,6 +42,7 @@ CAF_TEST(numbers and names are taken in all usual forms) {
   CAF_CHECK_EQUAL(read->key + read->range_end, "kl");
   CAF_CHECK_EQUAL(read->limit + read->revision, 7);
   CAF_CHECK(read->sort_order == sort_order::descend && read->sort_target == sort_target::mod && read->keys_only);
+  CAF_CHECK_EQUAL(from_json<range_request>(R"({"limit":1e1})").value_or(range_request{}).limit, 10);
   const auto txn = from_json<txn_request>(R"({"compare":[{"key":"aw==","target":"CREATE","createRevision":0}],)"
                                           R"("success":[{"requestTxn":{"failure":[{"request_put":{"key":"aw=="}}]}}]})");
   CAF_REQUIRE(txn.has_value());
@@ -53,7 +56,7 @@ CAF_TEST(numbers and names are taken in all usual forms) {
 
 CAF_TEST(a body may have several messages) {
   const auto values = [](std::string_view body) {
-    const auto found = web::etcd::values_in(body);
+    const auto found = web::common::values_in(body);
     return found ? static_cast<int>(found->size()) : -1;
   };
   CAF_CHECK_EQUAL(values(""), 0);
@@ -61,6 +64,34 @@ CAF_TEST(a body may have several messages) {
   CAF_CHECK_EQUAL(values("{"), -1);
   CAF_CHECK_EQUAL(values("}"), -1);
   CAF_CHECK_EQUAL(values("1"), -1);
+}
+
+CAF_TEST(a body is refused with the limit that it exceeds) {
+  const auto outcome = [](const char* path, const std::string& body) {
+    const auto messages = web::etcd::messages_in(*web::etcd::find_json(path), body);
+    return messages ? std::to_string(messages->size()) : messages.error().message;
+  };
+  const auto times = [](std::size_t count, std::string_view text) {
+    std::string all;
+    while (count-- != 0) all += text;
+    return all;
+  };
+  CAF_CHECK_EQUAL(outcome("/watch", times(8'192, "{}")), "8192");
+  CAF_CHECK_EQUAL(outcome("/watch", times(8'193, "{}")),
+                  "the body has more than 8,192 messages; send them in several requests");
+  CAF_CHECK_EQUAL(outcome("/kv/txn", R"({"compare":[{})" + times(16'383, ",{}") + "]}"), "1");
+  CAF_CHECK_EQUAL(outcome("/kv/txn", R"({"compare":[{})" + times(16'384, ",{}") + "]}"),
+                  "the lists of the body have more than 16,384 items; send fewer");
+  CAF_CHECK_EQUAL(outcome("/kv/range", R"({"x":)" + times(999, "[") + times(999, "]") + "}"), "1");
+  CAF_CHECK_EQUAL(outcome("/kv/range", R"({"x":)" + times(1'000, "[") + times(1'000, "]") + "}"),
+                  "more than 1000 lists or objects are nested");
+  const auto nested = [&](std::size_t txns) {
+    return times(txns, R"({"success":[{"request_txn":)") + "{}" + times(txns, "}]}");
+  };
+  CAF_CHECK_EQUAL(outcome("/kv/txn", nested(150)), "1");
+  CAF_CHECK_EQUAL(outcome("/kv/txn", nested(151)), "more than 300 messages are nested");
+  CAF_CHECK_EQUAL(outcome("/kv/range", R"({"key":7,"x":")" + times(2'000, "[") + "\"}"),
+                  "the body is not a JSON request of this method");
 }
 
 CAF_TEST(methods are found by both of their names) {
@@ -72,7 +103,9 @@ CAF_TEST(methods are found by both of their names) {
   CAF_CHECK(web::etcd::find_grpc("/etcdserverpb.Auth/UserAdd") == nullptr);
   CAF_CHECK(web::etcd::why_not_served("/etcdserverpb.Auth/UserAdd").has_value());
   CAF_CHECK(!web::etcd::why_not_served("/other.Service/Method").has_value());
-  const auto order = web::etcd::find_json("/watch")->message_of(R"({"create_request":{"key":"aw==","filters":["NODELETE"]}})");
+  auto items_left = web::common::items_max;
+  const auto order =
+      web::etcd::find_json("/watch")->message_of(R"({"create_request":{"key":"aw==","filters":["NODELETE"]}})", items_left);
   CAF_CHECK_EQUAL(order.value_or(""), std::string("\x0a\x06\x0a\x01k\x2a\x01\x01", 8));
 }
 
@@ -91,8 +124,8 @@ CAF_TEST(errors have the codes that clients expect) {
 }
 
 CAF_TEST(a timeout has a unit) {
-  CAF_CHECK(web::etcd::timeout_in("250m") == milliseconds(250));
-  CAF_CHECK(web::etcd::timeout_in("2S") == milliseconds(2'000));
-  CAF_CHECK(web::etcd::timeout_in("1500u") == milliseconds(1));
-  for (const char* wrong : {"", "S", "5", "-1S", "1234567890S", "1s"}) CAF_CHECK(!web::etcd::timeout_in(wrong).has_value());
+  CAF_CHECK(web::common::timeout_in("250m") == milliseconds(250));
+  CAF_CHECK(web::common::timeout_in("2S") == milliseconds(2'000));
+  CAF_CHECK(web::common::timeout_in("1500u") == milliseconds(1));
+  for (const char* wrong : {"", "S", "5", "-1S", "1234567890S", "1s"}) CAF_CHECK(!web::common::timeout_in(wrong).has_value());
 }

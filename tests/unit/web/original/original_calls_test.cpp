@@ -10,7 +10,7 @@
 #include "core/base/prng.hpp"
 #include "messages/json/bytes.hpp"
 #include "tests/support/memory_backend.hpp"
-#include "web/etcd/json_messages.hpp"
+#include "web/common/json_messages.hpp"
 #include "web/original/calls.hpp"
 #include "web/original/messages.hpp"
 
@@ -46,8 +46,8 @@ struct fixture {
       CAF_REQUIRE(protobuf::reader(ask(what, form::protobuf, protobuf::encode(request)), 0).read(told));
       return told;
     }
-    const auto asked = web::etcd::json_of<web::etcd::json_style::whole>(request);
-    const auto told = web::etcd::from_json<Answer>(ask(what, form::json, asked));
+    const auto asked = web::common::json_of<web::common::json_style::whole>(request);
+    const auto told = web::common::from_json<Answer>(ask(what, form::json, asked));
     CAF_REQUIRE(told.has_value());
     return *told;
   }

@@ -1,13 +1,13 @@
-#include "web/api/tokens.hpp"
+#include "web/common/tokens.hpp"
 
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
 #include "messages/codec/portable_archive.hpp"
-#include "web/api/tickets.hpp"
+#include "messages/json/bytes.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::web::common {
 
 namespace {
 
@@ -27,11 +27,11 @@ std::string signature_of(std::string_view signed_text, std::string_view key) {
 
 std::string sign_token(const login_token& token, std::string_view key) {
   const auto text = messages::encode(token);
-  return to_base64url(signature_of(text, key) + text);
+  return json::to_base64url(signature_of(text, key) + text);
 }
 
 std::optional<login_token> read_token(std::string_view text, std::string_view key, std::uint64_t now_ms) {
-  const auto bytes = from_base64url(text);
+  const auto bytes = json::from_base64url(text);
   if (key.empty() || !bytes || bytes->size() <= SHA256_DIGEST_LENGTH) return std::nullopt;
   const auto signed_text = std::string_view(*bytes).substr(SHA256_DIGEST_LENGTH);
   const auto signature = signature_of(signed_text, key);
@@ -41,4 +41,4 @@ std::optional<login_token> read_token(std::string_view text, std::string_view ke
   return std::move(*token);
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::web::common

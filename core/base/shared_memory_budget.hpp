@@ -5,7 +5,7 @@
 
 #include "core/base/memory_budget.hpp"
 
-namespace kahuna::actors {
+namespace kahuna {
 
 class shared_memory_budget final : public memory_budget {
  public:
@@ -19,4 +19,4 @@ class shared_memory_budget final : public memory_budget {
   std::atomic<std::size_t> used_{0};
 };
 
-}  // namespace kahuna::actors
+}  // namespace kahuna

@@ -1,8 +1,8 @@
-#include "web/api/logins.hpp"
+#include "web/common/logins.hpp"
 
 #include <utility>
 
-namespace kahuna::web::api {
+namespace kahuna::web::common {
 
 logins::~logins() {
   for (const auto& [name, login] : all_)
@@ -60,4 +60,4 @@ void logins::close_idle() {
   look_ = thread_.after(idle_time / 4, [this] { close_idle(); });
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::web::common

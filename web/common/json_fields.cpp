@@ -1,11 +1,11 @@
-#include "web/api/json_fields.hpp"
+#include "web/common/json_fields.hpp"
 
 #include <algorithm>
 #include <charconv>
 
 #include "core/base/text/units.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::web::common {
 
 json_fields::json_fields(std::string_view text, std::string what) : what_(std::move(what)) {
   auto read = json::read_elements(text);
@@ -88,4 +88,4 @@ void json_fields::wrong(std::string message) {
   if (!failure_) failure_ = error{errc::invalid_argument, what_ + ": " + std::move(message)};
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::web::common

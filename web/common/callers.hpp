@@ -1,5 +1,5 @@
-// Identifies the API's callers if the node has certificates: by a token, by name and password, or by the connection's
-// certificate. The cluster judges their rights, as for every client.
+// Identifies the callers of the http port if the node has certificates: by a token, by name and password, or by the
+// connection's certificate. The cluster judges their rights, as for every client.
 //
 // Workers check passwords by scrypt, two at a time; correct ones are remembered for ten minutes. Guessing is slowed down as at
 // other logins (access::login_limits). Only on the server's thread.
@@ -19,11 +19,11 @@
 #include "core/base/errc.hpp"
 #include "messages/access_messages.hpp"
 #include "messages/security/secret_bytes.hpp"
-#include "web/api/tokens.hpp"
+#include "web/common/tokens.hpp"
 #include "web/executor.hpp"
 #include "web/request.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::web::common {
 
 struct known_users {
   std::shared_ptr<const access::access_record> record;
@@ -68,4 +68,4 @@ class callers {
   std::shared_ptr<int> life_ = std::make_shared<int>();
 };
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::web::common

@@ -1,4 +1,4 @@
-#include "web/api/callers.hpp"
+#include "web/common/callers.hpp"
 
 #include <openssl/sha.h>
 
@@ -7,9 +7,9 @@
 #include "cli/shell/language/moment.hpp"
 #include "messages/json/bytes.hpp"
 #include "messages/security/scram.hpp"
-#include "web/api/json_fields.hpp"
+#include "web/common/json_fields.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::web::common {
 
 namespace {
 
@@ -144,4 +144,4 @@ void callers::log_in(const request& asked, std::string body, made then) {
   check_password(asked.from, std::move(user), std::move(password), make);
 }
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::web::common

@@ -1,4 +1,4 @@
-// The API's clients of the cluster: one for each user, whose rights then apply. An open cluster needs only one.
+// The http port's clients of the cluster: one for each user, whose rights then apply. An open cluster needs only one.
 //
 // Each client has a connection to every node, so it is closed after a minute without requests, and there are at most 512. Only
 // on the server's thread; the clients run in the server's actor system.
@@ -16,10 +16,10 @@
 #include "client/client.hpp"
 #include "core/base/errc.hpp"
 #include "messages/access_messages.hpp"
-#include "web/api/call.hpp"
+#include "web/common/cluster_call.hpp"
 #include "web/executor.hpp"
 
-namespace kahuna::web::api {
+namespace kahuna::web::common {
 
 class logins {
  public:
@@ -62,4 +62,4 @@ class logins {
   std::shared_ptr<int> life_ = std::make_shared<int>();  // expires with this, for late answers
 };
 
-}  // namespace kahuna::web::api
+}  // namespace kahuna::web::common

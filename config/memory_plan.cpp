@@ -1,0 +1,88 @@
+#include "config/memory_plan.hpp"
+
+#include <algorithm>
+#include <fstream>
+#include <string_view>
+#include <utility>
+
+#include "core/base/text/units.hpp"
+
+namespace kahuna::config {
+
+namespace {
+
+constexpr std::size_t mib = 1 << 20;
+// The program itself, its threads and its connections.
+constexpr std::size_t fixed_bytes = 48 * mib;
+// Two passwords are checked at a time, with 32 MiB each.
+constexpr std::size_t password_bytes = 64 * mib;
+// The smallest part has room for a request with two values, and for its answer.
+constexpr std::size_t shared_bytes_min = 128 * mib, shared_values_min = 48;
+// The kernel reports a number near 2^63 for a group without a limit.
+constexpr std::size_t limit_max = std::size_t{1} << 60;
+
+std::string in_mib(std::size_t bytes) { return format_exact_bytes((bytes + mib - 1) / mib * mib); }
+
+}  // namespace
+
+result<memory_plan> plan_memory(const node_options& options, std::optional<std::size_t> container_limit) {
+  memory_plan plan;
+  plan.ephemeral_keys = options.ephemeral_max_bytes;
+  plan.total = options.memory_bytes != 0 ? options.memory_bytes : container_limit.value_or(0) / 5 * 4;
+  if (plan.total == 0) return plan;
+
+  const auto set_aside =
+      fixed_bytes + (options.certs.empty() ? 0 : password_bytes) + (options.is_ephemeral_max_given ? plan.ephemeral_keys : 0);
+  const auto needed = set_aside + std::max(shared_bytes_min, shared_values_min * options.max_value_size);
+  if (plan.total < needed) {
+    const auto or_lower = needed > set_aside + shared_bytes_min ? ", or lower --max-value-size"
+                          : options.is_ephemeral_max_given      ? ", or lower --ephemeral-max-bytes"
+                                                                : "";
+    if (options.memory_bytes != 0)
+      return error{errc::invalid_argument,
+                   "--memory is " + in_mib(plan.total) + ", but the node needs " + in_mib(needed) + "; raise it" + or_lower};
+    plan.warning = "the container's limit is " + in_mib(*container_limit) + ", but the node needs a limit of " +
+                   in_mib(needed / 4 * 5) + "; raise it" + or_lower;
+    plan.total = needed;
+  }
+
+  const auto percent = [shared = plan.total - set_aside](std::size_t share) { return shared / 100 * share; };
+  // These gain nothing beyond their usual sizes.
+  const auto at_most = [](std::size_t& part, std::size_t bytes) { part = std::min(part, bytes); };
+  if (!options.is_ephemeral_max_given) at_most(plan.ephemeral_keys, plan.total / 8);
+  at_most(plan.memtable, percent(2));  // up to seven are in use
+  at_most(plan.log_cache, percent(2));
+  plan.block_cache = percent(7);
+  plan.version_cache = percent(4);
+  plan.partitions = percent(7);
+  plan.transactions = percent(6);
+  plan.native_requests = percent(5);
+  plan.native_unfinished = percent(6);
+  plan.native_answers = percent(7);
+  plan.http = percent(20);
+  return plan;
+}
+
+std::optional<std::size_t> read_container_limit(const std::string& root) {
+  std::size_t lowest = limit_max;
+  std::ifstream groups(root + "/proc/self/cgroup");
+  // "0::/system.slice/kahuna.service" in version 2, "4:memory:/docker/1f2e" in version 1.
+  for (std::string line; std::getline(groups, line);) {
+    const auto first = line.find(':'), second = line.find(':', first + 1);
+    if (second == std::string::npos) continue;
+    const auto controllers = ',' + line.substr(first + 1, second - first - 1) + ',';
+    const bool is_version_2 = controllers == ",,";
+    if (!is_version_2 && controllers.find(",memory,") == std::string::npos) continue;
+    // In a container the path may name groups that are not mounted, and the container's own is at the top.
+    for (auto path = line.substr(second + 1);; path.erase(path.rfind('/'))) {
+      std::string name = root;
+      name.append(is_version_2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory").append(path);
+      std::ifstream file(name.append(is_version_2 ? "/memory.max" : "/memory.limit_in_bytes"));
+      if (std::size_t limit = 0; file >> limit && limit != 0) lowest = std::min(lowest, limit);
+      if (path.find('/') == std::string::npos) break;
+    }
+  }
+  return lowest != limit_max ? std::optional(lowest) : std::nullopt;
+}
+
+}  // namespace kahuna::config

@@ -1,0 +1,82 @@
+// The division of a node's memory, and the limit of its container.
+#define CAF_SUITE memory_plan
+#include "config/memory_plan.hpp"
+
+#include <filesystem>
+#include <fstream>
+
+#include "caf/test/unit_test.hpp"
+#include "tests/support/process.hpp"
+
+using namespace kahuna;
+using namespace kahuna::config;
+
+namespace {
+
+constexpr std::size_t mib = 1 << 20;
+
+std::size_t sum_of(const memory_plan& plan) {
+  return plan.block_cache + plan.version_cache + plan.log_cache + 7 * plan.memtable + plan.ephemeral_keys + plan.partitions +
+         plan.transactions + plan.native_requests + plan.native_unfinished + plan.native_answers + plan.http;
+}
+
+// Returns the limit in MiB that these files state; 0: none.
+std::size_t limit_by(const std::vector<std::pair<std::string, std::string>>& files) {
+  const testing::temporary_directory root;
+  for (const auto& [name, text] : files) {
+    const auto path = std::filesystem::path(root.path()) / name;
+    std::filesystem::create_directories(path.parent_path());
+    std::ofstream(path) << text;
+  }
+  return read_container_limit(root.path()).value_or(0) / mib;
+}
+
+}  // namespace
+
+CAF_TEST(the parts fit into the budget beside the program itself) {
+  for (const auto total : {256 * mib, 512 * mib, 4096 * mib}) {
+    node_options options;
+    options.memory_bytes = total;
+    const auto plan = plan_memory(options, 100 * mib);
+    CAF_REQUIRE(plan.has_value());
+    CAF_CHECK_EQUAL(plan->total, total);
+    CAF_CHECK_LESS_OR_EQUAL(sum_of(*plan), total - 48 * mib);
+    CAF_CHECK_EQUAL(plan->ephemeral_keys, std::min(total / 8, 256 * mib));
+  }
+}
+
+CAF_TEST(an option for a part keeps its meaning) {
+  node_options options;
+  options.ephemeral_max_bytes = 300 * mib;
+  options.is_ephemeral_max_given = true;
+  options.memory_bytes = 512 * mib;
+  const auto plan = plan_memory(options, std::nullopt);
+  CAF_REQUIRE(plan.has_value());
+  CAF_CHECK_EQUAL(plan->ephemeral_keys, 300 * mib);
+  CAF_CHECK_LESS_OR_EQUAL(sum_of(*plan), (512 - 48) * mib);
+  options.memory_bytes = 400 * mib;
+  const auto refused = plan_memory(options, std::nullopt);
+  CAF_REQUIRE(!refused.has_value());
+  CAF_CHECK(refused.error().message.starts_with("--memory is 400MiB, but the node needs 476MiB"));
+}
+
+CAF_TEST(without the option the container decides and a small one only gets a warning) {
+  CAF_CHECK_EQUAL(plan_memory({}, std::nullopt).value().total, 0u);
+  CAF_CHECK_EQUAL(plan_memory({}, 640 * mib).value().total, 512 * mib);
+  const auto small = plan_memory({}, 128 * mib);
+  CAF_REQUIRE(small.has_value());
+  CAF_CHECK(small->warning.ends_with("give the container 220MiB"));
+}
+
+CAF_TEST(the lowest limit of the control groups counts) {
+  CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/\n"}, {"sys/fs/cgroup/memory.max", "671088640\n"}}), 640u);
+  CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/\n"}, {"sys/fs/cgroup/memory.max", "max\n"}}), 0u);
+  CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/a.slice/b.service\n"},
+                            {"sys/fs/cgroup/a.slice/b.service/memory.max", "1073741824\n"},
+                            {"sys/fs/cgroup/a.slice/memory.max", "536870912\n"}}),
+                  512u);
+  const std::pair<std::string, std::string> version_1{"proc/self/cgroup", "5:cpu:/\n4:memory:/docker/1f2e\n"};
+  CAF_CHECK_EQUAL(limit_by({version_1, {"sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456\n"}}), 256u);
+  CAF_CHECK_EQUAL(limit_by({version_1, {"sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"}}), 0u);
+  CAF_CHECK_EQUAL(limit_by({}), 0u);
+}

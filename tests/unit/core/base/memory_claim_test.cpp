@@ -1,0 +1,63 @@
+// Claims on a budget of memory, and results that are counted while they are built.
+#define CAF_SUITE memory_claim
+#include "core/base/memory_claim.hpp"
+
+#include "caf/test/unit_test.hpp"
+#include "core/base/text/units.hpp"
+
+using namespace kahuna;
+
+namespace {
+
+constexpr std::size_t mib = 1 << 20;
+
+std::shared_ptr<memory_budget> budget_of(std::size_t bytes) { return std::make_shared<local_memory_budget>(bytes, 1); }
+
+std::string code_of(const std::optional<error>& why) { return why ? std::string(to_string(why->code)) : "counted"; }
+
+}  // namespace
+
+CAF_TEST(small claims go on when large ones have filled the budget) {
+  const auto budget = budget_of(mib);
+  {
+    memory_claim large(budget), another(budget), small(budget);
+    CAF_CHECK(large.resize(mib));
+    CAF_CHECK(!another.resize(small_bytes_max + 1));
+    CAF_CHECK_EQUAL(another.bytes(), 0u);
+    CAF_CHECK(small.resize(small_bytes_max));
+    another.force(mib / 4);
+    CAF_CHECK(!memory_claim(budget).fits(1));
+    CAF_CHECK(large.resize(mib / 2));
+    CAF_CHECK_EQUAL(budget->used(), mib / 2 + mib / 4 + small_bytes_max);
+  }
+  CAF_CHECK_EQUAL(budget->used(), 0u);
+}
+
+CAF_TEST(a result is refused at 64 MiB or when its copies do not fit) {
+  result_meter unbounded(nullptr, 4);
+  CAF_CHECK_EQUAL(code_of(unbounded.add(64 * mib)), "counted");
+  CAF_CHECK_EQUAL(code_of(unbounded.add(1)), "invalid_argument");
+  const auto budget = budget_of(8 * mib);
+  result_meter bounded(budget, 4);
+  CAF_CHECK_EQUAL(code_of(bounded.add(100)), "counted");
+  CAF_CHECK_EQUAL(budget->used(), 100u);
+  CAF_CHECK_EQUAL(code_of(bounded.add(2 * mib - 100)), "counted");
+  CAF_CHECK_EQUAL(budget->used(), 8 * mib);
+  // Only a result that would fit alone is worth a retry.
+  CAF_CHECK_EQUAL(code_of(result_meter(budget, 4).add(mib)), "overloaded");
+  CAF_CHECK_EQUAL(code_of(bounded.add(1)), "invalid_argument");
+}
+
+CAF_TEST(control characters count with their escapes) {
+  CAF_CHECK_EQUAL(code_of(result_meter(budget_of(8 * mib), 4).add("k", std::string(mib, 'a'))), "counted");
+  CAF_CHECK_EQUAL(code_of(result_meter(budget_of(8 * mib), 4).add("k", std::string(mib, '\1'))), "invalid_argument");
+}
+
+CAF_TEST(sizes and pauses are written and read) {
+  CAF_CHECK_EQUAL(format_exact_bytes(5 * mib), "5MiB");
+  CAF_CHECK_EQUAL(format_exact_bytes(1500), "1500B");
+  CAF_CHECK_EQUAL(format_bytes(1536), "1.5KiB");
+  CAF_CHECK_EQUAL(format_bytes(23 * mib + 5), "23MiB");
+  CAF_CHECK_EQUAL(retry_pause_ms(no_memory_left().message).value_or(-1), 100);
+  CAF_CHECK(!retry_pause_ms("this node is overloaded; retry"));
+}

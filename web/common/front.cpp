@@ -1,0 +1,35 @@
+#include "web/common/front.hpp"
+
+#include <utility>
+
+namespace kahuna::web::common {
+
+namespace {
+
+client::client_options relaying(const front_settings& settings) {
+  auto options = settings.cluster;
+  options.relay_budget = settings.memory;
+  return options;
+}
+
+}  // namespace
+
+front::front(front_settings settings, executor& thread)
+    : settings_(std::move(settings)),
+      context_(std::make_shared<call_context>(call_context{thread, settings_.memory})),
+      logins_(relaying(settings_), settings_.certs, thread),
+      callers_(settings_.users, thread) {}
+
+void front::identify(const request& asked, call_record& record, logins::found then) {
+  if (asked.from.is_trusted) return logins_.find(std::nullopt, std::move(then));
+  callers_.identify(asked, [this, &record, then = std::move(then)](const result<messages::act_for>& who) {
+    if (!who) return then(who.error());
+    record.user = who->user;
+    logins_.find(*who, [this, &record, then](result<std::shared_ptr<principal>> by) {
+      record.identified_at = context_->thread.now();
+      then(std::move(by));
+    });
+  });
+}
+
+}  // namespace kahuna::web::common
