@@ -10,6 +10,7 @@
 
 #include "cli/shell/etcd_reading.hpp"
 #include "cli/shell/language/command_lexer.hpp"
+#include "cli/shell/output/output.hpp"
 #include "client/internal/answers.hpp"
 #include "core/base/protobuf.hpp"
 #include "persistence/backup/etcd_keys.hpp"
@@ -186,9 +187,10 @@ result<change_result> write_changes(client::client& connection, const change_pla
       const auto is_done = plan.range.space == kv::durability::etcd ? write_to_etcd(connection, from, next)
                                                                     : write_together(connection, from, next);
       if (!is_done && is_done.error().code == errc::aborted && attempt < attempts_max) continue;
-      if (!is_done && written.written != 0)
-        return error{is_done.error().code, std::to_string(written.written) + " keys were written, then: " +
-                                               is_done.error().message + "; repeat the command to write the rest"};
+      if (const auto count = plan.written_before + written.written; !is_done && count != 0)
+        return error{is_done.error().code, std::to_string(count) + " keys were written, then: " + is_done.error().message +
+                                               "; repeat the command to write the rest; to undo this: " +
+                                               undo_command_for(plan.range, plan.before_writes())};
       if (!is_done) return is_done.error();
       if (!*is_done) {
         written.is_stopped = true;
@@ -200,6 +202,31 @@ result<change_result> write_changes(client::client& connection, const change_pla
     from = next;
   }
   return written;
+}
+
+void follow(change_plan& plan, const change_plan& stopped, const change_result& written) {
+  plan.written_before = stopped.written_before + written.written;
+  plan.written_after = stopped.before_writes();
+  const auto by_key = [](const backup::difference& a, const backup::difference& b) { return a.key() < b.key(); };
+  const auto has_changed = [&](const backup::difference& what) {
+    const auto now = std::lower_bound(plan.differences.begin(), plan.differences.end(), what, by_key);
+    return now == plan.differences.end() || *now != what;
+  };
+  const auto end = stopped.differences.end();
+  const auto found = std::find_if(stopped.differences.begin() + static_cast<std::ptrdiff_t>(written.written), end, has_changed);
+  plan.changed_key = found != end ? found->key() : stopped.changed_key;
+}
+
+std::string earlier_writes_of(const change_plan& plan) {
+  if (plan.written_before == 0) return "nothing was written";
+  return std::to_string(plan.written_before) + (plan.written_before == 1 ? " key was" : " keys were") +
+         " written; to undo this: " + undo_command_for(plan.range, plan.written_after);
+}
+
+error too_busy(const change_plan& plan, const std::string& advice) {
+  return {errc::aborted, "the keys change faster than they can be restored" +
+                             (plan.changed_key.empty() ? "" : ", such as " + escape_text(plan.changed_key)) +
+                             "; stop the programs that write them" + advice + "; " + earlier_writes_of(plan)};
 }
 
 std::size_t transactions_for(const change_plan& plan) {

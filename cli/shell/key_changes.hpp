@@ -35,7 +35,18 @@ struct change_plan {
   std::vector<backup::difference> differences{};
   std::uint64_t compared = 0;     // keys
   std::uint64_t of_sessions = 0;  // keys of sessions, which stay unchanged
+
+  // The following fields are set if this plan replaces one that was stopped by a changed key (follow()).
+  std::uint64_t written_before = 0;  // keys that the earlier plans have written
+  timestamp written_after{};         // the moment before the first of these writes
+  std::string changed_key{};         // the key that stopped the last plan; empty: it is unknown
+
+  // The moment to which `undo` returns in order to revert this plan and the earlier ones.
+  timestamp before_writes() const { return written_before != 0 ? written_after : compared_at; }
 };
+
+// After so many plans in a row that were stopped, a command gives up.
+inline constexpr int plans_max = 10;
 
 // Returns the keys of a range as of a moment. The client must outlive the source.
 backup::key_source state_of(client::client& connection, const key_selection& range, timestamp moment);
@@ -55,6 +66,12 @@ struct change_result {
 
 // Writes the differences, in as few transactions as possible. Transactions committed before an error stay.
 result<change_result> write_changes(client::client& connection, const change_plan& plan);
+// Notes in a new plan what became of the one that was stopped.
+void follow(change_plan& plan, const change_plan& stopped, const change_result& written);
+// Returns "20 keys were written; to undo this: undo …", or "nothing was written", for the plans before this one.
+std::string earlier_writes_of(const change_plan& plan);
+// Returns the error of a command that gives up before this plan. The advice is added to that of stopping the programs.
+error too_busy(const change_plan& plan, const std::string& advice = {});
 // The number of transactions needed.
 std::size_t transactions_for(const change_plan& plan);
 

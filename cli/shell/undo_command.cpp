@@ -12,7 +12,6 @@ namespace kahuna::cli {
 
 namespace {
 
-constexpr int comparisons_max = 10;
 constexpr std::size_t bytes_of_answer_max = 64 << 20;  // applies only if the number of keys is limited, too
 constexpr std::size_t value_bytes_shown = 60;
 
@@ -40,31 +39,43 @@ outcome undo(client::client& connection, const kv::undo_command& wanted) {
   const key_selection range{wanted.kind, wanted.name, wanted.space};
   const change_limits limits{wanted.keys_max, wanted.keys_max != 0 ? bytes_of_answer_max : 0};
   const bool was_shown = wanted.plan != nullptr || wanted.shown != timestamp{};
+  const auto compare = [&](timestamp compared_at) {
+    auto compared = plan_undo(connection, range, wanted.as_of, compared_at, limits);
+    if (compared)
+      std::erase_if(compared->differences, [&](const backup::difference& what) {
+        return std::find(wanted.excepted.begin(), wanted.excepted.end(), what.key()) != wanted.excepted.end();
+      });
+    return compared;
+  };
   auto plan = wanted.plan;
-  for (int comparison = 0; comparison < comparisons_max; ++comparison) {
-    if (plan == nullptr) {
-      auto compared = plan_undo(connection, range, wanted.as_of, comparison == 0 ? wanted.shown : timestamp{}, limits);
-      if (!compared) return compared.error();
-      plan = std::make_shared<const change_plan>(std::move(*compared));
-    }
-    if (!wanted.is_confirmed || plan->differences.empty()) return undo_answer{plan, false, comparison != 0};
+  if (plan == nullptr) {
+    auto compared = compare(wanted.shown);
+    if (!compared) return compared.error();
+    plan = std::make_shared<const change_plan>(std::move(*compared));
+  }
+  if (!wanted.is_confirmed || plan->differences.empty()) return undo_answer{plan, false, false};
+  for (int count = 0; count < plans_max; ++count) {
     const auto written = write_changes(connection, *plan);
     if (!written) return written.error();
     if (!written->is_stopped) return undo_answer{plan, true};
-    plan = nullptr;
-    if (!was_shown) continue;
+    auto compared = compare({});
+    change_plan next = compared ? std::move(*compared) : change_plan{.range = range};
+    follow(next, *plan, *written);
+    if (!compared) return error{compared.error().code, compared.error().message + "; " + earlier_writes_of(next)};
+    plan = std::make_shared<const change_plan>(std::move(next));
+    if (plan->differences.empty()) return undo_answer{plan, plan->written_before != 0, true};
     // The new differences must be shown first.
-    auto compared = plan_undo(connection, range, wanted.as_of, {}, limits);
-    if (!compared) return compared.error();
-    return undo_answer{std::make_shared<const change_plan>(std::move(*compared)), false, true};
+    if (was_shown) return undo_answer{plan, false, true};
   }
-  return error{errc::aborted, "the keys change faster than they can be restored; stop the programs that write them"};
+  return too_busy(*plan, ", or leave a key out by adding: except KEY");
 }
 
 std::optional<std::string> question_about(const undo_answer& told) {
   if (told.is_written || told.plan->differences.empty()) return std::nullopt;
   const auto transactions = transactions_for(*told.plan);
-  return std::string(told.has_changed ? "some were changed meanwhile, and nothing was written; " : "") + "write this" +
+  const std::string changed = told.plan->written_before == 0 ? "some were changed meanwhile, and nothing was written; "
+                                                             : "some were changed meanwhile, so the rest was not written; ";
+  return (told.has_changed ? changed : "") + "write this" +
          (transactions == 1 ? "" : ", in " + std::to_string(transactions) + " transactions") + "? [y/N] ";
 }
 
@@ -105,8 +116,12 @@ void put_plan(json::value& object, const undo_answer& told) {
   if (plan.of_sessions != 0) object["sessions"] = plan.of_sessions;
   object["transactions"] = transactions_for(plan);
   object["to"] = std::to_string(plan.wanted.value);
-  // `undo` as of this moment reverts this command.
-  object["as_of"] = std::to_string(plan.compared_at.value);
+  // Once the keys are written, `undo` as of this moment reverts this command.
+  object["as_of"] = std::to_string((told.is_written ? plan.before_writes() : plan.compared_at).value);
+  if (plan.written_before != 0) {
+    object["written_before"] = plan.written_before;
+    object["written_after"] = std::to_string(plan.written_after.value);
+  }
   json::value items = json::value::array();
   for (const auto& what : plan.differences) {
     json::value row;

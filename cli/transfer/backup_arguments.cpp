@@ -63,6 +63,8 @@ class backup_reader {
       } else if (skip("without")) {
         if (!skip("users")) fail("users after without");
         order.is_without_users = true;
+      } else if (skip("anyway")) {
+        order.accepts_loss = true;
       } else if (skip("yes")) {
         order.is_confirmed = true;
       } else if (!is_of_etcd && skip("etcd")) {

@@ -2,9 +2,9 @@
 //
 //   "backup" ( file | folder | "-" ) [ prefix ] { "full" time | "keep" time }
 //   "backup" "list" folder | "backup" "verify" source | "backup" "show" source [ prefix ] { "as" "of" moment | "etcd" }
-//   "restore" source { source } { "as" "of" moment | "without" "users" }
+//   "restore" source { source } { "as" "of" moment | "without" "users" | "anyway" }
 //   "restore" source [ "etcd" ] ( "key" key | "by" ( "bucket" | "prefix" ) key ) { "as" "of" moment | "yes" }
-//   source = file | folder
+//   source = file | folder | "-"
 //   etcd: the keys of etcd's clients
 #pragma once
 
@@ -23,7 +23,7 @@ namespace kahuna::cli {
 struct backup_command {
   enum class action : std::uint8_t { save, list, verify, show };
   action what = action::save;
-  std::string place{};                       // a file or folder; "-": standard output
+  std::string place{};                       // a file or folder; "-": standard output or input
   std::string prefix{};                      // only keys that begin with it
   std::uint64_t full_after_ms = 86'400'000;  // a folder gets a new full backup if the last one is older than this
   std::uint64_t keep_ms = 0;                 // backups not needed for any moment in this time are deleted; 0: none
@@ -39,6 +39,7 @@ struct restore_command {
   timestamp as_of{};                     // 0: the latest moment that the backups have
   bool is_without_users = false;
   bool is_confirmed = false;
+  bool accepts_loss = false;  // `anyway`: everything is restored although the files are incomplete
   std::function<bool(const std::string& question)> confirm{};  // empty: there is no terminal to ask at
 };
 

@@ -1,7 +1,6 @@
 #include "cli/transfer/backup_files.hpp"
 
 #include <fcntl.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,17 +17,12 @@ namespace kahuna::cli {
 
 namespace {
 
-constexpr mode_t for_owner_alone = S_IRUSR | S_IWUSR;
 constexpr std::size_t read_at_once = 256 << 10;
 
-error unusable(const std::string& what, const std::string& path) {
-  return {errc::invalid_argument, escape_text(path) + " can't be " + what + ": " + std::strerror(errno)};
-}
-
 error unreadable(const std::string& path) {
-  auto why = unusable("read", path);
-  why.message += "; see that it is a file which this user may read";
-  return why;
+  const int code = errno;
+  return {errc::invalid_argument,
+          escape_text(path) + " can't be read: " + std::strerror(code) + "; see that it is a file which this user may read"};
 }
 
 // Adds the file's name to an error of its reader, which does not know it.
@@ -36,11 +30,6 @@ error in_file(const std::string& path, error why) {
   why.message = escape_text(path) + ": " + why.message;
   if (why.code == errc::data_corrupted) why.message += "; put a whole copy in its place, or move the file away";
   return why;
-}
-
-std::string folder_of(const std::string& path) {
-  const auto folder = std::filesystem::path(path).parent_path().string();
-  return folder.empty() ? "." : folder;
 }
 
 struct open_file {
@@ -53,99 +42,158 @@ struct open_file {
   }
 };
 
-}  // namespace
-
-result<std::unique_ptr<new_file>> new_file::create(const std::string& path) {
-  if (path == "-") return std::unique_ptr<new_file>(new new_file(STDOUT_FILENO, {}));
-  const auto unfinished = path + std::string(backup::unfinished_ending);
-  const int opened = ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, for_owner_alone);
-  if (opened < 0) return unusable("written", unfinished);
-  return std::unique_ptr<new_file>(new new_file(opened, path));
-}
-
-new_file::~new_file() {
-  if (path_.empty()) return;
-  ::close(descriptor_);
-  if (!is_kept_) ::unlink((path_ + std::string(backup::unfinished_ending)).c_str());
-}
-
-std::optional<error> new_file::write(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const auto count = ::write(descriptor_, bytes.data(), bytes.size());
-    if (count < 0 && errno != EINTR) return unusable("written", path_.empty() ? "standard output" : path_);
-    if (count > 0) bytes.remove_prefix(static_cast<std::size_t>(count));
+// Returns the next bytes; empty: the file has ended.
+result<std::string> read_some(int descriptor, const std::string& path) {
+  std::string bytes(read_at_once, '\0');
+  for (;;) {
+    const auto count = ::read(descriptor, bytes.data(), bytes.size());
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0) return unreadable(path);
+    bytes.resize(static_cast<std::size_t>(count));
+    return bytes;
   }
-  return std::nullopt;
 }
 
-std::optional<error> new_file::keep() {
-  if (path_.empty()) return std::nullopt;
-  if (::fsync(descriptor_) != 0) return unusable("written", path_);
-  if (::rename((path_ + std::string(backup::unfinished_ending)).c_str(), path_.c_str()) != 0) return unusable("written", path_);
-  is_kept_ = true;
-  const open_file folder(::open(folder_of(path_).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (folder.descriptor < 0 || ::fsync(folder.descriptor) != 0) return unusable("synced", folder_of(path_));
-  return std::nullopt;
+result<std::string> read_rest(int descriptor, const std::string& path) {
+  for (std::string all;;) {
+    const auto more = read_some(descriptor, path);
+    if (!more) return more.error();
+    if (more->empty()) return all;
+    all += *more;
+  }
 }
 
-result<std::unique_ptr<folder_lock>> folder_lock::take(const std::string& folder) {
-  const auto path = folder + "/.lock";
-  const int opened = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, for_owner_alone);
-  if (opened < 0) return unusable("written", path);
-  std::unique_ptr<folder_lock> lock(new folder_lock(opened));
-  if (::flock(opened, LOCK_EX | LOCK_NB) == 0) return lock;
-  return error{errc::unavailable,
-               "another backup is being written into " + escape_text(folder) + "; wait until it has finished"};
-}
-
-folder_lock::~folder_lock() { ::close(descriptor_); }
-
-bool is_folder(const std::string& path) {
-  std::error_code ignored;
-  return std::filesystem::is_directory(path, ignored);
-}
-
-result<opened_backup> open_backup(const std::string& path) {
-  const auto file = std::make_shared<open_file>(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (file->descriptor < 0) return unreadable(path);
-  auto reader = std::make_unique<backup::file_reader>([file, path]() -> result<std::string> {
-    std::string bytes(read_at_once, '\0');
-    for (;;) {
-      const auto count = ::read(file->descriptor, bytes.data(), bytes.size());
-      if (count < 0 && errno == EINTR) continue;
-      if (count < 0) return unreadable(path);
-      bytes.resize(static_cast<std::size_t>(count));
+result<backup::file_reader::source> source_of(const backup::archived_file& file) {
+  using source = backup::file_reader::source;
+  if (file.content)
+    return source([content = file.content, at = std::size_t{0}]() mutable -> result<std::string> {
+      auto bytes = content->substr(at, read_at_once);
+      at += bytes.size();
       return bytes;
-    }
-  });
+    });
+  const auto opened = std::make_shared<open_file>(::open(file.name.c_str(), O_RDONLY | O_CLOEXEC));
+  if (opened->descriptor < 0) return unreadable(file.name);
+  return source([opened, path = file.name] { return read_some(opened->descriptor, path); });
+}
+
+struct opened_backup {
+  std::unique_ptr<backup::file_reader> reader;
+  backup::file_head head;
+};
+
+// Opens a file, and reads its head.
+result<opened_backup> open_backup(const backup::archived_file& file) {
+  auto source = source_of(file);
+  if (!source) return source.error();
+  auto reader = std::make_unique<backup::file_reader>(std::move(*source));
   auto head = reader->read_head();
-  if (!head) return in_file(path, head.error());
+  if (!head) return in_file(file.name, head.error());
   return opened_backup{std::move(reader), std::move(*head)};
 }
 
-result<found_backups> look_for_backups(const std::vector<std::string>& places) {
+result<verified_files> verify_file(const backup::archived_file& file) {
+  auto opened = open_backup(file);
+  if (!opened) return opened.error();
+  for (verified_files found;;) {
+    const auto line = opened->reader->next();
+    if (!line) return in_file(file.name, line.error());
+    if (!*line) return found;
+    const auto* key = std::get_if<backup::key_record>(&**line);
+    const auto* record = std::get_if<kv::etcd_record>(&**line);
+    const auto bytes = key != nullptr ? key->value.size() : record != nullptr ? record->value.size() : 0;
+    found.value_bytes_max = std::max(found.value_bytes_max, bytes);
+    ++found.lines;
+  }
+}
+
+// Reads only the end of a file. The answer may be false for a complete file whose last frame is very large.
+bool seems_complete(const backup::archived_file& file) {
+  constexpr std::uint64_t tail_bytes = 3 << 20;
+  const open_file opened(::open(file.name.c_str(), O_RDONLY | O_CLOEXEC));
+  if (opened.descriptor < 0) return false;
+  std::string tail(std::min(file.bytes, tail_bytes), '\0');
+  const auto count = ::pread(opened.descriptor, tail.data(), tail.size(), static_cast<off_t>(file.bytes - tail.size()));
+  return count == static_cast<ssize_t>(tail.size()) && backup::has_last_line(tail);
+}
+
+bool is_stream(const std::string& place) {
+  struct stat found{};
+  return place == "-" || (::stat(place.c_str(), &found) == 0 && !S_ISREG(found.st_mode) && !S_ISDIR(found.st_mode));
+}
+
+// Returns the files in a pipe, without their heads.
+result<std::vector<backup::archived_file>> read_stream(const std::string& place) {
+  const auto name = place == "-" ? "standard input" : place;
+  const open_file opened(place == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                      : ::open(place.c_str(), O_RDONLY | O_NOCTTY | O_CLOEXEC));
+  if (opened.descriptor < 0) return unreadable(name);
+  if (::isatty(opened.descriptor) == 1)
+    return error{errc::invalid_argument, escape_text(name) + " is a terminal; pipe a backup into this command, or name a file"};
+  auto all = read_rest(opened.descriptor, name);
+  if (!all) return all.error();
+  const auto parts = backup::split_files(*all);
+  std::vector<backup::archived_file> files;
+  if (parts.size() == 1) {
+    files.push_back({name, {}, all->size(), nullptr});
+    files.back().content = std::make_shared<const std::string>(std::move(*all));
+    return files;
+  }
+  for (const auto part : parts)
+    files.push_back({"file " + std::to_string(files.size() + 1) + " of " + name,
+                     {},
+                     part.size(),
+                     std::make_shared<const std::string>(part)});
+  return files;
+}
+
+result<found_backups> look_for(const std::vector<std::string>& places, bool checks_ends) {
   std::vector<backup::archived_file> files;
   std::vector<error> failures;
-  const auto take = [&](const std::string& path, bool is_in_folder) {
-    const auto opened = open_backup(path);
-    std::error_code ignored;
-    if (opened) return files.push_back({path, opened->head, std::filesystem::file_size(path, ignored)});
-    failures.push_back(opened.error());
+  const auto take = [&](backup::archived_file file, bool is_in_folder) {
+    const auto opened = open_backup(file);
+    auto failure = opened ? std::nullopt : std::optional(opened.error());
+    // A damaged file in a pipe may hide the files after it, so it counts even if it is not needed itself.
+    if (opened && (file.content || (checks_ends && !seems_complete(file))))
+      if (const auto verified = verify_file(file); !verified) failure = verified.error();
+    if (!failure) {
+      file.head = opened->head;
+      return files.push_back(std::move(file));
+    }
     // A reader's advice is to name another file, but this one was found in a folder.
-    if (is_in_folder && opened.error().code != errc::data_corrupted) failures.back().message += ", or move the file away";
+    if (is_in_folder && failure->code != errc::data_corrupted) failure->message += ", or move the file away";
+    failures.push_back(std::move(*failure));
+  };
+  const auto on_disk = [](const std::string& path) {
+    std::error_code ignored;
+    return backup::archived_file{path, {}, std::filesystem::file_size(path, ignored), nullptr};
   };
   for (const auto& place : places) {
-    if (!is_folder(place)) {
-      take(place, false);
-      continue;
+    if (is_stream(place)) {
+      auto piped = read_stream(place);
+      if (!piped) return piped.error();
+      for (auto& file : *piped) take(std::move(file), false);
+    } else if (is_folder(place)) {
+      std::error_code failure;
+      for (const auto& entry : std::filesystem::directory_iterator(place, failure))
+        if (entry.path().extension() == backup::file_ending) take(on_disk(entry.path().string()), true);
+      if (failure) return error{errc::invalid_argument, escape_text(place) + " can't be read: " + failure.message()};
+    } else {
+      take(on_disk(place), false);
     }
-    std::error_code failure;
-    for (const auto& entry : std::filesystem::directory_iterator(place, failure))
-      if (entry.path().extension() == backup::file_ending) take(entry.path().string(), true);
-    if (failure) return error{errc::invalid_argument, escape_text(place) + " can't be read: " + failure.message()};
   }
   return found_backups{backup::archive(std::move(files)), std::move(failures)};
 }
+
+}  // namespace
+
+bool is_folder(const std::string& path) {
+  std::error_code ignored;
+  return path != "-" && std::filesystem::is_directory(path, ignored);
+}
+
+result<found_backups> look_for_backups(const std::vector<std::string>& places) { return look_for(places, false); }
+
+result<found_backups> look_for_complete_backups(const std::vector<std::string>& places) { return look_for(places, true); }
 
 result<backup::archive> find_backups(const std::vector<std::string>& places) {
   auto found = look_for_backups(places);
@@ -155,10 +203,11 @@ result<backup::archive> find_backups(const std::vector<std::string>& places) {
 }
 
 backup::saved_state::opener opener_of(const backup::archive& found, std::vector<std::size_t> chain) {
-  std::vector<std::string> paths;
-  for (const auto file : chain) paths.push_back(found.files()[file].name);
-  return [paths = std::move(paths)](std::size_t number) -> result<std::unique_ptr<backup::file_reader>> {
-    auto opened = open_backup(paths[number]);
+  std::vector<backup::archived_file> files;
+  files.reserve(chain.size());
+  for (const auto file : chain) files.push_back(found.files()[file]);
+  return [files = std::move(files)](std::size_t number) -> result<std::unique_ptr<backup::file_reader>> {
+    auto opened = open_backup(files[number]);
     if (!opened) return opened.error();
     return std::move(opened->reader);
   };
@@ -167,19 +216,10 @@ backup::saved_state::opener opener_of(const backup::archive& found, std::vector<
 result<verified_files> verify_files(const backup::archive& found, const std::vector<std::size_t>& files) {
   verified_files all;
   for (const auto file : files) {
-    const auto& path = found.files()[file].name;
-    auto opened = open_backup(path);
-    if (!opened) return opened.error();
-    for (;;) {
-      const auto line = opened->reader->next();
-      if (!line) return in_file(path, line.error());
-      if (!*line) break;
-      const auto* key = std::get_if<backup::key_record>(&**line);
-      const auto* record = std::get_if<kv::etcd_record>(&**line);
-      const auto bytes = key != nullptr ? key->value.size() : record != nullptr ? record->value.size() : 0;
-      all.value_bytes_max = std::max(all.value_bytes_max, bytes);
-    }
-    all.lines += opened->reader->lines();
+    const auto one = verify_file(found.files()[file]);
+    if (!one) return one.error();
+    all.lines += one->lines;
+    all.value_bytes_max = std::max(all.value_bytes_max, one->value_bytes_max);
   }
   return all;
 }
@@ -197,7 +237,8 @@ std::optional<error> delete_outdated(const std::string& folder, std::uint64_t no
     why.message += "; until then older backups are kept";
     return why;
   }
-  for (const auto file : outdated) ::unlink(found.files()[file].name.c_str());
+  // The newest file goes first, so that an interruption leaves no gap.
+  for (auto file = outdated.rbegin(); file != outdated.rend(); ++file) ::unlink(found.files()[*file].name.c_str());
   return std::nullopt;
 }
 

@@ -1,4 +1,4 @@
-// The files of backups on disk.
+// Finds and reads the files of backups, on disk or in a pipe.
 #pragma once
 
 #include <cstdint>
@@ -15,56 +15,17 @@
 
 namespace kahuna::cli {
 
-// A file that appears under its name only once it is complete and on disk; "-" is standard output.
-class new_file {
- public:
-  // Readable only by its owner. Error: invalid_argument.
-  static result<std::unique_ptr<new_file>> create(const std::string& path);
-  ~new_file();
-  new_file(const new_file&) = delete;
-  new_file& operator=(const new_file&) = delete;
-
-  std::optional<error> write(std::string_view bytes);
-  // Gives the file its name. Without this call the destructor deletes it.
-  std::optional<error> keep();
-
- private:
-  new_file(int descriptor, std::string path) : descriptor_(descriptor), path_(std::move(path)) {}
-
-  int descriptor_;
-  std::string path_;  // empty: standard output
-  bool is_kept_ = false;
-};
-
-// Keeps other processes from writing backups into the folder.
-class folder_lock {
- public:
-  static result<std::unique_ptr<folder_lock>> take(const std::string& folder);
-  ~folder_lock();
-  folder_lock(const folder_lock&) = delete;
-  folder_lock& operator=(const folder_lock&) = delete;
-
- private:
-  explicit folder_lock(int descriptor) : descriptor_(descriptor) {}
-
-  int descriptor_;
-};
-
 bool is_folder(const std::string& path);
 
-// Opens a file, and reads its head.
-struct opened_backup {
-  std::unique_ptr<backup::file_reader> reader;
-  backup::file_head head;
-};
-result<opened_backup> open_backup(const std::string& path);
-
-// The backups in files and folders; their names are whole paths.
+// The backups in files, folders and pipes; their names are whole paths. The place "-" is standard input. A pipe may have
+// several files one after another, and is held in memory.
 struct found_backups {
   backup::archive archive;
   std::vector<error> unreadable;  // of files whose beginnings can't be read: one line each, with the name and what to do
 };
 result<found_backups> look_for_backups(const std::vector<std::string>& places);
+// Also counts a file as unreadable if its end is missing or damaged.
+result<found_backups> look_for_complete_backups(const std::vector<std::string>& places);
 // Fails if a file can't be read: without it, an older state might pass for the last one.
 result<backup::archive> find_backups(const std::vector<std::string>& places);
 

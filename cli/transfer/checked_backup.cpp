@@ -36,6 +36,9 @@ result<checked_backup> checked_backup::open(const std::vector<std::string>& plac
     return error{errc::invalid_argument, "files of --rescue contain only the last moment; leave out \"as of\""};
   if (opened.rescued_.size() != files.size() || files.empty()) {
     auto chain = opened.found_.files_for(as_of);
+    if (!chain && opened.is_rescue())
+      return error{chain.error().code,
+                   chain.error().message + "; with files of --rescue, move the unusable backups away instead"};
     if (!chain) return chain.error();
     opened.chain_ = std::move(*chain);
   }
@@ -43,7 +46,7 @@ result<checked_backup> checked_backup::open(const std::vector<std::string>& plac
     const auto& saved = files[opened.chain_.back()].head;
     if (!saved.prefix.empty())
       return error{errc::invalid_argument, "a backup of a prefix cannot complete a rescue; name a backup of all keys"};
-    if (!saved.cluster.empty() && saved.cluster != files[opened.rescued_.front()].head.cluster)
+    if (!backup::is_same_cluster(saved, files[opened.rescued_.front()].head))
       return error{errc::invalid_argument,
                    "the backup and the files of --rescue are from different clusters; leave the backup out"};
   }
@@ -57,7 +60,14 @@ result<checked_backup> checked_backup::open(const std::vector<std::string>& plac
 
 const backup::file_head& checked_backup::last() const {
   // Files are sorted by their moments.
-  return found_.files()[is_rescue() ? rescued_.back() : chain_.back()].head;
+  const auto saved = chain_.empty() ? 0 : chain_[found_.position_of(chain_, as_of_)];
+  return found_.files()[is_rescue() ? std::max(rescued_.back(), saved) : saved].head;
+}
+
+bool checked_backup::has_outdated_users() const {
+  const auto end = chain_.begin() + static_cast<std::ptrdiff_t>(found_.position_of(chain_, as_of_));
+  return lacks_users() &&
+         std::any_of(chain_.begin(), end, [&](std::size_t file) { return found_.files()[file].head.users_version != 0; });
 }
 
 std::int64_t checked_backup::etcd_revision() const {
@@ -70,7 +80,8 @@ std::int64_t checked_backup::etcd_revision() const {
 result<backup::rescued_state> checked_backup::open_rescued() const {
   std::vector<backup::file_head> heads;
   for (const auto file : rescued_) heads.push_back(found_.files()[file].head);
-  return backup::rescued_state::open(opener_of(found_, rescued_), heads);
+  return backup::rescued_state::open(opener_of(found_, rescued_), heads,
+                                     chain_.empty() ? timestamp{} : found_.files()[chain_.back()].head.as_of);
 }
 
 kept_state checked_backup::saved_state(const std::string& prefix) const {
@@ -78,6 +89,7 @@ kept_state checked_backup::saved_state(const std::string& prefix) const {
     return std::make_shared<backup::saved_state>(opener_of(found_, chain_), chain_.size(), as_of_, prefix, which);
   };
   const auto own = open(backup::saved_keys::own);
+  own->take_users_upto(found_.position_of(chain_, as_of_));
   return {[own] { return own->next(); }, [etcd = open(backup::saved_keys::etcd)] { return etcd->next(); },
           [own] { return own->users(); }};
 }
@@ -94,6 +106,11 @@ result<kept_state> checked_backup::state(const std::string& prefix) const {
     all.keys = backup::joined(std::move(all.keys), std::move(saved.keys),
                               [rescued](std::string_view key) { return rescued->is_lost(key); });
     all.etcd = std::move(saved.etcd);
+    all.users = [rescued, of_backup = std::move(saved.users)] {
+      const auto users = of_backup();
+      const auto& other = rescued->users();
+      return users && (!other || users->version > other->version) ? users : other;
+    };
   }
   if (const auto source = rescued->etcd_source()) {
     const auto etcd = std::make_shared<backup::saved_state>(opener_of(found_, {rescued_[*source]}), 1, timestamp{}, prefix,
@@ -103,14 +120,18 @@ result<kept_state> checked_backup::state(const std::string& prefix) const {
   return all;
 }
 
-result<std::vector<std::string>> checked_backup::describe_rescue() const {
+result<checked_backup::description> checked_backup::describe_rescue() const {
   const auto state = open_rescued();
   if (!state) return state.error();
-  std::vector<std::string> lines, missing;
+  std::vector<std::string> lines;
+  std::vector<std::string> missing;
+  std::size_t superseded = 0;
   std::map<std::size_t, std::size_t> taken;  // partitions, by file
   for (std::size_t partition = 0; partition < state->sources().size(); ++partition) {
     if (const auto& source = state->sources()[partition])
       ++taken[*source];
+    else if (state->is_superseded(partition))
+      ++superseded;
     else
       missing.push_back(std::to_string(partition));
   }
@@ -119,6 +140,10 @@ result<std::vector<std::string>> checked_backup::describe_rescue() const {
                     write_date(unix_ms(file.head.as_of)));
   };
   for (const auto& [file, partitions] : taken) tell_source(partitions, found_.files()[rescued_[file]], ", last written ");
+  if (superseded != 0) {
+    tell_source(superseded, found_.files()[chain_.back()], ", as of ");
+    lines.back() += ", because no node has later writes in them";
+  }
   if (!missing.empty() && !chain_.empty()) {
     tell_source(missing.size(), found_.files()[chain_.back()], ", as of ");
     lines.back() += ", because no node has them: " + joined_by_commas(missing) + "; later changes of their keys are lost";
@@ -126,13 +151,18 @@ result<std::vector<std::string>> checked_backup::describe_rescue() const {
     lines.push_back("no file has the partitions " + joined_by_commas(missing) +
                     ": their keys are lost, unless you also name a backup");
   }
+  const bool is_incomplete = !missing.empty() && (chain_.empty() || !taken.empty());
+  if (is_incomplete || (superseded != 0 && !taken.empty()))
+    lines.emplace_back(
+        "the partitions are not from one moment, so a transaction on several of them may be restored only in part; check keys "
+        "that depend on each other");
   std::vector<std::string> undecided;
   for (const auto& key : state->undecided()) undecided.push_back(escape_text(key));
   if (!undecided.empty())
     lines.push_back("transactions on these keys may have committed, which no file shows; their former values are restored: " +
                     joined_by_commas(undecided));
   lines.emplace_back("lost nodes must never serve again: delete their data directories before you start them");
-  return lines;
+  return description{std::move(lines), is_incomplete};
 }
 
 }  // namespace kahuna::cli

@@ -23,11 +23,12 @@ struct kept_state {
 
 class checked_backup {
  public:
-  // `as_of` 0: the latest moment. With files of a rescue, backups are needed only for partitions that these files lack. Errors:
-  // invalid_argument (the moment is not covered, the files do not belong together), data_corrupted.
+  // `as_of` 0: the latest moment. With files of a rescue, backups supply the partitions that these files lack or have in an
+  // older state. Errors: invalid_argument (the moment is not covered, the files do not belong together), data_corrupted.
   static result<checked_backup> open(const std::vector<std::string>& places, timestamp as_of);
 
   bool is_rescue() const { return !rescued_.empty(); }
+  // The head of the file whose settings apply: the newest one, or the first that ends at or after the chosen moment.
   const backup::file_head& last() const;
   timestamp moment() const { return as_of_ != timestamp{} ? as_of_ : last().as_of; }
   std::int64_t etcd_revision() const;  // from the newest file; 0: etcd's clients never had a key
@@ -35,8 +36,16 @@ class checked_backup {
   // The keys that begin with a prefix, and perhaps others.
   result<kept_state> state(const std::string& prefix) const;
 
-  // Returns a line for each partition, with its file, and lines for missing data.
-  result<std::vector<std::string>> describe_rescue() const;
+  struct description {
+    std::vector<std::string> lines;  // where the data comes from, and what is missing
+    bool is_incomplete = false;      // the keys are not those of one moment
+  };
+  result<description> describe_rescue() const;
+
+  // Whether the users at the moment were not saved, because no administrator made that backup.
+  bool lacks_users() const { return !is_rescue() && last().lacks_users; }
+  // Whether the files have users from before that backup, which may since have lost rights.
+  bool has_outdated_users() const;
 
   std::size_t value_bytes_max = 0;  // of all values in the files
 

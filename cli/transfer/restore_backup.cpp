@@ -16,6 +16,7 @@
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/checked_backup.hpp"
+#include "cli/transfer/cluster_description.hpp"
 #include "cli/transfer/restore_writer.hpp"
 #include "client/access.hpp"
 #include "core/routing/partition_map.hpp"
@@ -74,13 +75,22 @@ transfer_report restore_part(client::client& connection, const restore_command& 
   const auto modes = set_mode(connection, {});
   // If the user may not read all keys, the nodes themselves refuse values that are too large.
   const auto bytes_max = modes ? value_bytes_max(*modes) : UINT64_MAX;
-  bool has_changed = false;
-  for (;;) {
+  std::shared_ptr<const change_plan> shown;
+  change_result written;
+  // Keys that earlier plans have written are reported however the command ends.
+  const auto after_writes = [&](transfer_report report) {
+    if (shown->written_before != 0) report.summary += "; " + earlier_writes_of(*shown);
+    return report;
+  };
+  for (int count = 0;; ++count) {
     auto plan = plan_changes(connection, range, saved_keys(from, range));
-    if (!plan) return ended_by(plan.error());
-    const auto shown = std::make_shared<const change_plan>(std::move(*plan));
+    change_plan next = plan ? std::move(*plan) : change_plan{.range = range};
+    if (shown) follow(next, *shown, written);
+    shown = std::make_shared<const change_plan>(std::move(next));
+    if (!plan) return after_writes(ended_by(plan.error()));
     const auto summary = number_of(shown->differences.size(), "key") + " of " + with_commas(shown->compared) + " differ";
-    if (shown->differences.empty()) return {"all keys are as in the backup", true};
+    if (shown->differences.empty()) return after_writes({"all keys are as in the backup", true});
+    if (count == plans_max) return ended_by(too_busy(*shown));
     for (const auto& what : shown->differences)
       if (range.space != kv::durability::etcd && what.wanted && what.wanted->value.size() > bytes_max)
         return ended_by(too_large(*what.wanted, bytes_max));
@@ -88,14 +98,16 @@ transfer_report restore_part(client::client& connection, const restore_command& 
       std::cout << lines_of(*shown) << std::flush;
       if (!order.confirm) return {summary + "; nothing was changed; write yes at the end of the command to restore them", true};
       say(summary);
-      if (!order.confirm(*question_about({shown, false, has_changed}))) return {"nothing was changed", true};
+      if (!order.confirm(*question_about({shown, false, count != 0})))
+        return after_writes({shown->written_before == 0 ? "nothing was changed" : "stopped", true});
     }
-    const auto written = write_changes(connection, *shown);
-    if (!written) return ended_by(written.error());
-    if (!written->is_stopped)
-      return {number_of(written->written, "key") + " restored; to undo this: " + undo_command_for(range, shown->compared_at),
+    const auto done = write_changes(connection, *shown);
+    if (!done) return ended_by(done.error());
+    written = *done;
+    if (!written.is_stopped)
+      return {number_of(shown->written_before + written.written, "key") +
+                  " restored; to undo this: " + undo_command_for(range, shown->before_writes()),
               true};
-    has_changed = true;
   }
 }
 
@@ -127,12 +139,15 @@ class full_restore {
     }
     auto done = write_all();
     if (done.is_complete && !order_.is_without_users) done = write_users(std::move(done));
+    if (done.is_complete) done = write_settings(std::move(done));
     if (!done.is_complete)
       return {done.summary +
                   "\nthe cluster stays closed: repeat the command to continue, or open it as it is: cluster set mode open",
               false};
     wait_for_late_requests();
-    const auto opened = set_mode(connection_, {.mode = kv::partition_mode::open, .forgets_history = true});
+    // Recording the backup lets the cluster continue the same folder, and lets monitoring report if no further backup follows.
+    const auto opened =
+        set_mode(connection_, {.mode = kv::partition_mode::open, .forgets_history = true, .saved_until = from_.moment()});
     if (!opened)
       return {"everything is restored, but the cluster could not be opened: " + opened.error().message +
                   "; to open it: cluster set mode open",
@@ -237,6 +252,7 @@ class full_restore {
   }
 
   transfer_report write_users(transfer_report done) {
+    if (!users_ && from_.lacks_users()) done.summary += "; no users or roles, because no administrator made the backup";
     if (!users_) return done;
     const auto written = connection_.change_access(access::restore_access{*users_});
     if (!written)
@@ -244,6 +260,13 @@ class full_restore {
     std::string names;
     for (const auto& user : users_->users) names += (names.empty() ? "" : ", ") + user.name;
     done.summary += "; users: " + (names.empty() ? "none" : names);
+    return done;
+  }
+
+  transfer_report write_settings(transfer_report done) {
+    const auto names = restore_settings(connection_, from_.last());
+    if (!names) return {done.summary + "\nsettings: " + names.error().message, false};
+    if (!names->empty()) done.summary += "; settings: " + *names;
     return done;
   }
 
@@ -270,10 +293,20 @@ transfer_report run_restore(client::client& connection, const restore_command& o
   const auto from = checked_backup::open(order.places, order.as_of);
   if (!from) return ended_by(from.error());
   if (from->is_rescue()) {
-    const auto lines = from->describe_rescue();
-    if (!lines) return ended_by(lines.error());
-    for (const auto& line : *lines) say(line);
+    const auto described = from->describe_rescue();
+    if (!described) return ended_by(described.error());
+    for (const auto& line : described->lines) say(line);
+    if (described->is_incomplete && !order.range && !order.accepts_loss)
+      return {
+          "the files lack the last state of some partitions, so nothing was restored; name the files of more nodes, or accept "
+          "the loss by adding: anyway",
+          false};
   }
+  if (from->has_outdated_users() && !order.range && !order.is_without_users && !order.accepts_loss)
+    return {
+        "only older backups have the users and roles, which may since have lost rights, so nothing was restored; add \"without "
+        "users\", or restore the older users by adding: anyway",
+        false};
   return order.range ? restore_part(connection, order, *from) : full_restore(connection, order, *from).run();
 }
 

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "config/version.hpp"
+#include "core/routing/membership/formation.hpp"
 #include "node/recovery/stopped_node.hpp"
 #include "persistence/backup/backup_file.hpp"
 
@@ -40,9 +41,12 @@ backup::file_head head_of(const stopped_node& node) {
   head.cluster = cluster;
   head.program = config::version;
   head.partitions = node.map().partitions;
+  head.formed_at_ms = routing::formed_at_ms(node.map().version);
+  head.history = node.map().history;
+  head.leaders = node.map().leaders.choice;
   for (const auto& partition : node.partitions()) {
     head.as_of = std::max(head.as_of, partition.stamp);
-    head.logs.push_back({partition.id.value, partition.end.term.value, partition.end.index.value});
+    head.logs.push_back({partition.id.value, partition.end.term.value, partition.end.index.value, partition.stamp});
   }
   return head;
 }
@@ -70,6 +74,17 @@ std::optional<error> write_transactions(const stopped_node& node, backup::file_w
       }
   }
   return std::nullopt;
+}
+
+std::optional<start_failure> tell_damage(const stopped_node& node) {
+  if (node.damaged().empty()) return std::nullopt;
+  std::string numbers;
+  for (const auto& [partition, why] : node.damaged()) {
+    std::fprintf(stderr, "kahuna-node: %s\n", why.message.c_str());
+    numbers += (numbers.empty() ? "" : ", ") + std::to_string(partition.value);
+  }
+  return start_failure{4, "the output has all partitions but these damaged ones: " + numbers +
+                              "; restore it together with the files of other nodes or with a backup"};
 }
 
 }  // namespace
@@ -101,7 +116,7 @@ std::optional<start_failure> rescue(const std::string& data_dir, int output) {
   if (const auto failure = file.finish()) return failed(*failure);
   std::fprintf(stderr, "kahuna-node: %llu keys of %zu partitions\n", static_cast<unsigned long long>(keys),
                node.partitions().size());
-  return std::nullopt;
+  return tell_damage(node);
 }
 
 }  // namespace kahuna::node

@@ -107,15 +107,34 @@ std::optional<start_failure> stopped_node::open_partitions() {
   applied_logs logs(*directory_->log());
   for (std::size_t i = 0; i < partitions_.size(); ++i) logs.add(partitions_[i].id, *stores_[i]);
   if (const auto failure = logs.apply()) return damage(*failure);
-  for (std::size_t i = 0; i < partitions_.size(); ++i) {
-    auto& opened = partitions_[i];
-    opened.end = logs.end_of(opened.id);
-    opened.stamp = stores_[i]->applied_stamp();
-    auto transactions = stores_[i]->load_transactions();
-    if (!transactions) return damage(transactions.error());
-    opened.transactions = std::move(*transactions);
+  for (auto& opened : partitions_) opened.end = logs.end_of(opened.id);
+  for (std::size_t i = 0; i < partitions_.size();) {
+    auto failure = load(i);
+    if (!failure) {
+      ++i;
+      continue;
+    }
+    damaged_.emplace_back(partitions_[i].id, std::move(*failure));
+    partitions_.erase(partitions_.begin() + static_cast<std::ptrdiff_t>(i));
+    stores_.erase(stores_.begin() + static_cast<std::ptrdiff_t>(i));
   }
   return std::nullopt;
+}
+
+std::optional<error> stopped_node::load(std::size_t number) {
+  auto& store = *stores_[number];
+  auto& opened = partitions_[number];
+  opened.stamp = store.applied_stamp();
+  auto transactions = store.load_transactions();
+  if (!transactions) return transactions.error();
+  opened.transactions = std::move(*transactions);
+  if (opened.id == routing::partition_of_bucket(map(), routing::etcd_prefix))
+    if (const auto of_etcd = read_etcd(); !of_etcd) return of_etcd.error();
+  for (key_pages keys(store);;) {
+    const auto has_more = keys.advance();
+    if (!has_more) return has_more.error();
+    if (!*has_more) return std::nullopt;
+  }
 }
 
 result<stopped_node::etcd_keys> stopped_node::read_etcd() const {

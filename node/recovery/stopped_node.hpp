@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -38,7 +39,10 @@ class stopped_node {
 
   const routing::partition_map& map() const { return identity_.newest; }
   const access::access_record& access() const { return access_; }
+  // The partitions that can be read from beginning to end.
   const std::vector<partition>& partitions() const { return partitions_; }
+  // The others, which all further functions leave out.
+  const std::vector<std::pair<partition_id, error>>& damaged() const { return damaged_; }
 
   // Calls `visit` for the newest version of each key, in key order over all partitions, until it returns false. Skips deleted
   // keys and the system's own. Error: data_corrupted.
@@ -58,6 +62,8 @@ class stopped_node {
 
   std::optional<start_failure> open_partitions();
   result<bool> is_held(partition_id id) const;
+  // Loads the partition's transactions, and reads all of its keys once. Returns the first damage.
+  std::optional<error> load(std::size_t number);
 
   std::unique_ptr<persistence::directory_copy> copy_;  // outlives all that reads it
   persistence::identity identity_;
@@ -65,6 +71,7 @@ class stopped_node {
   std::unique_ptr<persistence::data_directory> directory_;
   std::vector<partition> partitions_;
   std::vector<std::unique_ptr<persistence::data_store>> stores_;  // in the same order
+  std::vector<std::pair<partition_id, error>> damaged_;
 };
 
 }  // namespace kahuna::node

@@ -4,6 +4,7 @@
 #include <zstd_errors.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <system_error>
 #include <utility>
@@ -24,6 +25,9 @@ constexpr std::uint64_t file_version = 1;
 constexpr std::size_t frame_text_bytes = 1 << 20;
 constexpr int packing_level = 1;  // the higher ones cost more time than the disk saves
 
+constexpr std::string_view frame_mark = "\x28\xB5\x2F\xFD";
+constexpr std::array<std::string_view, 3> leader_words{"auto", "spread", "gather"};  // by routing::leader_choice
+
 error foreign(const std::string& what) { return {errc::invalid_argument, what}; }
 
 std::string text_or_empty(const json::element_list& fields, std::string_view name) {
@@ -40,6 +44,10 @@ bool take_number(const json::element_list& fields, std::string_view name, Number
   const auto* end = digits.data() + digits.size();
   const auto [stop, code] = std::from_chars(digits.data(), end, number);
   return code == std::errc{} && stop == end;
+}
+
+bool take_limit(const json::element_list& fields, std::string_view name, std::optional<std::uint64_t>& limit) {
+  return fields.find(name) == nullptr || take_number(fields, name, limit.emplace());
 }
 
 bool is_true(const json::element_list& fields, std::string_view name) {
@@ -64,7 +72,7 @@ std::optional<std::vector<log_end>> read_logs(const json::element_list& fields) 
     const auto row = object_in(item.raw);
     log_end log;
     if (!row || !take_number(*row, "partition", log.partition) || !take_number(*row, "term", log.term) ||
-        !take_number(*row, "index", log.index))
+        !take_number(*row, "index", log.index) || !take_number(*row, "modified", log.stamp.value))
       return std::nullopt;
     logs.push_back(log);
   }
@@ -85,6 +93,14 @@ json::value fields_of(const file_head& head) {
   if (head.kind == file_kind::changes) line["from"] = std::to_string(head.from.value);
   if (head.is_read_only) line["read_only"] = true;
   if (head.etcd_revision != 0) line["etcd_revision"] = head.etcd_revision;
+  if (head.formed_at_ms != 0) line["formed"] = head.formed_at_ms;
+  if (head.restored_from != timestamp{}) line["restored_from"] = std::to_string(head.restored_from.value);
+  if (head.users_version != 0) line["users_version"] = head.users_version;
+  if (head.lacks_users) line["lacks_users"] = true;
+  if (head.history.age_ms_max) line["history_max_age_ms"] = *head.history.age_ms_max;
+  if (head.history.revisions_max) line["history_max_revisions"] = *head.history.revisions_max;
+  if (head.leaders != routing::leader_choice::automatic)
+    line["leaders"] = leader_words.at(static_cast<std::size_t>(head.leaders));
   if (head.logs.empty()) return line;
   auto logs = json::value::array();
   for (const auto& log : head.logs) {
@@ -92,6 +108,7 @@ json::value fields_of(const file_head& head) {
     row["partition"] = log.partition;
     row["term"] = log.term;
     row["index"] = log.index;
+    if (log.stamp != timestamp{}) row["modified"] = std::to_string(log.stamp.value);
     logs.push_back(std::move(row));
   }
   line["logs"] = std::move(logs);
@@ -105,7 +122,7 @@ result<file_head> head_of(std::string_view text) {
   std::uint64_t version = 0;
   const auto* needs = fields->find("needs");
   if (!take_number(*fields, "version", version) || version != file_version || needs == nullptr || needs->raw != "[]")
-    return foreign("the backup was written by a later release (" + fields->bytes_of("program").value_or("") +
+    return foreign("the backup was written by a later release (" + printable(fields->bytes_of("program").value_or("")) +
                    "), which this one can't read; use that one");
   file_head head;
   const auto kind = fields->bytes_of("kind");
@@ -114,7 +131,11 @@ result<file_head> head_of(std::string_view text) {
   auto logs = read_logs(*fields);
   if (known == kinds.end() || !logs || !take_number(*fields, "partitions", head.partitions) ||
       !take_number(*fields, "as_of", head.as_of.value) || !take_number(*fields, "from", head.from.value) ||
-      !take_number(*fields, "etcd_revision", head.etcd_revision))
+      !take_number(*fields, "etcd_revision", head.etcd_revision) || !take_number(*fields, "formed", head.formed_at_ms) ||
+      !take_number(*fields, "restored_from", head.restored_from.value) ||
+      !take_number(*fields, "users_version", head.users_version) ||
+      !take_limit(*fields, "history_max_age_ms", head.history.age_ms_max) ||
+      !take_limit(*fields, "history_max_revisions", head.history.revisions_max))
     return foreign("the first line of the backup can't be understood; use another copy");
   head.kind = *known;
   head.logs = std::move(*logs);
@@ -122,6 +143,9 @@ result<file_head> head_of(std::string_view text) {
   head.program = fields->bytes_of("program").value_or("");
   head.prefix = fields->bytes_of("prefix").value_or("");
   head.is_read_only = is_true(*fields, "read_only");
+  head.lacks_users = is_true(*fields, "lacks_users");
+  const auto* leaders = std::find(leader_words.begin(), leader_words.end(), text_or_empty(*fields, "leaders"));
+  if (leaders != leader_words.end()) head.leaders = static_cast<routing::leader_choice>(leaders - leader_words.begin());
   return head;
 }
 
@@ -234,7 +258,68 @@ std::optional<file_line> line_of(const json::element_list& fields) {
   return record;
 }
 
+// Whether the text of a frame begins with the head of a file.
+bool begins_file(ZSTD_DCtx* context, std::string_view frame) {
+  constexpr std::string_view begin = R"({"kahuna":)";
+  std::array<char, begin.size()> text{};
+  ZSTD_DCtx_reset(context, ZSTD_reset_session_only);
+  ZSTD_inBuffer in{frame.data(), frame.size(), 0};
+  ZSTD_outBuffer out{text.data(), text.size(), 0};
+  return ZSTD_isError(ZSTD_decompressStream(context, &out, &in)) == 0 && std::string_view(text.data(), out.pos) == begin;
+}
+
 }  // namespace
+
+bool is_same_cluster(const file_head& one, const file_head& other) {
+  if (!one.cluster.empty() && !other.cluster.empty() && one.cluster != other.cluster) return false;
+  if (KAHUNA_PLANTED("backup.formation_ignored")) return true;
+  if (one.formed_at_ms == 0) return unix_ms(one.as_of) >= other.formed_at_ms;
+  if (other.formed_at_ms == 0) return unix_ms(other.as_of) >= one.formed_at_ms;
+  // The time is part of the partition map's version, so it advances by a millisecond with every 2048 changes of the map.
+  constexpr std::uint64_t drift_ms_max = 64;
+  return std::max(one.formed_at_ms, other.formed_at_ms) - std::min(one.formed_at_ms, other.formed_at_ms) <= drift_ms_max;
+}
+
+bool has_last_line(std::string_view tail) {
+  // The mark of a frame may also occur within one.
+  for (auto at = tail.rfind(frame_mark); at != std::string_view::npos;
+       at = at == 0 ? std::string_view::npos : tail.rfind(frame_mark, at - 1)) {
+    const auto frame = tail.substr(at);
+    const auto size = ZSTD_getFrameContentSize(frame.data(), frame.size());
+    if (size > file_reader::frame_text_bytes_max || ZSTD_findFrameCompressedSize(frame.data(), frame.size()) != frame.size())
+      continue;
+    std::string text(size, '\0');
+    if (ZSTD_decompress(text.data(), text.size(), frame.data(), frame.size()) != size || !text.ends_with('\n')) continue;
+    text.pop_back();
+    const auto fields = object_in(std::string_view(text).substr(text.rfind('\n') + 1));
+    return fields && is_true(*fields, "end");
+  }
+  return false;
+}
+
+std::vector<std::string_view> split_files(std::string_view joined) {
+  const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context(ZSTD_createDCtx(), ZSTD_freeDCtx);
+  std::vector<std::string_view> files;
+  std::size_t begin = 0;
+  for (std::size_t at = 0; at < joined.size();) {
+    const auto rest = joined.substr(at);
+    const auto size = ZSTD_findFrameCompressedSize(rest.data(), rest.size());
+    if (ZSTD_isError(size) != 0) break;
+    if (at != 0 && begins_file(context.get(), rest.substr(0, size))) {
+      files.push_back(joined.substr(begin, at - begin));
+      begin = at;
+    }
+    at += size;
+  }
+  files.push_back(joined.substr(begin));
+  return files;
+}
+
+std::string printable(std::string_view text) {
+  std::string shown(text);
+  std::replace_if(shown.begin(), shown.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  return shown;
+}
 
 std::string_view to_string(file_kind kind) {
   return kind == file_kind::full ? "full" : kind == file_kind::changes ? "changes" : "rescue";

@@ -11,6 +11,9 @@
 //   {"key":"services/auth/i2","deleted":true,"revision":4,"modified":"…"}               deleted or expired
 //   {"key":"services/auth/i1","extended":true,"revision":3,"expires":1763860900000,"modified":"…"}
 //
+// It has the users and roles if they have changed since the previous file. The head may also have the time at which the cluster
+// was formed, the version of its users, and its settings (file_head).
+//
 // The changes of one key are in the order of their commits. The file of a stopped node's data directory (kind `rescue`) also
 // has the end of each partition's log, in its head; keys that a transaction was about to write, with the transaction's name;
 // and a line for each commit that was decided:
@@ -42,6 +45,8 @@
 #include "core/api/etcd_state.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
+#include "core/routing/history_setting.hpp"
+#include "core/routing/leader_setting.hpp"
 
 namespace kahuna::backup {
 
@@ -56,6 +61,7 @@ struct log_end {
   std::uint32_t partition = 0;
   std::uint64_t term = 0;
   std::uint64_t index = 0;
+  timestamp stamp{};  // of the last write; 0 in files of earlier releases
 
   friend bool operator==(const log_end&, const log_end&) = default;
 };
@@ -72,8 +78,20 @@ struct file_head {
   std::vector<log_end> logs{};     // of `rescue`
   std::int64_t etcd_revision = 0;  // of the keys of etcd's clients; 0: there were never any
 
+  // Files of earlier releases have none of the following fields.
+  std::uint64_t formed_at_ms = 0;   // Unix time at which the cluster was formed; 0: unknown
+  timestamp restored_from{};        // the moment of the backup that was restored into the cluster; 0: none is known
+  std::uint64_t users_version = 0;  // of the users and roles, which are in this file or an earlier one; 0: none were read
+  bool lacks_users = false;         // the cluster has logins, but the user who made the backup was no administrator
+  routing::history_setting history{};
+  routing::leader_choice leaders = routing::leader_choice::automatic;
+
   friend bool operator==(const file_head&, const file_head&) = default;
 };
+
+// Whether nothing shows that two files are from different clusters. A cluster that is formed again with the same members has
+// the id of its predecessor, so only the time of formation tells them apart.
+bool is_same_cluster(const file_head& one, const file_head& other);
 
 enum class key_event : std::uint8_t { set, deleted, extended };
 
@@ -172,6 +190,16 @@ class file_reader {
   std::uint64_t lines_ = 0;
   bool has_ended_ = false;
 };
+
+// Whether these bytes from the end of a file have its last line. It is much cheaper than reading the file. The answer is also
+// false if the bytes begin after the start of the last frame.
+bool has_last_line(std::string_view tail);
+
+// Splits files that were written one after another, as into a pipe. Bytes that are no frame stay with the file before them.
+std::vector<std::string_view> split_files(std::string_view joined);
+
+// Replaces each byte that is not printable ASCII by a question mark, so that a terminal does not obey text from a file.
+std::string printable(std::string_view text);
 
 // "full", "changes", "rescue".
 std::string_view to_string(file_kind kind);

@@ -10,7 +10,7 @@
 
 namespace kahuna::backup {
 
-result<rescued_state> rescued_state::open(const opener& open, const std::vector<file_head>& heads) {
+result<rescued_state> rescued_state::open(const opener& open, const std::vector<file_head>& heads, timestamp saved_until) {
   rescued_state state;
   std::vector<std::pair<std::uint64_t, std::uint64_t>> ends;  // of the chosen logs: term, index
   for (std::size_t number = 0; number < heads.size(); ++number) {
@@ -18,19 +18,23 @@ result<rescued_state> rescued_state::open(const opener& open, const std::vector<
     if (head.kind != file_kind::rescue)
       return error{errc::invalid_argument,
                    "a backup and files of stopped nodes can't be restored together; restore one or the other"};
-    if (head.cluster != heads.front().cluster || head.partitions != heads.front().partitions || head.partitions == 0)
+    if (!is_same_cluster(head, heads.front()) || head.partitions != heads.front().partitions || head.partitions == 0)
       return error{errc::invalid_argument, "the files are of different clusters; give those of one"};
+    state.elected_.resize(head.partitions);
     state.sources_.resize(head.partitions);
     ends.resize(head.partitions);
     for (const auto& log : head.logs) {
       if (log.partition >= head.partitions)
         return error{errc::data_corrupted, "the first line names a partition that does not exist"};
-      auto& source = state.sources_[log.partition];
+      auto& source = state.elected_[log.partition];
       auto& end = ends[log.partition];
       const std::pair ends_here(log.term, log.index);
       if (source && (KAHUNA_PLANTED("rescue.shorter_log") ? ends_here >= end : ends_here <= end)) continue;
       source = number;
       end = ends_here;
+      const auto written = log.stamp != timestamp{} ? log.stamp : head.as_of;
+      const bool is_older = written < saved_until && !KAHUNA_PLANTED("rescue.overrides_backup");
+      state.sources_[log.partition] = is_older ? std::nullopt : source;
     }
   }
   for (std::size_t number = 0; number < heads.size(); ++number) {
@@ -64,7 +68,7 @@ std::optional<error> rescued_state::take_promises() {
       if (!line) return line.error();
       if (!*line) break;
       if (const auto* decision = std::get_if<decision_record>(&**line)) {
-        if (decision->partition < sources_.size() && sources_[decision->partition] == file)
+        if (decision->partition < elected_.size() && elected_[decision->partition] == file)
           committed[decision->transaction] = decision->committed;
         continue;
       }

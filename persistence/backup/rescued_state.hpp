@@ -2,6 +2,7 @@
 //
 // Each partition is taken from the file whose log ends with the highest term, then index: that replica would have been elected.
 // Writes of an unfinished transaction count if the file chosen for the partition that decides it says that it committed.
+// A partition is left to the backup if that is newer, as it is when the remaining node had been down for a while.
 #pragma once
 
 #include <cstddef>
@@ -24,19 +25,21 @@ class rescued_state {
   // Opens one of the files from its beginning, with its head read.
   using opener = std::function<result<std::unique_ptr<file_reader>>(std::size_t number)>;
 
-  // `heads`: of the files, by their numbers. Errors: invalid_argument (files of other kinds or several clusters), those of the
-  // files.
-  static result<rescued_state> open(const opener& open, const std::vector<file_head>& heads);
+  // `heads`: of the files, by their numbers. `saved_until`: the moment of the backup; 0: there is none. Errors:
+  // invalid_argument (files of other kinds or several clusters), those of the files.
+  static result<rescued_state> open(const opener& open, const std::vector<file_head>& heads, timestamp saved_until = {});
 
-  // For each partition the number of its file; nullopt: no file has it, and its keys are lost.
+  // For each partition the number of its file; nullopt: no file has it, or the backup is newer.
   const std::vector<std::optional<std::size_t>>& sources() const { return sources_; }
+  // Whether a file has the partition, but the backup is newer.
+  bool is_superseded(std::size_t partition) const { return elected_[partition] && !sources_[partition]; }
 
   // Returns the next key in key order; nullptr after the last one. It is valid until the next call.
   result<const kv::listed_key*> next();
 
   // The number of the file that has the keys of etcd's clients; nullopt: no file has them.
   std::optional<std::size_t> etcd_source() const;
-  // Whether no file has the partition of this key.
+  // Whether the partition of this key is taken from none of the files.
   bool is_lost(std::string_view key) const;
 
   // Keys that a transaction was about to write, if no file says whether it committed. They keep their old values.
@@ -57,6 +60,7 @@ class rescued_state {
   std::optional<error> take_promises();
   std::optional<error> advance(std::size_t file);
 
+  std::vector<std::optional<std::size_t>> elected_;  // for each partition the file with the newest log
   std::vector<std::optional<std::size_t>> sources_;
   std::vector<open_file> files_;
   std::map<std::string, key_record> decided_;  // what committed transactions were about to write

@@ -18,13 +18,13 @@ saved_state::saved_state(opener open, std::size_t files, timestamp as_of, std::s
                          std::size_t bytes_max)
     : open_(std::move(open)), files_(files), as_of_(as_of), prefix_(std::move(prefix)), which_(which), bytes_max_(bytes_max) {}
 
-result<std::optional<key_record>> saved_state::next_key(file_reader& file) {
+result<std::optional<key_record>> saved_state::next_key(file_reader& file, std::size_t number) {
   for (;;) {
     auto line = file.next();
     if (!line) return line.error();
     if (!*line) return std::optional<key_record>();
     if (auto* users = std::get_if<access::access_record>(&**line)) {
-      users_ = std::move(*users);
+      if (number <= last_with_users_ && (!users_ || users->version > users_->version)) users_ = std::move(*users);
     } else if (auto* key = std::get_if<key_record>(&**line)) {
       if (which_ == saved_keys::own) return std::optional(std::move(*key));
       // Keys of etcd's clients come before all others.
@@ -63,7 +63,7 @@ std::optional<error> saved_state::read_changes() {
     auto file = open_(number);
     if (!file) return file.error();
     for (;;) {
-      auto change = next_key(**file);
+      auto change = next_key(**file, number);
       if (!change) return change.error();
       if (!*change) break;
       if (!(*change)->key.starts_with(prefix_) || !is_in_range((*change)->key)) continue;
@@ -84,7 +84,7 @@ std::optional<error> saved_state::read_changes() {
 std::optional<error> saved_state::advance() {
   base_.reset();
   while (!base_) {
-    auto key = next_key(*full_);
+    auto key = next_key(*full_, 0);
     if (!key) return key.error();
     if (!*key) return std::nullopt;
     if ((*key)->key > after_) base_ = std::move(**key);

@@ -37,7 +37,9 @@ class saved_state {
   // Returns the next live key in key order; nullptr after the last one. It is valid until the next call.
   result<const kv::listed_key*> next();
 
-  // The users and roles in the full backup; known once the last key was returned.
+  // Ignores the users and roles in the files after this one (archive::position_of). It must be called before next().
+  void take_users_upto(std::size_t number) { last_with_users_ = number; }
+  // The newest users and roles; known once the last key was returned.
   const std::optional<access::access_record>& users() const { return users_; }
 
  private:
@@ -50,7 +52,7 @@ class saved_state {
   };
 
   // Returns the next key of those that are wanted, and notes the users on the way; nullopt: there is none.
-  result<std::optional<key_record>> next_key(file_reader& file);
+  result<std::optional<key_record>> next_key(file_reader& file, std::size_t number);
   std::optional<error> read_changes();
   void take(key_record change);
   std::optional<error> advance();  // to the next key of the full backup
@@ -64,6 +66,7 @@ class saved_state {
   std::string prefix_;
   saved_keys which_;
   std::size_t bytes_max_;
+  std::size_t last_with_users_ = SIZE_MAX;
 
   std::string after_;                // keys up to here were returned
   std::optional<std::string> upto_;  // the range that is being read ends here; nullopt: with the last key

@@ -89,7 +89,9 @@ std::string written(const kv::history_command& history, const std::string& op_na
          (history.before ? " before " + std::to_string(*history.before) : "");
 }
 std::string written(const kv::undo_command& undo, const std::string& op_name) {
-  return op_name + ' ' + as_literal(undo.name) + as_of(undo.as_of) +
+  std::string excepted;
+  for (const auto& key : undo.excepted) excepted += " except " + as_literal(key);
+  return op_name + ' ' + as_literal(undo.name) + as_of(undo.as_of) + excepted +
          (undo.shown != timestamp{} ? " shown " + std::to_string(undo.shown.value) : "") + (undo.is_confirmed ? " yes" : "");
 }
 std::string written(const kv::attach_request& request, const std::string& op_name) {

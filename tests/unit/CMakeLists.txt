@@ -48,7 +48,8 @@ unit_test(web FOLDERS web web/api web/etcd web/original DEPENDS web_original)
 unit_test(planted_access SOURCES core/access/planted_needs_test.cpp core/access/needs_table.cpp ${support}/planted_bugs.cpp
   DEPENDS planted_core_access)
 unit_test(planted_backup
-  SOURCES persistence/backup/planted_backup_test.cpp persistence/backup/backup_trials.cpp ${support}/planted_bugs.cpp
+  SOURCES persistence/backup/planted_backup_test.cpp persistence/backup/archive_trial.cpp persistence/backup/backup_trials.cpp
+  ${support}/planted_bugs.cpp
   DEPENDS planted_backup)
 unit_test(planted_leaders
   SOURCES core/routing/planted_leaders_test.cpp core/routing/drain_rounds.cpp core/replica/steady_load.cpp ${support}/planted_bugs.cpp

@@ -80,6 +80,13 @@ bool take_shown(argument_reader& in, command_draft& draft) {
   return true;
 }
 
+bool take_excepted(argument_reader& in, command_draft& draft) {
+  auto& keys = command_in<kv::undo_command>(draft).excepted;
+  for (bool has_more = true; has_more; has_more = in.skip("except"))
+    if (!in.take_text("a key", keys.emplace_back())) return false;
+  return true;
+}
+
 bool take_locking(argument_reader& in, command_draft& draft) {
   const bool is_optimistic = in.skip("optimistic");
   if (!is_optimistic && !in.skip("pessimistic")) return in.fail_expecting("optimistic or pessimistic");

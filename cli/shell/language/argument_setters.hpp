@@ -111,6 +111,7 @@ bool take_prefix_to_delete(argument_reader& in, command_draft& draft);
 // Takes what `undo` restores, and the moment.
 argument_taker take_undone(std::string_view what);
 bool take_shown(argument_reader& in, command_draft& draft);
+bool take_excepted(argument_reader& in, command_draft& draft);
 
 bool take_locking(argument_reader& in, command_draft& draft);
 

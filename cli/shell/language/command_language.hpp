@@ -127,6 +127,7 @@ struct undo_command {
   durability space = durability::persistent;
   timestamp shown{};           // write only what differed at this moment, as an answer has told; 0: what differs now
   std::uint32_t keys_max = 0;  // refused if more differ; 0: any number
+  std::vector<std::string> excepted{};  // keys that stay as they are
 
   friend bool operator==(const undo_command&, const undo_command&) = default;
 };

@@ -59,6 +59,11 @@ std::string mode_of(const client::cluster_overview& overview) {
   return {};
 }
 
+bool is_restoring(const client::cluster_overview& overview) {
+  return std::any_of(overview.partitions.begin(), overview.partitions.end(),
+                     [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
+}
+
 // How many partitions are in each state, without those that have their own logs.
 std::vector<std::pair<routing::log_state, std::size_t>> logs_of(const client::cluster_overview& overview) {
   using routing::log_state;
@@ -223,6 +228,9 @@ verdict judge(const client::cluster_overview& overview) {
     return {tone::bad, "impaired",
             "impaired: " + counted(leaderless, "partition") + (leaderless == 1 ? " has" : " have") + " no leader" +
                 (down.empty() ? "" : "; " + down_text)};
+  if (is_restoring(overview))
+    return {tone::bad, "impaired",
+            "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
   if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; every partition has a leader"};
   if (const auto troubles = troubles_of(overview); !troubles.empty())
     return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};
@@ -286,7 +294,10 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
   if (const auto logs = describe_logs(overview); !logs.empty()) rows.push_back({{"logs", tone::faint}, {logs}});
   if (const auto history = history_of(overview); !history.empty()) rows.push_back({{"history", tone::faint}, {history}});
   if (const auto mode = mode_of(overview); !mode.empty())
-    rows.push_back({{"mode", tone::faint}, {mode + "; \"cluster set mode open\" ends it", tone::warning}});
+    rows.push_back({{"mode", tone::faint},
+                    {mode + (is_restoring(overview) ? "; if the restore was interrupted, run it again; \"cluster set mode open\" would serve incomplete data"
+                                                    : "; \"cluster set mode open\" ends it"),
+                     tone::warning}});
   if (const auto saved = overview.backups.saved_until; saved != timestamp{})
     rows.push_back({{"last backup", tone::faint}, {date_of(unix_ms(saved))}});
   for (const auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, {trouble, tone::warning}});

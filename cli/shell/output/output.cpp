@@ -231,14 +231,15 @@ struct console_writer {
 
   std::string operator()(const undo_answer& u) const {
     const auto& plan = *u.plan;
-    const auto count = plan.differences.size();
+    const auto count = plan.differences.size() + (u.is_written ? plan.written_before : 0);
+    const std::string owners = plan.range.space == kv::durability::etcd ? "with leases" : "of sessions";
+    const auto left_out = plan.of_sessions == 0 ? "" : "; keys " + owners + " stay as they are: " + std::to_string(plan.of_sessions);
     if (u.is_written)
-      return std::to_string(count) + (count == 1 ? " key" : " keys") + " written " + elapsed() + "; to undo this: " +
-             undo_command_for(plan.range, plan.compared_at) + "\n";
+      return std::to_string(count) + (count == 1 ? " key" : " keys") + " written " + elapsed() + left_out + "; to undo this: " +
+             undo_command_for(plan.range, plan.before_writes()) + "\n";
     auto text = lines_of(plan) + std::to_string(count) + " of " + std::to_string(plan.compared) +
                 (plan.compared == 1 ? " key differs " : " keys differ ") + elapsed();
-    if (plan.of_sessions != 0) text += "; keys of sessions stay as they are: " + std::to_string(plan.of_sessions);
-    return text + "\n";
+    return text + left_out + (plan.written_before != 0 ? "; " + earlier_writes_of(plan) : "") + "\n";
   }
 
   // The last line is a part of the answer, not only its end, but for lists. Of a secret a script wants nothing else.

@@ -10,11 +10,13 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <regex>
+#include <thread>
 
 #include "caf/test/unit_test.hpp"
 #include "core/base/prng.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/cluster/secured_cluster.hpp"
+#include "tests/support/cluster/small_disk.hpp"
 #include "tests/support/loads/recorded_load.hpp"
 #include "tests/support/terminal.hpp"
 
@@ -65,6 +67,24 @@ kahuna::timestamp moment_in(const std::string& text) {
   std::smatch found;
   CAF_REQUIRE(std::regex_search(text, found, std::regex("as of ([0-9]+)")));
   return kahuna::timestamp{std::stoull(found[1].str())};
+}
+
+run_result save_stopped(const cluster& nodes, int node, const std::string& file) {
+  return run({"/bin/sh", "-c", node_program() + " --data-dir " + nodes.data_directory(node).string() + " --rescue > " + file});
+}
+
+// Returns the blocks of shell commands in a section of the manual's page on backups.
+std::vector<std::string> commands_of_section(const std::string& title) {
+  const auto page = read_file(KAHUNA_SOURCE_DIR "/docs/operate/backup.md");
+  const auto begin = page.find("## " + title);
+  const auto end = page.find("\n## ", begin);
+  const std::string mark = "```sh\n";
+  std::vector<std::string> blocks;
+  for (auto at = page.find(mark, begin); at < end; at = page.find(mark, at)) {
+    at += mark.size();
+    blocks.push_back(page.substr(at, page.find("```", at) - at));
+  }
+  return blocks;
 }
 
 const cluster_options one_node{.nodes = 1, .node_arguments = {"--partitions", "4"}};
@@ -336,11 +356,13 @@ CAF_TEST(a backup has the partitions that no surviving node has) {
     old.cli({"backup", archive});
     all = old.keys();
     old.nodes.kill_all();
-    const auto saved = run(
-        {"/bin/sh", "-c", node_program() + " --data-dir " + old.nodes.data_directory(2).string() + " --rescue > " + rescued});
+    const auto saved = save_stopped(old.nodes, 2, rescued);
     if (saved.status != 0) CAF_ERROR(saved.error);
   }
   served here(one_node);
+  CAF_CHECK(has(here.cli({"backup", "verify", rescued}), " of 4 partitions from a stopped node"));
+  CAF_CHECK(has(here.cli({"restore", rescued}, "", 1), "accept the loss by adding: anyway"));
+  CAF_CHECK_EQUAL(here.keys(), "");
   const auto alone = here.cli({"restore", rescued, "by", "prefix", "", "yes"});
   CAF_CHECK(has(alone, "their keys are lost, unless you also name a backup"));
   CAF_CHECK_NOT_EQUAL(here.keys(), all);
@@ -349,6 +371,181 @@ CAF_TEST(a backup has the partitions that no surviving node has) {
   CAF_CHECK_EQUAL(here.keys(), all);
   here.cli({"restore", rescued, archive, "etcd", "key", "e", "yes"});
   CAF_CHECK(has(here.cli({}, "etcd scan by prefix ''\n"), " e 1\n"));
+}
+
+CAF_TEST(a rescue takes damaged and outdated partitions from the backup) {
+  const temporary_directory folder;
+  const auto archive = folder.path().string();
+  const auto early = archive + "/early.rescue";
+  const auto damaged = archive + "/damaged.rescue";
+  std::string all;
+  {
+    served old(one_node);
+    prng draw(5);
+    std::string commands;
+    for (int i = 0; i < 2'000; ++i) {
+      commands += "set k" + std::to_string(i) + " ";
+      for (int part = 0; part < 10; ++part) commands += std::to_string(draw.below(UINT64_MAX));
+      commands += "\n";
+    }
+    old.cli({}, commands);
+    old.nodes.stop(1);
+    CAF_CHECK_EQUAL(save_stopped(old.nodes, 1, early).status, 0);
+    old.nodes.start_all_and_wait();
+    old.cli({"set", "k0", "saved"});
+    old.cli({"backup", archive});
+    all = old.keys();
+    std::string later;
+    for (int i = 0; i < 40; ++i) later += "set later" + std::to_string(i) + " v\n";
+    old.cli({}, later);
+    old.cli({"--timeout", "30s", "cluster", "compact"});
+    old.nodes.stop(1);
+    std::filesystem::path table;
+    for (const auto& file : std::filesystem::directory_iterator(old.nodes.data_directory(1) / "data"))
+      if (file.path().extension() == ".sst" && (table.empty() || file.file_size() > std::filesystem::file_size(table)))
+        table = file.path();
+    auto bytes = read_file(table);
+    bytes[bytes.size() / 3] = static_cast<char>(~bytes[bytes.size() / 3]);
+    std::ofstream(table, std::ios::binary) << bytes;
+    const auto saved = save_stopped(old.nodes, 1, damaged);
+    CAF_CHECK_EQUAL(saved.status, 4);
+    CAF_CHECK(has(saved.error, "the output has all partitions but these damaged ones: "));
+  }
+  served here(one_node);
+  CAF_CHECK(has(here.cli({"restore", early, archive, "by", "prefix", "", "yes"}), "because no node has later writes"));
+  CAF_CHECK(here.keys() == all);
+  const auto mixed = here.cli({"restore", damaged, archive, "by", "prefix", "", "yes"});
+  CAF_CHECK(has(mixed, "a transaction on several of them may be restored only in part"));
+  CAF_CHECK(here.keys("k") == all);
+  CAF_CHECK(!here.keys("later").empty());
+}
+
+CAF_TEST(a cluster that is formed again gets its folder back only with its keys) {
+  const temporary_directory folder;
+  const auto archive = folder.path().string();
+  served here(one_node);
+  here.cli({}, "set a 1\ncluster set history-max-age 36h\ncluster set leaders spread\ncluster set mode read-only\n");
+  const auto saved = moment_in(here.cli({"backup", archive}));
+  here.nodes.kill(1);
+  std::filesystem::remove_all(here.nodes.data_directory(1));
+  here.nodes.start_all_and_wait();
+  CAF_CHECK(has(here.cli({"backup", archive}, "", 1), "is from an earlier cluster"));
+  CAF_CHECK(has(here.cli({"restore", archive}), "; settings: history-max-age, leaders"));
+  const auto status = here.status();
+  CAF_CHECK_EQUAL(status.value("history_max_age_ms", 0), 36 * 3'600'000);
+  CAF_CHECK_EQUAL(status.value("leaders", ""), "spread");
+  CAF_CHECK_EQUAL(status.value("last_backup", std::uint64_t{0}), unix_ms(saved));
+  for (const std::string key : {"b", "c", "d"}) {
+    here.cli({"set", key, "1"});
+    here.cli({"backup", archive});
+  }
+  CAF_CHECK(has(here.cli({"backup", "verify", archive}), "2 full backups, 2 files of changes"));
+  CAF_CHECK(has(here.cli({"backup", "show", archive}), "4 keys"));
+}
+
+CAF_TEST(rights that were revoked after the full backup stay revoked) {
+  const temporary_directory folder;
+  const auto archive = folder.path().string();
+  std::string with_users;
+  {
+    secured_cluster old({.nodes = 1});
+    const auto cli = [&](std::vector<std::string> words) {
+      const auto ran = old.nodes.run_cli(1, std::move(words));
+      if (ran.status != 0) CAF_ERROR(ran.error);
+      return ran.error;
+    };
+    CAF_CHECK(eventually(milliseconds(20'000),
+                         [&] { return old.nodes.run_cli(1, {"cluster", "set", "mode", "read-only"}).status == 0; }));
+    cli({"user", "add", "ann"});
+    cli({"backup", archive});
+    cli({"-e", "user remove ann", "-e", "user add cat", "-e", "grant read to cat"});
+    CAF_CHECK(has(cli({"backup", archive}), "0 changes, users and roles, as of "));
+    const auto unchanged = cli({"backup", archive});
+    CAF_CHECK(has(unchanged, "0 changes, as of "));
+    with_users = std::to_string(moment_in(unchanged).value);
+    old.ours.user("cat");
+    const auto by_reader = run({cli_program(), "--connect", old.nodes.endpoint(1), "--certs",
+                                (old.ours.folder() / "cat").string(), "backup", archive});
+    CAF_CHECK(has(by_reader.error, "without users and roles"));
+  }
+  secured_cluster here({.nodes = 1});
+  const auto refused = here.nodes.run_cli(1, {"restore", archive});
+  CAF_CHECK(refused.status == 1 && has(refused.error, "only older backups have the users"));
+  CAF_CHECK(has(here.nodes.run_cli(1, {"restore", archive, "as", "of", with_users}).error, "users: cat\n"));
+}
+
+CAF_TEST(a shorter keep frees a full disk) {
+  const temporary_directory folder;
+  const auto archive = (folder.path() / "disk").string();
+  const auto disk = small_disk::mount(archive, 4 << 20);
+  if (!disk) return;
+  served here(one_node);
+  here.cli({"set", "a", "1"});
+  for (int round = 0; round < 4; ++round) here.cli({"backup", archive, "full", "1ms", "keep", "14d"});
+  disk->fill();
+  CAF_CHECK(has(here.cli({"backup", archive, "keep", "14d"}, "", 1), "give a shorter time after keep"));
+  here.cli({"backup", archive, "keep", "1ms"});
+}
+
+CAF_TEST(an undo that gives up says what it has written) {
+  served here(one_node);
+  auto writer = connect_or_fail(here.nodes.endpoints());
+  for (int i = 0; i < 120; ++i) must(writer.set({.key = "app/" + std::to_string(100 + i), .value = std::string(20'000, 'v')}));
+  const auto good = here.now();
+  here.cli({"delete", "by", "prefix", "app/", "yes"});
+  must(writer.set({.key = "app/visits", .value = "0"}));
+  std::jthread visits([&](const std::stop_token& stop) {
+    for (int i = 1; !stop.stop_requested(); ++i)
+      static_cast<void>(writer.set({.key = "app/visits", .value = std::to_string(i)}));
+  });
+  // The writer may pause for long enough on a busy machine, and then the undo succeeds.
+  const auto ran = here.nodes.run_cli(1, {"--timeout", "20s", "undo", "by", "prefix", "app/", "as", "of", good, "yes"});
+  const auto said = ran.output + ran.error;
+  CAF_CHECK(has(said, ran.status == 0 ? "121 keys written" : "such as app/visits"));
+  CAF_REQUIRE(has(said, "to undo this: undo by prefix app/ as of "));
+  const auto before = std::to_string(moment_in(said).value);
+  here.cli({"undo", "by", "prefix", "app/", "as", "of", before, "except", "app/visits", "yes"});
+  CAF_CHECK_EQUAL(here.cli({"count", "app/1"}), "0 keys\n");
+  CAF_CHECK(
+      has(here.cli({"undo", "by", "prefix", "app/", "as", "of", good, "except", "app/visits", "except", "app/100", "yes"}),
+          "119 keys written"));
+  visits.request_stop();
+  visits.join();
+
+  here.cli({"undo", "by", "prefix", "app/", "as", "of", good, "yes"});
+  CAF_CHECK(has(here.cli({}, "set app/held v session\nset app/100 changed\nundo by prefix app/ as of " + good + " yes\n"),
+                "1 key written; keys of sessions stay as they are: 1; to undo this"));
+}
+
+CAF_TEST(the commands of the manual keep encrypted copies and restore them) {
+  if (run({"/bin/sh", "-c", "command -v age && command -v rclone"}).status != 0) {
+    CAF_MESSAGE("skipped, because age or rclone is not installed");
+    return;
+  }
+  const temporary_directory folder;
+  const auto top = folder.path().string();
+  const auto blocks = commands_of_section("Keeping encrypted copies");
+  CAF_REQUIRE_EQUAL(blocks.size(), 5u);
+  const auto shell = [&](const served& at, const std::string& commands) {
+    const auto setting = "set -e; cd " + top + "; export PATH=" KAHUNA_BIN_DIR ":$PATH KAHUNA_CONNECT=" + at.nodes.endpoint(1) +
+                         " RCLONE_CONFIG=rclone.conf RCLONE_CONFIG_OFFSITE_TYPE=alias RCLONE_CONFIG_OFFSITE_REMOTE=" + top +
+                         "/remote\n";
+    const auto ran = run({"/bin/bash", "-c", setting + std::regex_replace(commands, std::regex("/backup/"), "backup/")});
+    if (ran.status != 0) CAF_ERROR(commands << ran.error);
+    return ran.error;
+  };
+  served old(one_node);
+  old.cli({"set", "a", "1"});
+  shell(old, "mkdir backup\n" + blocks[0] + blocks[1]);
+  CAF_CHECK(has(shell(old, blocks[3]), "1 file with 1 line whole"));
+  for (const std::string commands : {"set b 2\n", "delete a\nset c 3\n", "set d 4\ncluster set mode read-only\n"}) {
+    old.cli({}, commands);
+    shell(old, "kahuna-cli backup backup\n" + blocks[2]);
+  }
+  served here(one_node);
+  CAF_CHECK(has(shell(here, blocks[4]), "3 keys restored"));
+  CAF_CHECK_EQUAL(here.keys(), old.keys());
+  CAF_CHECK(has(shell(here, "! cat backup/*.zst | head -c -1 | kahuna-cli restore - by prefix '' yes"), "is damaged at byte"));
 }
 
 // KAHUNA_FULL=1: as the timer does it, once a minute.

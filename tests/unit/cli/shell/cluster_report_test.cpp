@@ -298,3 +298,12 @@ CAF_TEST(who is let in is told where it is worth a word) {
   overview.members[0].openness = openness::also_plain;
   CAF_CHECK_EQUAL(std::string(admission_of(overview)->word), "also plain");
 }
+
+CAF_TEST(a cluster is not healthy while a restore has closed it) {
+  auto overview = two_nodes(false, false);
+  overview.partitions[0].mode = kv::partition_mode::read_only;
+  CAF_CHECK_EQUAL(judge(overview).word, "healthy");
+  overview.partitions[0].mode = kv::partition_mode::restoring;
+  CAF_CHECK_EQUAL(judge(overview).word, "impaired");
+  CAF_CHECK(status_lines(overview, false).find("if the restore was interrupted, run it again") != std::string::npos);
+}

@@ -1,7 +1,10 @@
 #define CAF_SUITE backup_files
 #include "cli/transfer/backup_files.hpp"
 
+#include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -9,6 +12,7 @@
 
 #include "caf/test/unit_test.hpp"
 #include "cli/transfer/backup_commands.hpp"
+#include "cli/transfer/new_file.hpp"
 
 using namespace kahuna;
 using namespace kahuna::cli;
@@ -108,7 +112,8 @@ CAF_TEST(each damaged file is named and the whole ones are found) {
                                     "put a whole copy in its place, or move the file away\n"));
   CAF_CHECK(
       has(listed.summary, foreign + ": this is no backup; name a file that \"backup\" has written, or move the file away\n"));
-  CAF_CHECK(has(listed.summary, "2 full backups, 1 file of changes"));
+  CAF_CHECK(has(listed.summary, deep + ": the backup is damaged at byte "));
+  CAF_CHECK(has(listed.summary, "1 full backup, 1 file of changes"));
   const auto verified = look(verify, folder.path());
   CAF_CHECK(!verified.is_complete);
   for (const auto& path : {first, deep, foreign}) CAF_CHECK(has(verified.summary, path + ": "));
@@ -171,4 +176,55 @@ CAF_TEST(old backups stay until the full one after them is known to be whole) {
   fs::resize_file(second, 10);
   CAF_CHECK_EQUAL(clean_up(61), "");
   CAF_CHECK(fs::exists(second) && fs::exists(third));
+}
+
+CAF_TEST(missing files and missing ends are named) {
+  archive_folder folder;
+  const auto full = folder.add_full(0, 3000);
+  const auto first = folder.add_changes(0, 1);
+  const auto second = folder.add_changes(1, 2);
+  fs::remove(first);
+  for (const auto what : {list, verify}) {
+    const auto report = look(what, folder.path());
+    CAF_CHECK(!report.is_complete && has(report.summary, "a file is missing before " + second));
+  }
+  CAF_CHECK(look(verify, second).is_complete);
+  fs::remove(second);
+  cut_short(full);
+  CAF_CHECK(!look(list, folder.path()).is_complete);
+  CAF_CHECK(look_for_complete_backups({folder.path()})->archive.files().empty());
+  fs::remove(full);
+  CAF_CHECK(!look(verify, folder.path()).is_complete);
+}
+
+CAF_TEST(a second writer of a file is refused and harms nothing) {
+  const archive_folder folder;
+  const auto path = folder.path() + "/all.zst";
+  std::ofstream(path + ".part") << "left by a backup that was killed";
+  std::ofstream(folder.path() + "/download.part") << "of another program";
+  const auto first = new_file::create(path);
+  CAF_REQUIRE(first.has_value() && !(*first)->write("first"));
+  CAF_CHECK(!new_file::create(path).has_value());
+  delete_unfinished(folder.path());
+  CAF_CHECK(!(*first)->keep());
+  CAF_CHECK_EQUAL(fs::file_size(path), 5u);
+  CAF_CHECK_EQUAL(folder.count(), 2u);
+}
+
+CAF_TEST(links and pipes are written through) {
+  const archive_folder folder;
+  const auto write = [](const std::string& path) {
+    const auto file = new_file::create(path);
+    return file && !(*file)->write("bytes") && !(*file)->keep();
+  };
+  const auto link = folder.path() + "/link";
+  fs::create_symlink("target", link);
+  CAF_CHECK(write(link) && fs::is_symlink(link) && fs::file_size(folder.path() + "/target") == 5);
+  const auto pipe = folder.path() + "/pipe";
+  CAF_REQUIRE_EQUAL(::mkfifo(pipe.c_str(), 0600), 0);
+  const int reader = ::open(pipe.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  CAF_CHECK(write(pipe) && fs::is_fifo(pipe));
+  std::string received(10, '\0');
+  CAF_CHECK_EQUAL(::read(reader, received.data(), received.size()), 5);
+  ::close(reader);
 }

@@ -1,7 +1,10 @@
 #define CAF_SUITE archive
 #include "persistence/backup/archive.hpp"
 
+#include <cstdlib>
+
 #include "caf/test/unit_test.hpp"
+#include "tests/unit/persistence/backup/backup_trials.hpp"
 
 using namespace kahuna;
 using namespace kahuna::backup;
@@ -102,4 +105,58 @@ CAF_TEST(names sort by their moments) {
   head.as_of = timestamp_at(1'777'636'860'250);
   head.kind = file_kind::changes;
   CAF_CHECK_EQUAL(name_of(head), "20260501T120100.250Z.changes.zst");
+}
+
+CAF_TEST(files after a gap are named and need a moment) {
+  const archive all({full(1), changes(1, 2), changes(3, 4), changes(4, 5)});
+  const auto refused = all.files_for({});
+  CAF_REQUIRE(!refused.has_value());
+  CAF_CHECK(refused.error().message.starts_with("a file is missing before changes 3-4, "));
+  CAF_CHECK(refused.error().message.ends_with("as of " + std::to_string(at_hour(2).value)));
+  CAF_CHECK_EQUAL(all.gaps().size(), 1u);
+  // The next backup closes the gap.
+  const archive closed({full(1), changes(1, 2), changes(3, 4), changes(4, 5), changes(2, 6)});
+  CAF_CHECK(closed.gaps().empty());
+  CAF_CHECK_EQUAL(files_for(closed, {}), "full 1, changes 1-2, changes 2-6");
+}
+
+CAF_TEST(changes that lead past a later full backup are used and kept) {
+  const archive all({full(1), changes(1, 2), full(2), changes(2, 3), full(4), changes(3, 5), changes(5, 6)});
+  CAF_CHECK_EQUAL(files_for(all, {}), "full 2, changes 2-3, changes 3-5, changes 5-6");
+  CAF_CHECK_EQUAL(names(all, all.outdated(6 * hour_ms, hour_ms)), "full 1, changes 1-2");
+}
+
+CAF_TEST(a cluster that was formed again continues a folder only after a restore) {
+  auto old = full(2);
+  old.head.formed_at_ms = hour_ms;
+  auto next = full(4);
+  next.head.formed_at_ms = 3 * hour_ms;
+  CAF_CHECK(!archive({old}).next_head(next.head).has_value());
+  CAF_CHECK_EQUAL(files_for(archive({old, next}), {}), "");
+  CAF_CHECK_EQUAL(files_for(archive({old, next}), at_hour(2)), "full 2");
+  // A file of an earlier release has no time of formation.
+  CAF_CHECK(!archive({full(2)}).next_head(next.head).has_value());
+  CAF_CHECK(archive({full(3)}).next_head(next.head)->kind == file_kind::changes);
+  next.head.restored_from = at_hour(2) - 1;
+  CAF_CHECK(!archive({old}).next_head(next.head).has_value());
+  next.head.restored_from = at_hour(2);
+  CAF_CHECK(archive({old}).next_head(next.head)->kind == file_kind::full);
+  CAF_CHECK_EQUAL(files_for(archive({old, next}), {}), "full 4");
+}
+
+CAF_TEST(a wrong clock neither deletes backups nor passes for an idle cluster) {
+  const archive all({full(1), changes(1, 2), full(2), changes(2, 3), full(3), changes(3, 9000), full(9000)});
+  CAF_CHECK_EQUAL(names(all, all.outdated(9001 * hour_ms, 5 * hour_ms)), "");
+  CAF_CHECK_EQUAL(names(all, all.outdated(20'000 * hour_ms, 5 * hour_ms)), "");
+  const auto refused = all.next_head(full(4).head);
+  CAF_REQUIRE(!refused.has_value());
+  CAF_CHECK(refused.error().message.starts_with("the cluster's clock shows "));
+}
+
+// KAHUNA_SIM_SEEDS=10000 runs that many seeds.
+CAF_TEST(each restore after random accidents is right or fails) {
+  const char* wanted = std::getenv("KAHUNA_SIM_SEEDS");
+  const std::uint64_t seeds = wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : 100;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed)
+    if (const auto wrong = testing::try_archive(seed); !wrong.empty()) CAF_FAIL("seed " << seed << ", " << wrong);
 }

@@ -1,6 +1,8 @@
 #define CAF_SUITE backup_file
 #include "persistence/backup/backup_file.hpp"
 
+#include <zstd.h>
+
 #include "caf/test/unit_test.hpp"
 
 #include <fstream>
@@ -130,4 +132,38 @@ CAF_TEST(later releases read the files of this release) {
   CAF_REQUIRE(found.has_value());
   CAF_CHECK(found->head == some_head());
   CAF_CHECK(found->lines == some_lines());
+}
+
+CAF_TEST(the head keeps the identity and the settings of the cluster) {
+  file_head head;
+  head.formed_at_ms = 1'777'636'800'000;
+  head.restored_from = timestamp{7};
+  head.users_version = 3;
+  head.lacks_users = true;
+  head.history = {0, 60'000};
+  head.leaders = routing::leader_choice::gather;
+  head.logs = {{1, 2, 3, timestamp{4}}};
+  const auto read = testing::read_whole(*testing::reader_of(testing::written(head, {})));
+  CAF_CHECK(read && read->head == head);
+}
+
+CAF_TEST(the end of a file is found without reading the rest) {
+  const key_record large{.key = "k", .value = std::string(1 << 20, 'v'), .revision = 0};
+  const auto file = testing::written({}, {large, large, key_record{.key = "l", .revision = 0}});
+  CAF_CHECK(has_last_line(file));
+  CAF_CHECK(has_last_line(std::string_view(file).substr(10)));
+  for (std::size_t size = 0; size < file.size(); ++size) CAF_REQUIRE(!has_last_line(std::string_view(file).substr(0, size)));
+  const auto small = testing::written({}, {});
+  const auto joined = small + file + small + "rest";
+  CAF_CHECK((split_files(joined) == std::vector<std::string_view>{small, file, small + "rest"}));
+}
+
+CAF_TEST(control characters of a file are not printed) {
+  const std::string text = R"({"kahuna":"backup","version":2,"program":"9\u001b[2J\u009b"})"
+                           "\n";
+  std::string file(ZSTD_compressBound(text.size()), '\0');
+  file.resize(ZSTD_compress(file.data(), file.size(), text.data(), text.size(), 1));
+  const auto head = testing::reader_of(file)->read_head();
+  CAF_REQUIRE(!head.has_value());
+  CAF_CHECK(head.error().message.find("(9?[2J" + std::string(2, '?') + ")") != std::string::npos);
 }

@@ -16,5 +16,7 @@ std::string try_restore(std::uint64_t seed);
 std::string try_cut_file(std::uint64_t seed);
 // A rescue takes each partition from the log that Raft would elect.
 std::string try_rescue(std::uint64_t seed);
+// After random accidents, a restore has the newest state that the files hold, or fails.
+std::string try_archive(std::uint64_t seed);
 
 }  // namespace kahuna::testing

@@ -1,0 +1,120 @@
+// `backup list`, `backup verify` and `backup show`, which need no cluster.
+#include <cstdio>
+#include <iostream>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cli/shell/language/moment.hpp"
+#include "cli/shell/output/output.hpp"
+#include "cli/transfer/backup_commands.hpp"
+#include "cli/transfer/backup_files.hpp"
+#include "cli/transfer/key_lines.hpp"
+#include "persistence/backup/etcd_keys.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+std::string shown_bytes(std::uint64_t bytes) {
+  constexpr const char* units[] = {"B", "KB", "MB", "GB", "TB"};
+  auto number = static_cast<double>(bytes);
+  std::size_t unit = 0;
+  for (; number >= 1000 && unit + 1 < std::size(units); ++unit) number /= 1000;
+  char text[32];
+  std::snprintf(text, sizeof text, unit == 0 ? "%.0f %s" : "%.1f %s", number, units[unit]);
+  return text;
+}
+
+// "any moment from … to …; 14 full backups, 20,161 files of changes, 7.2 GB"
+std::string summary_of(const backup::archive& found) {
+  std::string spans;
+  for (const auto& span : found.covered())
+    spans += (spans.empty() ? "" : ", ") + (span.from == span.upto ? write_date(unix_ms(span.from))
+                                                                   : "any moment from " + write_date(unix_ms(span.from)) +
+                                                                         " to " + write_date(unix_ms(span.upto)));
+  std::uint64_t fulls = 0;
+  std::uint64_t changes = 0;
+  std::uint64_t bytes = 0;
+  std::string rescued;
+  for (const auto& file : found.files()) {
+    fulls += file.head.kind == backup::file_kind::full ? 1 : 0;
+    changes += file.head.kind == backup::file_kind::changes ? 1 : 0;
+    bytes += file.bytes;
+    if (file.head.kind == backup::file_kind::rescue)
+      rescued += (rescued.empty() ? "" : "; ") + escape_text(file.name) + " has " + std::to_string(file.head.logs.size()) +
+                 " of " + number_of(file.head.partitions, "partition") + " from a stopped node, last written " +
+                 write_date(unix_ms(file.head.as_of));
+  }
+  if (fulls == 0) return rescued.empty() ? "there is no full backup here; create one with \"backup\"" : rescued;
+  return spans + "; " + number_of(fulls, "full backup") + ", " + number_of(changes, "file") + " of changes, " +
+         shown_bytes(bytes) + (rescued.empty() ? "" : "; " + rescued);
+}
+
+transfer_report show_state(const backup::archive& found, const backup_command& order) {
+  auto chain = found.files_for(order.as_of);
+  if (!chain) return ended_by(chain.error());
+  const auto files = chain->size();
+  const auto which = order.is_of_etcd ? backup::saved_keys::etcd : backup::saved_keys::own;
+  const auto state =
+      std::make_shared<backup::saved_state>(opener_of(found, std::move(*chain)), files, order.as_of, order.prefix, which);
+  const backup::key_source stored = [state] { return state->next(); };
+  const auto keys = order.is_of_etcd ? backup::with_values(stored) : stored;
+  std::uint64_t count = 0;
+  for (;;) {
+    const auto key = keys();
+    if (!key) return ended_by(key.error());
+    if (*key == nullptr) break;
+    if (!(std::cout << write_key_line(**key))) return {"cannot write the output", false};
+    ++count;
+  }
+  std::cout << std::flush;
+  return {number_of(count, "key"), true};
+}
+
+// Reports on files that can be read, after a line for each fault.
+transfer_report report_on(const backup::archive& found, std::vector<error> faults, const backup_command& order,
+                          const std::string& counts) {
+  // A file of changes that is named by itself is not expected to be a whole backup.
+  const bool is_one_file = found.files().size() == 1 && !is_folder(order.place);
+  if (!is_one_file)
+    for (auto& gap : found.gaps()) faults.push_back(std::move(gap));
+  if (auto why = found.mixture()) faults.push_back(std::move(*why));
+  std::string lines;
+  for (const auto& why : faults) lines += ended_by(why).summary + "\n";
+  if (found.files().empty() && !faults.empty()) return {lines.substr(0, lines.size() - 1), false};
+  const bool is_empty = found.files().empty() && order.what == backup_command::action::verify;
+  return {lines + counts + summary_of(found), faults.empty() && !is_empty};
+}
+
+}  // namespace
+
+bool is_offline(const backup_command& order) { return order.what != backup_command::action::save; }
+
+transfer_report read_backups(const backup_command& order) {
+  if (order.what == backup_command::action::show) {
+    const auto found = find_backups({order.place});
+    return found ? show_state(*found, order) : ended_by(found.error());
+  }
+  auto looked = look_for_complete_backups({order.place});
+  if (!looked) return ended_by(looked.error());
+  const auto& found = looked->archive;
+  auto& faults = looked->unreadable;
+  if (order.what == backup_command::action::list) return report_on(found, std::move(faults), order, {});
+  std::vector<backup::archived_file> whole;
+  std::uint64_t lines = 0;
+  for (std::size_t file = 0; file < found.files().size(); ++file) {
+    if (const auto verified = verify_files(found, {file})) {
+      lines += verified->lines;
+      whole.push_back(found.files()[file]);
+    } else {
+      faults.push_back(verified.error());
+    }
+  }
+  const auto counts = number_of(whole.size(), "file") + " with " + number_of(lines, "line") + " whole; ";
+  return report_on(backup::archive(std::move(whole)), std::move(faults), order, counts);
+}
+
+}  // namespace kahuna::cli

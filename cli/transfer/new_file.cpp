@@ -1,0 +1,151 @@
+#include "cli/transfer/new_file.hpp"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <system_error>
+
+#include "cli/shell/output/output.hpp"
+#include "persistence/backup/archive.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+constexpr mode_t for_owner_alone = S_IRUSR | S_IWUSR;
+
+error unwritable(const std::string& path) {
+  const int code = errno;
+  const bool is_full = code == ENOSPC || code == EDQUOT;
+  return {errc::invalid_argument, escape_text(path) + " can't be written: " + std::strerror(code) +
+                                      (is_full ? "; free some space, or give a shorter time after keep" : "")};
+}
+
+error being_written(const std::string& place) {
+  return {errc::unavailable, "another backup is being written into " + escape_text(place) + "; wait until it has finished"};
+}
+
+bool has_name(int descriptor, const std::string& path) {
+  struct stat opened{};
+  struct stat named{};
+  return ::fstat(descriptor, &opened) == 0 && ::stat(path.c_str(), &named) == 0 && opened.st_dev == named.st_dev &&
+         opened.st_ino == named.st_ino;
+}
+
+// Follows symbolic links, even to a file that does not exist yet. nullopt: they form a loop.
+std::optional<std::string> target_of(std::filesystem::path path) {
+  constexpr int links_max = 40;
+  for (int links = 0; links < links_max; ++links) {
+    std::error_code no_link;
+    const auto next = std::filesystem::read_symlink(path, no_link);
+    if (no_link) return path.string();
+    path = path.parent_path() / next;
+  }
+  return std::nullopt;
+}
+
+std::optional<error> sync_folder_of(const std::string& path) {
+  const auto folder = (std::filesystem::path(path).parent_path() / ".").string();
+  const int opened = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (opened < 0) return unwritable(folder);
+  // Some file systems cannot sync a folder. PostgreSQL accepts that too.
+  const bool is_done = ::fsync(opened) == 0 || errno == EINVAL || errno == EBADF || errno == ENOTSUP;
+  auto failure = is_done ? std::nullopt : std::optional(unwritable(folder));
+  ::close(opened);
+  return failure;
+}
+
+}  // namespace
+
+result<std::unique_ptr<new_file>> new_file::create(const std::string& path) {
+  const auto directly = [](int opened, const std::string& name) -> result<std::unique_ptr<new_file>> {
+    if (opened < 0) return unwritable(name);
+    return std::unique_ptr<new_file>(new new_file(opened, name, {}));
+  };
+  if (path == "-" || has_name(STDOUT_FILENO, path))
+    return directly(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0), "standard output");
+  if (struct stat found{}; ::stat(path.c_str(), &found) == 0 && !S_ISREG(found.st_mode))
+    return directly(::open(path.c_str(), O_WRONLY | O_NOCTTY | O_CLOEXEC), path);
+  const auto target = target_of(path);
+  if (!target) return error{errc::invalid_argument, escape_text(path) + " is a loop of symbolic links; name another file"};
+  return create_beside(*target);
+}
+
+// Only the holder of the unfinished file's lock may change, rename or delete it.
+result<std::unique_ptr<new_file>> new_file::create_beside(const std::string& path) {
+  auto unfinished = path + std::string(backup::unfinished_ending);
+  int opened = ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, for_owner_alone);
+  if (opened < 0) return unwritable(unfinished);
+  const bool is_locked = ::flock(opened, LOCK_EX | LOCK_NB) == 0;
+  if (is_locked ? !has_name(opened, unfinished) : errno == EWOULDBLOCK) {
+    ::close(opened);
+    return being_written(path);
+  }
+  if (!is_locked) {
+    // The file system has no locks, so each writer needs a name of its own.
+    ::close(opened);
+    ::unlink(unfinished.c_str());
+    unfinished = path + ".XXXXXX" + std::string(backup::unfinished_ending);
+    opened = ::mkostemps(unfinished.data(), static_cast<int>(backup::unfinished_ending.size()), O_CLOEXEC);
+    if (opened < 0) return unwritable(unfinished);
+  }
+  std::unique_ptr<new_file> file(new new_file(opened, path, unfinished));
+  if (::ftruncate(opened, 0) != 0) return unwritable(unfinished);
+  return file;
+}
+
+new_file::~new_file() {
+  if (!unfinished_.empty()) ::unlink(unfinished_.c_str());
+  ::close(descriptor_);
+}
+
+std::optional<error> new_file::write(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const auto count = ::write(descriptor_, bytes.data(), bytes.size());
+    if (count < 0 && errno != EINTR) return unwritable(path_);
+    if (count > 0) bytes.remove_prefix(static_cast<std::size_t>(count));
+  }
+  return std::nullopt;
+}
+
+std::optional<error> new_file::keep() {
+  if (unfinished_.empty()) return std::nullopt;
+  if (::fsync(descriptor_) != 0 || ::rename(unfinished_.c_str(), path_.c_str()) != 0) return unwritable(path_);
+  unfinished_.clear();
+  return sync_folder_of(path_);
+}
+
+void delete_unfinished(const std::string& folder) {
+  const auto ending = std::string(backup::file_ending) + std::string(backup::unfinished_ending);
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(folder, ignored)) {
+    const auto path = entry.path().string();
+    if (!path.ends_with(ending)) continue;
+    const int opened = ::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (opened < 0) continue;
+    if (::flock(opened, LOCK_EX | LOCK_NB) == 0 && has_name(opened, path)) ::unlink(path.c_str());
+    ::close(opened);
+  }
+}
+
+result<std::unique_ptr<folder_lock>> folder_lock::take(const std::string& folder) {
+  const auto path = folder + "/.lock";
+  const int opened = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, for_owner_alone);
+  if (opened < 0) return unwritable(path);
+  std::unique_ptr<folder_lock> lock(new folder_lock(opened));
+  if (::flock(opened, LOCK_EX | LOCK_NB) == 0) return lock;
+  const int code = errno;
+  if (code == EWOULDBLOCK) return being_written(folder);
+  return error{errc::invalid_argument, escape_text(path) + " can't be locked: " + std::strerror(code) +
+                                           "; use a file system that has locks, or mount NFS with local_lock=flock"};
+}
+
+folder_lock::~folder_lock() { ::close(descriptor_); }
+
+}  // namespace kahuna::cli
