@@ -57,8 +57,9 @@ result<cluster_description> describe_cluster(client::client& connection, const s
   head.prefix = prefix;
   head.partitions = count_partitions(connection);
   const auto formed_at_ms = read_formation_ms(connection, prefix);
-  if (!formed_at_ms) return formed_at_ms.error();
-  head.formed_at_ms = *formed_at_ms;
+  // A user who may not read the keys is told so when they are read, with the right that is needed.
+  if (!formed_at_ms && formed_at_ms.error().code != errc::permission_denied) return formed_at_ms.error();
+  head.formed_at_ms = formed_at_ms ? *formed_at_ms : 0;
   // The next two requests need rights that the user may not have.
   const auto overview = inspect_patiently(connection);
   if (!overview && overview.error().code != errc::permission_denied) return overview.error();

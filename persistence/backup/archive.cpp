@@ -227,7 +227,8 @@ std::optional<std::uint64_t> archive::kept_from_ms(std::uint64_t now_ms, std::ui
   auto later_ms = now_ms;
   for (auto file = files_.rbegin(); file != files_.rend(); ++file)
     if (const auto ms = unix_ms(file->head.as_of); ms < later_ms) pauses.push_back(std::exchange(later_ms, ms) - ms);
-  if (pauses.empty()) return std::nullopt;
+  // A single pause has nothing to be compared with.
+  if (pauses.size() < 2) return std::nullopt;
   constexpr std::size_t doubted_pauses = 2;
   auto longest = pauses;
   std::sort(longest.begin(), longest.end(), std::greater<>());

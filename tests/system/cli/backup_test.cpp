@@ -458,7 +458,7 @@ CAF_TEST(rights that were revoked after the full backup stay revoked) {
                          [&] { return old.nodes.run_cli(1, {"cluster", "set", "mode", "read-only"}).status == 0; }));
     cli({"user", "add", "ann"});
     cli({"backup", archive});
-    cli({"-e", "user remove ann", "-e", "user add cat", "-e", "grant read to cat"});
+    cli({"-e", "user remove ann", "-e", "user add cat", "-e", "grant read on all keys to cat"});
     CAF_CHECK(has(cli({"backup", archive}), "0 changes, users and roles, as of "));
     const auto unchanged = cli({"backup", archive});
     CAF_CHECK(has(unchanged, "0 changes, as of "));
