@@ -50,6 +50,11 @@ class batch_source {
   bool has_ended_ = false;
 };
 
+backup::key_source one_by_one(std::function<key_batch()> next) {
+  // Sources are copied, and all copies must continue from the same place.
+  return [source = std::make_shared<batch_source>(std::move(next))] { return (*source)(); };
+}
+
 // Returns everything at the first call, and then nothing.
 std::function<key_batch()> once(std::function<key_batch()> read) {
   return [read = std::move(read), is_read = false]() mutable {
@@ -133,19 +138,19 @@ result<bool> write_to_etcd(client::client& connection, difference_iterator from,
 
 }  // namespace
 
+backup::key_source keys_of(std::shared_ptr<client::prefix_reading> reading) {
+  return one_by_one([reading = std::move(reading)] {
+    return client::wait_for<key_batch>([&](auto done) { reading->next(std::move(done)); });
+  });
+}
+
 backup::key_source state_of(client::client& connection, const key_selection& range, timestamp moment) {
   if (range.space == kv::durability::etcd) return backup::with_values(etcd_records(connection, range, moment));
-  std::function<key_batch()> next;
   if (range.kind == kv::watched_kind::key)
-    next = once([&connection, key = range.name, moment] { return read_key(connection, key, moment); });
-  else if (range.kind == kv::watched_kind::bucket)
-    next = once([&connection, bucket = range.name, moment] { return read_bucket(connection, bucket, moment); });
-  else
-    next = [reading = connection.read_prefix(range.name, {.as_of = moment})] {
-      return client::wait_for<key_batch>([&](auto done) { reading->next(std::move(done)); });
-    };
-  // Sources are copied, and all copies must continue from the same place.
-  return [source = std::make_shared<batch_source>(std::move(next))] { return (*source)(); };
+    return one_by_one(once([&connection, key = range.name, moment] { return read_key(connection, key, moment); }));
+  if (range.kind == kv::watched_kind::bucket)
+    return one_by_one(once([&connection, bucket = range.name, moment] { return read_bucket(connection, bucket, moment); }));
+  return keys_of(connection.read_prefix(range.name, {.as_of = moment}));
 }
 
 result<change_plan> plan_changes(client::client& connection, const key_selection& range, const backup::key_source& wanted,

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,8 @@ struct change_plan {
 // After so many plans in a row that were stopped, a command gives up.
 inline constexpr int plans_max = 10;
 
+// Returns the keys of a reading one by one.
+backup::key_source keys_of(std::shared_ptr<client::prefix_reading> reading);
 // Returns the keys of a range as of a moment. The client must outlive the source.
 backup::key_source state_of(client::client& connection, const key_selection& range, timestamp moment);
 

@@ -1,28 +1,23 @@
 #include "cli/transfer/exact_import.hpp"
 
-#include <algorithm>
-#include <chrono>
-#include <future>
+#include <atomic>
 #include <iostream>
-#include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <variant>
 
 #include "cli/progress.hpp"
+#include "cli/shell/key_changes.hpp"
 #include "cli/shell/output/output.hpp"
 #include "cli/signals.hpp"
+#include "cli/transfer/bulk_writer.hpp"
 #include "cli/transfer/exact_plan.hpp"
-#include "cli/transfer/import_tracker.hpp"
 #include "client/internal/answers.hpp"
 
 namespace kahuna::cli {
 
 namespace {
-
-using steady = std::chrono::steady_clock;
 
 // From this level on, lists mark the keys of sessions.
 constexpr format_level level_of_marked_sessions = 5;
@@ -31,110 +26,45 @@ std::string explained(const error& e) { return std::string(to_string(e.code)) + 
 
 transfer_report nothing_done(const std::string& why) { return {why + "\nnothing was changed", false}; }
 
-class cluster_keys {
- public:
-  cluster_keys(client::client& connection, std::string prefix, kv::durability space)
-      : reading_(connection.read_prefix(std::move(prefix), {.space = space, .is_as_of_now = true})) {}
-
-  const kv::listed_key* next() {
-    if (at_ == batch_.size() && !read_batch()) return nullptr;
-    return &batch_[at_++];
+// Deletes the keys that have not changed since they were compared, and adds the result to the report of the import.
+transfer_report delete_missing(client::client& connection, std::vector<kv::delete_request> keys, transfer_report report) {
+  constexpr std::size_t at_once = 256;
+  const stop_signals signals;
+  progress shown("deleted", keys.size());
+  std::atomic<std::uint64_t> deleted = 0;
+  std::atomic<std::uint64_t> changed = 0;
+  const auto count = [&](const kv::operation_response& response) {
+    const auto* answer = std::get_if<kv::delete_response>(&response);
+    // A missing key may have been deleted by a request whose answer was lost.
+    const bool is_gone = answer != nullptr && (answer->is_deleted || answer->revision == kv::no_revision);
+    ++(is_gone ? deleted : changed);
+  };
+  bulk_writer writer(connection, at_once, SIZE_MAX, [&] { return signals.is_raised(); });
+  for (auto& key : keys) {
+    if (!writer.submit(std::move(key), 0, count)) break;
+    shown.update(deleted, deleted + changed);
   }
-  const std::optional<error>& failure() const { return failure_; }
-
- private:
-  bool read_batch() {
-    if (has_ended_) return false;
-    auto found = client::wait_for<result<std::vector<kv::listed_key>>>([&](auto done) { reading_->next(std::move(done)); });
-    if (!found) failure_ = found.error();
-    has_ended_ = !found || found->empty();
-    if (has_ended_) return false;
-    batch_ = std::move(*found);
-    at_ = 0;
-    return true;
-  }
-
-  std::shared_ptr<client::prefix_reading> reading_;
-  std::vector<kv::listed_key> batch_;
-  std::size_t at_ = 0;
-  bool has_ended_ = false;
-  std::optional<error> failure_;
-};
-
-// Deletes keys that have not changed since they were compared.
-class deleter {
- public:
-  deleter(client::client& connection, std::vector<kv::delete_request> keys) : connection_(connection), rest_(std::move(keys)) {}
-
-  // Returns why it stopped early; nullopt: all are done.
-  std::optional<std::string> run(const stop_signals& signals) {
-    progress shown("deleted", rest_.size());
-    for (auto moved_at = steady::now(); !rest_.empty();) {
-      if (signals.is_raised()) return "stopped";
-      const auto before = rest_.size();
-      const auto refused = delete_some();
-      if (rest_.size() != before) moved_at = steady::now();
-      shown.update(deleted_, deleted_ + changed_);
-      if (!refused) continue;
-      if (!may_pass(refused->code) || steady::now() - moved_at > import_tracker::timeout) return explained(*refused);
-      std::this_thread::sleep_for(import_tracker::pause);
-    }
-    return std::nullopt;
-  }
-
-  std::uint64_t deleted_count() const { return deleted_; }
-  std::uint64_t changed_count() const { return changed_; }
-
- private:
-  // Keeps refused keys for the next try.
-  std::optional<error> delete_some() {
-    constexpr std::size_t at_once = 256;
-    const auto first = rest_.size() - std::min(at_once, rest_.size());
-    std::vector<std::future<kv::operation_response>> answers;
-    for (auto i = first; i < rest_.size(); ++i) {
-      const auto answered = std::make_shared<std::promise<kv::operation_response>>();
-      answers.push_back(answered->get_future());
-      connection_.submit(rest_[i], [answered](kv::operation_response response) { answered->set_value(std::move(response)); });
-    }
-    std::optional<error> refused;
-    auto left = first;
-    for (std::size_t i = 0; i < answers.size(); ++i) {
-      const auto response = answers[i].get();
-      if (const auto* wrong = std::get_if<error>(&response)) {
-        // Prefers reporting a lasting error to one that may pass.
-        if (!refused || may_pass(refused->code)) refused = *wrong;
-        std::swap(rest_[left++], rest_[first + i]);
-        continue;
-      }
-      const auto* answer = std::get_if<kv::delete_response>(&response);
-      // A missing key may have been deleted by a request whose answer was lost.
-      const bool is_gone = answer != nullptr && (answer->is_deleted || answer->revision == kv::no_revision);
-      ++(is_gone ? deleted_ : changed_);
-    }
-    rest_.resize(left);
-    return refused;
-  }
-
-  client::client& connection_;
-  std::vector<kv::delete_request> rest_;
-  std::uint64_t deleted_ = 0;
-  std::uint64_t changed_ = 0;
-};
+  const auto failure = writer.finish();
+  report.summary += ", " + with_commas(deleted) + " deleted";
+  if (changed != 0)
+    report.summary +=
+        ", " + with_commas(changed) + " not deleted, since they changed meanwhile; repeat the command to compare again";
+  if (deleted + changed == keys.size()) return report;
+  return {(failure ? explained(*failure) : "stopped") + "\n" + report.summary + "; repeat the command to continue", false};
+}
 
 std::string counted(std::size_t count, const std::string& what) {
   return with_commas(count) + " " + what + (count == 1 ? "" : "s");
 }
 
 // "12 keys to set (2 new), 3 to delete, 1,189 are equal"
-std::string in_words(exact_plan& plan) {
-  auto text = counted(plan.lines().size(), "key") + " to set" +
-              (plan.new_count() == 0 ? "" : " (" + with_commas(plan.new_count()) + " new)") + ", " +
-              with_commas(plan.deletions().size()) + " to delete, " + with_commas(plan.equal_count()) +
-              (plan.equal_count() == 1 ? " is equal" : " are equal");
-  if (plan.expired_count() != 0) text += ", " + with_commas(plan.expired_count()) + " had expired";
-  if (plan.session_count() != 0)
-    text +=
-        ", " + with_commas(plan.session_count()) + (plan.session_count() == 1 ? " of a session stays" : " of sessions stay");
+std::string in_words(const exact_plan& plan) {
+  auto text = counted(plan.lines.size(), "key") + " to set" +
+              (plan.added == 0 ? "" : " (" + with_commas(plan.added) + " new)") + ", " + with_commas(plan.deletions.size()) +
+              " to delete, " + with_commas(plan.equal) + (plan.equal == 1 ? " is equal" : " are equal");
+  if (plan.expired != 0) text += ", " + with_commas(plan.expired) + " had expired";
+  if (plan.of_sessions != 0)
+    text += ", " + with_commas(plan.of_sessions) + (plan.of_sessions == 1 ? " of a session stays" : " of sessions stay");
   return text;
 }
 
@@ -176,20 +106,30 @@ transfer_report import_exactly(client::client& connection, const import_command&
 
   const auto clock = connection.read_clock();
   if (!clock) return nothing_done("the cluster's time can't be read: " + explained(clock.error()));
-  cluster_keys keys(connection, *prefix, order.space);
-  exact_plan plan([&] { return keys.next(); }, unix_ms(*clock));
   if (!file.begin_again()) return nothing_done("the file cannot be read again");
   key_line_reader again(file, look, order);
-  while (auto next = again.next()) {
-    const auto* line = std::get_if<key_line>(&*next);
-    if (line == nullptr || keys.failure()) break;
-    if (line->key.starts_with(*prefix)) plan.take(again.number(), *line);
-  }
-  // After a stop, the file was not read to its end: the cluster's remaining keys would seem missing, and be deleted.
-  if (signals->is_raised()) return nothing_done("stopped");
-  if (again.number() != lines.number()) return nothing_done("the file has changed meanwhile; name a complete one");
-  plan.finish();
-  if (keys.failure()) return nothing_done("the cluster's keys can't be read: " + explained(*keys.failure()));
+  kv::listed_key current;
+  std::optional<std::string> unread;
+  const auto of_file = [&]() -> result<const kv::listed_key*> {
+    while (auto next = again.next()) {
+      const auto* line = std::get_if<key_line>(&*next);
+      if (line == nullptr) break;
+      if (!line->key.starts_with(*prefix)) continue;
+      current = listed_line(again.number(), *line);
+      return &current;
+    }
+    // If the file was not read to its end, the cluster's remaining keys would seem missing, and be deleted.
+    if (signals->is_raised())
+      unread = "stopped";
+    else if (again.number() != lines.number())
+      unread = "the file has changed meanwhile; name a complete one";
+    if (unread) return error{errc::aborted, *unread};
+    return nullptr;
+  };
+  auto planned = plan_exactly(of_file, keys_of(connection.read_prefix(*prefix, {.space = order.space, .is_as_of_now = true})),
+                              unix_ms(*clock));
+  if (!planned) return nothing_done(unread.value_or("the cluster's keys can't be read: " + explained(planned.error())));
+  auto& plan = *planned;
 
   const auto what = (prefix->empty() ? std::string() : "keys that start with " + escape_text(*prefix) + ": ") + in_words(plan);
   if (plan.is_empty()) return {what + "; there is nothing to do", true};
@@ -200,18 +140,10 @@ transfer_report import_exactly(client::client& connection, const import_command&
 
   if (!file.begin_again()) return nothing_done("the file cannot be read again");
   signals.reset();
-  auto report = import_lines(connection, order, file, &plan.lines());
-  if (!report.is_complete || plan.deletions().empty()) return report;
-  for (auto& deletion : plan.deletions()) deletion.space = order.space;
-  deleter gone(connection, std::move(plan.deletions()));
-  signals.emplace();
-  const auto why = gone.run(*signals);
-  report.summary += ", " + with_commas(gone.deleted_count()) + " deleted";
-  if (gone.changed_count() != 0)
-    report.summary += ", " + with_commas(gone.changed_count()) +
-                      " not deleted, since they changed meanwhile; repeat the command to compare again";
-  if (why) return {*why + "\n" + report.summary + "; repeat the command to continue", false};
-  return report;
+  auto report = import_lines(connection, order, file, &plan.lines);
+  if (!report.is_complete || plan.deletions.empty()) return report;
+  for (auto& deletion : plan.deletions) deletion.space = order.space;
+  return delete_missing(connection, std::move(plan.deletions), std::move(report));
 }
 
 }  // namespace kahuna::cli

@@ -1,6 +1,5 @@
 #include "cli/transfer/exact_plan.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "cli/progress.hpp"
@@ -9,15 +8,9 @@ namespace kahuna::cli {
 
 namespace {
 
-// Requests carry the time left, so their delay shifts an imported expiry.
-constexpr std::uint64_t expiry_tolerance_ms = 1'000;
-
-bool is_equal(const key_line& line, const kv::listed_key& there) {
-  if (there.is_of_session || line.value != there.value.view()) return false;
-  if (line.expires_at_ms == 0 || there.expires_at_ms == 0) return line.expires_at_ms == there.expires_at_ms;
-  const auto [sooner, later] = std::minmax(line.expires_at_ms, there.expires_at_ms);
-  return later - sooner <= expiry_tolerance_ms;
-}
+// Requests carry the time left, so their delay shifts an imported expiry. The other rules are those of any import.
+constexpr backup::comparison_rules import_rules{
+    .expiry_tolerance_ms = 1'000, .replaces_keys_of_sessions = true, .skips_expired = true};
 
 }  // namespace
 
@@ -49,34 +42,28 @@ std::optional<std::string> common_prefix(const std::string& exported, const std:
   return std::nullopt;
 }
 
-exact_plan::exact_plan(key_source next, std::uint64_t now_ms) : next_(std::move(next)), now_ms_(now_ms), there_(next_()) {}
+kv::listed_key listed_line(std::uint64_t number, const key_line& line) {
+  return {line.key, line.value, static_cast<std::int64_t>(number), line.expires_at_ms, {}, line.is_of_session};
+}
 
-void exact_plan::take(std::uint64_t number, const key_line& line) {
-  for (; there_ != nullptr && there_->key < line.key; there_ = next_()) take_missing(*there_);
-  const auto* there = there_ != nullptr && there_->key == line.key ? there_ : nullptr;
-  if (line.is_of_session) {
-    ++sessions_;
-  } else if (line.expires_at_ms != 0 && line.expires_at_ms <= now_ms_) {
-    ++expired_;
-  } else if (there != nullptr && is_equal(line, *there)) {
-    ++equal_;
-  } else {
-    lines_.push_back(number);
-    if (there == nullptr) ++new_;
+result<exact_plan> plan_exactly(backup::key_source lines, backup::key_source cluster, std::uint64_t now_ms) {
+  backup::difference_reader all(std::move(lines), std::move(cluster), now_ms, import_rules);
+  exact_plan plan;
+  for (;;) {
+    const auto next = all.next();
+    if (!next) return next.error();
+    const auto& what = *next;
+    if (!what) break;
+    if (what->wanted)
+      plan.lines.push_back(static_cast<std::uint64_t>(what->wanted->revision));
+    else if (what->present)
+      plan.deletions.push_back({.key = what->key(), .if_revision = what->present->revision});
+    if (!what->present) ++plan.added;
   }
-  if (there != nullptr) there_ = next_();
-}
-
-void exact_plan::finish() {
-  for (; there_ != nullptr; there_ = next_()) take_missing(*there_);
-}
-
-// A running program relies on the keys of its session.
-void exact_plan::take_missing(const kv::listed_key& key) {
-  if (key.is_of_session)
-    ++sessions_;
-  else
-    deletions_.push_back({.key = key.key, .if_revision = key.revision});
+  plan.expired = all.expired();
+  plan.of_sessions = all.of_sessions();
+  plan.equal = all.compared() - plan.expired - plan.of_sessions - plan.lines.size() - plan.deletions.size();
+  return plan;
 }
 
 }  // namespace kahuna::cli

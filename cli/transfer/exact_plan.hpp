@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
@@ -12,6 +11,7 @@
 
 #include "cli/transfer/key_lines.hpp"
 #include "core/api/operation.hpp"
+#include "persistence/backup/difference.hpp"
 
 namespace kahuna::cli {
 
@@ -32,37 +32,21 @@ class whole_export_check {
 // Returns the prefix of all keys that both the export and the command cover; nullopt: there are none.
 std::optional<std::string> common_prefix(const std::string& exported, const std::string& wanted);
 
-class exact_plan {
- public:
-  // Returns the cluster's next key in order; nullptr at the end.
-  using key_source = std::function<const kv::listed_key*()>;
+struct exact_plan {
+  std::vector<std::uint64_t> lines{};           // numbers of the lines to import, ascending
+  std::vector<kv::delete_request> deletions{};  // each fails if its key has changed
+  std::uint64_t added = 0;                      // lines whose keys the cluster lacks
+  std::uint64_t equal = 0;
+  std::uint64_t expired = 0;      // expired lines; their keys stay as they are
+  std::uint64_t of_sessions = 0;  // keys of sessions, which stay
 
-  exact_plan(key_source next, std::uint64_t now_ms);
-
-  // In line order.
-  void take(std::uint64_t number, const key_line& line);
-  void finish();
-
-  const std::vector<std::uint64_t>& lines() const { return lines_; }   // numbers of the lines to import, ascending
-  std::vector<kv::delete_request>& deletions() { return deletions_; }  // each fails if its key has changed
-  bool is_empty() const { return lines_.empty() && deletions_.empty(); }
-  std::uint64_t new_count() const { return new_; }  // lines whose keys the cluster lacks
-  std::uint64_t equal_count() const { return equal_; }
-  std::uint64_t expired_count() const { return expired_; }   // expired lines; their keys stay as they are
-  std::uint64_t session_count() const { return sessions_; }  // keys of sessions, which stay
-
- private:
-  void take_missing(const kv::listed_key& key);
-
-  key_source next_;
-  std::uint64_t now_ms_;
-  const kv::listed_key* there_;
-  std::vector<std::uint64_t> lines_;
-  std::vector<kv::delete_request> deletions_;
-  std::uint64_t new_ = 0;
-  std::uint64_t equal_ = 0;
-  std::uint64_t expired_ = 0;
-  std::uint64_t sessions_ = 0;
+  bool is_empty() const { return lines.empty() && deletions.empty(); }
 };
+
+// Returns a line of the file as plan_exactly() takes it, with its number in the place of the revision.
+kv::listed_key listed_line(std::uint64_t number, const key_line& line);
+
+// Errors: those of the sources.
+result<exact_plan> plan_exactly(backup::key_source lines, backup::key_source cluster, std::uint64_t now_ms);
 
 }  // namespace kahuna::cli

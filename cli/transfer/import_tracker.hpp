@@ -9,13 +9,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <set>
 #include <string>
 #include <unordered_set>
 #include <utility>
 
+#include "cli/transfer/write_window.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
 
@@ -36,9 +36,6 @@ struct line_failure {
   error why;
 };
 
-// Whether a retry may succeed. All other errors end the import.
-bool may_pass(errc code);
-
 // Adds advice if the value exceeds the cluster's limit.
 error with_advice(const kv::set_request& refused, error why);
 
@@ -48,9 +45,9 @@ class import_tracker {
 
   static constexpr std::size_t lines_max = 1024;
   static constexpr std::size_t bytes_max = 16 << 20;
-  static constexpr std::chrono::milliseconds pause{250};       // before a retry
-  static constexpr std::chrono::milliseconds timeout{60'000};  // how long to retry one line
-  static constexpr std::chrono::milliseconds silence{2'000};   // before a delay is reported
+  static constexpr auto pause = write_retry_pause;
+  static constexpr auto timeout = write_retry_timeout;
+  static constexpr std::chrono::milliseconds silence{2'000};  // before a delay is reported
 
   // Whether there is room, and no open line has the same key.
   bool has_room_for(const line_set& next) const;
@@ -61,13 +58,13 @@ class import_tracker {
   void take_expired(const line_set& next);
 
   // Returns a line to be sent again now.
-  std::optional<line_set> take_due(time_point now);
+  std::optional<line_set> take_due(time_point now) { return window_.take_due(now); }
 
   // Ends all retries, as a failure does.
-  void stop() { has_stopped_ = true; }
-  bool has_stopped() const { return has_stopped_; }
+  void stop() { window_.stop(); }
+  bool has_stopped() const { return window_.has_stopped(); }
   // Whether answers or retries are pending.
-  bool is_at_work() const { return under_way_ != 0 || (!has_stopped_ && !again_.empty()); }
+  bool is_at_work() const { return window_.is_at_work(); }
 
   std::uint64_t set_count() const { return set_; }
   std::uint64_t kept_count() const { return kept_; }
@@ -84,14 +81,11 @@ class import_tracker {
  private:
   void close(const line_set& done);
 
-  std::size_t under_way_ = 0;
-  std::size_t bytes_ = 0;                              // of open lines
-  std::set<std::uint64_t> open_;                       // lines that are not done
-  std::unordered_set<std::string> keys_;               // of open lines
-  std::deque<std::pair<time_point, line_set>> again_;  // retries, ordered by their time
-  std::size_t refused_ = 0;                            // open lines with a refusal
+  write_window<line_set> window_{lines_max, bytes_max};
+  std::set<std::uint64_t> open_;          // lines that are not done
+  std::unordered_set<std::string> keys_;  // of open lines
+  std::size_t refused_ = 0;               // open lines with a refusal
   std::optional<line_failure> failure_;
-  bool has_stopped_ = false;
   bool is_delay_told_ = false;
   std::uint64_t set_ = 0;
   std::uint64_t kept_ = 0;

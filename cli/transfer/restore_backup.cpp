@@ -212,7 +212,8 @@ class full_restore {
       if (!now) return ended_by(now.error());
       const auto state = from_.state("");
       if (!state) return ended_by(state.error());
-      restore_writer writes(connection_, partitions_, etcd_revision == 0 ? 0 : etcd_revision + backup::revisions_ahead);
+      restore_writer writes(connection_, partitions_, etcd_revision == 0 ? 0 : etcd_revision + backup::revisions_ahead,
+                            [&] { return signals.is_raised(); });
       bool is_equal = true;
       const auto write_differences = [&](backup::difference_reader& all, const auto& write) -> std::optional<transfer_report> {
         for (;;) {
@@ -236,6 +237,7 @@ class full_restore {
       if (auto ended = write_differences(own, [&](const auto& what) { return writes.add(backup::restored(what)); }))
         return *ended;
       if (const auto failure = writes.finish()) return ended_by(*failure);
+      if (signals.is_raised()) return {"stopped", false};
       users_ = state->users();
       if (round == 0) {
         of_sessions = own.of_sessions();

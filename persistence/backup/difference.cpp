@@ -1,13 +1,14 @@
 #include "persistence/backup/difference.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"
 
 namespace kahuna::backup {
 
-difference_reader::difference_reader(key_source wanted, key_source present, std::uint64_t now_ms)
-    : wanted_{std::move(wanted)}, present_{std::move(present)}, now_ms_(now_ms) {}
+difference_reader::difference_reader(key_source wanted, key_source present, std::uint64_t now_ms, comparison_rules rules)
+    : wanted_{std::move(wanted)}, present_{std::move(present)}, now_ms_(now_ms), rules_(rules) {}
 
 std::optional<error> difference_reader::advance(side& one) {
   auto next = one.next();
@@ -21,23 +22,29 @@ bool difference_reader::is_over() const {
   return KAHUNA_PLANTED("difference.last_key_skipped") ? !has_wanted || !has_present : !has_wanted && !has_present;
 }
 
+bool difference_reader::is_equal(const kv::listed_key& wanted, const kv::listed_key& present) const {
+  if (present.is_of_session || wanted.value != present.value) return false;
+  const auto [sooner, later] = std::minmax(wanted.expires_at_ms, present.expires_at_ms);
+  return sooner == 0 ? later == 0 : later - sooner <= rules_.expiry_tolerance_ms;
+}
+
 // Copies only what differs. One of the keys may be missing.
 std::optional<difference> difference_reader::compare(const kv::listed_key* wanted, const kv::listed_key* present) {
   ++compared_;
   // The program of a session sets its keys itself, and relies on them.
-  if ((wanted != nullptr && wanted->is_of_session) || (present != nullptr && present->is_of_session)) {
+  const bool may_replace = wanted != nullptr && rules_.replaces_keys_of_sessions;
+  if ((wanted != nullptr && wanted->is_of_session) || (present != nullptr && present->is_of_session && !may_replace)) {
     ++of_sessions_;
     return std::nullopt;
   }
   if (wanted != nullptr && is_absent(*wanted)) {
     ++expired_;
+    if (rules_.skips_expired) return std::nullopt;
     wanted = nullptr;
   }
   if (present != nullptr && is_absent(*present)) present = nullptr;
   if (wanted == nullptr && present == nullptr) return std::nullopt;
-  if (wanted != nullptr && present != nullptr && wanted->value == present->value &&
-      wanted->expires_at_ms == present->expires_at_ms)
-    return std::nullopt;
+  if (wanted != nullptr && present != nullptr && is_equal(*wanted, *present)) return std::nullopt;
   difference found;
   if (wanted != nullptr) found.wanted = *wanted;
   if (present != nullptr) found.present = *present;

@@ -1,4 +1,5 @@
-// Finds the differences between two states of keys, such as a cluster's present and past, or a backup and a cluster. Pure.
+// Finds the differences between two states of keys, such as a cluster's present and past, or a cluster and a backup or an
+// export. Pure.
 //
 // Both are read side by side in key order, so memory holds one key of each.
 #pragma once
@@ -26,10 +27,17 @@ struct difference {
   friend bool operator==(const difference&, const difference&) = default;
 };
 
+// The defaults are those of undo and restore, which bring back a state exactly.
+struct comparison_rules {
+  std::uint64_t expiry_tolerance_ms = 0;   // expiries that are this close count as equal
+  bool replaces_keys_of_sessions = false;  // a present key of a session differs from a wanted one that has no session
+  bool skips_expired = false;              // a wanted key that has expired leaves the present one as it is
+};
+
 class difference_reader {
  public:
   // Keys that have expired at this Unix time count as absent.
-  difference_reader(key_source wanted, key_source present, std::uint64_t now_ms);
+  difference_reader(key_source wanted, key_source present, std::uint64_t now_ms, comparison_rules rules = {});
 
   // Returns the next difference in key order; nullopt after the last one. Errors: those of the sources.
   result<std::optional<difference>> next();
@@ -51,11 +59,13 @@ class difference_reader {
   static std::optional<error> advance(side& one);
   bool is_over() const;
   std::optional<difference> compare(const kv::listed_key* wanted, const kv::listed_key* present);
+  bool is_equal(const kv::listed_key& wanted, const kv::listed_key& present) const;
   bool is_absent(const kv::listed_key& key) const { return key.expires_at_ms != 0 && key.expires_at_ms <= now_ms_; }
 
   side wanted_;
   side present_;
   std::uint64_t now_ms_;
+  comparison_rules rules_;
   std::uint64_t compared_ = 0;
   std::uint64_t of_sessions_ = 0;
   std::uint64_t expired_ = 0;

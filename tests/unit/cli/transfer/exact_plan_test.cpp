@@ -21,15 +21,20 @@ kv::listed_key cluster_key(std::string key, std::string value = "v", std::uint64
 
 // "set 1 3, delete b c"
 std::string planned(const std::vector<key_line>& lines, const std::vector<kv::listed_key>& keys) {
-  std::size_t at = 0;
-  exact_plan plan([&] { return at == keys.size() ? nullptr : &keys[at++]; }, plan_time_ms);
-  std::uint64_t number = 0;
-  for (const auto& line : lines) plan.take(++number, line);
-  plan.finish();
+  const auto source_of = [](const std::vector<kv::listed_key>& all) {
+    return [&all, at = std::size_t{0}]() mutable -> result<const kv::listed_key*> {
+      return at == all.size() ? nullptr : &all[at++];
+    };
+  };
+  std::vector<kv::listed_key> listed;
+  listed.reserve(lines.size());
+  for (const auto& line : lines) listed.push_back(listed_line(listed.size() + 1, line));
+  const auto plan = plan_exactly(source_of(listed), source_of(keys), plan_time_ms);
+  CAF_REQUIRE(plan.has_value());
   std::string text = "set";
-  for (const auto line : plan.lines()) text += " " + std::to_string(line);
+  for (const auto line : plan->lines) text += " " + std::to_string(line);
   text += ", delete";
-  for (const auto& deletion : plan.deletions()) {
+  for (const auto& deletion : plan->deletions) {
     CAF_CHECK_EQUAL(deletion.if_revision.value_or(-1), 7);
     text += " " + deletion.key;
   }
@@ -77,6 +82,10 @@ CAF_TEST(keys of sessions and those that had expired stay as they are) {
   CAF_CHECK_EQUAL(planned({of_session, file_line("b", "v", plan_time_ms)},
                           {cluster_key("a"), cluster_key("b"), cluster_key("c", "v", 0, true)}),
                   "set, delete");
+}
+
+CAF_TEST(a line replaces the key of a session) {
+  CAF_CHECK_EQUAL(planned({file_line("a")}, {cluster_key("a", "v", 0, true)}), "set 1, delete");
 }
 
 CAF_TEST(an incomplete export is refused) {
