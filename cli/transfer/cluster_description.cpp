@@ -57,9 +57,11 @@ result<cluster_description> describe_cluster(client::client& connection, const s
   head.prefix = prefix;
   head.partitions = count_partitions(connection);
   const auto formed_at_ms = read_formation_ms(connection, prefix);
-  // A user who may not read the keys is told so when they are read, with the right that is needed.
-  if (!formed_at_ms && formed_at_ms.error().code != errc::permission_denied) return formed_at_ms.error();
-  head.formed_at_ms = formed_at_ms ? *formed_at_ms : 0;
+  // The refusal of a scan names the right that a backup needs, instead of that for one key.
+  if (!formed_at_ms && formed_at_ms.error().code == errc::permission_denied)
+    if (const auto keys = connection.scan_by_prefix(prefix, {.limit = 1}); !keys) return keys.error();
+  if (!formed_at_ms) return formed_at_ms.error();
+  head.formed_at_ms = *formed_at_ms;
   // The next two requests need rights that the user may not have.
   const auto overview = inspect_patiently(connection);
   if (!overview && overview.error().code != errc::permission_denied) return overview.error();

@@ -182,6 +182,11 @@ result<file_head> archive::next_head(file_head head) const {
       std::find_if(files_.rbegin(), files_.rend(), [](const auto& file) { return file.head.kind != file_kind::rescue; });
   if (last == files_.rend()) return head;
   const auto name = printable(last->name);
+  // A cluster does not forget the time of its formation, but the nodes of a new one may not have learned it yet.
+  if (last->head.formed_at_ms != 0 && head.formed_at_ms == 0)
+    return error{errc::invalid_argument, name +
+                                             " may be from an earlier cluster, because this one does not know when it was "
+                                             "formed; repeat the command, or use a new folder"};
   if (is_same_source(last->head, head)) {
     head.restored_from = last->head.restored_from;
   } else if (!is_successor(last->head, head)) {

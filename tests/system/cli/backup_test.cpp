@@ -29,7 +29,9 @@ namespace {
 
 // A cluster as kahuna-cli sees it.
 struct served {
-  explicit served(cluster_options options) : nodes(std::move(options)) {
+  explicit served(cluster_options options) : nodes(std::move(options)) { start(); }
+
+  void start() {
     nodes.start_all_and_wait();
     CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return status().value("format_level", 0) >= 5; }));
   }
@@ -428,7 +430,7 @@ CAF_TEST(a cluster that is formed again gets its folder back only with its keys)
   const auto saved = moment_in(here.cli({"backup", archive}));
   here.nodes.kill(1);
   std::filesystem::remove_all(here.nodes.data_directory(1));
-  here.nodes.start_all_and_wait();
+  here.start();
   CAF_CHECK(has(here.cli({"backup", archive}, "", 1), "is from an earlier cluster"));
   CAF_CHECK(has(here.cli({"restore", archive}), "; settings: history-max-age, leaders"));
   const auto status = here.status();

@@ -90,7 +90,7 @@ CAF_TEST(completion goes by position) {
       {"keys p ", "after as limit"},
       {"undo ", "by"},
       {"undo k ", "as"},
-      {"undo k as of 5m ", "shown yes"},
+      {"undo k as of 5m ", "except shown yes"},
       {"delete k # ", ""},
       {"begin ", "as locking=optimistic locking=pessimistic timeout="},
       {"begin locking=p", "locking=pessimistic"},

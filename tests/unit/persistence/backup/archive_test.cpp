@@ -134,6 +134,7 @@ CAF_TEST(a cluster that was formed again continues a folder only after a restore
   CAF_CHECK(!archive({old}).next_head(next.head).has_value());
   CAF_CHECK_EQUAL(files_for(archive({old, next}), {}), "");
   CAF_CHECK_EQUAL(files_for(archive({old, next}), at_hour(2)), "full 2");
+  CAF_CHECK(!archive({old}).next_head(full(4).head).has_value());
   // A file of an earlier release has no time of formation.
   CAF_CHECK(!archive({full(2)}).next_head(next.head).has_value());
   CAF_CHECK(archive({full(3)}).next_head(next.head)->kind == file_kind::changes);
