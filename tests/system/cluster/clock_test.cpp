@@ -229,3 +229,33 @@ CAF_TEST(an import judges expiries by the time of the cluster) {
   CAF_CHECK(found->is_found);
   CAF_CHECK_LESS(std::abs(static_cast<double>(found->expires_at_ms) - static_cast<double>(in_five_minutes)), 20'000.0);
 }
+
+CAF_TEST(backups stay complete when the clock jumps ahead and is put right) {
+  cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "2"}});
+  changeable_clocks clocks(nodes);
+  clocks.start_all();
+  const temporary_directory folder;
+  const auto archive = folder.path().string();
+  int keys = 0;
+  // Returns the moment of the backup.
+  const auto back_up = [&] {
+    CAF_CHECK_EQUAL(nodes.run_cli(1, {"set", "k" + std::to_string(++keys), "v"}).status, 0);
+    const auto saved = nodes.run_cli(1, {"--timeout", "20s", "backup", archive, "full", "1ms", "keep", "1h"});
+    if (saved.status != 0) CAF_FAIL(saved.error);
+    return std::stoull(saved.error.substr(saved.error.find("as of ") + 6));
+  };
+  const auto first = back_up();
+  back_up();
+  clocks.set(1, 86'400);
+  nodes.kill(1);
+  clocks.start_all();
+  back_up();
+  // The cluster's clock does not go back, so the next moments may be in the same millisecond.
+  clocks.set(1, 0);
+  for (int round = 0; round < 4; ++round) back_up();
+  const auto verified = nodes.run_cli(1, {"backup", "verify", archive});
+  if (verified.status != 0) CAF_ERROR(verified.error);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"backup", "show", archive}).error, "kahuna-cli: 7 keys\n");
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"backup", "show", archive, "as", "of", std::to_string(first)}).error,
+                  "kahuna-cli: 1 key\n");
+}
