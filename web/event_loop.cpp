@@ -2,6 +2,7 @@
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -43,7 +44,12 @@ event_loop::event_loop(std::size_t workers, event_log& events)
       alarm_(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK)) {
   KAHUNA_CHECK(epoll_ >= 0 && bell_ >= 0 && alarm_ >= 0, errno);
   KAHUNA_CHECK(watch(bell_, EPOLLIN, bell_number) && watch(alarm_, EPOLLIN, alarm_number), errno);
-  for (std::size_t i = 0; i < workers; ++i) workers_.emplace_back([this] { serve_jobs(usual_); });
+  for (std::size_t i = 0; i < workers; ++i)
+    workers_.emplace_back([this] {
+      // Long results must not take the processor from the threads that send heartbeats. On Linux this affects only this thread.
+      static_cast<void>(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 5));
+      serve_jobs(usual_);
+    });
   for (std::size_t i = 0; i < probe_workers; ++i) workers_.emplace_back([this] { serve_jobs(probes_); });
 }
 

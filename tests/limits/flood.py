@@ -16,6 +16,7 @@ import http.client
 import itertools
 import json
 import multiprocessing
+import os
 import subprocess
 import sys
 import threading
@@ -169,6 +170,8 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
         processes = multiprocessing.get_context("spawn")
         stop, results = processes.Event(), processes.Queue()
         processes.Process(target=set_small_keys, args=(ports, stop, results), daemon=True).start()
+        # Real callers have machines of their own, and do not take the processors from the nodes.
+        os.nice(19)
         flood = Flood(cluster, kinds, options.callers, options.seconds)
         try:
             until = time.monotonic() + options.seconds

@@ -61,11 +61,11 @@ CAF_TEST(an option for a part keeps its meaning) {
 }
 
 CAF_TEST(without the option the container decides and a small one only gets a warning) {
-  CAF_CHECK_EQUAL(plan_memory({}, std::nullopt).value().total, 0u);
-  CAF_CHECK_EQUAL(plan_memory({}, 640 * mib).value().total, 512 * mib);
+  CAF_CHECK(plan_memory({}, std::nullopt).value().total == 0);
+  CAF_CHECK(plan_memory({}, 640 * mib).value().total == 512 * mib);
   const auto small = plan_memory({}, 128 * mib);
   CAF_REQUIRE(small.has_value());
-  CAF_CHECK(small->warning.ends_with("give the container 220MiB"));
+  CAF_CHECK(small->warning.ends_with("needs a limit of 220MiB; raise it"));
 }
 
 CAF_TEST(the lowest limit of the control groups counts) {

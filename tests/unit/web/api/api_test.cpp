@@ -20,6 +20,9 @@
 using namespace kahuna;
 using namespace kahuna::web;
 using namespace kahuna::web::api;
+using web::common::login_token;
+using web::common::read_token;
+using web::common::sign_token;
 
 CAF_TEST(valid conditions are read and others refused) {
   const auto read = [](const fields& head) { return write_conditions_of(head); };

@@ -43,7 +43,8 @@ struct fixture {
     if (dice.chance(1, 2)) {
       Answer told;
       told.type = {};  // 0 is not on the wire
-      CAF_REQUIRE(protobuf::reader(ask(what, form::protobuf, protobuf::encode(request)), 0).read(told));
+      std::size_t items_left = 1 << 20;
+      CAF_REQUIRE(protobuf::reader(ask(what, form::protobuf, protobuf::encode(request)), 0, items_left).read(told));
       return told;
     }
     const auto asked = web::common::json_of<web::common::json_style::whole>(request);
