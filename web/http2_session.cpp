@@ -93,7 +93,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   // Processes what was received. Doors may be called now.
   void look() {
     if (is_over_) return;
-    if (has_head_ && !std::exchange(is_served_, true)) serve();
+    if (has_head_ && !has_ended_ && !std::exchange(is_served_, true)) serve();
     std::string_view rest = received_;
     while (!is_over_ && !has_ended_ && take_message(rest)) {
     }

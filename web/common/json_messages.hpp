@@ -138,6 +138,8 @@ template <class Field>
 slot slot_of(Field& field);
 
 struct field_finder {
+  static constexpr bool is_json = true;
+
   std::string_view wanted;
   slot found{};
 

@@ -82,7 +82,8 @@ void partition_core::reply_now(std::uint64_t origin, operation_response response
 
 void partition_core::reply_when_certain(proposal_number rests_on, pending_reply reply, instant now) {
   if (reply.bytes > small_bytes_max && !reply.is_write && may_be_dropped(reply.reply.response) &&
-      !has_room(reply.bytes, 4 * options_.pending_bytes_max)) {
+      !has_room(reply.bytes,
+                (std::holds_alternative<get_response>(reply.reply.response) ? 4 : 1) * options_.pending_bytes_max)) {
     dropped_bytes_ += reply.bytes;
     return reply_now(reply.reply.origin, overloaded_here());
   }

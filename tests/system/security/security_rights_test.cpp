@@ -130,6 +130,7 @@ access-take_rights         no     no     no     no       no       yes   no  no
 access-show                yes    yes    yes    yes      yes      yes   no  yes
 access-save                no     no     no     no       no       yes   no  no
 access-restore             no     no     no     no       no       yes   no  no
+access-limit               no     no     no     no       no       yes   no  no
 
 ping                       yes    yes    yes    yes      yes      yes   yes yes
 cluster_request            no     no     no     yes      no       yes   yes no

@@ -411,9 +411,11 @@ CAF_TEST(the bytes of logins and rights are what they were) {
                              "01" "0003776562" "0100030000"
                              "01" "0003626f62ac02"
                              "07" "016b";
-  CAF_CHECK_EQUAL(hex(encode(sample_record())), record);
-  CAF_CHECK_EQUAL(hex(encode(access_news{3, sample_record()})), "0003" "01" + record);
-  CAF_CHECK_EQUAL(hex(encode(access_reply{9, std::nullopt, sample_record(), {"n3"}})), "0009" "00" + record + "01026e33");
+  CAF_CHECK_EQUAL(hex(encode(sample_record(), 5)), record);
+  // From level 6 on, a user has the version 1, and ends with its two limits.
+  CAF_CHECK_EQUAL(hex(encode(sample_record(), 6)), record.substr(0, 6) + "01" + record.substr(8, 42) + "000000" + record.substr(50));
+  CAF_CHECK_EQUAL(hex(encode(access_news{3, sample_record()}, 5)), "0003" "01" + record);
+  CAF_CHECK_EQUAL(hex(encode(access_reply{9, std::nullopt, sample_record(), {"n3"}}, 5)), "0009" "00" + record + "01026e33");
 }
 
 CAF_TEST(the bytes of changes and sessions and locks are what they were) {

@@ -155,7 +155,7 @@ CAF_TEST(a stream begins without a message and pauses) {
     if (heard.size() == 2) calls[0]->listen({});
   });
   CAF_CHECK(heard == std::vector<std::string>({"1", "2"}));
-  CAF_CHECK_EQUAL(held, 1);
+  CAF_CHECK_EQUAL(held, 1 + 128);  // with the overhead of a message
   calls[0]->listen([&](std::optional<std::string> message) { heard.push_back(message.value_or("end")); });
   CAF_CHECK(heard == std::vector<std::string>({"1", "2", "3", "end"}));
   calls[0]->end(0);

@@ -29,6 +29,8 @@ std::string unwrapped(std::string_view text) {
 // An argument that the grammar takes where the table names one.
 std::string example_of(std::string_view argument) {
   if (argument == "KEY" || argument == "BUCKET" || argument == "PREFIX" || argument == "[PREFIX]") return "k";
+  if (argument == "RATE") return "1/s";
+  if (argument == "[RATE]") return "1MiB/s";
   if (argument == "[COMMAND]") return "get";
   if (argument == "VALUE") return "\"v\"";
   if (argument == "NODE=HOST:PORT") return "n4=h:1";

@@ -1,4 +1,5 @@
-// A memory budget whose owners are actors on several threads. The counts are exact, what is decided by them may be a moment old.
+// A memory budget whose owners are actors on several threads. The counts are exact, what is decided by them may be a moment
+// old.
 #pragma once
 
 #include <atomic>
