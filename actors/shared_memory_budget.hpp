@@ -6,7 +6,7 @@
 
 #include "core/base/memory_budget.hpp"
 
-namespace kahuna {
+namespace kahuna::actors {
 
 class shared_memory_budget final : public memory_budget {
  public:
@@ -20,4 +20,4 @@ class shared_memory_budget final : public memory_budget {
   std::atomic<std::size_t> used_{0};
 };
 
-}  // namespace kahuna
+}  // namespace kahuna::actors

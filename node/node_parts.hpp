@@ -128,10 +128,10 @@ struct running_node::implementation {
   shared_format_level level;  // the level at which the cluster writes, as this node knows it
   prometheus_metrics metrics;
   config::memory_plan memory;
-  std::shared_ptr<shared_memory_budget> ephemeral_budget;
-  std::shared_ptr<shared_memory_budget> partition_budget;
-  std::shared_ptr<shared_memory_budget> transaction_budget;
-  std::shared_ptr<shared_memory_budget> http_budget;
+  std::shared_ptr<actors::shared_memory_budget> ephemeral_budget;
+  std::shared_ptr<actors::shared_memory_budget> partition_budget;
+  std::shared_ptr<actors::shared_memory_budget> transaction_budget;
+  std::shared_ptr<actors::shared_memory_budget> http_budget;
   std::shared_ptr<actors::shared_load_meter> http_load = std::make_shared<actors::shared_load_meter>();
   std::shared_ptr<actors::shared_replica_states> replica_states = std::make_shared<actors::shared_replica_states>();
   std::shared_ptr<actors::thread_load> threads = std::make_shared<actors::thread_load>();

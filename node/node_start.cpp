@@ -73,7 +73,7 @@ std::optional<start_failure> running_node::implementation::start() {
   acquaintances->take_map(member.newest);
 
   watch_disk();
-  ephemeral_budget = std::make_shared<shared_memory_budget>(memory.ephemeral_keys, member.newest.partitions);
+  ephemeral_budget = std::make_shared<actors::shared_memory_budget>(memory.ephemeral_keys, member.newest.partitions);
   if (auto failure = bind_ports()) return failure;
   if (member.is_new && member.is_founder)
     if (const auto refusal =
@@ -103,9 +103,9 @@ std::optional<start_failure> running_node::implementation::divide_memory() {
   if (!plan) return start_failure{2, plan.error().message};
   memory = std::move(*plan);
   if (!memory.warning.empty()) events->write(severity::warn, "too little memory", {{"reason", memory.warning}});
-  partition_budget = std::make_shared<shared_memory_budget>(memory.partitions, 1);
-  transaction_budget = std::make_shared<shared_memory_budget>(memory.transactions, 1);
-  http_budget = std::make_shared<shared_memory_budget>(memory.http, 1);
+  partition_budget = std::make_shared<actors::shared_memory_budget>(memory.partitions, 1);
+  transaction_budget = std::make_shared<actors::shared_memory_budget>(memory.transactions, 1);
+  http_budget = std::make_shared<actors::shared_memory_budget>(memory.http, 1);
   return std::nullopt;
 }
 
