@@ -51,7 +51,8 @@ bool has_room(const gateway_state& state, const gateway_connection& connection, 
   const auto own = connection.unread_bytes + connection.reply_bytes;
   const auto all = state.connections->unread_bytes() + state.outbox->reply_bytes();
   const auto fits = [&](std::size_t used, std::size_t most) { return used < bytes || used + bytes <= most / 4 * 3; };
-  return fits(own, 2 * settings.connection_unread_bytes_max) && fits(all, 2 * settings.unread_bytes_max);
+  // A client that has read everything does not suffer for others: their connections are closed if need be.
+  return own == 0 || (fits(own, 2 * settings.connection_unread_bytes_max) && fits(all, 2 * settings.unread_bytes_max));
 }
 
 void answer_to(gateway_pointer self, const client_connection& client, const gateway_request& request,

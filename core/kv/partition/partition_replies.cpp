@@ -18,6 +18,8 @@ error leadership_lost(partition_id id) {
 
 // Of the answers to watches in one turn, which takes about a millisecond for each MiB.
 constexpr std::size_t answered_bytes_max = 32 << 20;
+// Of the node's budget for requests and answers.
+constexpr std::size_t ample_bytes = 256 << 20;
 
 // Whether the answer is that of a read, which the requester can repeat.
 bool may_be_dropped(const operation_response& response) {
@@ -104,7 +106,11 @@ void partition_core::reply_when_certain(proposal_number rests_on, pending_reply 
 
 void partition_core::reply_when_read_is_safe(pending_reply reply, instant now) {
   if (has_lease(now) || KAHUNA_PLANTED("partition.read_not_confirmed")) {
-    if (reply.bytes > small_bytes_max) delivered_bytes_ += reply.bytes;
+    // The value of a get usually shares its bytes with the cache. So it counts in full only where memory is scarce.
+    const auto& budget = options_.request_budget;
+    const bool is_shared =
+        std::holds_alternative<get_response>(reply.reply.response) && (budget == nullptr || budget->bytes_max() >= ample_bytes);
+    if (reply.bytes > small_bytes_max) delivered_bytes_ += is_shared ? reply.bytes / 8 : reply.bytes;
     return deliver(std::move(reply.reply));
   }
   hold(reply.bytes);

@@ -69,7 +69,7 @@ CAF_TEST(keys and buckets are listed and counted) {
   CAF_CHECK_EQUAL(said({"ttl", "gone"}), "r-1 not found\n");
   CAF_CHECK_EQUAL(said({}, "ekeys\neset e 1\nekeys\nebuckets\n"), "0 keys\nr0 set\ne\n1 key\n0 buckets, 1 key in none\n");
   const auto list = json::parse(cli({"--format", "json", "-e", "buckets a"}).output);
-  CAF_CHECK_EQUAL(list["items"].dump(), R"([{"bucket":"a","keys":2},{"bucket":"a/b","keys":1}])");
+  CAF_CHECK_EQUAL(list["items"].dump(), R"([{"bucket":"a","bytes":8,"keys":2},{"bucket":"a/b","bytes":6,"keys":1}])");
 }
 
 CAF_TEST(a scan as of a moment is one consistent read) {
