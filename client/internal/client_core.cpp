@@ -34,6 +34,8 @@ bool leaves_traces(const kv::operation& op) { return kv::is_write(op) || kv::is_
 // A part of a long read. It gets slower under load and on a slow link, since a failure would waste the parts before it.
 bool is_page(const kv::operation& op) {
   if (const auto* range = std::get_if<kv::etcd_read_request>(&op)) return !range->after.empty() || range->method == kv::etcd_method::state;
+  // A list as of a moment begins with this read.
+  if (const auto* exists = std::get_if<kv::exists_request>(&op)) return exists->as_of != timestamp{};
   const auto* changes = std::get_if<kv::changes_request>(&op);
   return std::holds_alternative<kv::scan_by_prefix_request>(op) || std::holds_alternative<kv::get_by_bucket_request>(op) ||
          (changes != nullptr && changes->until != timestamp{} && changes->wait_ms == 0);
