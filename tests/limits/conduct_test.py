@@ -222,10 +222,10 @@ class Budget(WithNodes):
 
     def test_what_can_never_fit_is_not_worth_a_retry(self) -> None:
         caller = Http(self.start(memory=256 * MIB))
-        keys = [f"large/{number}" for number in range(30)]
+        keys = [f"large/{number}" for number in range(50)]
         for key in keys:
             succeeds(caller.set(key, b"x" * MIB))
-        self.assertRegex(caller.list("large/", limit=30).text, "^400 .*--memory")
+        self.assertRegex(caller.list("large/", limit=50).text, "^400 .*--memory")
         answer = succeeds(caller.transaction([], commit=False))
         while answer.is_ok:
             answer = caller.transaction([{"op": "get", "key": keys.pop()}], commit=False,
