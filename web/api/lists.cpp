@@ -46,7 +46,11 @@ struct listing : std::enable_shared_from_this<listing> {
       bytes += key.key.size() + value.size() + (value.size() > small_bytes_max ? escape_bytes(value) : 0);
     }
     // The keys, their rows, and the text that joins those.
-    if (!held.resize(body_bytes + (bytes > small_bytes_max ? 3 * bytes : bytes))) return fail(no_memory_left());
+    if (const auto wanted = body_bytes + (bytes > small_bytes_max ? 3 * bytes : bytes); !held.resize(wanted)) {
+      // The meter tells whether a retry is worth while.
+      held.force(0);
+      return fail(result_meter(call->memory(), 1).reserve(wanted).value_or(no_memory_left()));
+    }
     const auto write = [self = shared_from_this(), keys = std::make_shared<std::vector<kv::listed_key>>(std::move(keys))] {
       return self->write(std::exchange(*keys, {}));
     };
