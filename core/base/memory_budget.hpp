@@ -30,7 +30,7 @@ class memory_budget {
   const std::size_t share_;
 };
 
-// For owners on one thread. (Those on several share core/base/shared_memory_budget.hpp.)
+// For owners on one thread. (Those on several share actors/shared_memory_budget.hpp.)
 class local_memory_budget final : public memory_budget {
  public:
   local_memory_budget(std::size_t bytes_max, std::size_t owners) : memory_budget(bytes_max, owners) {}
