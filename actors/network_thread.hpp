@@ -6,11 +6,14 @@
 // their own instead. Nothing else depends on it; the log's thread, which waits for the disk, is never the network's.
 #pragma once
 
+#include <algorithm>
 #include <optional>
+#include <thread>
 
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
 
+#include "actors/long_turns.hpp"
 #include "messages/connection/network_turns.hpp"
 
 namespace kahuna::actors {
@@ -41,8 +44,44 @@ class maybe_on_network_thread : public Base {
     return turns_ ? caf::resumable::io_actor : Base::subtype();
   }
 
- private:
+ protected:
   std::optional<messages::network_turns> turns_;
+};
+
+// The base of an actor that evaluates requests. Some of them take longer than heartbeats may wait, so it ends a turn after some
+// milliseconds, and leaves the network's thread for the scheduler's while its turns are long.
+template <class Base>
+class evaluating : public maybe_on_network_thread<Base> {
+ public:
+  using maybe_on_network_thread<Base>::maybe_on_network_thread;
+
+  caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t messages_max) override {
+    constexpr std::size_t messages_between_looks = 4;
+    const auto began = messages::turn_list::coarse_time();
+    if (change_thread(began)) return caf::resumable::awaiting_message;
+    long_turns::begin(began);
+    for (std::size_t handled = messages_between_looks;; handled += messages_between_looks) {
+      const auto result = Base::resume(unit, std::min(messages_max, messages_between_looks));
+      const auto now = messages::turn_list::coarse_time();
+      if (result == caf::resumable::resume_later && handled < messages_max && now - began < messages::turn_list::time_max) continue;
+      long_turns_.end(began, now);
+      return result;
+    }
+  }
+
+ private:
+  // Messages always wake the actor on the network's thread. Returns whether it was passed on to another thread.
+  bool change_thread(std::chrono::milliseconds now) {
+    auto& turns = this->turns_;
+    if (!turns) return false;
+    const bool is_on_network = std::this_thread::get_id() == turns->network().thread_id();
+    if (is_on_network != long_turns_.are_expected(now)) return false;
+    this->intrusive_ptr_add_ref_impl();
+    is_on_network ? this->home_system().scheduler().enqueue(this) : turns->exec_later(this);
+    return true;
+  }
+
+  long_turns long_turns_;
 };
 
 template <class Handle, bool Always = false>
@@ -50,11 +89,14 @@ struct network_thread_base_of;
 template <class... Signatures, bool Always>
 struct network_thread_base_of<caf::typed_actor<Signatures...>, Always> {
   using type = maybe_on_network_thread<caf::typed_event_based_actor<Signatures...>, Always>;
+  using evaluating_type = evaluating<caf::typed_event_based_actor<Signatures...>>;
 };
 
 // What `Handle::stateful_pointer<State>` is for an actor that is always the scheduler's.
 template <class Handle, class State>
 using placed_pointer = caf::stateful_actor<State, typename network_thread_base_of<Handle>::type>*;
+template <class Handle, class State>
+using evaluating_pointer = caf::stateful_actor<State, typename network_thread_base_of<Handle>::evaluating_type>*;
 template <class Handle, class State>
 using network_pointer = caf::stateful_actor<State, typename network_thread_base_of<Handle, true>::type>*;
 

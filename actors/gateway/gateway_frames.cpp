@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "actors/gateway/gateway_parts.hpp"
+#include "core/api/etcd_ranges.hpp"
+#include "core/kv/partition/work_share.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/frame_table.hpp"
 
@@ -209,6 +211,16 @@ bool is_well_formed(const std::optional<messages::request_origin>& origin) {
   return !origin || (origin->client != 0 && origin->number != 0 && origin->tries != 0);
 }
 
+// Whether a client that has left too much unread may still send this request. The callers of an http port share a connection,
+// and those with small requests must not suffer for the others. A large answer to a read of one key is refused when it comes.
+bool goes_on_while_unread(const kv::operation& op) {
+  if (const auto* write = std::get_if<kv::etcd_write_request>(&op)) {
+    const auto ranges = kv::ranges_of(write->method, write->message.view());
+    return !ranges || std::ranges::none_of(*ranges, &kv::named_range::is_read);
+  }
+  return !std::holds_alternative<kv::transaction_request>(op) && (!kv::may_take_long(op) || kv::is_surely_short(op));
+}
+
 complaint take(gateway_pointer self, gateway_connection& connection, messages::client_requests& body) {
   auto& state = self->state;
   const auto& settings = state.settings;
@@ -232,7 +244,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
     } else if (auto denied = rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt) {
       refuse(request, std::move(*denied));
     } else if ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
-               refusal_now(state, request.op, "this node") || (has_too_much_unread && !access::is_renewal(request.op))) {
+               refusal_now(state, request.op, "this node") || (has_too_much_unread && !goes_on_while_unread(request.op))) {
       refuse(request, {errc::overloaded, "this node is overloaded; retry after 50 ms"});
     } else if (rights == nullptr || !refuse_beyond_limits(self, connection, *rights, request)) {
       if (!is_waiting) ++connection.requests;

@@ -17,7 +17,7 @@ namespace kahuna::actors {
 
 namespace {
 
-using self_pointer = placed_pointer<partition_handle, partition_state>;
+using self_pointer = evaluating_pointer<partition_handle, partition_state>;
 
 // A partition and the log of its number are looked for in two places at most while it moves from one to the other.
 constexpr std::uint32_t passed_on_max = 3;

@@ -83,7 +83,7 @@ struct partition_state {
 };
 
 // Spawns its raft_peer and transaction_manager, which live as long as it does.
-partition_handle::behavior_type partition_actor(placed_pointer<partition_handle, partition_state> self,
+partition_handle::behavior_type partition_actor(evaluating_pointer<partition_handle, partition_state> self,
                                                 partition_settings settings, partition_peers peers,
                                                 std::function<void(raft_peer_handle)> announce);
 

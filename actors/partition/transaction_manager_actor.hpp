@@ -35,7 +35,7 @@ struct transaction_manager_state {
 };
 
 transaction_manager_handle::behavior_type transaction_manager_actor(
-    placed_pointer<transaction_manager_handle, transaction_manager_state> self, transaction_manager_settings settings,
+    evaluating_pointer<transaction_manager_handle, transaction_manager_state> self, transaction_manager_settings settings,
     partition_handle partition, gateway_handle gateway);
 
 }  // namespace kahuna::actors

@@ -7,6 +7,14 @@
 
 namespace kahuna::messages {
 
+namespace {
+
+constexpr std::size_t piece_bytes_max = 64 << 10;
+// A reader that keeps pace must not keep the thread from its other work.
+constexpr std::size_t pieces_at_once_max = 64;
+
+}  // namespace
+
 broker_stream::broker_stream(caf::io::abstract_broker& owner, caf::io::connection_handle connection,
                              std::uint32_t frame_bytes_max)
     : framed_stream(frame_bytes_max), owner_(&owner), connection_(connection) {}
@@ -33,30 +41,53 @@ void broker_stream::adapt_reads() {
 
 void broker_stream::flush() {
   if (is_held_) return;
-  const auto& bytes = outgoing();
-  if (bytes.empty()) return send_parts();
-  std::size_t taken = 0;
-  if (with_caf_ == 0 && owner_->valid(connection_)) {
-    // CAF's multiplexer numbers connections by their sockets.
-    const auto count = ::send(static_cast<int>(connection_.id()), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (count > 0) taken = static_cast<std::size_t>(count);
+  if (const auto& bytes = outgoing(); !bytes.empty()) {
+    const std::string_view all(bytes.data(), bytes.size());
+    queue(with_caf_ == 0 ? give_to_kernel(all) : all);
+    sent();
+    send_queued();
   }
-  if (taken < bytes.size()) give_to_caf(bytes.data() + taken, bytes.size() - taken);
-  sent();
   send_parts();
 }
 
-void broker_stream::give_to_caf(const char* bytes, std::size_t count) {
-  with_caf_ += count;
-  owner_->write(connection_, count, bytes);
+std::string_view broker_stream::give_to_kernel(std::string_view bytes) {
+  if (!owner_->valid(connection_)) return bytes;
+  // CAF's multiplexer numbers connections by their sockets.
+  const auto count = ::send(static_cast<int>(connection_.id()), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  return bytes.substr(count > 0 ? static_cast<std::size_t>(count) : 0);
+}
+
+void broker_stream::give_to_caf(std::string_view bytes) {
+  with_caf_ += bytes.size();
+  owner_->write(connection_, bytes.size(), bytes.data());
   owner_->flush(connection_);
 }
 
+void broker_stream::queue(std::string_view bytes) {
+  queued_bytes_ += bytes.size();
+  while (!bytes.empty()) {
+    if (queued_.empty() || queued_.back().size() == piece_bytes_max) queued_.emplace_back();
+    const auto piece = bytes.substr(0, piece_bytes_max - queued_.back().size());
+    queued_.back() += piece;
+    bytes.remove_prefix(piece.size());
+  }
+}
+
+// Afterwards the queue is empty, or CAF has a piece.
+void broker_stream::send_queued() {
+  for (std::size_t pieces = 1; with_caf_ == 0 && !queued_.empty(); ++pieces) {
+    const auto& piece = queued_.front();
+    if (const auto rest = pieces < pieces_at_once_max ? give_to_kernel(piece) : piece; !rest.empty()) give_to_caf(rest);
+    queued_bytes_ -= piece.size();
+    queued_.pop_front();
+  }
+}
+
 void broker_stream::send_parts() {
-  while (has_large() && !is_held_ && with_caf_ < large_frame::part_bytes_max && owner_->valid(connection_)) {
+  while (has_large() && !is_held_ && queued_.empty() && with_caf_ < large_frame::part_bytes_max && owner_->valid(connection_)) {
     append_part();
     const auto& bytes = outgoing();
-    give_to_caf(bytes.data(), bytes.size());
+    give_to_caf({bytes.data(), bytes.size()});
     sent();
   }
 }
@@ -65,12 +96,12 @@ void broker_stream::say_farewell() {
   // Unsent bytes are lost with the connection, and nothing after them could be read.
   if (with_caf_ != 0 || !owner_->valid(connection_)) return;
   const auto& bytes = farewell();
-  if (!bytes.empty())
-    static_cast<void>(::send(static_cast<int>(connection_.id()), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
+  if (!bytes.empty()) give_to_kernel({bytes.data(), bytes.size()});
 }
 
 void broker_stream::transferred(std::size_t bytes) {
   with_caf_ -= std::min(with_caf_, bytes);
+  send_queued();
   send_parts();
 }
 

@@ -1,8 +1,8 @@
 // A framed stream over a broker's connection: collects frames, and writes them straight to the kernel if it has room.
 //
 // Before each write CAF waits for the socket: two calls of epoll_ctl and a turn of its loop for every flush. Nearly always the
-// kernel has room. So CAF gets only the bytes that the kernel did not take, and further ones until these are written, to keep
-// the order.
+// kernel has room. The bytes that it does not take wait here, and CAF gets one piece of them at a time, in order to report when
+// there is room again. CAF's own buffers never shrink, so each connection would keep the memory of its longest queue.
 //
 // Parts of a large frame always go through CAF, a few at a time, so that it handles other events between them, and other frames
 // wait only for these few.
@@ -10,6 +10,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
 
 #include <caf/io/all.hpp>
 
@@ -47,15 +50,21 @@ class broker_stream : public framed_stream {
   bool is_held() const { return is_held_; }
 
   // Bytes not yet taken by the kernel.
-  std::size_t unsent_bytes() const { return collected_bytes() + with_caf_; }
+  std::size_t unsent_bytes() const { return collected_bytes() + queued_bytes_ + with_caf_; }
 
  private:
-  void give_to_caf(const char* bytes, std::size_t count);
+  // Returns the bytes that the kernel has not taken.
+  std::string_view give_to_kernel(std::string_view bytes);
+  void give_to_caf(std::string_view bytes);
+  void queue(std::string_view bytes);
+  void send_queued();
   void send_parts();
 
   caf::io::abstract_broker* owner_;
   caf::io::connection_handle connection_;
   std::size_t with_caf_ = 0;
+  std::deque<std::string> queued_;  // pieces that follow the bytes with CAF
+  std::size_t queued_bytes_ = 0;
   std::size_t read_size_ = read_bytes_max;
   std::size_t short_reads_ = 0;  // in a row
   bool is_held_ = false;

@@ -10,6 +10,45 @@ namespace kahuna::json {
 namespace {
 
 constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+constexpr std::string_view escape_digits = "0123456789abcdef";
+
+std::string dumped(const value& what) { return what.dump(-1, ' ', false, value::error_handler_t::replace); }
+
+// Writes the same text as the library, which calls snprintf for each control character and takes 20 ms for 1 MiB of them.
+void append_string(std::string& line, const std::string& text) {
+  if (!is_utf8(text)) return void(line += dumped(text));
+  constexpr std::string_view named = "\"\\\b\f\n\r\t", names = "\"\\bfnrt";
+  const auto is_escaped = [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '"' || c == '\\'; };
+  line += '"';
+  for (auto plain = text.begin();;) {
+    const auto next = std::find_if(plain, text.end(), is_escaped);
+    line.append(plain, next);
+    if (next == text.end()) break;
+    if (const auto* name = std::ranges::find(named, *next); name != named.end())
+      line += {'\\', names[name - named.begin()]};
+    else
+      line += {'\\', 'u', '0', '0', escape_digits[*next >> 4], escape_digits[*next & 15]};
+    plain = next + 1;
+  }
+  line += '"';
+}
+
+void append_value(std::string& line, const value& what) {
+  if (what.is_string()) return append_string(line, what.get_ref<const std::string&>());
+  if (what.is_number_unsigned()) return void(line += std::to_string(what.get<std::uint64_t>()));
+  if (what.is_number_integer()) return void(line += std::to_string(what.get<std::int64_t>()));
+  if (!what.is_structured()) return void(line += dumped(what));
+  line += what.is_object() ? '{' : '[';
+  for (auto item = what.begin(); item != what.end(); ++item) {
+    if (item != what.begin()) line += ',';
+    if (what.is_object()) {
+      append_string(line, item.key());
+      line += ':';
+    }
+    append_value(line, *item);
+  }
+  line += what.is_object() ? '}' : ']';
+}
 
 }  // namespace
 
@@ -75,10 +114,13 @@ std::optional<std::string> from_base64url(std::string_view text) {
   return from_base64(standard);
 }
 
-std::string to_line(const value& what) { return what.dump(-1, ' ', false, value::error_handler_t::replace); }
+std::string to_line(const value& what) {
+  std::string line;
+  append_value(line, what);
+  return line;
+}
 
 std::string to_log_line(const value& what) {
-  constexpr std::string_view digits = "0123456789abcdef";
   const auto line = to_line(what);
   std::string escaped;
   escaped.reserve(line.size());
@@ -89,7 +131,7 @@ std::string to_log_line(const value& what) {
       continue;
     }
     const auto code = static_cast<unsigned char>(line[is_c1 ? ++i : i]);
-    escaped += {'\\', 'u', '0', '0', digits[code >> 4], digits[code & 15]};
+    escaped += {'\\', 'u', '0', '0', escape_digits[code >> 4], escape_digits[code & 15]};
   }
   return escaped;
 }

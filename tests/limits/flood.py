@@ -24,8 +24,9 @@ import time
 from collections import Counter, defaultdict
 
 import expensive
+import messages
 from nodes import MIB, Cluster, end_with_parent, wait_for
-from wire import connect, http_request, read_http
+from wire import connect, http_request, read_http, to_json
 
 from cluster import is_settled
 
@@ -52,6 +53,13 @@ def disk_bytes(cluster: Cluster) -> int:
     return int(subprocess.run(["du", "-sk", cluster.folder], capture_output=True).stdout.split()[0]) << 10
 
 
+def small_set(number: int) -> bytes:
+    """The request of each interface of the http port in turn, at each node."""
+    key, value = f"modest{number % 100}/k", b"%d" % number
+    call = [None, messages.etcd_put(key, value), messages.original_set(key, value)][number // 3 % 3]
+    return http_request("POST", call.json_path, to_json(call.message)) if call else http_request("PUT", f"/v1/keys/{key}", value)
+
+
 def set_small_keys(ports: list[int], stop, results) -> None:
     """Sets a key every 20 ms at each node in turn, without retries. It has its own process, so that the callers do not delay it."""
     end_with_parent()
@@ -62,9 +70,9 @@ def set_small_keys(ports: list[int], stop, results) -> None:
         began = time.monotonic()
         try:
             connections[port] = connections.get(port) or connect(port)
-            connections[port].sendall(http_request("PUT", f"/v1/keys/modest{number % 100}/k", b"%d" % number))
+            connections[port].sendall(small_set(number))
             reply = read_http(connections[port])
-            if reply.status != 200:
+            if reply.status != 200 or expensive.original_outcome(reply) != "ok":
                 failures[f"{reply.status} {reply.body.decode().strip()}"] += 1
         except (OSError, http.client.HTTPException) as error:
             failures[type(error).__name__] += 1

@@ -33,8 +33,9 @@ status status_of(const error& why) {
 
 status refused(kahuna::etcd::failure what) {
   // Clients compare only the texts that etcd has too.
-  const auto* limits =
-      what == kahuna::etcd::failure::answer_too_large ? " (a Range returns at most 64 MiB, other calls 4 MiB)" : "";
+  const auto* limits = what == kahuna::etcd::failure::answer_too_large
+                           ? " (a Range returns at most 64 MiB and what --memory allows, other calls 4 MiB)"
+                           : "";
   return {kahuna::etcd::code_of(what), kahuna::etcd::error_of(what).message + limits};
 }
 

@@ -32,9 +32,9 @@ struct list_reading : std::enable_shared_from_this<list_reading> {
     std::size_t bytes = 0;
     for (const auto& key : *batch) bytes += sizeof key + key.key.size() + key.value.size();
     if (const auto why = cluster->count_answer(bytes))
-      return done(why->code == errc::overloaded
-                      ? *why
-                      : error{errc::invalid_argument, "the list is longer than 64 MiB; read it by GET /v1/keys"});
+      return done(cluster->meter()->bytes() > result_meter::bytes_max
+                      ? error{errc::invalid_argument, "the list is longer than 64 MiB; read it by GET /v1/keys"}
+                      : *why);
     std::move(batch->begin(), batch->end(), std::back_inserter(all));
     next();
   }

@@ -192,6 +192,52 @@ CAF_TEST(answers that clients do not read take a bounded amount of memory) {
   CAF_CHECK_GREATER(refused, 0);
 }
 
+CAF_TEST(a connection does not keep the memory of answers that were read late) {
+  cluster_options options;
+  options.nodes = 1;
+  cluster nodes(options);
+  nodes.start_all_and_wait();
+  auto writer = connect_or_fail({nodes.endpoint(1)});
+  CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
+  constexpr std::size_t answers = 40;
+  std::vector<std::unique_ptr<wire_client>> idle;
+  idle.reserve(12);
+  for (std::uint64_t id = 1; id <= 12; ++id) {
+    idle.push_back(ask_without_reading(nodes.port(1), id, "large", answers * mebibyte));
+    CAF_REQUIRE(writer.get(get_of("large")).has_value());
+    for (std::size_t i = 0; i < answers; ++i) {
+      const auto reply = idle.back()->receive(timeout);
+      CAF_REQUIRE(reply && std::get<kv::get_response>(reply->response).value.size() == mebibyte - 100);
+    }
+  }
+  const auto resident = resident_bytes(nodes.process_id(1)) / mebibyte;
+  CAF_MESSAGE(resident << " MiB are resident");
+  if (!is_sanitized) CAF_CHECK_LESS(resident, 250u);
+}
+
+// The callers of an http port share such a connection.
+CAF_TEST(a client with too much unread gets no lists but may use single keys) {
+  cluster_options options;
+  options.nodes = 1;
+  cluster nodes(options);
+  nodes.start_all_and_wait();
+  auto writer = connect_or_fail({nodes.endpoint(1)});
+  CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
+  constexpr std::uint64_t gets = 90;
+  const auto late = ask_without_reading(nodes.port(1), 1, "large", gets * mebibyte);
+  const auto have_been_answered = [&] {
+    return read_metrics(nodes.http_port(1)).sum("kahuna_operations_total", {"operation=\"get\""}) >= gets;
+  };
+  CAF_REQUIRE(eventually(timeout, have_been_answered));
+  CAF_REQUIRE(late->send(gets + 1, kv::get_by_bucket_request{.bucket = "some"}, timeout));
+  CAF_REQUIRE(late->send(gets + 2, set_of("small", "v"), timeout));
+  CAF_CHECK(eventually(timeout, [&] { return writer.get(get_of("small"))->is_found; }));
+  auto reply = late->receive(timeout);
+  while (reply && reply->sequence != gets + 1) reply = late->receive(timeout);
+  CAF_REQUIRE(reply && std::holds_alternative<error>(reply->response));
+  CAF_CHECK(std::get<error>(reply->response).code == errc::overloaded);
+}
+
 CAF_TEST(requests that clients do not finish take a bounded amount of memory) {
   cluster_options options;
   options.nodes = 1;

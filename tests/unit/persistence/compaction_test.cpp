@@ -2,6 +2,7 @@
 #define CAF_SUITE merging
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/perf_context.h>
 
 #include <atomic>
 #include <future>
@@ -285,4 +286,25 @@ CAF_TEST(writes that are not to wait go on when a flush has taken the setting ba
   CAF_REQUIRE(are_writes_held_up());
   newest.relieve(families, 1);
   CAF_CHECK(!are_writes_held_up());
+}
+
+CAF_TEST(a seek does not read the large values of neighbouring keys) {
+  const testing::temporary_directory directory;
+  const auto store = open_store(directory.path());
+  const std::string large(1 << 20, 'x');
+  // One neighbour is in the same file, and one in another.
+  for (const auto& file : {std::map<std::string, std::string>{{"b", "small"}, {"c", large}}, {{"a", "small"}, {"d", large}}}) {
+    const auto batch = store->make_batch();
+    for (const auto& [key, value] : file) batch->put(family::main, key, value);
+    CAF_REQUIRE(!store->write(*batch, sync::no) && !store->flush());
+  }
+  const auto cursor = store->cursor(family::main);
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
+  rocksdb::get_perf_context()->Reset();
+  cursor->seek("b");
+  CAF_CHECK_EQUAL(std::string(cursor->value()), "small");
+  CAF_CHECK_LESS(rocksdb::get_perf_context()->block_read_byte, 1000u);
+  cursor->next();
+  CAF_CHECK(cursor->value() == large);
+  CAF_CHECK_GREATER(rocksdb::get_perf_context()->block_read_byte, large.size());
 }

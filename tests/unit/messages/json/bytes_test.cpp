@@ -55,3 +55,22 @@ CAF_TEST(any bytes are read back from an object) {
     CAF_REQUIRE((fields.find("v") != nullptr) == is_utf8(bytes));
   }
 }
+
+CAF_TEST(a line is what the library would write) {
+  prng random(1);
+  const auto some_text = [&] {
+    std::string text;
+    for (auto left = random.below(12); left != 0; --left)
+      text += random.chance(1, 8) ? "\xe2\x82\xac"
+                                  : std::string(1, static_cast<char>(random.below(random.chance(1, 20) ? 256 : 128)));
+    return text;
+  };
+  for (int round = 0; round < 2000; ++round) {
+    value object;
+    object[some_text()] = some_text();
+    object["list"] = {random.next(), static_cast<std::int64_t>(random.next()), 0.1 * round, nullptr, round % 2 == 0,
+                      some_text()};
+    object["nested"][some_text()] = value::array({value::array(), value::object()});
+    CAF_REQUIRE_EQUAL(to_line(object), object.dump(-1, ' ', false, value::error_handler_t::replace));
+  }
+}

@@ -1,0 +1,69 @@
+#define CAF_SUITE network_thread
+#include "actors/network_thread.hpp"
+
+#include <ctime>
+#include <thread>
+
+#include "caf/test/unit_test.hpp"
+
+using namespace kahuna::actors;
+using namespace std::chrono_literals;
+
+namespace {
+
+void compute_for(std::chrono::milliseconds time) {
+  const auto used = [] {
+    timespec now{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
+  };
+  for (const auto end = used() + time; used() < end;) {
+  }
+}
+
+struct small_machine : caf::actor_system_config {
+  small_machine() {
+    load<caf::io::middleman>();
+    set("scheduler.policy", caf::atom("sharing"));
+    set("scheduler.max-threads", 1);
+    put(content, on_network_thread_option, true);
+  }
+};
+
+using busy_handle = caf::typed_actor<caf::replies_to<int>::with<bool>>;
+struct busy_state {};
+
+// Computes for so many milliseconds, and answers whether it did so on the network's thread.
+busy_handle::behavior_type busy_actor(evaluating_pointer<busy_handle, busy_state> self) {
+  return {[self](int time) {
+    compute_for(std::chrono::milliseconds(time));
+    return std::this_thread::get_id() == self->home_system().middleman().backend().thread_id();
+  }};
+}
+
+}  // namespace
+
+CAF_TEST(long turns are expected for a while after one that has computed for long) {
+  long_turns turns;
+  const auto take_turn = [&](std::chrono::milliseconds began, std::chrono::milliseconds computed) {
+    long_turns::begin(began);
+    compute_for(computed);
+    turns.end(began, began + 1s);
+  };
+  take_turn(1s, 0ms);
+  CAF_CHECK(!turns.are_expected(2s));
+  take_turn(3s, 2 * long_turns::turn_max);
+  CAF_CHECK(turns.are_expected(4s + long_turns::expected_for - 1ms));
+  CAF_CHECK(!turns.are_expected(4s + long_turns::expected_for));
+}
+
+CAF_TEST(an actor leaves the network thread after a long turn) {
+  small_machine config;
+  caf::actor_system system(config);
+  const auto busy = system.spawn(busy_actor);
+  auto is_on_network_thread = caf::make_function_view(busy);
+  CAF_CHECK(*is_on_network_thread(0));
+  CAF_CHECK(*is_on_network_thread(60));
+  for (int turn = 0; turn < 1000; ++turn) CAF_REQUIRE(!*is_on_network_thread(0));
+  caf::anon_send_exit(busy, caf::exit_reason::user_shutdown);
+}
