@@ -1,5 +1,7 @@
 #include "actors/long_turns.hpp"
 
+#include <unistd.h>
+
 #include <ctime>
 
 namespace kahuna::actors {
@@ -7,7 +9,7 @@ namespace kahuna::actors {
 namespace {
 
 // Reading a thread's processor time is a system call, so one reading serves all turns that begin within this time.
-constexpr std::chrono::milliseconds reading_age_max{8};
+constexpr std::chrono::milliseconds reading_age_max{4};
 
 thread_local std::chrono::milliseconds read_at{}, processor_time_read{};
 
@@ -19,6 +21,11 @@ std::chrono::milliseconds processor_time() {
 
 }  // namespace
 
+void long_turns::lower_priority_of_this_thread() {
+  // On Linux this affects only the calling thread.
+  [[maybe_unused]] thread_local const int niceness = ::nice(3);
+}
+
 void long_turns::begin(milliseconds now) {
   if (now - read_at < reading_age_max) return;
   read_at = now;
@@ -26,7 +33,7 @@ void long_turns::begin(milliseconds now) {
 }
 
 void long_turns::end(milliseconds began, milliseconds now) {
-  if (now - began > turn_max && processor_time() - processor_time_read > turn_max)
+  if (now - began > time_max && processor_time() - processor_time_read > processor_time_max)
     expected_until_.store(now + expected_for, std::memory_order_relaxed);
 }
 

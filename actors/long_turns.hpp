@@ -6,18 +6,22 @@
 
 namespace kahuna::actors {
 
-// Counts processor time, because a turn also takes long if the kernel runs other threads meanwhile.
+// Also counts processor time: a turn that has only waited for the processor would not be shorter on another thread.
 class long_turns {
  public:
   using milliseconds = std::chrono::milliseconds;
 
-  static constexpr milliseconds turn_max{25};
+  // A turn is long if it exceeds both.
+  static constexpr milliseconds time_max{40}, processor_time_max{10};
   // For so long after the last long turn, further ones are expected.
   static constexpr milliseconds expected_for{10'000};
 
   // `now` is a coarse time. These two are called by the same thread.
   static void begin(milliseconds now);
   void end(milliseconds began, milliseconds now);
+
+  // For a thread that takes the long turns: where processors are short, the network thread comes first.
+  static void lower_priority_of_this_thread();
 
   bool are_expected(milliseconds now) const { return now < expected_until_.load(std::memory_order_relaxed); }
 

@@ -75,6 +75,7 @@ class evaluating : public maybe_on_network_thread<Base> {
     auto& turns = this->turns_;
     if (!turns) return false;
     const bool is_on_network = std::this_thread::get_id() == turns->network().thread_id();
+    if (!is_on_network) long_turns::lower_priority_of_this_thread();
     if (is_on_network != long_turns_.are_expected(now)) return false;
     this->intrusive_ptr_add_ref_impl();
     is_on_network ? this->home_system().scheduler().enqueue(this) : turns->exec_later(this);

@@ -47,7 +47,7 @@ event_loop::event_loop(std::size_t workers, event_log& events)
   for (std::size_t i = 0; i < workers; ++i)
     workers_.emplace_back([this] {
       // Long results must not take the processor from the threads that send heartbeats. On Linux this affects only this thread.
-      static_cast<void>(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 5));
+      static_cast<void>(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 10));
       serve_jobs(usual_);
     });
   for (std::size_t i = 0; i < probe_workers; ++i) workers_.emplace_back([this] { serve_jobs(probes_); });

@@ -1,6 +1,7 @@
 #include "web/web_system.hpp"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
@@ -79,6 +80,8 @@ struct web_system::implementation {
         network(dynamic_cast<caf::io::network::default_multiplexer&>(actors->middleman().backend())),
         driver(std::make_unique<loop_driver>(network, *loop)) {
     run_there([this] {
+      // Where processors are short, the node's heartbeats come first. On Linux this affects only this thread.
+      [[maybe_unused]] const int niceness = ::nice(5);
       driver->begin();
       loop->wake_by([turn = caf::make_counted<posted_turn>(network, *loop)] { turn->come(); });
     });

@@ -1,8 +1,15 @@
 #include "persistence/rocksdb/compaction_thread.hpp"
 
+#include <unistd.h>
+
 #include <utility>
 
 namespace kahuna::persistence {
+
+void lower_priority_of_this_thread() {
+  // On Linux this affects only the calling thread.
+  [[maybe_unused]] thread_local const int niceness = ::nice(10);
+}
 
 std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Status()> call) {
   std::unique_lock guard(lock_);
@@ -10,6 +17,7 @@ std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Sta
   result_.reset();
   is_busy_ = true;
   thread_ = std::thread([this, call = std::move(call)] {
+    lower_priority_of_this_thread();
     auto status = call();
     const std::lock_guard done(lock_);
     result_ = std::move(status);

@@ -104,7 +104,10 @@ class damage_listener final : public rocksdb::EventListener {
 // Tells whether a merge of RocksDB's own holds space. RocksDB also counts one as running for a second after it found no room for it.
 class compaction_listener final : public rocksdb::EventListener {
  public:
-  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override { ++begun_; }
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    lower_priority_of_this_thread();
+    ++begun_;
+  }
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
     ended_at_ = std::chrono::steady_clock::now();
     --begun_;

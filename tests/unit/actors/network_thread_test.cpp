@@ -52,7 +52,7 @@ CAF_TEST(long turns are expected for a while after one that has computed for lon
   };
   take_turn(1s, 0ms);
   CAF_CHECK(!turns.are_expected(2s));
-  take_turn(3s, 2 * long_turns::turn_max);
+  take_turn(3s, 2 * long_turns::processor_time_max);
   CAF_CHECK(turns.are_expected(4s + long_turns::expected_for - 1ms));
   CAF_CHECK(!turns.are_expected(4s + long_turns::expected_for));
 }
