@@ -3,7 +3,7 @@
 // Every message between a broker and an actor of the scheduler wakes a thread up, which costs more than what most of them ask for.
 // Where a machine has hardly more cores than a node has threads that matter, partitions do better on the thread of the brokers that
 // they talk to: a message to them is then an entry in its list of what to do next. With many cores they are spread over threads of
-// their own instead. Nothing else depends on it; the log's thread, which waits for the disk, is never the network's.
+// their own instead. The log's thread, which waits for the disk, is never the network's.
 #pragma once
 
 #include <algorithm>
@@ -69,6 +69,8 @@ class evaluating : public maybe_on_network_thread<Base> {
     }
   }
 
+  bool are_turns_long() const { return is_in_node_ && long_turns_.are_expected(messages::turn_list::coarse_time()); }
+
  private:
   // Messages always wake the actor on the network's thread. Returns whether it was passed on to another thread.
   bool change_thread(std::chrono::milliseconds now) {
@@ -82,6 +84,8 @@ class evaluating : public maybe_on_network_thread<Base> {
     return true;
   }
 
+  // Simulations must not depend on real time.
+  const bool is_in_node_ = static_cast<bool>(caf::get_if<bool>(&this->home_system().config(), on_network_thread_option));
   long_turns long_turns_;
 };
 

@@ -1,6 +1,7 @@
 #include "actors/partition/partition_actor.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -139,7 +140,7 @@ void finish_turn(self_pointer self) {
 void settle(self_pointer self) {
   auto& state = self->state;
   if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0) return finish_turn(self);
+  if (self->mailbox().size() == 0 && state.deferred_reads.empty()) return finish_turn(self);
   state.is_drain_sent = true;
   self->send(self, drain{});
 }
@@ -224,9 +225,37 @@ void drop_from_backlog(partition_state& state, std::vector<std::uint64_t> origin
   });
 }
 
+// Its value may be large, or on disk.
+bool is_read_of_one_key(const kv::operation& op) {
+  return std::holds_alternative<kv::get_request>(op) || (std::holds_alternative<kv::etcd_read_request>(op) && kv::is_surely_short(op));
+}
+
+void defer_reads(self_pointer self, client_operations& operations) {
+  auto& all = operations.requests;
+  const auto reads = std::ranges::stable_partition(all, std::not_fn(is_read_of_one_key), &kv::partition_request::op);
+  for (auto& read : reads) {
+    self->state.deferred_reads.push_back({{}, operations.partition, operations.passed_on});
+    self->state.deferred_reads.back().requests.push_back(std::move(read));
+  }
+  all.erase(reads.begin(), reads.end());
+}
+
+void take_deferred_reads(self_pointer self) {
+  constexpr std::chrono::milliseconds time_max{5};
+  auto& reads = self->state.deferred_reads;
+  if (reads.empty()) return;
+  for (const auto end = now_of(*self) + time_max; !reads.empty() && now_of(*self) < end; reads.pop_front()) {
+    // The gateway has answered a read whose deadline has passed.
+    const auto deadline = reads.front().requests.front().deadline;
+    if (deadline == instant{} || now_of(*self) < deadline) evaluate(self, reads.front());
+  }
+}
+
 void take_operations(self_pointer self, client_operations& operations) {
+  if (self->are_turns_long()) defer_reads(self, operations);
   auto& backlog = self->state.backlog;
   auto& all = operations.requests;
+  if (all.empty()) return;
   if (std::ranges::none_of(all, kv::may_take_long, &kv::partition_request::op)) return evaluate(self, operations);
   client_operations others{{}, operations.partition, operations.passed_on};
   const auto evaluate_others = [&] {
@@ -440,7 +469,9 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       [=](const get_status_of& asked) { return status_of(self->state, asked.partition); },
       [=](const drain&) {
         self->state.is_drain_sent = false;
+        take_deferred_reads(self);
         finish_turn(self);
+        if (!self->state.deferred_reads.empty()) settle(self);
       },
       // What was proposed and not heard of was promised to nobody.
       [=](const stop&) {

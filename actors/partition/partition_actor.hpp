@@ -79,6 +79,9 @@ struct partition_state {
   // A backlog_due is on its way unless this is empty.
   std::deque<client_operations> backlog;
   std::size_t backlog_bytes = 0;
+  // Reads of single keys wait here while turns are long, so that writes and Raft's events need not wait behind them in the mailbox.
+  // A drain is on its way unless this is empty.
+  std::deque<client_operations> deferred_reads;
   bool is_fault_told = false;
 };
 

@@ -21,12 +21,12 @@ bool gives_up_turn(const kv::etcd_write_request& write) {
   return slash != std::string_view::npos && key[slash] == '/' && key.size() - slash > digits_min && key.size() - slash <= 17;
 }
 
-}  // namespace
-
 bool is_renewal(const kv::operation& op) {
   const auto* read = std::get_if<kv::etcd_read_request>(&op);
   return read != nullptr ? read->method == kv::etcd_method::lease_keep_alive : std::holds_alternative<kv::renew_request>(op);
 }
+
+}  // namespace
 
 bool is_exempt_from_limits(const kv::operation& op) {
   if (is_renewal(op)) return true;

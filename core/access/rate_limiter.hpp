@@ -19,9 +19,6 @@
 
 namespace kahuna::access {
 
-// Whether a request keeps a session or a lease alive.
-bool is_renewal(const kv::operation& op);
-
 // Whether a request is served beyond its user's limits: it keeps a session or a lease alive, gives something back, or continues
 // a transaction, which may hold locks.
 bool is_exempt_from_limits(const kv::operation& op);

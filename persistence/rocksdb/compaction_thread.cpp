@@ -8,7 +8,7 @@ namespace kahuna::persistence {
 
 void lower_priority_of_this_thread() {
   // On Linux this affects only the calling thread.
-  [[maybe_unused]] thread_local const int niceness = ::nice(10);
+  [[maybe_unused]] thread_local const int niceness = ::nice(5);
 }
 
 std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Status()> call) {

@@ -1,4 +1,6 @@
 // The original's calls about several keys. As in the original, each key is served separately.
+#include <algorithm>
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -12,7 +14,20 @@ namespace kahuna::web::original {
 namespace {
 
 constexpr std::size_t items_max = 10'000;
-constexpr std::size_t items_at_a_time = 64;
+
+// The calls of a node share a number of items under way, so that other requests do not wait behind thousands of them.
+class item_share {
+ public:
+  item_share() { ++calls; }
+  ~item_share() { --calls; }
+  item_share(const item_share&) = delete;
+  item_share& operator=(const item_share&) = delete;
+
+  static std::size_t items_at_a_time() { return std::clamp<std::size_t>(128 / calls, 2, 64); }
+
+ private:
+  static inline std::atomic<std::size_t> calls = 0;
+};
 
 // Serves all items, and keeps their answers in the items' order.
 template <class Request, class Answer>
@@ -22,7 +37,7 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
 
   void go_on() {
     if (std::exchange(is_starting, true)) return;
-    while (next < requests.size() && under_way < items_at_a_time) {
+    while (next < requests.size() && under_way < item_share::items_at_a_time()) {
       const auto place = next++;
       if (!stopped && is_read && cluster->has_caller_left()) stopped = error{errc::unavailable, "the caller has left"};
       if (stopped) {
@@ -51,6 +66,7 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
     return !stopped;
   }
 
+  item_share share;
   backend_pointer cluster;
   service serve;
   std::vector<Request> requests;

@@ -38,8 +38,12 @@ bool is_surely_short(const operation& op) {
 }
 
 void work_share::note(instant began, instant ended) {
+  // Others have waited for all of such a piece, and get as much time afterwards.
+  constexpr std::chrono::milliseconds long_piece_min{50};
+  const auto took = ended - began;
   const auto idle = std::max(began - noted_at_, duration{});
-  debt_ = std::max(debt_ - std::min<duration>(idle, std::chrono::hours(1)) * 3 / 4, duration{}) + (ended - began) / 4;
+  debt_ = std::max(debt_ - std::min<duration>(idle, std::chrono::hours(1)) * 3 / 4, duration{}) +
+          (took > long_piece_min ? took * 3 / 4 : took / 4);
   noted_at_ = ended;
   if (debt_ > debt_max) paused_until_ = ended + debt_ * 4 / 3;
 }

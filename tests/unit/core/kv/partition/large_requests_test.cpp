@@ -89,6 +89,13 @@ CAF_TEST(long requests get three quarters of the time in bursts) {
   }
 }
 
+CAF_TEST(other requests get as much time as a very long one has taken) {
+  work_share share;
+  const instant start{std::chrono::seconds(5)};
+  share.note(start, start + milliseconds(400));
+  CAF_CHECK(share.pause_at(start + milliseconds(400)) == milliseconds(400));
+}
+
 CAF_TEST(a request for single keys of etcd does not wait behind ranges) {
   const operation one = etcd_read_request{etcd_method::range, protobuf::encode(etcd::range_request{.key = "a/b"})};
   const operation many =
