@@ -26,9 +26,12 @@ class memory_backend final : public web::original::backend {
   std::function<void()> before_next{};  // runs once, before the next operation
   bool has_left = false;
   bool is_silent = false;  // answers no operation
+  // If set, it keeps the callbacks of the operations that are not answered.
+  std::vector<std::function<void(kv::operation_response)>>* unanswered = nullptr;
 
   void submit(kv::operation op, std::function<void(kv::operation_response)> done) override {
     ++asked;
+    if (unanswered != nullptr) unanswered->push_back(done);
     if (is_silent) return;
     if (const auto before = std::exchange(before_next, {})) before();
     if (failure) return done(*failure);

@@ -170,6 +170,24 @@ CAF_TEST(several keys are answered in their order) {
   CAF_CHECK_EQUAL(left["items"][0]["type"].get<int>() + left["items"][1]["type"].get<int>(), 103 + 10);
 }
 
+CAF_TEST(calls about many keys share the operations that are under way) {
+  std::string body = R"({"items":[{"key":"k","durability":1})";
+  for (int item = 1; item < 100; ++item) body += R"(,{"key":"k","durability":1})";
+  std::vector<std::function<void(kv::operation_response)>> under_way;
+  cluster->is_silent = true;
+  cluster->unanswered = &under_way;
+  const auto begin_call = [&] {
+    const auto before = under_way.size();
+    find_rest("/v1/kv/try-get-many")->serve(cluster, form::json, body + "]}", [](const std::string&) {});
+    return under_way.size() - before;
+  };
+  CAF_CHECK_EQUAL(begin_call(), 64u);
+  for (int call = 2; call < 16; ++call) begin_call();
+  CAF_CHECK_EQUAL(begin_call(), 8u);
+  under_way.clear();
+  CAF_CHECK_EQUAL(begin_call(), 64u);
+}
+
 // --- random calls ---------------------------------------------------------------------------------------------------
 
 namespace {
