@@ -15,6 +15,7 @@
 #include "actors/shared_access_record.hpp"
 #include "core/base/audit.hpp"
 #include "core/base/disk_pace.hpp"
+#include "core/base/memory_claim.hpp"
 #include "core/kv/partition/partition_figures.hpp"
 #include "core/kv/txn/transaction_manager_core.hpp"
 #include "core/raft/leadership_rounds.hpp"
@@ -50,6 +51,7 @@ struct client_operations {
   std::vector<kv::partition_request> requests;
   std::optional<partition_id> partition{};  // another than the receiver's own, which its log carries
   std::uint32_t passed_on = 0;              // how often, since the partition has changed its log
+  std::shared_ptr<const memory_claim> held{};  // counts the large ones while this message exists
 };
 
 // A partition's note to itself: the pause of the requests that take long is over.

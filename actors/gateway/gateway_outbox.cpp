@@ -7,6 +7,22 @@
 
 namespace kahuna::actors {
 
+namespace {
+
+// nullptr: no request is large.
+std::shared_ptr<const memory_claim> claim_large(const std::vector<kv::partition_request>& requests,
+                                                const std::shared_ptr<memory_budget>& budget) {
+  std::size_t large_bytes = 0;
+  for (const auto& request : requests)
+    if (const auto bytes = kv::payload_bytes(request.op); bytes > small_bytes_max) large_bytes += bytes;
+  if (large_bytes == 0) return nullptr;
+  auto claim = std::make_shared<memory_claim>(budget);
+  claim->force(large_bytes);
+  return claim;
+}
+
+}  // namespace
+
 void gateway_outbox::want_drain() {
   if (std::exchange(is_drain_sent_, true)) return;
   self_->send(self_, actors::drain{});
@@ -60,11 +76,13 @@ void gateway_outbox::drain() {
   const auto& wiring = state.routes.wiring();
   is_drain_sent_ = false;
   reply_bytes_ = 0;
-  for (auto& [partition, requests] : std::exchange(to_partitions_, {}))
+  for (auto& [partition, requests] : std::exchange(to_partitions_, {})) {
+    auto held = claim_large(requests, mailed_);
     if (const auto* carrier = state.routes.carrier_of(partition))
-      self_->send(*carrier, client_operations{std::move(requests), partition});
+      self_->send(*carrier, client_operations{std::move(requests), partition, 0, std::move(held)});
     else
-      self_->send(wiring.partitions.at(partition), client_operations{std::move(requests)});
+      self_->send(wiring.partitions.at(partition), client_operations{std::move(requests), {}, 0, std::move(held)});
+  }
   // Must follow the requests above, which may include these.
   for (auto& [partition, origins] : std::exchange(dropped_, {}))
     if (const auto there = wiring.partitions.find(partition); there != wiring.partitions.end())

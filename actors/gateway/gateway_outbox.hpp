@@ -5,11 +5,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <vector>
 
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
 
+#include "actors/shared_memory_budget.hpp"
 #include "core/base/ids.hpp"
 #include "core/kv/txn/partition_request.hpp"
 #include "core/raft/raft_types.hpp"
@@ -40,6 +42,9 @@ class gateway_outbox {
   void count_reply(gateway_connection& connection, std::size_t bytes);
   std::size_t reply_bytes() const { return reply_bytes_; }
 
+  // Of the large requests in the partitions' mailboxes. They take memory even if their deadlines have passed.
+  std::size_t mailed_bytes() const { return mailed_->used(); }
+
   void drain();
 
  private:
@@ -48,6 +53,7 @@ class gateway_outbox {
   const gateway_pointer self_;
   bool is_drain_sent_ = false;
   std::size_t reply_bytes_ = 0;
+  const std::shared_ptr<memory_budget> mailed_ = std::make_shared<shared_memory_budget>(0, 1);
   std::map<partition_id, std::vector<kv::partition_request>> to_partitions_;
   std::map<partition_id, std::vector<std::uint64_t>> dropped_;  // tokens
   std::map<partition_id, std::vector<raft::peer_message>> to_raft_peers_;

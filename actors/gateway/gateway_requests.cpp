@@ -239,8 +239,9 @@ std::optional<error> refusal_now(const gateway_state& state, const kv::operation
   const bool is_full = kv::wait_ms_of(op) != 0 ? requests.waiting() >= state.settings.waiting_requests_max
                                                : requests.working() >= state.settings.requests_max;
   // What partitions ask each other belongs to a transaction that was admitted, and may end it.
-  const auto bytes = requests.large_bytes() != 0 && !kv::is_internal(op) ? kv::payload_bytes(op) : 0;
-  const bool is_too_large = bytes > small_bytes_max && requests.large_bytes() + bytes > state.settings.request_bytes_max;
+  const auto large_bytes = std::max(requests.large_bytes(), state.outbox->mailed_bytes());
+  const auto bytes = large_bytes != 0 && !kv::is_internal(op) ? kv::payload_bytes(op) : 0;
+  const bool is_too_large = bytes > small_bytes_max && large_bytes + bytes > state.settings.request_bytes_max;
   if (is_full || is_too_large) return error{errc::overloaded, std::string(node) + " is overloaded; retry"};
   return std::nullopt;
 }

@@ -1,7 +1,6 @@
 #include "actors/partition/partition_actor.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -140,7 +139,7 @@ void finish_turn(self_pointer self) {
 void settle(self_pointer self) {
   auto& state = self->state;
   if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0 && state.deferred_reads.empty()) return finish_turn(self);
+  if (self->mailbox().size() == 0 && state.deferred.empty()) return finish_turn(self);
   state.is_drain_sent = true;
   self->send(self, drain{});
 }
@@ -225,34 +224,26 @@ void drop_from_backlog(partition_state& state, std::vector<std::uint64_t> origin
   });
 }
 
-// Its value may be large, or on disk.
-bool is_read_of_one_key(const kv::operation& op) {
-  return std::holds_alternative<kv::get_request>(op) || (std::holds_alternative<kv::etcd_read_request>(op) && kv::is_surely_short(op));
-}
-
-void defer_reads(self_pointer self, client_operations& operations) {
-  auto& all = operations.requests;
-  const auto reads = std::ranges::stable_partition(all, std::not_fn(is_read_of_one_key), &kv::partition_request::op);
-  for (auto& read : reads) {
-    self->state.deferred_reads.push_back({{}, operations.partition, operations.passed_on});
-    self->state.deferred_reads.back().requests.push_back(std::move(read));
-  }
-  all.erase(reads.begin(), reads.end());
-}
-
-void take_deferred_reads(self_pointer self) {
+// Evaluates deferred requests for a few milliseconds. Returns whether the time has run out.
+bool take_deferred(self_pointer self) {
   constexpr std::chrono::milliseconds time_max{5};
-  auto& reads = self->state.deferred_reads;
-  if (reads.empty()) return;
-  for (const auto end = now_of(*self) + time_max; !reads.empty() && now_of(*self) < end; reads.pop_front()) {
-    // The gateway has answered a read whose deadline has passed.
-    const auto deadline = reads.front().requests.front().deadline;
-    if (deadline == instant{} || now_of(*self) < deadline) evaluate(self, reads.front());
+  auto& state = self->state;
+  const auto& budget = state.settings.options.request_budget;
+  const bool is_held_up = state.settings.store->is_held_up();
+  const auto end = now_of(*self) + time_max;
+  partition_replies refused;
+  for (auto now = now_of(*self); now < end; now = now_of(*self)) {
+    const auto pending_bytes = is_held_up ? std::numeric_limits<std::size_t>::max() : budget != nullptr ? budget->used() : 0;
+    auto next = state.deferred.next(now, pending_bytes, refused.replies);
+    if (!next) break;
+    evaluate(self, *next);
   }
+  if (!refused.replies.empty()) self->send(state.gateway, std::move(refused));
+  return now_of(*self) >= end;
 }
 
 void take_operations(self_pointer self, client_operations& operations) {
-  if (self->are_turns_long()) defer_reads(self, operations);
+  if (self->are_turns_long()) self->state.deferred.take_from(operations);
   auto& backlog = self->state.backlog;
   auto& all = operations.requests;
   if (all.empty()) return;
@@ -458,6 +449,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         current.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
         sweep(self, due);
         honour(self, current.driver->take_ready());
+        if (!current.deferred.empty()) settle(self);
       },
       [=](const get_status&) -> caf::result<partition_status> {
         const auto& current = self->state;
@@ -469,9 +461,11 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       [=](const get_status_of& asked) { return status_of(self->state, asked.partition); },
       [=](const drain&) {
         self->state.is_drain_sent = false;
-        take_deferred_reads(self);
         finish_turn(self);
-        if (!self->state.deferred_reads.empty()) settle(self);
+        if (self->state.deferred.empty()) return;
+        const bool has_more = take_deferred(self);
+        finish_turn(self);
+        if (has_more) settle(self);
       },
       // What was proposed and not heard of was promised to nobody.
       [=](const stop&) {

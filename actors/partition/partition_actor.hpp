@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 
+#include "actors/partition/deferred_requests.hpp"
 #include "actors/shared_damage_report.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/network_thread.hpp"
@@ -79,9 +80,7 @@ struct partition_state {
   // A backlog_due is on its way unless this is empty.
   std::deque<client_operations> backlog;
   std::size_t backlog_bytes = 0;
-  // Reads of single keys wait here while turns are long, so that writes and Raft's events need not wait behind them in the mailbox.
-  // A drain is on its way unless this is empty.
-  std::deque<client_operations> deferred_reads;
+  deferred_requests deferred;
   bool is_fault_told = false;
 };
 

@@ -1,0 +1,85 @@
+#define CAF_SUITE deferred_requests
+#include "actors/partition/deferred_requests.hpp"
+
+#include <string>
+#include <vector>
+
+#include "caf/test/unit_test.hpp"
+#include "core/etcd/messages.hpp"
+
+using namespace kahuna;
+using namespace kahuna::actors;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::size_t no_room = deferred_requests::pending_bytes_max;
+
+kv::operation set_of(std::size_t bytes) { return kv::set_request{.key = "k", .value = shared_bytes(std::string(bytes, 'v'))}; }
+
+kv::operation put_of(bool prev_kv) {
+  return kv::etcd_write_request{kv::etcd_method::put, protobuf::encode(etcd::put_request{.key = "k", .prev_kv = prev_kv})};
+}
+
+struct fixture {
+  // The origins are the places in the list, from 1. Returns those that do not wait.
+  std::string send(const std::vector<kv::operation>& all) {
+    client_operations operations;
+    for (const auto& op : all) {
+      auto& request = operations.requests.emplace_back();
+      request.origin = operations.requests.size();
+      request.op = op;
+      request.deadline = now + 1s;
+    }
+    deferred.take_from(operations);
+    std::string passed;
+    for (const auto& request : operations.requests) passed += std::to_string(request.origin);
+    return passed;
+  }
+
+  std::string all_next(std::size_t pending_bytes) {
+    std::string origins;
+    while (const auto next = deferred.next(now, pending_bytes, refused))
+      origins += std::to_string(next->requests.front().origin);
+    return origins;
+  }
+
+  deferred_requests deferred;
+  instant now{5s};
+  std::vector<kv::partition_reply> refused;
+};
+
+}  // namespace
+
+CAF_TEST_FIXTURE_SCOPE(deferred_requests_tests, fixture)
+
+CAF_TEST(small writes pass reads and writes that may be large) {
+  CAF_CHECK_EQUAL(send({kv::get_request{.key = "k"}, set_of(1 << 20), set_of(10), put_of(true), put_of(false)}), "35");
+  CAF_CHECK_EQUAL(all_next(0), "241");
+  CAF_CHECK(deferred.empty() && refused.empty());
+}
+
+CAF_TEST(without room in the log reads go on and large writes trickle) {
+  send({set_of(1 << 20), set_of(1 << 20), set_of(1 << 20), kv::get_request{.key = "k"}});
+  CAF_CHECK_EQUAL(all_next(no_room), "14");
+  now += deferred_requests::write_pause_max - 1ms;
+  CAF_CHECK_EQUAL(all_next(no_room), "");
+  now += 1ms;
+  CAF_CHECK_EQUAL(all_next(no_room), "2");
+  CAF_CHECK_EQUAL(all_next(no_room - 1), "3");
+}
+
+CAF_TEST(the log has room for two of the largest writes) {
+  send({set_of(no_room), set_of(no_room)});
+  CAF_CHECK_EQUAL(all_next(no_room), "12");
+}
+
+CAF_TEST(late requests are not evaluated) {
+  send({set_of(1 << 20), kv::get_request{.key = "k"}});
+  now += 1s;
+  CAF_CHECK_EQUAL(all_next(0), "");
+  CAF_REQUIRE(deferred.empty() && refused.size() == 1 && refused.front().origin == 1);
+  CAF_CHECK(std::get<error>(refused.front().response).code == errc::unavailable);
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
