@@ -58,15 +58,18 @@ std::optional<client_operations> deferred_requests::next(instant now, std::size_
   while (!writes_.empty() && is_late(writes_.front(), now + answer_time))
     refused.push_back({take_first(writes_).requests.front().origin,
                        error{errc::unavailable, "the node is busy with other large writes; retry"}});
-  if (!writes_.empty()) {
+  // The gateway has answered these.
+  while (!reads_.empty() && is_late(reads_.front(), now)) reads_.pop_front();
+  // Writes that leave nothing pending, such as ephemeral ones, must not keep the reads waiting.
+  if (!writes_.empty() && (reads_.empty() || !was_write_last_)) {
     const auto bytes_max = std::max(pending_bytes_max, 2 * kv::payload_bytes(writes_.front().requests.front().op));
     if (pending_bytes < bytes_max || now >= written_at_ + write_pause_max) {
       written_at_ = now;
+      was_write_last_ = true;
       return take_first(writes_);
     }
   }
-  // The gateway has answered these.
-  while (!reads_.empty() && is_late(reads_.front(), now)) reads_.pop_front();
+  was_write_last_ = false;
   return reads_.empty() ? std::nullopt : std::optional(take_first(reads_));
 }
 

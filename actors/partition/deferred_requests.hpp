@@ -35,6 +35,7 @@ class deferred_requests {
  private:
   std::deque<client_operations> reads_, writes_;  // with one request each
   instant written_at_{};
+  bool was_write_last_ = false;
 };
 
 }  // namespace kahuna::actors

@@ -53,9 +53,9 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(deferred_requests_tests, fixture)
 
-CAF_TEST(small writes pass reads and writes that may be large) {
+CAF_TEST(small writes pass the reads and the large writes which take turns) {
   CAF_CHECK_EQUAL(send({kv::get_request{.key = "k"}, set_of(1 << 20), set_of(10), put_of(true), put_of(false)}), "35");
-  CAF_CHECK_EQUAL(all_next(0), "241");
+  CAF_CHECK_EQUAL(all_next(0), "214");
   CAF_CHECK(deferred.empty() && refused.empty());
 }
 
