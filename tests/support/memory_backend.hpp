@@ -25,7 +25,8 @@ class memory_backend final : public web::original::backend {
   std::optional<error> failure{};       // the answer to all operations, if set
   std::function<void()> before_next{};  // runs once, before the next operation
   bool has_left = false;
-  bool is_silent = false;  // answers no operation
+  std::size_t asked_in_time = SIZE_MAX;  // then the call's time is up
+  bool is_silent = false;                // answers no operation
   // If set, it keeps the callbacks of the operations that are not answered.
   std::vector<std::function<void(kv::operation_response)>>* unanswered = nullptr;
 
@@ -60,6 +61,7 @@ class memory_backend final : public web::original::backend {
   }
   std::int64_t elapsed_ms() const override { return 0; }
   bool has_caller_left() const override { return has_left; }
+  bool is_time_up() const override { return asked >= asked_in_time; }
 
  private:
   using versions = std::vector<std::optional<kv::version>>;

@@ -34,6 +34,7 @@ class backend {
   // Since the call arrived.
   virtual std::int64_t elapsed_ms() const = 0;
   virtual bool has_caller_left() const = 0;
+  virtual bool is_time_up() const = 0;
 };
 
 using backend_pointer = std::shared_ptr<backend>;

@@ -32,6 +32,7 @@ class cluster_backend final : public backend,
   std::optional<error> count_answer(std::size_t bytes) override { return meter()->add(bytes); }
   std::optional<error> reserve(std::size_t bytes) override { return meter()->reserve(bytes); }
   bool has_caller_left() const override { return caller_->has_left; }
+  bool is_time_up() const override { return thread().now() >= deadline_; }
 
  private:
   std::size_t unread_bytes() const override;

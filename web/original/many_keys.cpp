@@ -40,6 +40,9 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
     while (next < requests.size() && under_way < item_share::items_at_a_time()) {
       const auto place = next++;
       if (!stopped && is_read && cluster->has_caller_left()) stopped = error{errc::unavailable, "the caller has left"};
+      // Such an item would time out at once, and the next ones would follow it faster than the cluster can work.
+      if (!stopped && cluster->is_time_up())
+        stopped = error{errc::unavailable, "the call's time was up before this key; retry it"};
       if (stopped) {
         answers[place] = refused<Answer>(*stopped);
         continue;

@@ -170,6 +170,15 @@ CAF_TEST(several keys are answered in their order) {
   CAF_CHECK_EQUAL(left["items"][0]["type"].get<int>() + left["items"][1]["type"].get<int>(), 103 + 10);
 }
 
+CAF_TEST(keys whose turn comes after the deadline are not written) {
+  cluster->asked_in_time = 1;
+  const auto set = json::value::parse(
+      post("kv/try-set-many", R"({"items":[{"key":"a","value":"","durability":1},{"key":"b","value":"","durability":1}]})"));
+  CAF_CHECK_EQUAL(set["items"][0]["type"].get<int>(), 0);
+  CAF_CHECK_EQUAL(set["items"][1]["type"].get<int>(), 101);
+  CAF_CHECK_EQUAL(cluster->asked, 1u);
+}
+
 CAF_TEST(calls about many keys share the operations that are under way) {
   std::string body = R"({"items":[{"key":"k","durability":1})";
   for (int item = 1; item < 100; ++item) body += R"(,{"key":"k","durability":1})";
