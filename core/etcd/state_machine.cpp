@@ -459,6 +459,10 @@ bool state_machine::answer_events(std::uint64_t origin, const kv::etcd_watch_req
 }
 
 void state_machine::answer_due(instant) {
+  if (sweep_under_way_ != 0 && sweep_under_way_ <= host_.view().applied_proposals) {
+    sweep_under_way_ = 0;
+    sweep_history(unix_ms(host_.next_stamp({})));
+  }
   if (watches_.size() == 0) return;
   for (const auto& [origin, first] : watches_.take_due()) {
     auto waiting = watches_.take(origin);

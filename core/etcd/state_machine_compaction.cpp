@@ -13,7 +13,8 @@ namespace {
 // Repeated writes are answered from the state that they found, so that is kept as long as answers are (request_window).
 constexpr std::uint64_t kept_for_repeats_ms = kv::request_window::retention_ms;
 constexpr std::size_t records_per_sweep_max = 2'000;
-constexpr std::size_t changes_per_sweep_max = 4'000;
+// Each change costs a read from the files, and requests wait for the whole step. The next one follows when this one is applied.
+constexpr std::size_t changes_per_sweep_max = 128;
 constexpr std::size_t swept_bytes_max = 256 << 10;
 
 }  // namespace
