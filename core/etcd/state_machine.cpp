@@ -458,6 +458,7 @@ bool state_machine::answer_events(std::uint64_t origin, const kv::etcd_watch_req
   return true;
 }
 
+// Is called after entries were applied, so it also takes the next step of a sweep.
 void state_machine::answer_due(instant) {
   if (sweep_under_way_ != 0 && sweep_under_way_ <= host_.view().applied_proposals) {
     sweep_under_way_ = 0;

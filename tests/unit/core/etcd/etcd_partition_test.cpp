@@ -356,6 +356,16 @@ CAF_TEST(compaction removes what no revision above it shows) {
   CAF_CHECK_EQUAL(events(ask(watch(6))), "a=3 c2 m6 v3 was 2");
 }
 
+CAF_TEST(a long history is removed in short steps that do not wait for the timer) {
+  for (int i = 0; i < 1000; ++i) done(put("a", std::to_string(i)));
+  pass(milliseconds(302'000));
+  done(compaction(1001));
+  pass(milliseconds(200));
+  CAF_CHECK_GREATER(stored(etcd::key_prefix), 800u);
+  for (int steps = 0; steps < 10; ++steps) commit();
+  CAF_CHECK_EQUAL(stored(etcd::key_prefix), 1u);
+}
+
 // etcd refuses a txn that writes a key twice, but for one that deletes all keys from some key on.
 CAF_TEST(a key that a txn deletes and puts again is there) {
   done(put("a", "1"));
