@@ -533,7 +533,7 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     // A seek looks at the next key of every file. With these two it does not read that key's value, which may be large: each large
     // value has a block of its own, and the index has the first key of each block.
-    table.block_size_deviation = 100;
+    table.block_size_deviation = 99;  // RocksDB takes 100 for 0
     table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
     // Packing the young levels, which are written soonest and merged most often, was two fifths of what it cost to write them out.
     options.compression_per_level.assign(young_levels, rocksdb::kNoCompression);

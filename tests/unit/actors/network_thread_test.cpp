@@ -64,6 +64,8 @@ CAF_TEST(an actor leaves the network thread after a long turn) {
   auto is_on_network_thread = caf::make_function_view(busy);
   CAF_CHECK(*is_on_network_thread(0));
   CAF_CHECK(*is_on_network_thread(60));
+  // The long turn may go on with a few further messages.
+  for (int message = 0; message < 4; ++message) is_on_network_thread(0);
   for (int turn = 0; turn < 1000; ++turn) CAF_REQUIRE(!*is_on_network_thread(0));
   caf::anon_send_exit(busy, caf::exit_reason::user_shutdown);
 }

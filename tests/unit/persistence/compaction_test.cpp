@@ -291,9 +291,9 @@ CAF_TEST(writes that are not to wait go on when a flush has taken the setting ba
 CAF_TEST(a seek does not read the large values of neighbouring keys) {
   const testing::temporary_directory directory;
   const auto store = open_store(directory.path());
-  const std::string large(1 << 20, 'x');
+  const std::string large(1 << 20, 'x'), small(40, 's');
   // One neighbour is in the same file, and one in another.
-  for (const auto& file : {std::map<std::string, std::string>{{"b", "small"}, {"c", large}}, {{"a", "small"}, {"d", large}}}) {
+  for (const auto& file : {std::map<std::string, std::string>{{"b", small}, {"c", large}}, {{"a", small}, {"d", large}}}) {
     const auto batch = store->make_batch();
     for (const auto& [key, value] : file) batch->put(family::main, key, value);
     CAF_REQUIRE(!store->write(*batch, sync::no) && !store->flush());
@@ -302,7 +302,7 @@ CAF_TEST(a seek does not read the large values of neighbouring keys) {
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
   rocksdb::get_perf_context()->Reset();
   cursor->seek("b");
-  CAF_CHECK_EQUAL(std::string(cursor->value()), "small");
+  CAF_CHECK_EQUAL(std::string(cursor->value()), small);
   CAF_CHECK_LESS(rocksdb::get_perf_context()->block_read_byte, 1000u);
   cursor->next();
   CAF_CHECK(cursor->value() == large);
