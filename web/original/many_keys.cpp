@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t items_max = 10'000;
 
-// The calls of a node share a number of items under way, so that other requests do not wait behind thousands of them.
+// The calls of a node share a number of items under way, so that other requests do not wait for thousands of them.
 class item_share {
  public:
   item_share() { ++calls; }
