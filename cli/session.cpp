@@ -298,6 +298,8 @@ void session::remark_access(const answer& a) {
   if (const auto* told = std::get_if<access_answer>(&a.what); told != nullptr && style_.is_for_terminal)
     for (const auto& text : {rights_left(*told), openness_warning_of(*told)})
       if (!text.empty()) *asides_ << "-- " << text << std::endl;
+  if (const auto* added = std::get_if<change_answer>(&a.what); added != nullptr && !added->note.empty() && style_.format != output_format::json)
+    *asides_ << "-- " << added->note << std::endl;
   const auto* refused = std::get_if<error>(&a.what);
   const auto advice = refused != nullptr ? advice_for(refused->code) : std::string_view{};
   if (!advice.empty() && remarks_made_.insert(advice).second) *asides_ << "-- " << advice << std::endl;

@@ -139,6 +139,14 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   overview.history = map.history;
   overview.leaders = map.leaders;
   overview.steps_left = routing::steps_left(map);
+  overview.replication_factor = map.replication_factor;
+  std::set<node_id> alive;
+  for (const auto& [node, reply] : all.answered) {
+    // A node that stays behind cannot complete a quorum. One that is behind only for a moment reports no trouble.
+    const auto condition = condition_of(all, node);
+    if (condition.is_ready || condition.troubles.empty() || condition.start == 0) alive.insert(node);
+  }
+  overview.failures_survived = routing::failures_survived(map, alive);
   return overview;
 }
 

@@ -75,6 +75,8 @@ struct cluster_overview {
   routing::history_setting history{};       // how much history is kept everywhere; what is missing each node decides by its options
   kv::backup_times backups{};
   routing::leader_setting leaders{};  // where partitions are led
+  std::uint32_t replication_factor = 0;
+  std::size_t failures_survived = 0;  // how many of the members that answer may fail before a partition has no majority
 };
 
 // The first of `replies` is said to have answered; of a node that is there twice the first counts; numbers that the map does

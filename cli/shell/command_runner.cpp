@@ -44,7 +44,7 @@ struct to_outcome {
 outcome inspected(const operator_command& command, client::cluster_overview overview) {
   if (command.what == inspection::cluster) return cluster_answer{std::move(overview)};
   if (command.what == inspection::status) return status_answer{std::move(overview)};
-  if (command.what == inspection::settings) return settings_answer{overview.history, false, overview.leaders};
+  if (command.what == inspection::settings) return settings_answer{overview.history, false, overview.leaders, overview.replication_factor};
   if (command.partition >= overview.partitions.size())
     return error{errc::invalid_argument, "there is no partition " + std::to_string(command.partition) + "; the last one is " +
                                              std::to_string(overview.partitions.size() - 1)};
@@ -78,6 +78,12 @@ routing::membership_command change_of(const operator_command& command) {
   return routing::replace_member{command.node, command.by, command.address};
 }
 
+routing::membership_command setting_of(const operator_command& command) {
+  if (command.leaders) return routing::set_leaders{*command.leaders};
+  if (command.replication_factor != 0) return routing::set_replication_factor{command.replication_factor};
+  return routing::set_history{command.history};
+}
+
 // What has become of it, as the cluster says.
 change_answer changed(const operator_command& command, const client::cluster_overview& overview, const std::string& certs) {
   change_answer answer{change_answer::state::done, command.what == inspection::remove, command.node, command.by, {}};
@@ -94,6 +100,7 @@ change_answer changed(const operator_command& command, const client::cluster_ove
   }
   if (answer.what == change_answer::state::waits_for_node)
     answer.start_command = start_command(coming, command.address, alive, certs);
+  if (command.what == inspection::add) answer.note = note_on_addition(overview);
   return answer;
 }
 
@@ -250,11 +257,11 @@ void command_runner::start(const request& asked, done_function done) {
     return connection_.submit_merge([done = std::move(done)](result<client::cluster_overview> overview) {
       done(overview ? outcome(compact_answer{std::move(*overview)}) : outcome(overview.error()));
     });
+  const auto tell = [notice = notice_](const client::cluster_overview& overview) {
+    if (notice && overview.steps_left > 0) notice(std::to_string(overview.steps_left) + (overview.steps_left == 1 ? " partition" : " partitions") + " to go");
+  };
   if (command.what == inspection::add || command.what == inspection::remove || command.what == inspection::replace ||
       command.what == inspection::address) {
-    const auto tell = [notice = notice_](const client::cluster_overview& overview) {
-      if (notice && overview.steps_left > 0) notice(std::to_string(overview.steps_left) + (overview.steps_left == 1 ? " partition" : " partitions") + " to go");
-    };
     return connection_.submit_change(change_of(command), tell, [command, certs = context_.certs, done = std::move(done)](result<client::cluster_overview> overview) {
       done(overview ? outcome(changed(command, *overview, certs)) : outcome(overview.error()));
     });
@@ -264,9 +271,8 @@ void command_runner::start(const request& asked, done_function done) {
       done(overview ? outcome(drain_answer{command.node}) : outcome(overview.error()));
     });
   if (command.what == inspection::set) {
-    const auto change = command.leaders ? routing::membership_command(routing::set_leaders{*command.leaders}) : routing::set_history{command.history};
-    return connection_.submit_change(change, nullptr, [done = std::move(done)](result<client::cluster_overview> overview) {
-      done(overview ? outcome(settings_answer{overview->history, true, overview->leaders}) : outcome(overview.error()));
+    return connection_.submit_change(setting_of(command), tell, [done = std::move(done)](result<client::cluster_overview> overview) {
+      done(overview ? outcome(settings_answer{overview->history, true, overview->leaders, overview->replication_factor}) : outcome(overview.error()));
     });
   }
   if (command.what == inspection::set_mode)

@@ -127,6 +127,7 @@ needs needs_of(const routing::membership_command& command) {
                         [](const routing::set_history&) { return needs{operating}; },
                         [](const routing::set_leaders&) { return needs{operating}; },
                         [](const routing::drain_member&) { return needs{operating}; },
+                        [](const routing::set_replication_factor&) { return needs{operating}; },
                     },
                     command);
 }

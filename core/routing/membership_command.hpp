@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "core/base/fields.hpp"
+#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/leader_setting.hpp"
@@ -83,7 +84,16 @@ struct drain_member {
   KAHUNA_FIELDS(drain_member, name)
 };
 
-using membership_command =
-    std::variant<add_member, remove_member, replace_member, join_cluster, move_member, set_history, set_leaders, drain_member>;
+// Sets how many replicas each partition has. Lowering the factor is refused while a member does not answer.
+struct set_replication_factor {
+  static constexpr format_level level_min = 6;
+
+  std::uint32_t factor = 0;
+
+  KAHUNA_FIELDS(set_replication_factor, factor)
+};
+
+using membership_command = std::variant<add_member, remove_member, replace_member, join_cluster, move_member, set_history,
+                                        set_leaders, drain_member, set_replication_factor>;
 
 }  // namespace kahuna::routing

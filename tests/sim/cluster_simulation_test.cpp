@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <functional>
 #include <map>
 #include <random>
 #include <set>
@@ -173,6 +174,30 @@ totals run_fixed_seeds(std::set<std::string>& cases) {
   return sums;
 }
 
+// Runs the first seeds whose options `adapt` takes and changes, and returns in how many of them this case was reached.
+std::size_t run_adapted(std::size_t seeds, const std::function<bool(cluster_options&)>& adapt, const std::string& wanted_case) {
+  if (const char* more = std::getenv("KAHUNA_SIM_SEEDS")) seeds = std::strtoull(more, nullptr, 10);
+  std::vector<cluster_options> chosen;
+  for (std::uint64_t seed = 1; chosen.size() < seeds; ++seed)
+    if (auto options = cluster_options::drawn_from(seed); adapt(options)) chosen.push_back(std::move(options));
+  const auto outcomes = run_on_all_cores(chosen.size(), [&](std::size_t job) {
+    const auto count = [&] { return cases_reached().contains(wanted_case) ? cases_reached().at(wanted_case) : 0; };
+    const auto before = count();
+    const auto violation = run_cluster_simulation(chosen[job]).violation;
+    if (!violation.empty()) return chosen[job].describe() + "\n  " + violation;
+    return count() != before ? wanted_case : "";
+  });
+  std::size_t reached = 0;
+  for (const auto& [report, failure] : outcomes) {
+    if (report == wanted_case)
+      ++reached;
+    else if (!report.empty() || !failure.empty())
+      CAF_ERROR(report << failure);
+  }
+  CAF_MESSAGE(wanted_case << " in " << reached << " of " << seeds << " seeds");
+  return reached;
+}
+
 }  // namespace
 
 CAF_TEST(no violation whatever fails and every rare case is reached) {
@@ -231,4 +256,10 @@ CAF_TEST(the same seed gives the same run) {
   }
   // Members change in one of them at least.
   CAF_CHECK(map_versions > 1);
+}
+
+CAF_TEST(the replication factor changes among the other changes of members) {
+  plant_bug("");
+  const auto adapt = [](cluster_options& options) { return options.changes_factor = options.has_members() && options.member_interval_ms != 0; };
+  CAF_CHECK_GREATER(run_adapted(120, adapt, "members.factor_set"), 20u);
 }

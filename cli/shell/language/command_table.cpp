@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "cli/shell/language/argument_setters.hpp"
+#include "core/routing/partition_map.hpp"
 
 namespace kahuna::cli {
 
@@ -235,6 +236,9 @@ std::vector<command_row> make_table() {
        "set how many revisions of each key are kept; off keeps all", "cluster set history-max-revisions 100"},
       {"cluster set leaders", group::operators, blank(inspection::set, "cluster set"), {{"auto|spread|gather", take_leader_choice}}, {},
        "spread the leaders over all nodes, or gather them on one; auto gathers them unless that node is too busy", "cluster set leaders spread"},
+      {"cluster set replication-factor", group::operators, blank(inspection::set, "cluster set"),
+       {{"N", number(&operator_command::replication_factor, "a number of replicas", 1, routing::replication_factor_max)}}, {},
+       "give each partition N replicas; with 3 one node may fail, and with 5 two", "cluster set replication-factor 5"},
       {"cluster set mode", group::operators, blank(inspection::set_mode), {{"read-only|open", take_mode}}, {},
        "refuse all writes of persistent keys (read-only), or accept them again (open)", "cluster set mode read-only"},
       {"cluster compact", group::operators, blank(inspection::compact), {}, {},

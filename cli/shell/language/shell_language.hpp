@@ -7,6 +7,7 @@
 //        | "cluster" "address" node address
 //        | "cluster" "drain" node [ "wait" time ]
 //        | "cluster" "set" "leaders" ( "auto" | "spread" | "gather" )
+//        | "cluster" "set" "replication-factor" number
 //        | "cluster" "set" "mode" ( "read-only" | "open" )
 //        | "cluster" "set" [ "history-max-age" ( time | "off" ) | "history-max-revisions" ( number | "off" ) ]
 //        | "top" { "limit" number | "once" }
@@ -44,6 +45,7 @@ struct operator_command {
   kv::partition_mode mode = kv::partition_mode::open;  // of set_mode
   std::uint32_t rows = 5;              // of top: in each table
   bool is_once = false;                // of top: it is not refreshed at a terminal
+  std::uint32_t replication_factor = 0;  // of set; 0: it is not to change
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };

@@ -137,6 +137,24 @@ std::size_t partitions_without_leader(const client::cluster_overview& overview) 
                                                 [](const auto& partition) { return !partition.leader; }));
 }
 
+// "1 node may fail", or "no more nodes may fail" while some are down.
+std::string may_fail(std::size_t count, bool are_some_down) {
+  if (count == 0) return are_some_down ? "no more nodes may fail" : "no node may fail";
+  return counted(count, are_some_down ? "more node" : "node") + " may fail";
+}
+
+// "3 of each partition; 1 node may fail".
+std::string replicas_of(const client::cluster_overview& overview) {
+  std::size_t fewest = SIZE_MAX, most = 0;
+  for (const auto& partition : overview.partitions) {
+    fewest = std::min(fewest, partition.replicas.size());
+    most = std::max(most, partition.replicas.size());
+  }
+  auto text = (fewest == most ? "" : decimal(fewest) + " to ") + decimal(most) + " of each partition";
+  if (fewest != most || most != overview.replication_factor) text += " (replication factor " + decimal(overview.replication_factor) + ")";
+  return text + "; " + may_fail(overview.failures_survived, !down_members(overview).empty());
+}
+
 // The replicas' lags in the order of their names: "0 3 ?".
 std::string lags(const client::partition_overview& partition) {
   std::string text;
@@ -288,6 +306,7 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
                                       {{"partitions", tone::faint},
                                        {decimal(overview.partitions.size()) + ", " + decimal(leaderless) + " without a leader",
                                         leaderless == 0 ? tone::plain : tone::bad}}};
+  if (overview.replication_factor != 0) rows.push_back({{"replicas", tone::faint}, {replicas_of(overview)}});
   if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity}});
   if (const auto* first = first_to_expire(overview))
     rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});
@@ -305,15 +324,17 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
   return table(rows, is_coloured);
 }
 
-std::string settings_table(const routing::history_setting& history, const routing::leader_setting& leaders, bool is_coloured) {
+std::string settings_table(const routing::history_setting& history, const routing::leader_setting& leaders, std::uint32_t replication_factor,
+                           bool is_coloured) {
   const auto shown = [](const std::optional<std::uint64_t>& limit, const auto& text_of) -> cell {
     if (!limit) return {"not set: each node goes by its own option", tone::faint};
     return {*limit == 0 ? "off" : text_of(*limit)};
   };
-  return table({{{"history-max-age"}, shown(history.age_ms_max, time_of)},
-                {{"history-max-revisions"}, shown(history.revisions_max, decimal)},
-                {{"leaders"}, {std::string(word_of(leaders.choice))}}},
-               is_coloured);
+  std::vector<std::vector<cell>> rows{{{"history-max-age"}, shown(history.age_ms_max, time_of)},
+                                      {{"history-max-revisions"}, shown(history.revisions_max, decimal)},
+                                      {{"leaders"}, {std::string(word_of(leaders.choice))}}};
+  if (replication_factor != 0) rows.push_back({{"replication-factor"}, {decimal(replication_factor)}});
+  return table(rows, is_coloured);
 }
 
 std::string partition_table(const client::partition_overview& partition, bool is_coloured) {
@@ -351,6 +372,10 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   object["nodes_alive"] = alive_members(overview);
   object["partitions"] = overview.partitions.size();
   object["partitions_without_leader"] = partitions_without_leader(overview);
+  if (overview.replication_factor != 0) {
+    object["replication_factor"] = overview.replication_factor;
+    object["nodes_that_may_fail"] = overview.failures_survived;
+  }
   object["format_level"] = overview.level;
   for (const auto& [state, count] : logs_of(overview)) object["logs"][std::string(routing::word_of(state))] = count;
   if (const auto access = admission_of(overview)) object["access"] = access->word;
@@ -388,6 +413,19 @@ void put_partition(json::value& object, const client::partition_overview& partit
     replicas.push_back(std::move(row));
   }
   object["replicas"] = std::move(replicas);
+}
+
+std::string note_on_addition(const client::cluster_overview& overview) {
+  const auto stays = [](const auto& member) { return member.state != routing::member_state::leaving; };
+  const auto members = static_cast<std::size_t>(std::count_if(overview.members.begin(), overview.members.end(), stays));
+  const std::size_t factor = overview.replication_factor;
+  if (factor == 0 || members <= factor) return {};
+  const auto survived = (factor - 1) / 2;
+  auto text = "each partition keeps " + counted(factor, "replica") + ", so " + (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
+  const auto next = 2 * survived + 3;
+  if (next > routing::replication_factor_max) return text;
+  return text + "; so that " + decimal(survived + 1) + " may fail, " + (members < next ? "grow to " + decimal(next) + " nodes and " : "") +
+         "run: cluster set replication-factor " + decimal(next);
 }
 
 std::string start_command(const std::string& name, const std::string& address, const std::string& member,

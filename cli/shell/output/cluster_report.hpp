@@ -50,9 +50,13 @@ std::optional<admission> admission_of(const client::cluster_overview& overview);
 std::string cluster_tables(const client::cluster_overview& overview, bool is_coloured);
 std::string status_lines(const client::cluster_overview& overview, bool is_coloured);
 // "not set" where it is missing.
-std::string settings_table(const routing::history_setting& history, const routing::leader_setting& leaders, bool is_coloured);
+std::string settings_table(const routing::history_setting& history, const routing::leader_setting& leaders, std::uint32_t replication_factor,
+                           bool is_coloured);
 // Requires that there is such a partition.
 std::string partition_table(const client::partition_overview& partition, bool is_coloured);
+
+// Returns what to tell an operator who has added a node, if the cluster now has more members than a partition has replicas.
+std::string note_on_addition(const client::cluster_overview& overview);
 
 // Starts a node that was added under this name and address; `member` is where one of the cluster answers. `certs`: the folder by
 // which this program speaks TLS, "" where it does not. On this machine the node's certificates are looked for beside it.

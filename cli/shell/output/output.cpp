@@ -170,7 +170,8 @@ struct console_writer {
   }
 
   std::string operator()(const settings_answer& s) const {
-    return settings_table(s.history, s.leaders, style.is_coloured) + closing(s.is_change ? "set" : "3 settings");
+    return settings_table(s.history, s.leaders, s.replication_factor, style.is_coloured) +
+           closing(s.is_change ? "set" : s.replication_factor != 0 ? "4 settings" : "3 settings");
   }
 
   std::string operator()(const drain_answer& d) const { return d.node + " leads nothing until its next start " + elapsed() + "\n"; }
@@ -360,6 +361,7 @@ struct json_writer {
   void operator()(const settings_answer& s) const {
     object["status"] = s.is_change ? "set" : "found";
     put_settings(object, s.history, s.leaders);
+    if (s.replication_factor != 0) object["replication_factor"] = s.replication_factor;
   }
   void operator()(const drain_answer& d) const {
     object["status"] = "drained";
@@ -380,6 +382,7 @@ struct json_writer {
     object["node"] = c.node;
     if (!c.by.empty()) object["by"] = c.by;
     if (c.what == change_answer::state::waits_for_node) object["start"] = c.start_command;
+    if (!c.note.empty()) object["note"] = c.note;
   }
   void operator()(const ttl_answer& t) const {
     object["status"] = t.is_found ? "found" : "not found";

@@ -71,6 +71,7 @@ struct settings_answer {
   routing::history_setting history;
   bool is_change = false;  // one of them was just set
   routing::leader_setting leaders{};
+  std::uint32_t replication_factor = 0;  // 0: it is not shown
 };
 
 // A node leads nothing until its next start.
@@ -144,6 +145,7 @@ struct change_answer {
   std::string by{};              // what it was replaced by, where it was
   std::string start_command{};   // of waits_for_node: what to start there
   std::string address{};         // of one that has moved: where it is
+  std::string note{};            // of an addition that does not let more nodes fail
 };
 
 // --- a watch: a line for each of these, as they come

@@ -576,6 +576,25 @@ result<evaluated> membership_core::evaluate(const set_leaders& command) const {
   return evaluated(std::move(later), no_node);
 }
 
+// The steps follow from the map (placement.hpp). A smaller group may have no majority without a silent member, so the factor
+// is lowered only while all members answer.
+result<evaluated> membership_core::evaluate(const set_replication_factor& command) const {
+  const auto& map = *map_;
+  if (command.factor == 0 || command.factor > replication_factor_max)
+    return wrong("the replication factor cannot be " + std::to_string(command.factor) + "; give a number from 1 to " +
+                 std::to_string(replication_factor_max));
+  if (auto older = find_older(set_replication_factor::level_min, "the replication factor can't be changed yet: ")) return *older;
+  std::vector<node_id> silent;
+  for (const auto& m : map.members)
+    if (!reachable_.contains(m.id) && is_held_by(map, m.id)) silent.push_back(m.id);
+  if (command.factor < map.replication_factor && !silent.empty())
+    return not_now("the replication factor can't be lowered while " + joined(map, silent) + (silent.size() == 1 ? " does" : " do") +
+                   " not answer; bring back what can be, or remove it first");
+  auto later = map;
+  later.replication_factor = command.factor;
+  return evaluated(std::move(later), no_node);
+}
+
 bool membership_core::is_drained(const partition_map& map, node_id node) const {
   const auto told = told_.find(node);
   return told != told_.end() && is_drained_since(map, node, told->second.start);

@@ -102,7 +102,11 @@ std::optional<placement_step> mend(const view& now, partition_id partition, cons
     replicas = with_instead(std::move(replicas), no_node, best);
   }
   const bool are_all_active = std::all_of(replicas.begin(), replicas.end(), is_active);
-  while (are_all_active && replicas.size() > now.wanted) replicas = with_instead(replicas, now.worst_of(replicas), no_node);
+  while (are_all_active && replicas.size() > now.wanted) {
+    // A member that has fallen silent goes first, since the smaller group may have no majority with it.
+    const auto silent = std::find_if(replicas.begin(), replicas.end(), [&](node_id node) { return !usable.contains(node); });
+    replicas = with_instead(replicas, silent != replicas.end() ? *silent : now.worst_of(replicas), no_node);
+  }
   if (replicas == before || replicas.empty()) return std::nullopt;
   return placement_step{partition, std::move(replicas)};
 }
@@ -178,6 +182,17 @@ std::optional<placement_step> next_step(const partition_map& map, const std::set
   if (!std::includes(usable.begin(), usable.end(), now.active.begin(), now.active.end())) return std::nullopt;
   if (auto step = spread_over_zones(now)) return step;
   return even_out(now);
+}
+
+std::size_t failures_survived(const partition_map& map, const std::set<node_id>& alive) {
+  std::size_t least = map.members.size();
+  for (const auto& held : map.placements)
+    // While its voters change, a group needs a majority of both the old and the new ones.
+    for (const auto* voters : {&held.voters, &held.assigned()}) {
+      const auto running = static_cast<std::size_t>(std::ranges::count_if(*voters, [&](node_id node) { return alive.contains(node); }));
+      least = std::min(least, running - std::min(running, voters->size() / 2 + 1));
+    }
+  return least;
 }
 
 std::size_t steps_left(const partition_map& map) {

@@ -35,6 +35,9 @@ std::optional<placement_step> next_step_of(const partition_map& map, partition_i
 // How many steps there are, were all members usable, the one under way included.
 std::size_t steps_left(const partition_map& map);
 
+// Returns how many of the `alive` members may fail, whichever they are, before some partition has no majority.
+std::size_t failures_survived(const partition_map& map, const std::set<node_id>& alive);
+
 // Members that hold replicas, or could.
 std::set<node_id> active_members(const partition_map& map);
 

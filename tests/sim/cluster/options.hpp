@@ -108,6 +108,7 @@ struct cluster_options {
   int replication = 0;         // replicas of a partition, which is what `nodes` are the first members for; 0: one on every node, for ever
   int member_interval_ms = 0;  // somebody joins, leaves, is replaced or loses its disk about so often
   int zone_interval_ms = 0;    // a member is in another zone about so often, and replicas follow
+  bool changes_factor = false;  // a third of the changes of members set another replication factor
   int silence_ms = 0;          // that the driver of members bears with a node that is to get a replica
 
   bool has_members() const { return replication != 0; }

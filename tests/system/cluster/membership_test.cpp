@@ -121,6 +121,47 @@ CAF_TEST(three nodes grow to five and shrink to three others under load) {
   CAF_CHECK_EQUAL(nodes.status(3, "cluster remove n1"), "removed");
 }
 
+CAF_TEST(five replicas survive two failures after the factor was raised under load) {
+  members_cluster nodes;
+  nodes.start_all_and_wait();
+  const auto may_fail = [&](int at) { return nodes.order(at, "status").value("nodes_that_may_fail", -1); };
+  const auto replicas = [&](int at) {
+    int sum = 0;
+    for (const auto& [name, count] : held(nodes.order(at, "cluster"))) sum += count;
+    return sum;
+  };
+  register_load load(nodes.endpoints());
+  load.start();
+  CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
+  nodes.grow(1);
+  nodes.grow(2);
+  CAF_CHECK_EQUAL(may_fail(1), 1);
+  CAF_CHECK(nodes.run_cli(1, {"cluster", "add", nodes.entry(5)}).error.find("run: cluster set replication-factor 5") != std::string::npos);
+  CAF_REQUIRE_EQUAL(nodes.status(1, "cluster set replication-factor 5"), "set");
+  CAF_CHECK_EQUAL(replicas(1), 5 * partitions);
+  CAF_CHECK_EQUAL(may_fail(1), 2);
+  CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
+
+  // Two founders are lost, so the two new nodes are a part of every majority.
+  nodes.kill(1);
+  nodes.kill(2);
+  CAF_REQUIRE(load.wait_for_answers(500, milliseconds(20'000)));
+  CAF_CHECK_EQUAL(nodes.run_cli(4, {"--timeout", "20s", "count"}).status, 0);
+  CAF_CHECK_EQUAL(may_fail(3), 0);
+  CAF_CHECK(nodes.order(3, "cluster set replication-factor 3").dump().find("can't be lowered while n1, n2") != std::string::npos);
+
+  // Their options still have the first factor.
+  nodes.start(1);
+  nodes.start(2);
+  CAF_REQUIRE(nodes.wait_ready(milliseconds(20'000)));
+  CAF_CHECK_EQUAL(nodes.order(1, "cluster set").value("replication_factor", 0), 5);
+  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return nodes.status(3, "cluster set replication-factor 3") == "set"; }));
+  CAF_CHECK_EQUAL(replicas(3), 3 * partitions);
+  CAF_CHECK_EQUAL(may_fail(3), 1);
+  CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
+  CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
+}
+
 CAF_TEST(a node that lost its data is a member again under load) {
   members_cluster nodes;
   nodes.start_all_and_wait();

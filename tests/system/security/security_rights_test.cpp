@@ -115,6 +115,7 @@ member-move                no     no     no     no       yes      yes   no  no
 member-history             no     no     no     no       yes      yes   no  no
 member-leaders             no     no     no     no       yes      yes   no  no
 member-drain               no     no     no     no       yes      yes   no  no
+member-factor              no     no     no     no       yes      yes   no  no
 
 access-add_user            no     no     no     no       no       yes   no  no
 access-remove_user         no     no     no     no       no       yes   no  no
@@ -329,7 +330,8 @@ std::vector<std::pair<std::string, routing::membership_command>> membership_comm
           {"member-move", routing::move_member{"n9", "127.0.0.1:" + std::to_string(free_port())}},
           {"member-history", routing::set_history{}},
           {"member-leaders", routing::set_leaders{}},
-          {"member-drain", routing::drain_member{"n9"}}};
+          {"member-drain", routing::drain_member{"n9"}},
+          {"member-factor", routing::set_replication_factor{}}};
 }
 
 std::vector<std::pair<std::string, rights::access_command>> access_commands() {

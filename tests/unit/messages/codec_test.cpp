@@ -254,7 +254,7 @@ CAF_TEST(everything that travels comes back) {
   for (const auto& what : std::vector<routing::membership_command>{routing::add_member{"n4", "h:4"}, routing::remove_member{"n2"},
                                                                    routing::replace_member{"n2", "n4", "h:4"}, routing::join_cluster{"n4", 4870, 300, true, node_id{4}},
                                                                    routing::set_history{{5, 0}}, routing::set_leaders{routing::leader_choice::gather},
-                                                                   routing::drain_member{"n2"}})
+                                                                   routing::drain_member{"n2"}, routing::set_replication_factor{5}})
     check_round_trip(membership_request{7, what});
   check_round_trip(membership_reply{7, error{errc::unavailable, "no"}, node_id{4}, changed_map()});
   check_round_trip(map_news{2, changed_map(), 7});
@@ -483,6 +483,7 @@ CAF_TEST(grown classes end in what is new) {
   CAF_CHECK_EQUAL(hex(encode(map_with_leaders(), 5)), "04" + older_map.substr(2) + "00" "02" "01" "01" "0002ac02" "00");
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_leaders{routing::leader_choice::gather}}, 5)), "0009" "06" "00" "02");
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::drain_member{"n2"}}, 5)), "0009" "07" "00" "026e32");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_replication_factor{5}}, 6)), "0009" "08" "00" "05");
   CAF_CHECK_EQUAL(hex(encode(introduction{known}, 5)), "00" + known_bytes);
   const auto check_of_level_5 = [](const auto& grown, const std::string& added) {
     CAF_CHECK_EQUAL(hex(encode(grown, 4)), hex(encode(grown, 1)));

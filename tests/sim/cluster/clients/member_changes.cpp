@@ -33,6 +33,8 @@ void member_changes::want_something() {
   const auto& map = *newest;
   // Were its successor taken away, it would be a member again that nobody has.
   if (is_one_lost(map)) return;
+  if (board_.w.options.changes_factor && board_.w.dice.chance(1, 3))
+    return ask({routing::set_replication_factor{static_cast<std::uint32_t>(board_.w.draw(1, 5))}, {}});
   const bool is_full = map.members.size() >= members_max;
   const auto kind = board_.w.options.only_replaces ? 6 + board_.w.dice.below(4) : board_.w.dice.below(10);
   if (kind < 3 && !is_full) {
@@ -61,6 +63,8 @@ bool member_changes::is_one_lost(const routing::partition_map& map) const {
 
 // More than one of three may not be lost for good.
 bool member_changes::can_lose_data(const routing::partition_map& map) const {
+  // The groups may be about to shrink.
+  if (map.replication_factor < 3) return false;
   return are_all_active(map) && std::all_of(map.placements.begin(), map.placements.end(),
                                             [](const auto& held) { return held.is_settled() && held.voters.size() >= 3; });
 }
@@ -129,6 +133,7 @@ void member_changes::take_answer(const wish& w, std::uint64_t attempt, const rou
   }
   is_asking_ = false;
   board_.w.note(answer.outcome.node.value);
+  if (std::holds_alternative<routing::set_replication_factor>(w.what)) KAHUNA_SOMETIMES("members.factor_set");
   if (w.lost == no_node) return;
   auto& lost = *board_.nodes[w.lost.value - 1];
   answer.outcome.node == w.lost ? lost.start_in(0) : lost.end_for_good();

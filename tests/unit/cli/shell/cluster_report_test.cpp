@@ -84,6 +84,36 @@ CAF_TEST(status says whether the cluster serves) {
   CAF_CHECK(impaired.ends_with("\nimpaired: 1 partition has no leader; n2 does not answer 12ms\n"));
 }
 
+CAF_TEST(status says how many nodes may fail) {
+  const auto shows = [](const client::cluster_overview& overview, const std::string& line) {
+    return formatted(status_answer{overview}).find("\nreplicas     " + line + '\n') != std::string::npos;
+  };
+  auto overview = two_nodes(false, false);
+  overview.replication_factor = 3;
+  CAF_CHECK(shows(overview, "2 of each partition (replication factor 3); no node may fail"));
+  overview.replication_factor = 2;
+  overview.failures_survived = 2;
+  CAF_CHECK(shows(overview, "2 of each partition; 2 nodes may fail"));
+  overview.members[1].is_alive = false;
+  overview.failures_survived = 1;
+  CAF_CHECK(shows(overview, "2 of each partition; 1 more node may fail"));
+}
+
+CAF_TEST(an addition says when it does not let more nodes fail) {
+  const auto note = [](std::size_t members, std::uint32_t factor) {
+    client::cluster_overview overview;
+    overview.members.resize(members);
+    overview.replication_factor = factor;
+    return note_on_addition(overview);
+  };
+  CAF_CHECK_EQUAL(note(3, 3), "");
+  CAF_CHECK_EQUAL(note(5, 5), "");
+  CAF_CHECK_EQUAL(note(3, 1), "each partition keeps 1 replica, so still no node may fail; so that 1 may fail, run: cluster set replication-factor 3");
+  CAF_CHECK_EQUAL(note(4, 3), "each partition keeps 3 replicas, so still only 1 node may fail; so that 2 may fail, grow to 5 nodes and run: "
+                              "cluster set replication-factor 5");
+  CAF_CHECK_EQUAL(note(10, 9), "each partition keeps 9 replicas, so still only 4 nodes may fail");
+}
+
 CAF_TEST(members on their way in or out are counted by whether they answer) {
   auto overview = two_nodes(true, false);
   overview.members[1].state = routing::member_state::leaving;

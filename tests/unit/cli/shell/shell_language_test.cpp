@@ -115,7 +115,7 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster replace n2 n4=m\xfcnchen:4870", 23, "m\\xfcnchen:4870 is no HOST:PORT, e.g. 127.0.0.1:4870");
   check_wrong("cluster add n/4=h:1", 13, "a node's name is 1 to 64 letters, digits, '-', '_' or '.', not n/4");
   check_wrong("cluster add n4=h:1 n5=h:2", 20, "expected end of line, found n5");
-  check_wrong("cluster set history 3", 13, "expected history-max-age, history-max-revisions, leaders, mode or end of line, found history");
+  check_wrong("cluster set history 3", 13, "expected history-max-age, history-max-revisions, leaders, replication-factor, mode or end of line, found history");
   check_wrong("cluster set mode restoring", 18, "expected read-only or open, found restoring");
   check_wrong("cluster set leaders even", 21, "expected auto, spread or gather, found even");
   check_wrong("cluster drain", 14, "expected the name of a node, found end of line");

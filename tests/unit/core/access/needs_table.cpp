@@ -133,6 +133,7 @@ const std::vector<row<routing::membership_command>> membership_rows{
     {routing::set_history{}, "operate", "operator admin"},
     {routing::set_leaders{}, "operate", "operator admin"},
     {routing::drain_member{"n2"}, "operate", "operator admin"},
+    {routing::set_replication_factor{5}, "operate", "operator admin"},
 };
 
 // Asked by the user reader.

@@ -858,6 +858,43 @@ CAF_TEST(where leaders are placed is in the map) {
   CAF_CHECK((w.stored->leaders == leader_setting{leader_choice::spread, true}));
 }
 
+CAF_TEST(the replication factor is raised and lowered) {
+  world w(5, 4);
+  const auto have_all = [&](std::size_t replicas) {
+    w.check();
+    return std::ranges::all_of(w.stored->placements, [&](const placement& held) { return held.voters.size() == replicas; });
+  };
+  w.pass(milliseconds(500));
+  CAF_CHECK(w.refusal(set_replication_factor{5}).starts_with("the replication factor can't be changed yet"));
+  for (const auto node : w.up) w.speaks[node] = 6;
+  w.pass(milliseconds(500));
+  CAF_CHECK_EQUAL(w.refusal(set_replication_factor{0}), "the replication factor cannot be 0; give a number from 1 to 9");
+  CAF_CHECK_EQUAL(w.refusal(set_replication_factor{10}), "the replication factor cannot be 10; give a number from 1 to 9");
+  CAF_CHECK_EQUAL(failures_survived(*w.stored, w.up), 1u);
+  CAF_CHECK_EQUAL(w.refusal(set_replication_factor{5}), "");
+  CAF_CHECK(w.become_quiet() && have_all(5));
+  CAF_CHECK_EQUAL(failures_survived(*w.stored, w.up), 2u);
+
+  w.up.erase(node_id{5});
+  w.pass(milliseconds(50));
+  CAF_CHECK_EQUAL(failures_survived(*w.stored, w.up), 1u);
+  CAF_CHECK_EQUAL(w.refusal(set_replication_factor{3}),
+                  "the replication factor can't be lowered while n5 does not answer; bring back what can be, or remove it first");
+  w.up.insert(node_id{5});
+  w.pass(milliseconds(50));
+  CAF_CHECK_EQUAL(w.refusal(set_replication_factor{3}), "");
+  CAF_CHECK(w.become_quiet() && have_all(3));
+  // There are not as many members.
+  CAF_CHECK_EQUAL(w.refusal(set_replication_factor{9}), "");
+  CAF_CHECK(w.become_quiet() && have_all(5));
+}
+
+CAF_TEST(a smaller group leaves out a member that has fallen silent) {
+  auto map = of(3, 1);
+  map.replication_factor = 1;
+  for (const auto& alive : map.members) CAF_CHECK(next_step(map, {alive.id})->replicas == std::vector{alive.id});
+}
+
 CAF_TEST(partitions get their own logs back before voters change) {
   world w(3, 4);
   w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}, {node_id{3}, 5}};
