@@ -73,6 +73,18 @@ std::string name_of(const routing::partition_map& map, node_id node) {
   return member != nullptr ? member->name : std::to_string(node.value);
 }
 
+// The trouble of a node whose replicas the last verification has named, as long as it holds them; "": it has none.
+std::string differing_partitions(const cluster_overview& overview, node_id node) {
+  std::string numbers;
+  for (const auto& partition : overview.partitions) {
+    const bool is_held = std::ranges::find(partition.replicas, node.value, &replica_overview::number) != partition.replicas.end();
+    if (is_held && std::ranges::count(partition.verified.differing, node) != 0)
+      numbers += (numbers.empty() ? "" : ", ") + std::to_string(partition.id);
+  }
+  if (numbers.empty()) return {};
+  return "its data differs from that of other replicas in partition " + numbers + "; \"cluster verify\" says what to do";
+}
+
 }  // namespace
 
 const replica_state* partition_overview::leading() const {
@@ -112,7 +124,8 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
       if (const auto* report = report_of(all, node, id)) {
         if (report->backups.saved_until > overview.backups.saved_until) overview.backups = report->backups;
         replica.state = replica_state{report->role, report->term.value, report->commit_index.value, report->applied_index.value,
-                                      std::nullopt, report->description};
+                                      std::nullopt, report->description, report->digest};
+        if (report->verified.of > partition.verified.of) partition.verified = report->verified;
         // The two were asked at different moments: a replica that was asked later may be ahead.
         if (leading != nullptr)
           replica.state->lag =
@@ -129,6 +142,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     auto condition = condition_of(all, member.id);
     if (std::any_of(map.drained.begin(), map.drained.end(), [&](const auto& drained) { return drained.id == member.id; }))
       condition.troubles.emplace_back("drained: it leads nothing until its next start");
+    if (auto differing = differing_partitions(overview, member.id); !differing.empty()) condition.troubles.push_back(std::move(differing));
     overview.history_since_ms = std::max(overview.history_since_ms, condition.history_since_ms);
     overview.members.push_back({member.name, member.address, all.answered.contains(member.id), led[member.id], held[member.id], member.state, member.zone,
                                 std::move(condition.troubles), condition.level, condition.merged, member.id.value, condition.openness, condition.certificate_until_ms,

@@ -44,6 +44,7 @@ struct replica_state {
   std::uint64_t applied_index = 0;
   std::optional<std::uint64_t> lag;  // entries that the leader has committed and this replica has not applied
   std::string description;           // only of the partition that was asked for
+  kv::replica_digest digest{};
 };
 
 struct replica_overview {
@@ -59,6 +60,7 @@ struct partition_overview {
   std::vector<replica_overview> replicas;
   kv::partition_mode mode = kv::partition_mode::open;  // as its leader says
   routing::log_state log = routing::log_state::own;
+  kv::verification_result verified{};  // the newest one that a replica knows
 
   // The leader's own replica, where its node answered.
   const replica_state* leading() const;

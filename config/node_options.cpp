@@ -57,6 +57,7 @@ po::options_description describe_options() {
       ("memory", text(), "memory that caches, memtables, ephemeral keys, requests and answers share. It is at least 256MiB (default: 80% of the container's limit, if there is one)")
       ("ephemeral-max-bytes", text(), "memory for ephemeral keys (default: 256MiB, or an eighth of --memory if that is less)")
       ("disk-reserve", text(), "free space below which the disk counts as full. It is at least 512MiB, but at most a quarter of the disk (default: 5% of the disk, up to 8GiB)")
+      ("file-check-interval", text(), "the pause between two checks of all files for damage; 0 switches the check off (default: 1h)")
       ("partition-threads", text(), "number of threads for partitions, up to 256. With 0, they run on the network thread (default: half of the cores if there are at least 4, otherwise 0)")
       ("join", text(), "HOST:PORT of a member of the cluster to join. Run kahuna-cli cluster add first")
       ("zone", text(), "zone of this node, such as its rack. The replicas of a partition are kept in different zones")
@@ -475,6 +476,7 @@ result<node_options> parse(const settings& given) {
     return "is not a size of at least 256MiB; give a whole number with a unit, such as 1536MiB or 2GiB";
   });
   read.size("disk-reserve", options.disk_reserve_bytes, routing::reserve_min, many);
+  read.time("file-check-interval", options.file_check_interval_ms, 0, std::uint64_t{365} * 86'400'000);
   read.number("partition-threads", options.partition_threads, 0, 256);
   read.text("join", [&](const std::string& value) { return take_endpoint(value, options.join.emplace()); });
   read.text("zone", [&](const std::string& value) -> std::optional<std::string> {

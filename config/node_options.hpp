@@ -49,6 +49,7 @@ struct node_options {
   bool is_ephemeral_max_given = false;
   std::size_t memory_bytes = 0;  // 0: by the container's limit, if there is one
   std::uint64_t disk_reserve_bytes = 0;  // 0: by the size of the disk
+  std::uint64_t file_check_interval_ms = 3'600'000;  // between two rounds; 0: the files are not checked
   std::optional<std::uint32_t> partition_threads;  // 0: none of their own; nothing: by the number of cores
   std::optional<endpoint> join;  // of a member of a cluster that runs
   std::optional<endpoint> advertise;  // where others reach this node, if that is to be another address than the map's

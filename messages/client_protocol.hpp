@@ -297,6 +297,8 @@ struct replica_report {
   std::string description;  // result of describe(); empty if not requested
   kv::partition_mode mode = kv::partition_mode::open;
   kv::backup_times backups{};  // as partition 0 knows them
+  kv::replica_digest digest{};
+  kv::verification_result verified{};
 
   friend bool operator==(const replica_report&, const replica_report&) = default;
 
@@ -304,6 +306,7 @@ struct replica_report {
   void serialize(Archive& archive, unsigned class_version) {
     archive& partition& role& term& commit_index& applied_index& description;
     if (class_version >= 1) archive& mode& backups;
+    if (class_version >= 2) archive& digest& verified;
   }
 };
 
@@ -396,7 +399,7 @@ BOOST_CLASS_VERSION(kahuna::messages::hello, 1)
 BOOST_CLASS_VERSION(kahuna::messages::welcome, 1)
 BOOST_CLASS_VERSION(kahuna::messages::map_news, 1)
 BOOST_CLASS_VERSION(kahuna::messages::client_request, 1)
-BOOST_CLASS_VERSION(kahuna::messages::replica_report, 1)
+BOOST_CLASS_VERSION(kahuna::messages::replica_report, 2)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 1)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 3)
 BOOST_CLASS_VERSION(kahuna::messages::node_condition, 2)
@@ -408,7 +411,7 @@ inline constexpr std::array<growth, 2> growths_of<welcome>{{{1, 0}, {5, 1}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<client_request>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<replica_report>{{{1, 0}, {5, 1}}};
+inline constexpr std::array<growth, 3> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<cluster_request>{{{1, 0}, {6, 1}}};
 template <>

@@ -23,7 +23,9 @@ std::string running_node::implementation::metrics_text() {
                              memory.total,
                              {{"partitions", partition_budget->used(), partition_budget->bytes_max()},
                               {"transactions", transaction_budget->used(), transaction_budget->bytes_max()},
-                              {"http", http_budget->used(), http_budget->bytes_max()}}};
+                              {"http", http_budget->used(), http_budget->bytes_max()}},
+                             {checker ? checker->bytes_read() : 0, checker ? checker->finished_ms() : 0, damages->found().has_value(),
+                              replaced_ms}};
   return metrics.text(known->map, pace.reading(), &reading);
 }
 

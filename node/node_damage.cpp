@@ -14,6 +14,17 @@ constexpr int quiet_looks = 10;                    // before the log says why th
 
 }  // namespace
 
+void running_node::implementation::begin_checking_files() {
+  if (options.file_check_interval_ms == 0) return;
+  checker =
+      std::make_unique<file_checker>(std::vector{directory->data(), directory->log_files()},
+                                     std::chrono::milliseconds(options.file_check_interval_ms), [this](const error& damage) {
+                                       if (!damages->found())
+                                         events->write(severity::error, "damaged file", {{"reason", damage.message}});
+                                       damages->note(damage.message);
+                                     });
+}
+
 void running_node::implementation::stay(const std::string& reason) {
   if (std::exchange(stays_for, reason) == reason) return;
   events->write(severity::error, "not rejoining", {{"reason", reason}});

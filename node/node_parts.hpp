@@ -43,6 +43,7 @@
 #include "config/memory_plan.hpp"
 #include "core/replica/automatic_rejoin.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
+#include "node/monitoring/file_checker.hpp"
 #include "node/monitoring/node_door.hpp"
 #include "node/monitoring/prometheus_metrics.hpp"
 #include "node/monitoring/spdlog_event_log.hpp"
@@ -110,6 +111,7 @@ struct running_node::implementation {
   std::optional<actors::node_status> status();
   bool is_to_rejoin();
   void stay(const std::string& reason);
+  void begin_checking_files();
   std::string metrics_text();
   web::common::front_settings front_settings() const;
   std::string own_http_url(const std::vector<messages::listener>& listening) const;
@@ -142,6 +144,7 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_damage_report> damages = std::make_shared<actors::shared_damage_report>();
   replica::automatic_rejoin rejoin;
   std::uint64_t damaged_since_ms = 0;  // Unix time; 0: nothing is damaged
+  std::uint64_t replaced_ms = 0;       // Unix time at which damaged data was last given up; 0: never
   std::chrono::steady_clock::time_point next_damage_look;
   int needed_looks = 0;   // that found this node's data needed
   std::string stays_for;  // why the node does not rejoin, as last logged
@@ -150,6 +153,7 @@ struct running_node::implementation {
   routing::disk_budget budget;  // depends on the size of the disk at the start
 
   std::unique_ptr<persistence::data_directory> directory;
+  std::unique_ptr<file_checker> checker;  // none if the check is switched off
   // Stores of replicas that no replica_host took over, because the start failed: their actors use them until they end.
   std::vector<std::unique_ptr<persistence::data_store>> stores_left;
   std::vector<std::unique_ptr<raft::log_reader>> readers_left;

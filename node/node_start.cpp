@@ -47,6 +47,7 @@ std::optional<start_failure> running_node::implementation::start() {
     if (std::get<bool>(given_up)) found.reset();
   }
   auto rejoined = rejoin_if_noted(options, found, choice, *events);
+  replaced_ms = persistence::data_directory::inspect_rejoin(options.data_dir).rejoined_ms;
   auto kept = persistence::data_directory::inspect_access(options.data_dir);
   if (const auto* wrong = std::get_if<persistence::open_failure>(&kept)) return failure_of(*wrong);
   access = std::make_shared<actors::shared_access_record>(std::move(std::get<access::access_record>(kept)));
@@ -160,6 +161,7 @@ std::optional<start_failure> running_node::implementation::open_data() {
   }
   if (member.is_founder && !has_voted && !options.first_start) acquaintances->wait_for_others();
   directory->log()->write_at(level);
+  begin_checking_files();
   spawn_disk_actors();
   return std::nullopt;
 }

@@ -94,6 +94,7 @@ class data_store final : public kv::partition_store {
   void apply(const kv::applied_effects& effects) override;
   void checkpoint(const kv::window_changes& windows) override;
   void write_out() override { unwritten_.write_all(); }
+  std::unique_ptr<kv::digest_view> open_digest() const override;
   std::unique_ptr<kv::snapshot_view> open_snapshot() const override;
   std::optional<error> stage(bool is_first, std::string_view piece) override;
   void drop_staged() override;

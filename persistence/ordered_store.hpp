@@ -100,6 +100,8 @@ class ordered_store {
   virtual void stop_compacting() {}
   // What the files take.
   virtual std::uint64_t file_bytes() const { return 0; }
+  // The paths of the table files that hold the store now. They never change, but a merge may delete them at any time.
+  virtual std::vector<std::string> table_files() const { return {}; }
 
   // Whether a write would have to wait now, because files can't be written out or merged as fast as it goes on.
   virtual bool is_held_up() const { return false; }

@@ -273,6 +273,8 @@ messages::cluster_reply cluster_reply_of(node_id self, const messages::cluster_r
     if (own == status.partitions.end()) continue;
     reply.replicas.back().mode = own->figures.mode;
     reply.replicas.back().backups = own->figures.backups;
+    reply.replicas.back().digest = own->figures.digest;
+    reply.replicas.back().verified = own->figures.verified;
   }
   reply.answered = answered;
   return reply;

@@ -15,6 +15,13 @@ std::uint32_t count_partitions(client::client& connection) {
   return static_cast<std::uint32_t>(connection.watch({.prefix = ""}).partitions().size());
 }
 
+result<kv::mode_response> change_mode(client::client& connection, const kv::mode_request& asked) {
+  auto answer = client::answer_as<kv::mode_response>(
+      client::wait_for<kv::operation_response>([&](auto done) { connection.submit(asked, std::move(done)); }));
+  if (answer) return answer;
+  return error{answer.error().code, "partition " + std::to_string(asked.partition.value) + ": " + answer.error().message};
+}
+
 result<std::vector<kv::mode_response>> set_mode(client::client& connection, const kv::mode_request& asked) {
   const auto partitions = count_partitions(connection);
   std::vector<std::future<kv::operation_response>> answers;

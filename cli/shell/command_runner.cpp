@@ -19,6 +19,7 @@
 #include "cli/shell/many_keys.hpp"
 #include "cli/shell/language/moment.hpp"
 #include "cli/shell/cluster_mode.hpp"
+#include "cli/shell/cluster_verification.hpp"
 #include "cli/shell/undo_command.hpp"
 #include "client/access.hpp"
 #include "client/internal/answers.hpp"
@@ -280,6 +281,8 @@ void command_runner::start(const request& asked, done_function done) {
       const auto changed = set_mode(connection_, {.mode = mode});
       return changed ? outcome(mode_answer{mode}) : outcome(changed.error());
     }, std::move(done));
+  if (command.what == inspection::verify)
+    return locks_.run_aside([this] { return verify_cluster(connection_, notice_); }, std::move(done));
   if (command.what == inspection::top)
     return connection_.submit_load_inspection([rows = command.rows, done = std::move(done)](const result<client::cluster_overview>& overview) {
       done(overview ? outcome(top_of(*overview, rows)) : outcome(overview.error()));

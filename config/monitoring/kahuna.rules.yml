@@ -41,11 +41,18 @@ groups:
 
       # Counted from the node's start on, so the alert lasts until the node has replaced its data.
       - alert: KahunaDataDamaged
-        expr: sum by (job, instance) (kahuna_operations_total{result="data_corrupted"}) > 0
+        expr: sum by (job, instance) (kahuna_operations_total{result="data_corrupted"}) > 0 or max by (job, instance) (kahuna_data_damaged) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.instance }} has met a damaged record"
           description: "It replaces its data if the other nodes have all of it. Else its log says why not: replace the node"
+
+      - alert: KahunaReplicaDiffers
+        expr: sum by (job, instance) (kahuna_replica_differs) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }}: the data of {{ $labels.instance }} differs from that of other replicas"
+          description: "kahuna-cli cluster verify names the partitions, and says what to do"
 
       # --- One more failure would do harm.
 
@@ -59,6 +66,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: no other node reaches {{ $labels.node }}"
           description: "Bring it back before a second one goes, or replace it: kahuna-cli cluster replace"
+
+      # A node usually replaces damaged data between two scrapes, so KahunaDataDamaged may never fire for it.
+      - alert: KahunaDataReplaced
+        expr: time() - (kahuna_data_replaced_timestamp_seconds > 0) < 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has found damage and replaced its data"
+          description: "Its disk may be failing. Check the disk, and look for the message rejoining in the node's log"
 
       - alert: KahunaDiskTight
         expr: kahuna_disk_room == 1

@@ -175,6 +175,26 @@ tests:
       - { eval_time: 2m10s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaDataDamaged", severity="critical"}', value: 1 }] }
       - { eval_time: 8m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaDataDamaged", severity="critical"}', value: 1 }] }
 
+  - name: "the background check finds damage, and the node can replace its data only after five minutes"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_data_damaged{job="kahuna", instance="n1"}', values: '0x4 1x4 0x1500' }
+      - { series: 'kahuna_data_replaced_timestamp_seconds{job="kahuna", instance="n1"}', values: '0x9 600x1500' }
+    promql_expr_test:
+      - { eval_time: 4m, expr: *firing, exp_samples: [] }
+      - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaDataDamaged", severity="critical"}', value: 1 }] }
+      - { eval_time: 11m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaDataReplaced", severity="warning"}', value: 1 }] }
+      - { eval_time: 1455m, expr: *firing, exp_samples: [] }
+
+  - name: "a verification finds that one replica differs"
+    interval: 10s
+    input_series:
+      - { series: 'kahuna_replica_differs{job="kahuna", instance="n1", partition="0"}', values: '0x60' }
+      - { series: 'kahuna_replica_differs{job="kahuna", instance="n2", partition="0"}', values: '0x11 1x48' }
+    promql_expr_test:
+      - { eval_time: 1m50s, expr: *firing, exp_samples: [] }
+      - { eval_time: 2m10s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaReplicaDiffers", severity="critical"}', value: 1 }] }
+
   - name: "a disk hangs"
     interval: 10s
     input_series:

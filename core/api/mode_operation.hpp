@@ -36,6 +36,30 @@ struct backup_times {
   KAHUNA_FIELDS(backup_times, saved_until, saved_before)
 };
 
+// A verification compares the replicas of a partition as of one log entry. The stamp of that entry names it.
+inline constexpr format_level format_level_of_verification = 6;
+
+// How far one replica has come with a verification.
+struct replica_digest {
+  timestamp asked{};          // the newest verification in the entries that the replica has applied
+  timestamp of{};             // the one that the other fields belong to; older than `asked`: the replica has missed that one
+  std::uint64_t records = 0;  // read so far
+  std::uint64_t value = 0;    // the hash of these records
+  bool is_done = false;
+  bool is_damaged = false;  // the replica could not read a record, and is out of service
+
+  KAHUNA_FIELDS(replica_digest, asked, of, records, value, is_done, is_damaged)
+};
+
+struct verification_result {
+  static constexpr std::size_t differing_max = 64;
+
+  timestamp of{};                    // 0: the partition was never verified
+  std::vector<node_id> differing{};  // the nodes whose replicas were not like those of a majority
+
+  KAHUNA_FIELDS(verification_result, of, differing)
+};
+
 struct mode_response;
 
 // Changes the fields that are given, and returns the partition's mode. Repeating it is harmless.
@@ -44,21 +68,38 @@ struct mode_request {
   static constexpr operation_row row{.name = "mode", .level = format_level_of_backups};
 
   partition_id partition{};
-  std::optional<partition_mode> mode{};  // `restoring`: for the client that sends this
-  bool forgets_history = false;          // earlier moments and watch positions end with history_collected
-  timestamp saved_until{};               // not 0: there is a backup of all keys as of then
+  std::optional<partition_mode> mode{};           // `restoring`: for the client that sends this
+  bool forgets_history = false;                   // earlier moments and watch positions end with history_collected
+  timestamp saved_until{};                        // not 0: there is a backup of all keys as of then
+  bool begins_verification = false;               // every replica computes its digest as of this request's entry
+  std::optional<verification_result> verified{};  // is recorded, unless the result of a later verification is there
 
-  bool is_change() const { return mode || forgets_history || saved_until != timestamp{}; }
+  bool is_about_verification() const { return begins_verification || verified; }
+  bool is_change() const { return mode || forgets_history || saved_until != timestamp{} || is_about_verification(); }
+  format_level level() const { return is_about_verification() ? format_level_of_verification : row.level; }
 
-  KAHUNA_FIELDS(mode_request, partition, mode, forgets_history, saved_until)
+  friend bool operator==(const mode_request&, const mode_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & partition & mode & forgets_history & saved_until;
+    if (class_version >= 1) archive & begins_verification & verified;
+  }
 };
 
 struct mode_response {
   partition_mode mode = partition_mode::open;
   backup_times backups{};
   std::uint64_t value_bytes_max = 0;  // of a key in this cluster
+  timestamp verification{};           // the newest one that was begun
 
-  KAHUNA_FIELDS(mode_response, mode, backups, value_bytes_max)
+  friend bool operator==(const mode_response&, const mode_response&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & mode & backups & value_bytes_max;
+    if (class_version >= 1) archive & verification;
+  }
 };
 
 // Writes keys of a backup in one log entry, without conditions. Only while the partition is `restoring`, and for its client.

@@ -16,7 +16,10 @@ constexpr unsigned digested_class_version = 1;
 }  // namespace
 
 request_digest digest_of(const operation& op) {
-  answer_digest digest(op.index(), digested_class_version, routing::stable_hash);
+  // A mode request keeps the digest that it had without the later fields, unless it uses them.
+  const auto* mode = std::get_if<mode_request>(&op);
+  const bool is_first_form = mode != nullptr && mode->level() == mode_request::row.level;
+  answer_digest digest(op.index(), is_first_form ? 0 : digested_class_version, routing::stable_hash);
   if (const auto* asked = std::get_if<transaction_request>(&op)) {
     // The rest of the header is left out, since a node may change the locking mode.
     if (!std::holds_alternative<commit_with_receipt>(asked->step))

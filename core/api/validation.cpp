@@ -127,7 +127,10 @@ struct validator {
     return r.after.empty() ? std::nullopt : validate_bytes(r.after, "after");
   }
   std::optional<error> operator()(const read_clock_request&) const { return std::nullopt; }
-  std::optional<error> operator()(const mode_request&) const { return std::nullopt; }
+  std::optional<error> operator()(const mode_request& r) const {
+    if (!r.verified || r.verified->differing.size() <= verification_result::differing_max) return std::nullopt;
+    return error{errc::invalid_argument, "the result names more nodes than a partition has replicas; name only those that differ"};
+  }
   std::optional<error> operator()(const restore_request& r) const {
     for (const auto& key : r.keys) {
       if (auto e = validate_name(key.key, "key")) return e;

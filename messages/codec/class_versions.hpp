@@ -46,6 +46,8 @@ BOOST_CLASS_VERSION(kahuna::kv::vote, 1)
 BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 2)
 BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 1)
+BOOST_CLASS_VERSION(kahuna::kv::mode_request, 1)
+BOOST_CLASS_VERSION(kahuna::kv::mode_response, 1)
 BOOST_CLASS_VERSION(kahuna::access::user, 1)
 
 namespace kahuna::messages {
@@ -118,6 +120,11 @@ inline constexpr std::array<growth, 2> growths_of<kv::changes_response>{{{4, 0},
 // The size of a page.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}}};
+// Verifications.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::mode_request>{{{5, 0}, {6, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::mode_response>{{{5, 0}, {6, 1}}};
 // Rate limits.
 template <>
 inline constexpr std::array<growth, 2> growths_of<access::user>{{{1, 0}, {6, 1}}};

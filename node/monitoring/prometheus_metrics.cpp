@@ -212,6 +212,29 @@ void read_backups(std::vector<MetricFamily>& out, const actors::node_status& sta
       .add(has_two ? seconds_of(backups.saved_until) - seconds_of(backups.saved_before) : 0);
 }
 
+void read_integrity(std::vector<MetricFamily>& out, const node_reading& reading) {
+  const auto seconds = [](std::uint64_t ms) { return static_cast<double>(ms) / 1000; };
+  const auto& files = reading.files;
+  family_builder(out, "kahuna_file_check_bytes_total", "Bytes that the background check has read.", MetricType::Counter)
+      .add(static_cast<double>(files.bytes_checked));
+  family_builder(out, "kahuna_file_check_timestamp_seconds", "When the background check last found all files whole; 0: not since the start.",
+                 MetricType::Gauge)
+      .add(seconds(files.checked_ms));
+  family_builder(out, "kahuna_data_damaged", "1 from when this node finds damage until it gives up its data.", MetricType::Gauge)
+      .add(files.is_damaged ? 1 : 0);
+  family_builder(out, "kahuna_data_replaced_timestamp_seconds", "When this node last gave up damaged data; 0: never.", MetricType::Gauge)
+      .add(seconds(files.replaced_ms));
+  family_builder verified(out, "kahuna_verify_timestamp_seconds", "When the replicas were last compared; 0: never.", MetricType::Gauge);
+  family_builder differs(out, "kahuna_replica_differs", "1 where the last comparison found that the replica on this node differs.", MetricType::Gauge);
+  const auto& conditions = reading.status.conditions;
+  const auto self = conditions.empty() ? no_node : conditions.front().node;
+  for (const auto& p : reading.status.partitions) {
+    const auto partition = label("partition", std::to_string(p.partition.value));
+    verified.add(seconds(unix_ms(p.figures.verified.of)), {partition});
+    differs.add(std::ranges::count(p.figures.verified.differing, self) != 0 ? 1 : 0, {partition});
+  }
+}
+
 void read_process(std::vector<MetricFamily>& out) {
   std::size_t pages = 0, resident = 0;
   std::ifstream("/proc/self/statm") >> pages >> resident;
@@ -378,6 +401,7 @@ std::string prometheus_metrics::text(const routing::partition_map& map, const pa
     read_replicas(families, map, reading->status);
     read_partitions(families, reading->status);
     read_backups(families, reading->status);
+    read_integrity(families, *reading);
     {
       family_builder files(families, "kahuna_disk_bytes", "Bytes of files on disk.", MetricType::Gauge);
       files.add(static_cast<double>(reading->log_disk_bytes), {label("store", "log")});

@@ -52,6 +52,13 @@ struct node_reading {
     std::size_t bytes_max = 0;
   };
   std::vector<memory_part> request_memory{};
+  struct file_figures {
+    std::uint64_t bytes_checked = 0;
+    std::uint64_t checked_ms = 0;   // Unix time; 0: never
+    bool is_damaged = false;
+    std::uint64_t replaced_ms = 0;  // likewise
+  };
+  file_figures files{};
 };
 
 class prometheus_metrics final : public actors::node_metrics {

@@ -409,6 +409,15 @@ class rocksdb_store final : public ordered_store {
     return sum;
   }
 
+  std::vector<std::string> table_files() const override {
+    std::vector<rocksdb::LiveFileMetaData> files;
+    db_->GetLiveFilesMetaData(&files);
+    std::vector<std::string> paths;
+    paths.reserve(files.size());
+    for (const auto& file : files) paths.push_back(file.directory + '/' + file.relative_filename);
+    return paths;
+  }
+
   bool is_held_up() const override {
     return is_set(rocksdb::DB::Properties::kIsWriteStopped) || is_set(rocksdb::DB::Properties::kActualDelayedWriteRate);
   }

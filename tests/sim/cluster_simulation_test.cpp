@@ -263,3 +263,22 @@ CAF_TEST(the replication factor changes among the other changes of members) {
   const auto adapt = [](cluster_options& options) { return options.changes_factor = options.has_members() && options.member_interval_ms != 0; };
   CAF_CHECK_GREATER(run_adapted(120, adapt, "members.factor_set"), 20u);
 }
+
+CAF_TEST(a verification finds no difference between sound replicas) {
+  plant_bug("");
+  const auto adapt = [](cluster_options& options) {
+    options.mode_clients = 1;
+    return options.verifies = options.nodes > 1;
+  };
+  CAF_CHECK_GREATER(run_adapted(40, adapt, "verification.digests_compared"), 20u);
+
+  plant_bug("verification.of_a_replayed_entry");
+  std::uint64_t seed = 1;
+  for (; seed <= 400; ++seed) {
+    auto options = cluster_options::drawn_from(seed);
+    if (adapt(options) && run_cluster_simulation(options).violation.starts_with("a verification finds a difference")) break;
+  }
+  plant_bug("");
+  CAF_MESSAGE("the planted bug is caught at seed " << seed);
+  CAF_CHECK_LESS_OR_EQUAL(seed, 400u);
+}

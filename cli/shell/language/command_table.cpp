@@ -243,6 +243,8 @@ std::vector<command_row> make_table() {
        "refuse all writes of persistent keys (read-only), or accept them again (open)", "cluster set mode read-only"},
       {"cluster compact", group::operators, blank(inspection::compact), {}, {},
        "run a compaction on every node to free disk space, which may take minutes"},
+      {"cluster verify", group::operators, blank(inspection::verify), {}, {},
+       "compare the replicas of every partition, and name a node whose data differs; this may take minutes"},
       {"status", group::operators, blank(inspection::status), {}, {}, "show whether the cluster is healthy"},
       {"top", group::operators, blank(inspection::top), {},
        {{"limit", "N", "show N rows of each table (default: 5)", number(&operator_command::rows, "a limit", 1, 256)},

@@ -2,7 +2,7 @@
 //
 //   line = statement (cli/shell/language/command_language.hpp)
 //        | "cluster" | "status" | "describe" "partition" number      asked of the nodes, for operators
-//        | "cluster" "transfer-leader" number node | "cluster" "compact"
+//        | "cluster" "transfer-leader" number node | "cluster" "compact" | "cluster" "verify"
 //        | "cluster" "add" node "=" address | "cluster" "remove" node | "cluster" "replace" node node "=" address
 //        | "cluster" "address" node address
 //        | "cluster" "drain" node [ "wait" time ]
@@ -30,7 +30,7 @@
 
 namespace kahuna::cli {
 
-enum class inspection : std::uint8_t { cluster, status, partition, transfer_leader, add, remove, replace, compact, address, settings, set, drain, set_mode, top };
+enum class inspection : std::uint8_t { cluster, status, partition, transfer_leader, add, remove, replace, compact, address, settings, set, drain, set_mode, top, verify };
 
 struct operator_command {
   std::string op_name;  // as in kv::statement

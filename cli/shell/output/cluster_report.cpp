@@ -65,6 +65,12 @@ bool is_restoring(const client::cluster_overview& overview) {
                      [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
 }
 
+// The Unix time since which all partitions were verified; 0: some never were.
+std::uint64_t verified_ms(const client::cluster_overview& overview) {
+  const auto oldest = std::ranges::min_element(overview.partitions, {}, [](const auto& partition) { return partition.verified.of; });
+  return oldest == overview.partitions.end() ? 0 : unix_ms(oldest->verified.of);
+}
+
 // How many partitions are in each state, without those that have their own logs.
 std::vector<std::pair<routing::log_state, std::size_t>> logs_of(const client::cluster_overview& overview) {
   using routing::log_state;
@@ -320,6 +326,7 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
                      tone::warning}});
   if (const auto saved = overview.backups.saved_until; saved != timestamp{})
     rows.push_back({{"last backup", tone::faint}, {date_of(unix_ms(saved))}});
+  if (const auto verified = verified_ms(overview); verified != 0) rows.push_back({{"last verify", tone::faint}, {date_of(verified)}});
   for (const auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, {trouble, tone::warning}});
   return table(rows, is_coloured);
 }
@@ -384,6 +391,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   put_settings(object, overview.history, overview.leaders);
   if (const auto mode = mode_of(overview); !mode.empty()) object["mode"] = mode;
   if (overview.backups.saved_until != timestamp{}) object["last_backup"] = unix_ms(overview.backups.saved_until);
+  if (const auto verified = verified_ms(overview); verified != 0) object["last_verify"] = verified;
   if (const auto troubles = troubles_of(overview); !troubles.empty()) object["troubles"] = troubles;
   object["health"] = opinion.word;
   object["verdict"] = opinion.text;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "cli/shell/language/text_lists.hpp"
 #include "cli/shell/output/cluster_report.hpp"
 #include "cli/shell/output/coordination_report.hpp"
 #include "cli/shell/language/moment.hpp"
@@ -176,6 +177,10 @@ struct console_writer {
 
   std::string operator()(const drain_answer& d) const { return d.node + " leads nothing until its next start " + elapsed() + "\n"; }
   std::string operator()(const mode_answer& m) const { return std::string(kv::to_string(m.mode)) + " " + elapsed() + "\n"; }
+  std::string operator()(const verify_answer& v) const {
+    return "the replicas agree: " + counted(v.partitions, "partition") + ", " + counted(v.replicas, "replica") + ", " + counted(v.records, "record") + " " +
+           elapsed() + "\n";
+  }
 
   std::string operator()(const change_answer& c) const {
     if (!c.address.empty()) return c.node + " is at " + c.address + " " + elapsed() + "\n";
@@ -366,6 +371,12 @@ struct json_writer {
   void operator()(const drain_answer& d) const {
     object["status"] = "drained";
     object["node"] = d.node;
+  }
+  void operator()(const verify_answer& v) const {
+    object["status"] = "verified";
+    object["partitions"] = v.partitions;
+    object["replicas"] = v.replicas;
+    object["records"] = v.records;
   }
   void operator()(const mode_answer& m) const {
     object["status"] = "set";

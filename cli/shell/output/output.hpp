@@ -84,6 +84,13 @@ struct mode_answer {
   kv::partition_mode mode = kv::partition_mode::open;
 };
 
+// The replicas of every partition are equal.
+struct verify_answer {
+  std::uint32_t partitions = 0;
+  std::uint64_t replicas = 0;
+  std::uint64_t records = 0;  // in one replica of each partition
+};
+
 // When a key expires.
 struct ttl_answer {
   bool is_found = false;
@@ -218,7 +225,7 @@ using outcome = std::variant<error, kv::set_response, kv::get_response, kv::exis
                              access_answer, kv::attach_response, changed_answer, reset_answer, current_answer, watched_answer,
                              holders_answer, locked_answer, busy_answer, kv::release_response, kv::relock_response, kv::require_response,
                              session_answer, session_end_answer, several_answer, history_answer, drain_answer, undo_answer, mode_answer,
-                             locks_answer, sessions_answer, top_answer>;
+                             locks_answer, sessions_answer, top_answer, verify_answer>;
 
 struct answer {
   std::string op_name;             // as in kv::statement; empty where the line was no statement

@@ -6,23 +6,32 @@ namespace kahuna::kv {
 
 namespace {
 
-constexpr std::uint64_t mode_record_version = 1;
+constexpr std::uint64_t first_mode_record = 1;
+// Only requests of format level 6 set the fields that it adds, and it is written only if one of them is set.
+constexpr std::uint64_t extended_mode_record = 2;
 
 }  // namespace
 
 std::string encode_mode_record(const mode_record& record) {
+  const bool is_extended = record != mode_record{record.mode, record.guest, record.backups};
   std::string out;
-  protobuf::append_varint(out, mode_record_version);
+  protobuf::append_varint(out, is_extended ? extended_mode_record : first_mode_record);
   protobuf::append_varint(out, static_cast<std::uint64_t>(record.mode));
   protobuf::append_varint(out, record.guest);
   protobuf::append_varint(out, record.backups.saved_until.value);
   protobuf::append_varint(out, record.backups.saved_before.value);
+  if (!is_extended) return out;
+  protobuf::append_varint(out, record.verification.value);
+  protobuf::append_varint(out, record.verified.of.value);
+  protobuf::append_varint(out, record.verified.differing.size());
+  for (const auto node : record.verified.differing) protobuf::append_varint(out, node.value);
   return out;
 }
 
 std::optional<mode_record> decode_mode_record(std::string_view bytes) {
   record_reader in(bytes);
-  if (in.number() != mode_record_version) return std::nullopt;
+  const auto form = in.number();
+  if (form != first_mode_record && form != extended_mode_record) return std::nullopt;
   mode_record record;
   const auto mode = in.number();
   if (mode > enum_maximum(partition_mode{})) return std::nullopt;
@@ -30,6 +39,14 @@ std::optional<mode_record> decode_mode_record(std::string_view bytes) {
   record.guest = in.number();
   record.backups.saved_until = timestamp{in.number()};
   record.backups.saved_before = timestamp{in.number()};
+  if (form == extended_mode_record) {
+    record.verification = timestamp{in.number()};
+    record.verified.of = timestamp{in.number()};
+    const auto count = in.number();
+    if (count > verification_result::differing_max) return std::nullopt;
+    record.verified.differing.resize(count);
+    for (auto& node : record.verified.differing) node = node_id{static_cast<std::uint32_t>(in.number())};
+  }
   if (!in.is_at_end()) return std::nullopt;
   return record;
 }
@@ -41,12 +58,15 @@ result<mode_record> mode_record_of(const std::optional<version>& newest) {
   return *record;
 }
 
-mode_record changed_by(mode_record record, const mode_request& asked, std::uint64_t client) {
+mode_record changed_by(mode_record record, const mode_request& asked, std::uint64_t client, timestamp stamp) {
   if (asked.mode) {
     record.mode = *asked.mode;
     record.guest = record.mode == partition_mode::restoring ? client : 0;
   }
   if (asked.saved_until > record.backups.saved_until) record.backups = {asked.saved_until, record.backups.saved_until};
+  if (asked.verified && asked.verified->of >= record.verified.of && asked.verified->of <= record.verification)
+    record.verified = *asked.verified;
+  if (asked.begins_verification) record.verification = stamp;
   return record;
 }
 

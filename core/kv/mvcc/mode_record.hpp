@@ -15,6 +15,8 @@ struct mode_record {
   partition_mode mode = partition_mode::open;
   std::uint64_t guest = 0;  // while `restoring`: the client that restores
   backup_times backups{};
+  timestamp verification{};  // the newest one that was begun
+  verification_result verified{};
 
   friend bool operator==(const mode_record&, const mode_record&) = default;
 };
@@ -26,6 +28,7 @@ std::optional<mode_record> decode_mode_record(std::string_view bytes);
 // Without a version the partition is open. Error: data_corrupted.
 result<mode_record> mode_record_of(const std::optional<version>& newest);
 
-mode_record changed_by(mode_record record, const mode_request& asked, std::uint64_t client);
+// `stamp`: of the version that will hold the record.
+mode_record changed_by(mode_record record, const mode_request& asked, std::uint64_t client, timestamp stamp);
 
 }  // namespace kahuna::kv

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/api/mode_operation.hpp"
 #include "core/base/errc.hpp"
 #include "core/base/time.hpp"
 #include "core/kv/mvcc/replicated_transactions.hpp"
@@ -75,6 +76,16 @@ class snapshot_view {
   virtual result<piece> next(std::size_t bytes_max) = 0;
 };
 
+// The keys with their histories, the sessions and the open transactions of a partition, as they were at one moment. Replicas that have
+// applied the same entries come to the same hash.
+class digest_view {
+ public:
+  virtual ~digest_view() = default;
+
+  // Adds the next records, until one of the two limits is reached, and sets `is_done` after the last one. Error: data_corrupted.
+  virtual std::optional<error> add_to(replica_digest& digest, std::size_t records_max, std::size_t bytes_max) = 0;
+};
+
 class partition_store : public version_reader {
  public:
   // Calls `visit` for every stored version after `from` (of all keys where nothing is given), in key order and within a
@@ -106,6 +117,8 @@ class partition_store : public version_reader {
   virtual void checkpoint(const window_changes& windows) = 0;
   // When it returns, all of that is where a flush finds it.
   virtual void write_out() = 0;
+  // Requires that nothing was applied since write_out(). The view may outlive the store.
+  virtual std::unique_ptr<digest_view> open_digest() const = 0;
 
   // --- snapshots
   // Requires that nothing was applied since the last checkpoint(), and that this was written out. Good as long as the store; holds back nobody.

@@ -40,6 +40,7 @@ partition_core::partition_core(partition_id id, partition_options options, parti
     sessions_.load(*sessions);
   else
     fail(sessions.error());
+  load_applied_mode();
 }
 
 partition_core::~partition_core() = default;
@@ -253,6 +254,7 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
   clock_.observe(stamp);
   ready_.applied = index;
   feed_.took_applied(batch);
+  take_applied_mode(batch);
 }
 
 void partition_core::checkpoint() {
@@ -273,6 +275,7 @@ void partition_core::note_checkpoint() {
 
 void partition_core::fail(error damage) {
   fault_ = std::move(damage);
+  digested_.reset();
   drop_overlay();
 }
 
@@ -281,6 +284,7 @@ void partition_core::fail(error damage) {
 void partition_core::sweep(timestamp stamp, instant now) {
   if (!fault_)
     if (auto damage = store_.list_older_expiries()) fail(std::move(*damage));
+  go_on_verifying();
   if (!is_serving()) return;
   clock_.observe(stamp);
   participant_.sweep(unix_ms(clock_.last()), now);
@@ -371,6 +375,10 @@ partition_core::figures partition_core::look() const {
   f.etcd_leases = etcd_->leases();
   f.mode = mode_.mode;
   f.backups = mode_.backups;
+  f.digest = digest_;
+  f.digest.asked = applied_mode_.verification;
+  f.digest.is_damaged = fault_.has_value();
+  f.verified = applied_mode_.verified;
   return f;
 }
 

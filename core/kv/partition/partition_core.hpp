@@ -208,6 +208,10 @@ class partition_core final : private etcd::host {
   mode_response answer_of_mode() const;
   void evaluate_mode(const partition_request& request, instant now);
   void evaluate_restore(const partition_request& request, instant now);
+  void load_applied_mode();
+  // Follows the mode record on every replica, and begins the verification that an applied entry asks for.
+  void take_applied_mode(const write_batch& batch);
+  void go_on_verifying();
 
   // --- partition_replies.cpp
   static error not_leader(partition_id id);
@@ -296,6 +300,10 @@ class partition_core final : private etcd::host {
   std::unique_ptr<etcd::state_machine> etcd_;
 
   mode_record mode_;  // while serving: the newest one, applied or under way
+  mode_record applied_mode_;
+  std::int64_t mode_revision_found_ = no_revision;  // in the store when this core was made
+  replica_digest digest_;
+  std::unique_ptr<digest_view> digested_;  // while the digest is being computed
 
   routing::partition_room room_;
   history_sweep history_;

@@ -31,6 +31,8 @@ struct partition_figures {
   std::uint64_t collected_below_ms = 0;
   partition_mode mode = partition_mode::open;
   backup_times backups{};
+  replica_digest digest{};
+  verification_result verified{};
   std::int64_t etcd_revision = 0;  // 0: etcd's key space is in another partition, or was never written
   std::size_t etcd_leases = 0;
 };

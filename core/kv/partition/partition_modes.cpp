@@ -31,6 +31,10 @@ bool is_for_every_mode(const partition_request& request) {
          std::holds_alternative<participant_request>(request.op);
 }
 
+mode_response mode_answer_of(const mode_record& record, const partition_options& options) {
+  return {record.mode, record.backups, options.bounds.value_bytes_max, record.verification};
+}
+
 }  // namespace
 
 result<mode_record> partition_core::read_mode() const {
@@ -58,7 +62,7 @@ std::optional<error> partition_core::refuse_write(const partition_request& reque
   return error{errc::read_only, "the cluster is read-only by an operator's command; \"cluster set mode open\" ends it"};
 }
 
-mode_response partition_core::answer_of_mode() const { return {mode_.mode, mode_.backups, options_.bounds.value_bytes_max}; }
+mode_response partition_core::answer_of_mode() const { return mode_answer_of(mode_, options_); }
 
 // The new mode applies from its proposal on: if that is lost, so are all later ones, and nothing that it refuses is
 // acknowledged after the answer. A late copy of an earlier request must not change the mode back, so answers are kept like
@@ -69,11 +73,10 @@ void partition_core::evaluate_mode(const partition_request& request, instant now
   const std::string key(mode_key);
   const auto current = persistent_.written(key);
   if (!current) return reply_now(request.origin, current.error());
-  const auto next = changed_by(mode_, asked, request.client);
-  const mode_response answer{next.mode, next.backups, options_.bounds.value_bytes_max};
-  if (!asked.is_change()) return answer_when_certain(current->rests_on, request.origin, answer, now);
+  if (!asked.is_change()) return answer_when_certain(current->rests_on, request.origin, answer_of_mode(), now);
 
   const auto stamp = next_stamp({});
+  const auto next = changed_by(mode_, asked, request.client, stamp);
   auto record = next_version(current->newest, stamp);
   record.value = encode_mode_record(next);
   const auto entry = open_entry(64);
@@ -85,7 +88,44 @@ void partition_core::evaluate_mode(const partition_request& request, instant now
     held_.note_removing(unix_ms(stamp));
   }
   if (!KAHUNA_PLANTED("mode.write_after_answer")) mode_ = next;
-  answer_when_applied(entry.number, request.origin, answer);
+  answer_when_applied(entry.number, request.origin, mode_answer_of(next, options_));
+  // A later change of the record must not take its place in the same entry.
+  if (asked.begins_verification) close_batch();
+}
+
+// Damage is left to the first operation that needs the record. Without its revision no verification is safe.
+void partition_core::load_applied_mode() {
+  const auto newest = store_.latest(std::string(mode_key));
+  mode_revision_found_ = !newest ? INT64_MAX : *newest ? (*newest)->revision : no_revision;
+  if (!newest) return;
+  if (auto record = mode_record_of(*newest)) applied_mode_ = std::move(*record);
+}
+
+// After a crash the store may hold effects of later entries than the one that is applied again, and so may a snapshot of such a
+// store. Its digest would then differ although nothing is wrong. The record is therefore written out before any later effect,
+// and a replica that has found it in its store takes no part in that verification.
+void partition_core::take_applied_mode(const write_batch& batch) {
+  const auto found = std::ranges::find(batch.mutations, mode_key, &mutation::key);
+  if (found == batch.mutations.end()) return;
+  auto record = mode_record_of(found->version);
+  if (!record) return;
+  applied_mode_ = std::move(*record);
+  if (applied_mode_.verification != found->version.modified) return;
+  store_.write_out();
+  if (found->version.revision <= mode_revision_found_ && !KAHUNA_PLANTED("verification.of_a_replayed_entry")) {
+    KAHUNA_SOMETIMES("verification.missed_by_a_restart");
+    return;
+  }
+  digest_ = {.of = applied_mode_.verification};
+  digested_ = store_.open_digest();
+}
+
+// A step is as long as one of the history's sweep.
+void partition_core::go_on_verifying() {
+  if (!digested_) return;
+  if (auto damage = digested_->add_to(digest_, history_sweep::versions_per_step_max, history_sweep::bytes_per_step_max))
+    return fail(std::move(*damage));
+  if (digest_.is_done) digested_.reset();
 }
 
 // A late copy changes nothing: it is known, or the partition no longer restores, or does so for another client.

@@ -4,6 +4,8 @@
 #include <sstream>
 #include <string_view>
 
+#include "core/base/test_hooks/sometimes.hpp"
+
 namespace kahuna::testing {
 
 namespace {
@@ -105,6 +107,13 @@ void observer::goes_by(const routing::partition_map& map) {
 void observer::serves(partition_id partition, term_id term, node_id node) {
   const auto known = served_.emplace(std::pair(partition, term), node).first->second;
   if (known != node) fail("one leader: partition ", partition, " is served in term ", term, " by nodes ", known, " and ", node);
+}
+
+void observer::verified(partition_id partition, const kv::replica_digest& digest, node_id node) {
+  if (!digest.is_done) return;
+  const auto& [value, first] = digests_.try_emplace({partition, digest.of}, digest.value, node).first->second;
+  if (first != node) KAHUNA_SOMETIMES("verification.digests_compared");
+  if (value != digest.value) fail("a verification finds a difference: partition ", partition, " on nodes ", first, " and ", node);
 }
 
 void observer::applied(partition_id partition, log_index index, std::uint64_t digest, node_id node) {

@@ -17,6 +17,7 @@
 
 #include "core/raft/leadership_rounds.hpp"
 #include "core/routing/partition_map.hpp"
+#include "core/api/mode_operation.hpp"
 #include "tests/checkers/copy_checker.hpp"
 #include "tests/sim/cluster/world.hpp"
 #include "tests/support/raft_replica.hpp"
@@ -35,6 +36,8 @@ class observer {
   // `term`: of the replica that was told.
   void committed(partition_id partition, term_id term, const raft::log_entry& entry);
   void applied(partition_id partition, log_index index, std::uint64_t digest, node_id node);
+  // Replicas that finish the same verification must have the same digest.
+  void verified(partition_id partition, const kv::replica_digest& digest, node_id node);
   // As clients are told it, whichever log carries the partition.
   void serves(partition_id partition, term_id term, node_id node);
 
@@ -94,6 +97,7 @@ class observer {
   std::map<std::tuple<partition_id, log_index, term_id>, entry_seen> entries_;
   std::map<partition_id, std::map<log_index, committed_entry>> committed_;
   std::map<std::pair<partition_id, log_index>, std::pair<std::uint64_t, node_id>> states_;
+  std::map<std::pair<partition_id, timestamp>, std::pair<std::uint64_t, node_id>> digests_;
   std::set<std::tuple<node_id, partition_id, term_id, std::uint64_t>> overtaken_reads_;
   std::map<std::pair<partition_id, log_index>, log_index> states_sent_;
   std::map<partition_id, std::map<log_index, raft::configuration>> configurations_;  // that were committed

@@ -439,6 +439,8 @@ void replica::tick() {
     deliver_moves();
     const kv::sweep due{host_.stamp()};
     for (const auto carried : driver_->partitions()) driver_->find(carried)->step(due, host_.steady_now());
+    if (world_.options.verifies)
+      for (const auto carried : driver_->partitions()) host_.watch().verified(carried, driver_->find(carried)->look().digest, host_.id());
     check_partition();
     honour_partition();
   });

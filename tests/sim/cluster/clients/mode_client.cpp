@@ -23,6 +23,10 @@ void mode_client::begin_work() {
   const routing::partition_map map{0, static_cast<std::uint32_t>(w.options.partitions), 1, {}};
   key_ = "mode" + std::to_string(w.dice.below(100));
   order_.partition = routing::partition_of_key(map, key_);
+  // The observer compares the digests.
+  if (w.options.verifies)
+    return ask(kv::mode_request{.partition = order_.partition, .begins_verification = true}, timeout_of_operator_us,
+               [this](const outcome&) { board_.w.at(board_.w.draw(0, pause_between_writes_us), [this] { rest(); }); });
   order_.mode = kv::partition_mode::read_only;
   ask(order_, timeout_of_operator_us, [this](const outcome& o) {
     writes_left_ = is_done(o) ? 1 + static_cast<int>(board_.w.dice.below(writes_max)) : 0;

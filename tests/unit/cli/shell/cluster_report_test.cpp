@@ -1,4 +1,5 @@
 #define CAF_SUITE cli_cluster_report
+#include "cli/shell/cluster_verification.hpp"
 #include "cli/shell/output/cluster_report.hpp"
 
 #include <nlohmann/json.hpp>
@@ -112,6 +113,28 @@ CAF_TEST(an addition says when it does not let more nodes fail) {
   CAF_CHECK_EQUAL(note(4, 3), "each partition keeps 3 replicas, so still only 1 node may fail; so that 2 may fail, grow to 5 nodes and run: "
                               "cluster set replication-factor 5");
   CAF_CHECK_EQUAL(note(10, 9), "each partition keeps 9 replicas, so still only 4 nodes may fail");
+}
+
+CAF_TEST(a verification names the replicas that are not like the majority) {
+  using names = std::vector<std::string>;
+  constexpr timestamp now{9}, earlier{8};
+  const auto compare = [&](const std::vector<kv::replica_digest>& digests) {
+    client::partition_overview partition;
+    for (const auto& digest : digests) {
+      partition.replicas.push_back({"n" + std::to_string(partition.replicas.size() + 1), client::replica_state{}});
+      partition.replicas.back().state->digest = digest;
+    }
+    return compare_replicas(partition, now);
+  };
+  const kv::replica_digest one{now, now, 5, 1, true}, other{now, now, 5, 2, true};
+  CAF_CHECK_EQUAL(compare({one, one, one}).agreeing, (names{"n1", "n2", "n3"}));
+  CAF_CHECK_EQUAL(compare({other, one, one}).differing, (names{"n1"}));
+  CAF_CHECK_EQUAL(compare({one, other}).differing, (names{"n1", "n2"}));
+  const auto unfinished = compare({one, {now, now, 3, 7}, {earlier, earlier, 5, 2, true}, {now, earlier, 5, 2, true}, {.is_damaged = true}});
+  CAF_CHECK_EQUAL(unfinished.awaited, (names{"n2", "n3"}));
+  CAF_CHECK_EQUAL(unfinished.missed, (names{"n4"}));
+  CAF_CHECK_EQUAL(unfinished.damaged, (names{"n5"}));
+  CAF_CHECK(unfinished.differing.empty());
 }
 
 CAF_TEST(members on their way in or out are counted by whether they answer) {

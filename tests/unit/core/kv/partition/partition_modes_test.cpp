@@ -211,6 +211,63 @@ CAF_TEST(a late copy of what was restored changes nothing) {
   CAF_CHECK_EQUAL(done(get("a")), "2 r8");
 }
 
+CAF_TEST(a digest is that of the state at its entry) {
+  const auto digest_of = [](fixture& replica) {
+    for (int step = 0; step < 5; ++step) replica.step(sweep{timestamp_at(wall_ms)});
+    return replica.core->look().digest;
+  };
+  for (int i = 0; i < 2'500; ++i) ask(set("k" + std::to_string(i), "v"));
+  commit();
+  done(mode_request{.begins_verification = true});
+  const auto upto_verification = log;
+  done(set("k0", "later"));
+  step(sweep{timestamp_at(wall_ms)});
+  CAF_CHECK(!core->look().digest.is_done);
+  const auto digest = digest_of(*this);
+  CAF_CHECK(digest.is_done && digest.of == digest.asked);
+  CAF_CHECK_EQUAL(digest.records, 2'501u);
+
+  fixture follower;
+  follower.log = upto_verification;
+  follower.open();
+  CAF_CHECK(digest_of(follower) == digest);
+
+  // One value is another one.
+  fixture wrong;
+  wrong.log = upto_verification;
+  auto batch = *messages::decode<write_batch>(wrong.log[1].payload.view());
+  batch.mutations.front().version.value = "w";
+  wrong.log[1].payload = messages::encode(batch);
+  wrong.open();
+  CAF_CHECK(digest_of(wrong).is_done && digest_of(wrong).value != digest.value);
+}
+
+CAF_TEST(a replica that applies a verification again takes no part in it) {
+  done(mode_request{.begins_verification = true});
+  done(set("later", "v"));
+  store->write_out();
+  open();
+  step(sweep{timestamp_at(wall_ms)});
+  CAF_CHECK(core->look().digest.asked != timestamp{});
+  CAF_CHECK(core->look().digest.of == timestamp{});
+}
+
+CAF_TEST(the result of a verification is kept until a later one replaces it) {
+  done(mode_request{.begins_verification = true});
+  const verification_result first{core->look().digest.asked, {node_id{2}}};
+  done(mode_request{.verified = first});
+  set_mode(partition_mode::read_only);
+  core->checkpoint();
+  open();
+  CAF_CHECK(core->look().verified == first);
+  change_leader();
+  done(mode_request{.begins_verification = true});
+  const verification_result second{core->look().digest.asked, {}};
+  done(mode_request{.verified = second});
+  done(mode_request{.verified = first});
+  CAF_CHECK(core->look().verified == second);
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
 
 CAF_TEST(the record of a mode is read back and a damaged one is refused) {
