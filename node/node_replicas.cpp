@@ -27,6 +27,11 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   if (!found) return failure_of(persistence::damage_at(options.data_dir + "/log", found.error()));
   opened.store = std::move(*store);
   opened.store->write_at(level);
+  // The partitions hear of the free space only once a second, in which a snapshot can use up the whole reserve of a small disk.
+  opened.store->hold_up_while([this] {
+    const auto now = disk->look();
+    return !now.marks.takes_snapshots(now.space.free_bytes);
+  });
   clock.observe(opened.store->applied_stamp());
   opened.reader = directory->log()->reader(id);
 

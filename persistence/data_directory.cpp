@@ -118,7 +118,8 @@ result<routing::disk_marks> look_for_room(const std::string& path, std::uint64_t
   if (space->free_bytes < 2 * marks.out && spare_file(path).remove()) space = space_of(path);
   if (!space || space->free_bytes >= marks.out) return marks;
   return error{errc::read_only, path + ": No space left on device: " + std::to_string(space->free_bytes >> 20) + " MiB are free, a start needs " +
-                                      std::to_string(marks.out >> 20) + "; make room, then start the node again"};
+                                      std::to_string(marks.out >> 20) + "; make room, then start the node again; if the other nodes are healthy, you can " +
+                                      "instead empty this directory and start the node with --rejoin"};
 }
 
 open_failure failure_of(const error& e, const std::string& path) {

@@ -77,6 +77,8 @@ class data_store final : public kv::partition_store {
 
   // At the level that the cluster writes at; until then at the newest.
   void write_at(const shared_format_level& level) { level_ = &level; }
+  // Holds up the pieces of a snapshot while this returns true. It is asked before each piece.
+  void hold_up_while(std::function<bool()> lacks_room) { lacks_room_ = std::move(lacks_room); }
 
   result<std::optional<kv::version>> latest(std::string_view key) const override;
   result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override;
@@ -98,7 +100,7 @@ class data_store final : public kv::partition_store {
   std::unique_ptr<kv::snapshot_view> open_snapshot() const override;
   std::optional<error> stage(bool is_first, std::string_view piece) override;
   void drop_staged() override;
-  bool is_held_up() const override { return store_->is_held_up(); }
+  bool is_held_up() const override { return store_->is_held_up() || (lacks_room_ && lacks_room_()); }
   std::optional<error> install_staged(const raft::log_start& start) override;
   raft::log_start snapshot() const override { return applied_.snapshot; }
   log_index applied_index() const override { return applied_.index; }
@@ -159,6 +161,7 @@ class data_store final : public kv::partition_store {
   partition_id partition_;
   fatal_handler fatal_;
   const shared_format_level* level_ = &newest_format_level;
+  std::function<bool()> lacks_room_;
   applied_state applied_;
   std::optional<applied_state> staged_;  // of the snapshot that is being staged, once it came
   write_behind unwritten_;

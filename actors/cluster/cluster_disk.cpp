@@ -63,8 +63,7 @@ void cluster_disk::tell_partitions() {
   if (state.settings.disk == nullptr) return;
   const auto disk = state.settings.disk->last();
   const auto rooms = rooms_of(state);
-  // A snapshot replaces the old data only once it is complete: half of the space kept free is for that.
-  const bool takes_snapshots = disk.space.free_bytes >= (disk.marks.reserve + disk.marks.out) / 2;
+  const bool takes_snapshots = disk.marks.takes_snapshots(disk.space.free_bytes);
   std::set<node_id> away;
   for (const auto& m : state.members->map().members)
     if (m.id != state.settings.self && !state.peers.connected().contains(m.id)) away.insert(m.id);

@@ -31,6 +31,14 @@ groups:
           summary: "{{ $labels.job }}: partition {{ $labels.partition }} takes no more data, the disks of most of its nodes are full"
           description: "Delete what is not needed, or make the disks larger; data is taken again by itself then"
 
+      - alert: KahunaClosed
+        expr: max by (job) (kahuna_partition_mode and on (job, instance, partition) kahuna_raft_is_leader == 1) == 2
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }}: a restore has not finished, so clients are refused"
+          description: "If kahuna-cli restore no longer runs, run it again"
+
       - alert: KahunaDiskFull
         expr: kahuna_disk_room >= 2
         for: 1m

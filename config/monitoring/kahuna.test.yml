@@ -195,6 +195,17 @@ tests:
       - { eval_time: 1m50s, expr: *firing, exp_samples: [] }
       - { eval_time: 2m10s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaReplicaDiffers", severity="critical"}', value: 1 }] }
 
+  - name: "a restore is abandoned, and another cluster is read-only"
+    interval: 10s
+    input_series:
+      - { series: 'kahuna_partition_mode{job="kahuna", instance="n1", partition="0"}', values: '0x5 2x54' }
+      - { series: 'kahuna_raft_is_leader{job="kahuna", instance="n1", partition="0"}', values: '1x60' }
+      - { series: 'kahuna_partition_mode{job="kahuna-old", instance="m1", partition="0"}', values: '1x60' }
+      - { series: 'kahuna_raft_is_leader{job="kahuna-old", instance="m1", partition="0"}', values: '1x60' }
+    promql_expr_test:
+      - { eval_time: 5m50s, expr: *firing, exp_samples: [] }
+      - { eval_time: 6m30s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaClosed", severity="critical"}', value: 1 }] }
+
   - name: "a disk hangs"
     interval: 10s
     input_series:

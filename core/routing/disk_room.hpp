@@ -37,6 +37,9 @@ struct disk_marks {
   // A merge begins only if so much stays free for the log and for flushes.
   std::uint64_t left_by_merges() const { return out / 2; }
 
+  // A snapshot replaces the old data only once it is complete: half of the space that is kept free is for that.
+  bool takes_snapshots(std::uint64_t free_bytes) const { return free_bytes >= (reserve + out) / 2; }
+
   friend bool operator==(const disk_marks&, const disk_marks&) = default;
 };
 

@@ -105,6 +105,10 @@ class node_door::answers {
     const auto now = sources_.status();
     if (!now) return unknown_state();
     const auto& [is_ready, reason] = now->readiness;
+    // Only the probe tells this: for systemd and for the other members the node has caught up, and may take over from them.
+    const auto is_closed = [](const auto& partition) { return partition.figures.mode == kv::partition_mode::restoring; };
+    if (is_ready && std::ranges::any_of(now->partitions, is_closed))
+      return {503, text_type, "closed: a restore has not finished, so clients are refused\n"};
     return {is_ready ? 200 : 503, text_type, (is_ready ? "ready" : reason) + '\n'};
   }
 

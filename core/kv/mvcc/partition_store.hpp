@@ -128,7 +128,7 @@ class partition_store : public version_reader {
   virtual std::optional<error> stage(bool is_first, std::string_view piece) = 0;
   // What was staged is of no use any more.
   virtual void drop_staged() {}
-  // Whether a write would have to wait now, because the disk does not keep pace.
+  // Whether a write would have to wait now, because the disk does not keep pace or has no room for a snapshot.
   virtual bool is_held_up() const { return false; }
   // Puts what was staged in the place of the state: atomic, and durable no sooner than flushed. Error: data_corrupted, where it is
   // not the whole state as of `start.at`; then the state is as it was.

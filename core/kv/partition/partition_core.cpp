@@ -373,7 +373,7 @@ partition_core::figures partition_core::look() const {
   f.collected_below_ms = store_.collected_below_ms();
   f.etcd_revision = etcd_->revision();
   f.etcd_leases = etcd_->leases();
-  f.mode = mode_.mode;
+  f.mode = has_begun_serving_ ? mode_.mode : applied_mode_.mode;
   f.backups = mode_.backups;
   f.digest = digest_;
   f.digest.asked = applied_mode_.verification;

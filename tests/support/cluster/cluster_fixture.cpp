@@ -234,7 +234,8 @@ bool is_ready_over_tls(int port, const std::string& host, const std::string& cer
 bool cluster::is_ready(int node) const {
   if (options_.network && at(node).speaks_tls) return is_ready_over_tls(http_port(node), host(node), administrator_);
   const auto answer = http_get(http_port(node), "/ready", milliseconds(2000), host(node));
-  return answer && answer->status == 200;
+  // Such a node is ready for a restore to continue.
+  return answer && (answer->status == 200 || answer->body.starts_with("closed:"));
 }
 
 bool cluster::wait_ready(milliseconds patience) {

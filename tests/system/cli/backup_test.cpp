@@ -18,6 +18,7 @@
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/cluster/small_disk.hpp"
 #include "tests/support/loads/recorded_load.hpp"
+#include "tests/support/socket.hpp"
 #include "tests/support/terminal.hpp"
 
 using namespace kahuna;
@@ -290,8 +291,14 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
   here.nodes.kill(1);
   here.nodes.start_all_and_wait();
   CAF_CHECK(has(here.cli({"--timeout", "300ms", "set", "x", "1"}, "", 1), "unavailable"));
+  const auto ready = [&] { return http_get(here.nodes.http_port(1), "/ready", milliseconds(20'000)).value().status; };
+  const auto modes = [&] { return read_metrics(here.nodes.http_port(1)).sum("kahuna_partition_mode"); };
+  CAF_CHECK_EQUAL(ready(), 503);
+  CAF_CHECK_EQUAL(modes(), 4 * 2.0);
   CAF_CHECK(has(here.cli({"restore", file}), "keys restored"));
   CAF_CHECK(here.keys() == all);
+  CAF_CHECK_EQUAL(ready(), 200);
+  CAF_CHECK_EQUAL(modes(), 0.0);
 }
 
 CAF_TEST(users and roles come with the keys) {

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "core/base/prng.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/cluster/small_disk.hpp"
@@ -86,4 +87,29 @@ CAF_TEST(full disks refuse only requests that add data and accept them again whe
   CAF_CHECK(eventually(
       timeout, [&] { return std::all_of(keys.begin(), keys.end(), [&](const auto& key) { return takes(later, key); }); }));
   for (int node = 1; node <= nodes.size(); ++node) CAF_CHECK(nodes.is_running(node));
+}
+
+CAF_TEST(a snapshot that does not fit leaves a small disk able to start) {
+  cluster nodes({.node_arguments = slow_elections});
+  const auto disk = small_disk::mount(nodes.data_directory(3), 120 << 20);
+  if (!disk) return;
+  nodes.start_all_and_wait();
+  CAF_REQUIRE(nodes.stop(3).has_value());
+  auto user = connect_or_fail({nodes.endpoint(1), nodes.endpoint(2)}, timeout);
+  prng dice(9);
+  for (int i = 0; i < 300; ++i) {
+    std::string value(500'000, '\0');
+    for (auto& byte : value) byte = static_cast<char>(dice.below(256));
+    CAF_REQUIRE(user.set(set_of("blob-" + std::to_string(i), value)).has_value());
+  }
+  for (int start = 0; start < 3; ++start) {
+    const auto said = nodes.log(3).size();
+    nodes.start(3);
+    CAF_REQUIRE(eventually(timeout, [&] { return nodes.log(3).find("state=full", said) != std::string::npos; }));
+    CAF_REQUIRE(!nodes.wait_for_end(3, milliseconds(3'000)).has_value());
+    CAF_REQUIRE(nodes.stop(3).has_value());
+  }
+  // What a start needs is free, besides the spare file.
+  CAF_CHECK_GREATER(disk->free_bytes(), std::size_t{8} << 20);
+  CAF_CHECK(std::filesystem::exists(nodes.data_directory(3) / "reserve"));
 }
