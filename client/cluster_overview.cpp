@@ -119,6 +119,10 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     partition.log = routing::log_state_of(map, leader);
     const auto* leading = report_of(all, leader.leader, id);
     if (leading != nullptr) partition.mode = leading->mode;
+    if (leading != nullptr && number == 0) {
+      overview.standby = leading->standby;
+      overview.standby_lag_ms = leading->standby_lag_ms;
+    }
     for (const auto node : replicas) {
       replica_overview replica{name_of(map, node), std::nullopt, node.value};
       if (const auto* report = report_of(all, node, id)) {

@@ -79,6 +79,8 @@ struct cluster_overview {
   routing::leader_setting leaders{};  // where partitions are led
   std::uint32_t replication_factor = 0;
   std::size_t failures_survived = 0;  // how many of the members that answer may fail before a partition has no majority
+  kv::standby_state standby{};        // as the leader of partition 0 says
+  std::uint64_t standby_lag_ms = 0;
 };
 
 // The first of `replies` is said to have answered; of a node that is there twice the first counts; numbers that the map does

@@ -299,6 +299,8 @@ struct replica_report {
   kv::backup_times backups{};  // as partition 0 knows them
   kv::replica_digest digest{};
   kv::verification_result verified{};
+  kv::standby_state standby{};
+  std::uint64_t standby_lag_ms = 0;  // from the leader: the age of `standby.reached`
 
   friend bool operator==(const replica_report&, const replica_report&) = default;
 
@@ -306,7 +308,7 @@ struct replica_report {
   void serialize(Archive& archive, unsigned class_version) {
     archive& partition& role& term& commit_index& applied_index& description;
     if (class_version >= 1) archive& mode& backups;
-    if (class_version >= 2) archive& digest& verified;
+    if (class_version >= 2) archive& digest& verified& standby& standby_lag_ms;
   }
 };
 

@@ -275,6 +275,8 @@ messages::cluster_reply cluster_reply_of(node_id self, const messages::cluster_r
     reply.replicas.back().backups = own->figures.backups;
     reply.replicas.back().digest = own->figures.digest;
     reply.replicas.back().verified = own->figures.verified;
+    reply.replicas.back().standby = own->figures.standby;
+    reply.replicas.back().standby_lag_ms = own->figures.standby_lag_ms;
   }
   reply.answered = answered;
   return reply;

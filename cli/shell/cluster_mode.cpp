@@ -22,10 +22,11 @@ result<kv::mode_response> change_mode(client::client& connection, const kv::mode
   return error{answer.error().code, "partition " + std::to_string(asked.partition.value) + ": " + answer.error().message};
 }
 
-result<std::vector<kv::mode_response>> set_mode(client::client& connection, const kv::mode_request& asked) {
+result<std::vector<kv::mode_response>> set_mode(client::client& connection, const kv::mode_request& asked,
+                                                std::uint32_t first) {
   const auto partitions = count_partitions(connection);
   std::vector<std::future<kv::operation_response>> answers;
-  for (std::uint32_t number = 0; number < partitions; ++number) {
+  for (std::uint32_t number = first; number < partitions; ++number) {
     auto request = asked;
     request.partition = partition_id{number};
     answers.push_back(
@@ -38,7 +39,7 @@ result<std::vector<kv::mode_response>> set_mode(client::client& connection, cons
     if (answer)
       modes.push_back(*answer);
     else if (!failure)
-      failure = error{answer.error().code, "partition " + std::to_string(number) + ": " + answer.error().message};
+      failure = error{answer.error().code, "partition " + std::to_string(first + number) + ": " + answer.error().message};
   }
   if (failure && asked.is_change()) failure->message += "; other partitions may have changed: repeat the command";
   if (failure) return *failure;

@@ -20,6 +20,7 @@
 #include "cli/shell/language/moment.hpp"
 #include "cli/shell/cluster_mode.hpp"
 #include "cli/shell/cluster_verification.hpp"
+#include "cli/shell/standby.hpp"
 #include "cli/shell/undo_command.hpp"
 #include "client/access.hpp"
 #include "client/internal/answers.hpp"
@@ -31,6 +32,7 @@ namespace {
 
 // For what is let go as the program ends. Where a partition has no leader the rest goes within its TTL.
 constexpr std::chrono::milliseconds leave_timeout{800};
+constexpr std::chrono::milliseconds promotion_wait{30'000};
 
 using done_function = std::function<void(outcome)>;
 
@@ -283,6 +285,10 @@ void command_runner::start(const request& asked, done_function done) {
     }, std::move(done));
   if (command.what == inspection::verify)
     return locks_.run_aside([this] { return verify_cluster(connection_, notice_); }, std::move(done));
+  if (command.what == inspection::promote)
+    return locks_.run_aside([this, command] {
+      return promote_standby(connection_, command.wait_ms != 0 ? std::chrono::milliseconds(command.wait_ms) : promotion_wait, command.is_anyway);
+    }, std::move(done));
   if (command.what == inspection::top)
     return connection_.submit_load_inspection([rows = command.rows, done = std::move(done)](const result<client::cluster_overview>& overview) {
       done(overview ? outcome(top_of(*overview, rows)) : outcome(overview.error()));

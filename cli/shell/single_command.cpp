@@ -98,8 +98,10 @@ std::size_t thread_bytes_of(const request& asked) {
   constexpr std::size_t thread_bytes = 1 << 20, password_bytes = 33 << 20;
   if (const auto* order = std::get_if<access_order>(&asked))
     return order->login == new_login::password ? password_bytes : order->login == new_login::secret ? thread_bytes : 0;
-  if (const auto* command = std::get_if<operator_command>(&asked))
-    return command->what == inspection::set_mode || command->what == inspection::verify ? thread_bytes : 0;
+  if (const auto* command = std::get_if<operator_command>(&asked)) {
+    using enum inspection;
+    return command->what == set_mode || command->what == verify || command->what == promote ? thread_bytes : 0;
+  }
   const auto& what = std::get<kv::statement>(asked).what;
   return std::holds_alternative<kv::history_command>(what) || std::holds_alternative<kv::undo_command>(what) ? thread_bytes : 0;
 }

@@ -65,6 +65,8 @@ class backup_reader {
         order.is_without_users = true;
       } else if (skip("anyway")) {
         order.accepts_loss = true;
+      } else if (skip("follow")) {
+        order.follows = true;
       } else if (skip("yes")) {
         order.is_confirmed = true;
       } else if (!is_of_etcd && skip("etcd")) {
@@ -83,6 +85,8 @@ class backup_reader {
         fail("as of MOMENT, yes or nothing more");
       }
     }
+    if (order.follows && (order.range || order.as_of != timestamp{} || order.places.size() != 1))
+      throw wrong_words{"follow takes everything from one folder, up to its newest backup; write: restore FOLDER follow"};
     if (order.range && is_of_etcd) order.range->space = kv::durability::etcd;
     if (order.range && order.is_without_users)
       throw wrong_words{"users are restored only with everything; leave out `without users`"};

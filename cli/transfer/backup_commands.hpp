@@ -3,6 +3,7 @@
 //   "backup" ( file | folder | "-" ) [ prefix ] { "full" time | "keep" time }
 //   "backup" "list" folder | "backup" "verify" source | "backup" "show" source [ prefix ] { "as" "of" moment | "etcd" }
 //   "restore" source { source } { "as" "of" moment | "without" "users" | "anyway" }
+//   "restore" folder "follow" { "without" "users" | "anyway" }
 //   "restore" source [ "etcd" ] ( "key" key | "by" ( "bucket" | "prefix" ) key ) { "as" "of" moment | "yes" }
 //   source = file | folder | "-"
 //   etcd: the keys of etcd's clients
@@ -40,6 +41,7 @@ struct restore_command {
   bool is_without_users = false;
   bool is_confirmed = false;
   bool accepts_loss = false;  // `anyway`: everything is restored although the files are incomplete
+  bool follows = false;       // the cluster becomes a standby, and gets every later backup of the folder
   std::function<bool(const std::string& question)> confirm{};  // empty: there is no terminal to ask at
 };
 
@@ -48,6 +50,16 @@ std::variant<backup_command, restore_command, std::string> read_backup_arguments
 
 transfer_report run_backup(client::client& connection, const backup_command& order);
 transfer_report run_restore(client::client& connection, const restore_command& order);
+// Runs until the standby is promoted, or the command is stopped.
+transfer_report follow_backups(client::client& connection, const restore_command& order);
+
+// Parts of a full restore, for a cluster that admits this client.
+class checked_backup;
+class stop_signals;
+result<bool> has_no_keys(client::client& connection);
+// Writes the keys that differ from the backup, and its users. Neither settings nor the mode are changed.
+transfer_report restore_state(client::client& connection, const restore_command& order, const checked_backup& from,
+                              const stop_signals& signals);
 
 // Returns the report of a backup or restore that ended with an error.
 transfer_report ended_by(const error& why);

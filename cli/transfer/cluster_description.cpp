@@ -104,4 +104,16 @@ result<std::string> restore_settings(client::client& connection, const backup::f
   return joined(names);
 }
 
+std::optional<error> follow_settings(client::client& connection, const backup::file_head& saved) {
+  // The user who made the backup could not see the settings.
+  if (saved.cluster.empty()) return std::nullopt;
+  const auto overview = inspect_patiently(connection);
+  if (!overview) return overview.error();
+  if (saved.history != overview->history)
+    if (const auto changed = connection.change_members(routing::set_history{saved.history}); !changed) return changed.error();
+  if (saved.leaders != overview->leaders.choice)
+    if (const auto changed = connection.change_members(routing::set_leaders{saved.leaders}); !changed) return changed.error();
+  return std::nullopt;
+}
+
 }  // namespace kahuna::cli

@@ -19,5 +19,7 @@ result<cluster_description> describe_cluster(client::client& connection, const s
 
 // Gives the cluster the settings of a backup, except those that it already has a value for. Returns their names.
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved);
+// Gives a standby the settings of a backup, also those that it already has a value for.
+std::optional<error> follow_settings(client::client& connection, const backup::file_head& saved);
 
 }  // namespace kahuna::cli

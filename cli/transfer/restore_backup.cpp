@@ -125,6 +125,8 @@ class full_restore {
               false};
     const auto before = set_mode(connection_, {});
     if (!before) return ended_by(before.error());
+    if (before->front().standby.is_standby)
+      return {"this cluster is a standby; add follow to keep it current, or open it: cluster promote", false};
     partitions_ = static_cast<std::uint32_t>(before->size());
     if (const auto why = why_too_large(value_bytes_max(*before))) return ended_by(*why);
     if (const auto refused = close(*before)) return *refused;
@@ -137,8 +139,7 @@ class full_restore {
                   ", later than the cluster's clock; set the clocks of its machines",
               false};
     }
-    auto done = write_all();
-    if (done.is_complete && !order_.is_without_users) done = write_users(std::move(done));
+    auto done = write_state(stop_signals());
     if (done.is_complete) done = write_settings(std::move(done));
     if (!done.is_complete)
       return {done.summary +
@@ -155,7 +156,20 @@ class full_restore {
     return done;
   }
 
+  transfer_report check_and_write(const stop_signals& signals) {
+    const auto modes = set_mode(connection_, {});
+    if (!modes) return ended_by(modes.error());
+    partitions_ = static_cast<std::uint32_t>(modes->size());
+    if (const auto why = why_too_large(value_bytes_max(*modes))) return ended_by(*why);
+    return write_state(signals);
+  }
+
  private:
+  transfer_report write_state(const stop_signals& signals) {
+    auto done = write_all(signals);
+    return done.is_complete && !order_.is_without_users ? write_users(std::move(done)) : done;
+  }
+
   // Reads the backup only if it has a value that may be too large; that value may be one of another moment.
   std::optional<error> why_too_large(std::size_t bytes_max) const {
     if (from_.value_bytes_max <= bytes_max) return std::nullopt;
@@ -180,7 +194,7 @@ class full_restore {
     const auto closed = set_mode(connection_, {.mode = kv::partition_mode::restoring});
     if (!closed) return ended_by(closed.error());
     if (is_resumed) return std::nullopt;
-    const auto is_empty = has_no_keys();
+    const auto is_empty = has_no_keys(connection_);
     if (is_empty && *is_empty) return std::nullopt;
     const auto opened = set_mode(connection_, {.mode = kv::partition_mode::open});
     if (!is_empty) return ended_by(is_empty.error());
@@ -191,19 +205,8 @@ class full_restore {
         false};
   }
 
-  result<bool> has_no_keys() {
-    const auto found = connection_.scan_by_prefix("", {.limit = 1});
-    if (!found) return found.error();
-    if (!found->items.empty()) return false;
-    const auto now = connection_.read_clock();
-    if (!now) return now.error();
-    const auto of_etcd = etcd_reading(connection_, all_of_etcd, *now).next();
-    return of_etcd ? result<bool>(of_etcd->empty()) : result<bool>(of_etcd.error());
-  }
-
   // Writes the differences until there are none: the last round is the check.
-  transfer_report write_all() {
-    const stop_signals signals;
+  transfer_report write_all(const stop_signals& signals) {
     progress shown("restored", 0);
     std::uint64_t count = 0, of_sessions = 0, expired = 0;
     const auto etcd_revision = from_.etcd_revision();
@@ -291,7 +294,23 @@ class full_restore {
 
 }  // namespace
 
+result<bool> has_no_keys(client::client& connection) {
+  const auto found = connection.scan_by_prefix("", {.limit = 1});
+  if (!found) return found.error();
+  if (!found->items.empty()) return false;
+  const auto now = connection.read_clock();
+  if (!now) return now.error();
+  const auto of_etcd = etcd_reading(connection, all_of_etcd, *now).next();
+  return of_etcd ? result<bool>(of_etcd->empty()) : result<bool>(of_etcd.error());
+}
+
+transfer_report restore_state(client::client& connection, const restore_command& order, const checked_backup& from,
+                              const stop_signals& signals) {
+  return full_restore(connection, order, from).check_and_write(signals);
+}
+
 transfer_report run_restore(client::client& connection, const restore_command& order) {
+  if (order.follows) return follow_backups(connection, order);
   const auto from = checked_backup::open(order.places, order.as_of);
   if (!from) return ended_by(from.error());
   if (from->is_rescue()) {

@@ -145,6 +145,17 @@ groups:
           summary: "{{ $labels.job }}: the last backup is {{ $value | humanizeDuration }} old"
           description: "Look at what makes them: systemctl status kahuna-backup"
 
+      # For backups at intervals of up to five minutes. A standby that has never finished a restore has the lag 0.
+      - alert: KahunaStandbyBehind
+        expr: |
+          (max by (job) (kahuna_standby_lag_seconds) > 600 or max by (job) (kahuna_standby_lag_seconds) == 0)
+            and on (job) max by (job) (kahuna_partition_mode) == 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the standby does not have the newest backups"
+          description: "See whether backups arrive in the folder, and what kahuna-cli restore FOLDER follow reports"
+
       # --- Access and certificates.
 
       # Nodes with --insecure are meant to be open, and report that.

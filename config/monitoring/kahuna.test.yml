@@ -206,6 +206,19 @@ tests:
       - { eval_time: 5m50s, expr: *firing, exp_samples: [] }
       - { eval_time: 6m30s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaClosed", severity="critical"}', value: 1 }] }
 
+  - name: "one standby keeps pace, another one falls behind, and a third cluster is no standby"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_partition_mode{job="kahuna-a", instance="a1", partition="0"}', values: '3x30' }
+      - { series: 'kahuna_standby_lag_seconds{job="kahuna-a", instance="a1"}', values: '40x30' }
+      - { series: 'kahuna_partition_mode{job="kahuna-b", instance="b1", partition="0"}', values: '3x30' }
+      - { series: 'kahuna_standby_lag_seconds{job="kahuna-b", instance="b1"}', values: '40+60x30' }
+      - { series: 'kahuna_partition_mode{job="kahuna", instance="n1", partition="0"}', values: '0x30' }
+      - { series: 'kahuna_standby_lag_seconds{job="kahuna", instance="n1"}', values: '0x30' }
+    promql_expr_test:
+      - { eval_time: 14m, expr: *firing, exp_samples: [] }
+      - { eval_time: 16m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaStandbyBehind", severity="warning"}', value: 1 }] }
+
   - name: "a disk hangs"
     interval: 10s
     input_series:

@@ -52,8 +52,9 @@ few_needs needs_of_one(const kv::read_clock_request&) { return {}; }
 // Recording a backup needs the right to make one. Only administrators may restore one.
 few_needs needs_of_one(const kv::mode_request& request) {
   const need reading_all{right::read};
-  if (!request.mode && !request.forgets_history && !request.is_about_verification()) return reading_all;
-  const bool is_restoring = request.mode == kv::partition_mode::restoring || request.forgets_history;
+  const bool is_restoring =
+      request.mode == kv::partition_mode::restoring || request.forgets_history || request.is_about_standby();
+  if (!request.mode && !is_restoring && !request.is_about_verification()) return reading_all;
   const need changing{is_restoring ? right::admin : right::operate};
   return request.saved_until != timestamp{} ? few_needs{changing, reading_all} : few_needs{changing};
 }

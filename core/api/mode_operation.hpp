@@ -60,6 +60,47 @@ struct verification_result {
   KAHUNA_FIELDS(verification_result, of, differing)
 };
 
+// A standby is a cluster that stays `restoring`, while one client after another writes the newest backups into it. All its
+// partitions are marked, but only partition 0 has the other fields.
+inline constexpr format_level format_level_of_standby = 6;
+
+struct standby_state {
+  bool is_standby = false;
+  timestamp reached{};       // the moment of the last backup that was written completely; 0: there is none yet
+  timestamp target{};        // that of the last backup whose writing has begun
+  std::uint64_t source = 0;  // the Unix time at which the cluster of these backups was formed
+  bool is_promotion_wanted = false;
+
+  bool is_complete() const { return reached != timestamp{} && reached == target; }
+
+  KAHUNA_FIELDS(standby_state, is_standby, reached, target, source, is_promotion_wanted)
+};
+
+// On the wire: never change or reuse a number. All steps but `begin` are refused unless the partition belongs to a standby, so
+// that a client which is late cannot close a promoted cluster again.
+enum class standby_step : std::uint8_t {
+  none = 0,
+  begin = 1,      // closes the partition for all but this client, and marks it
+  take_over = 2,  // this client takes the place of the one that has restored so far
+  want_promotion = 3,
+  withdraw_promotion = 4,
+  // Only the client that restores may take the following steps.
+  write = 5,   // it begins to write the backup of `moment`
+  finish = 6,  // it has written that backup
+  open = 7,
+};
+
+constexpr std::uint64_t enum_minimum(standby_step) { return 0; }
+constexpr std::uint64_t enum_maximum(standby_step) { return static_cast<std::uint64_t>(standby_step::open); }
+
+struct standby_order {
+  standby_step step = standby_step::none;
+  timestamp moment{};        // of `write`
+  std::uint64_t source = 0;  // likewise
+
+  KAHUNA_FIELDS(standby_order, step, moment, source)
+};
+
 struct mode_response;
 
 // Changes the fields that are given, and returns the partition's mode. Repeating it is harmless.
@@ -73,17 +114,23 @@ struct mode_request {
   timestamp saved_until{};                        // not 0: there is a backup of all keys as of then
   bool begins_verification = false;               // every replica computes its digest as of this request's entry
   std::optional<verification_result> verified{};  // is recorded, unless the result of a later verification is there
+  standby_order standby{};                        // excludes `mode`, which ends a standby
 
   bool is_about_verification() const { return begins_verification || verified; }
-  bool is_change() const { return mode || forgets_history || saved_until != timestamp{} || is_about_verification(); }
-  format_level level() const { return is_about_verification() ? format_level_of_verification : row.level; }
+  bool is_about_standby() const { return standby.step != standby_step::none; }
+  bool is_change() const {
+    return mode || forgets_history || saved_until != timestamp{} || is_about_verification() || is_about_standby();
+  }
+  format_level level() const {
+    return is_about_standby() ? format_level_of_standby : is_about_verification() ? format_level_of_verification : row.level;
+  }
 
   friend bool operator==(const mode_request&, const mode_request&) = default;
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive & partition & mode & forgets_history & saved_until;
-    if (class_version >= 1) archive & begins_verification & verified;
+    if (class_version >= 1) archive & begins_verification & verified & standby;
   }
 };
 
@@ -92,13 +139,14 @@ struct mode_response {
   backup_times backups{};
   std::uint64_t value_bytes_max = 0;  // of a key in this cluster
   timestamp verification{};           // the newest one that was begun
+  standby_state standby{};
 
   friend bool operator==(const mode_response&, const mode_response&) = default;
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive & mode & backups & value_bytes_max;
-    if (class_version >= 1) archive & verification;
+    if (class_version >= 1) archive & verification & standby;
   }
 };
 

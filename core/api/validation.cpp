@@ -128,6 +128,7 @@ struct validator {
   }
   std::optional<error> operator()(const read_clock_request&) const { return std::nullopt; }
   std::optional<error> operator()(const mode_request& r) const {
+    if (r.mode && r.is_about_standby()) return error{errc::invalid_argument, "a step of a standby decides the mode; leave the mode out"};
     if (!r.verified || r.verified->differing.size() <= verification_result::differing_max) return std::nullopt;
     return error{errc::invalid_argument, "the result names more nodes than a partition has replicas; name only those that differ"};
   }

@@ -120,7 +120,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::changes_response>{{{4, 0},
 // The size of a page.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}}};
-// Verifications.
+// Verifications and standbys.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::mode_request>{{{5, 0}, {6, 1}}};
 template <>

@@ -91,8 +91,8 @@ class node_door::answers {
     return disk.is_hanging ? std::optional(reply{503, text_type, hanging_text(disk) + '\n'}) : std::nullopt;
   }
 
-  reply find(const web::caller& who, std::string_view authorization, std::string_view path) {
-    if (path == "/ready") return readiness();
+  reply find(const web::caller& who, std::string_view authorization, std::string_view path, bool accepts_standby) {
+    if (path == "/ready") return readiness(accepts_standby);
     if (auto verdict = guard_.judge(who, authorization, path); verdict.status != 200)
       return {verdict.status, text_type, std::move(verdict.text) + '\n'};
     if (path == "/metrics") return {200, "text/plain; version=0.0.4", sources_.metrics()};
@@ -101,14 +101,18 @@ class node_door::answers {
   }
 
  private:
-  reply readiness() const {
+  reply readiness(bool accepts_standby) const {
     const auto now = sources_.status();
     if (!now) return unknown_state();
     const auto& [is_ready, reason] = now->readiness;
     // Only the probe tells this: for systemd and for the other members the node has caught up, and may take over from them.
-    const auto is_closed = [](const auto& partition) { return partition.figures.mode == kv::partition_mode::restoring; };
-    if (is_ready && std::ranges::any_of(now->partitions, is_closed))
-      return {503, text_type, "closed: a restore has not finished, so clients are refused\n"};
+    const auto closed = std::ranges::find(now->partitions, kv::partition_mode::restoring,
+                                          [](const auto& partition) { return partition.figures.mode; });
+    if (is_ready && closed != now->partitions.end()) {
+      if (!closed->figures.standby.is_standby)
+        return {503, text_type, "closed: a restore has not finished, so clients are refused\n"};
+      if (!accepts_standby) return {503, text_type, "closed: this cluster is a standby, so clients are refused\n"};
+    }
     return {is_ready ? 200 : 503, text_type, (is_ready ? "ready" : reason) + '\n'};
   }
 
@@ -130,8 +134,9 @@ void node_door::serve(std::shared_ptr<web::exchange> asking) {
   // Copied, since the exchange belongs to the server's thread.
   thread_.work(
       [answers = answers_, who = asking->asked().from, path = asking->asked().path(),
+       accepts_standby = asking->asked().asks_for.find("standby").has_value(),
        authorization = std::string(asking->asked().head.find("Authorization").value_or(""))]() mutable {
-        auto found = answers->find(who, authorization, path);
+        auto found = answers->find(who, authorization, path, accepts_standby);
         security::wipe(authorization);
         return found;
       },

@@ -171,8 +171,8 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
        [](const figures& f) { return f.versions_collected; });
   each("kahuna_takes_data", "0 where the disks of most nodes that hold the partition are full.", MetricType::Gauge,
        [](const figures& f) { return f.takes_data ? 1 : 0; });
-  each("kahuna_partition_mode", "0 open, 1 read-only, 2 restoring: clients are refused.", MetricType::Gauge,
-       [](const figures& f) { return static_cast<int>(f.mode); });
+  each("kahuna_partition_mode", "0 open, 1 read-only, 2 restoring, 3 standby; the last two refuse clients.", MetricType::Gauge,
+       [](const figures& f) { return f.standby.is_standby ? 3 : static_cast<int>(f.mode); });
   each("kahuna_ephemeral_keys", "Ephemeral keys held here.", MetricType::Gauge, [](const figures& f) { return f.ephemeral_keys; });
   each("kahuna_ephemeral_partition_bytes", "Memory of the ephemeral keys held here.", MetricType::Gauge,
        [](const figures& f) { return f.ephemeral_bytes; });
@@ -202,9 +202,13 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
 
 // Known to the leader of partition 0.
 void read_backups(std::vector<MetricFamily>& out, const actors::node_status& status) {
-  kv::backup_times backups;
+  kv::partition_figures first;
   for (const auto& p : status.partitions)
-    if (p.partition == partition_id{0}) backups = p.figures.backups;
+    if (p.partition == partition_id{0}) first = p.figures;
+  const auto& backups = first.backups;
+  family_builder(out, "kahuna_standby_lag_seconds", "The age of the last backup that a standby has restored; 0: there is none, or another node knows.",
+                 MetricType::Gauge)
+      .add(static_cast<double>(first.standby_lag_ms) / 1000);
   const auto seconds_of = [](timestamp moment) { return static_cast<double>(unix_ms(moment)) / 1000; };
   family_builder(out, "kahuna_backup_timestamp_seconds", "The moment of the last backup of all keys; 0: there is none, or another node knows.",
                  MetricType::Gauge)

@@ -126,6 +126,24 @@ std::size_t archive::position_of(const std::vector<std::size_t>& chain, timestam
   return position;
 }
 
+// Files are in the order of their moments, so each one is reached, if at all, by one before it.
+std::optional<std::vector<std::size_t>> archive::changes_between(timestamp after, std::size_t last) const {
+  std::map<timestamp, std::size_t> reached;  // by a file that ends at this moment
+  for (std::size_t i = 0; i < files_.size(); ++i) {
+    const auto& head = files_[i].head;
+    const bool is_usable = head.kind == file_kind::changes && head.from < head.as_of && is_same_source(head, files_[last].head);
+    if (is_usable && (head.from == after || reached.contains(head.from))) reached.emplace(head.as_of, i);
+  }
+  std::vector<std::size_t> found;
+  for (auto at = files_[last].head.as_of; at != after; at = files_[found.back()].head.from) {
+    const auto file = reached.find(at);
+    if (file == reached.end()) return std::nullopt;
+    found.push_back(file->second);
+  }
+  std::reverse(found.begin(), found.end());
+  return found;
+}
+
 std::vector<covered_span> archive::covered() const {
   std::vector<covered_span> spans;
   for (const auto& [full, end] : chain_ends()) {

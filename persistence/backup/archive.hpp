@@ -49,6 +49,10 @@ class archive {
   // ends at or after the moment, since an earlier one could have rights that had been revoked by then.
   std::size_t position_of(const std::vector<std::size_t>& chain, timestamp as_of) const;
 
+  // Returns the files of changes that lead from exactly this moment to that of the file `last`, in order; nullopt: some are
+  // missing, or belong to another cluster.
+  std::optional<std::vector<std::size_t>> changes_between(timestamp after, std::size_t last) const;
+
   // In order, without overlaps.
   std::vector<covered_span> covered() const;
   // Returns an error for each run of files that cannot be used because a file before them is missing.

@@ -132,4 +132,21 @@ result<const kv::listed_key*> saved_state::next() {
   }
 }
 
+result<std::optional<key_record>> saved_state::next_change() {
+  for (;;) {
+    while (changed_.empty()) {
+      if (has_begun_ && !upto_) return std::optional<key_record>();
+      if (std::exchange(has_begun_, true)) after_ = upto_.value_or("");
+      if (auto failure = read_changes()) return *failure;
+    }
+    auto entry = changed_.extract(changed_.begin());
+    auto& change = entry.mapped();
+    if (!change.last && change.extended == kv::no_revision) continue;
+    if (!change.last)
+      change.last = key_record{.what = key_event::extended, .key = std::move(entry.key()), .revision = change.extended};
+    if (change.extended == change.last->revision) change.last->expires_at_ms = change.expires_at_ms;
+    return std::move(change.last);
+  }
+}
+
 }  // namespace kahuna::backup

@@ -37,6 +37,10 @@ class saved_state {
   // Returns the next live key in key order; nullptr after the last one. It is valid until the next call.
   result<const kv::listed_key*> next();
 
+  // Instead of next(): returns what the files of changes do to the next key that they name, in key order; nullopt after the
+  // last one. File 0 is not opened. A key is `extended` only if these files do not have its value.
+  result<std::optional<key_record>> next_change();
+
   // Ignores the users and roles in the files after this one (archive::position_of). It must be called before next().
   void take_users_upto(std::size_t number) { last_with_users_ = number; }
   // The newest users and roles; known once the last key was returned.

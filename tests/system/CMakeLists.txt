@@ -126,6 +126,7 @@ system_test(security_rights 120 LIGHT LINK kahuna_json DEFAULT "each client can 
 # These are for the long run only.
 system_test(shell 180 ALONE)
 system_test(shell_data 120 LIGHT LINK kahuna_shell)
+system_test(standby 240 ALONE)
 system_test(shell_terminal 120 ALONE)
 system_test(contract_product 120 LIGHT)
 system_test(differential 240 LIGHT)

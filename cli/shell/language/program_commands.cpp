@@ -69,6 +69,7 @@ const std::vector<program_row>& program_rows() {
                       {"by bucket", "BUCKET", "restore only the keys of this bucket"},
                       {"by prefix", "PREFIX", "restore only the keys that start with PREFIX"},
                       {"as of", "MOMENT", "restore the state at this moment (default: the latest)"},
+                      {"follow", "", "keep the cluster closed as a standby, and restore each new backup of DIR into it"},
                       {"without users", "", "leave out the users and roles of a whole backup"},
                       {"anyway", "", "restore everything although the files are known to be incomplete"},
                       {"yes", "", "restore the selected keys without asking for confirmation"}},

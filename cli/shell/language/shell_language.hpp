@@ -6,6 +6,7 @@
 //        | "cluster" "add" node "=" address | "cluster" "remove" node | "cluster" "replace" node node "=" address
 //        | "cluster" "address" node address
 //        | "cluster" "drain" node [ "wait" time ]
+//        | "cluster" "promote" { "wait" time | "anyway" }
 //        | "cluster" "set" "leaders" ( "auto" | "spread" | "gather" )
 //        | "cluster" "set" "replication-factor" number
 //        | "cluster" "set" "mode" ( "read-only" | "open" )
@@ -30,7 +31,7 @@
 
 namespace kahuna::cli {
 
-enum class inspection : std::uint8_t { cluster, status, partition, transfer_leader, add, remove, replace, compact, address, settings, set, drain, set_mode, top, verify };
+enum class inspection : std::uint8_t { cluster, status, partition, transfer_leader, add, remove, replace, compact, address, settings, set, drain, set_mode, top, verify, promote };
 
 struct operator_command {
   std::string op_name;  // as in kv::statement
@@ -41,11 +42,12 @@ struct operator_command {
   std::string address{};        // of add, replace and address: HOST:PORT
   routing::history_setting history{};  // of set: what is to change
   std::optional<routing::leader_choice> leaders{};  // likewise
-  std::int64_t wait_ms = 0;            // of drain: for the permission
+  std::int64_t wait_ms = 0;            // of drain: for the permission; of promote: for the follower, 0 for the default
   kv::partition_mode mode = kv::partition_mode::open;  // of set_mode
   std::uint32_t rows = 5;              // of top: in each table
   bool is_once = false;                // of top: it is not refreshed at a terminal
   std::uint32_t replication_factor = 0;  // of set; 0: it is not to change
+  bool is_anyway = false;  // of promote: without the follower
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };

@@ -65,6 +65,21 @@ bool is_restoring(const client::cluster_overview& overview) {
                      [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
 }
 
+// A standby that can be promoted once it has written its present backup.
+bool is_working_standby(const client::cluster_overview& overview) {
+  return overview.standby.reached != timestamp{} &&
+         std::ranges::all_of(overview.partitions, [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
+}
+
+// "as of 2026-05-01 12:00:03 UTC, 42.0s behind".
+std::string standby_of(const client::cluster_overview& overview) {
+  const auto& standby = overview.standby;
+  if (standby.reached == timestamp{}) return "its first restore has not finished; if that was interrupted, run it again";
+  if (!is_working_standby(overview)) return "its promotion has not finished; run \"cluster promote\" again";
+  return "as of " + date_of(unix_ms(standby.reached)) + ", " + format_duration(overview.standby_lag_ms) + " behind" +
+         (standby.is_complete() ? "" : "; a later backup is written in part") + (standby.is_promotion_wanted ? "; it is to be promoted" : "");
+}
+
 // The Unix time since which all partitions were verified; 0: some never were.
 std::uint64_t verified_ms(const client::cluster_overview& overview) {
   const auto oldest = std::ranges::min_element(overview.partitions, {}, [](const auto& partition) { return partition.verified.of; });
@@ -253,12 +268,13 @@ verdict judge(const client::cluster_overview& overview) {
     return {tone::bad, "impaired",
             "impaired: " + counted(leaderless, "partition") + (leaderless == 1 ? " has" : " have") + " no leader" +
                 (down.empty() ? "" : "; " + down_text)};
-  if (is_restoring(overview))
+  if (is_restoring(overview) && !is_working_standby(overview))
     return {tone::bad, "impaired",
             "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
   if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; every partition has a leader"};
   if (const auto troubles = troubles_of(overview); !troubles.empty())
     return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};
+  if (is_working_standby(overview)) return {tone::good, "healthy", "healthy: a standby, which refuses clients until \"cluster promote\""};
   return {tone::good, "healthy", "healthy: every node answers and every partition has a leader"};
 }
 
@@ -319,7 +335,9 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
   rows.push_back({{"formats", tone::faint}, {levels(overview)}});
   if (const auto logs = describe_logs(overview); !logs.empty()) rows.push_back({{"logs", tone::faint}, {logs}});
   if (const auto history = history_of(overview); !history.empty()) rows.push_back({{"history", tone::faint}, {history}});
-  if (const auto mode = mode_of(overview); !mode.empty())
+  if (overview.standby.is_standby)
+    rows.push_back({{"standby", tone::faint}, {standby_of(overview), tone::warning}});
+  else if (const auto mode = mode_of(overview); !mode.empty())
     rows.push_back({{"mode", tone::faint},
                     {mode + (is_restoring(overview) ? "; if the restore was interrupted, run it again; \"cluster set mode open\" would serve incomplete data"
                                                     : "; \"cluster set mode open\" ends it"),
@@ -390,6 +408,13 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   if (overview.history_since_ms != 0) object["history_since"] = overview.history_since_ms;
   put_settings(object, overview.history, overview.leaders);
   if (const auto mode = mode_of(overview); !mode.empty()) object["mode"] = mode;
+  if (const auto& standby = overview.standby; standby.is_standby) {
+    object["standby"]["complete"] = standby.is_complete();
+    if (standby.reached != timestamp{}) {
+      object["standby"]["as_of"] = std::to_string(standby.reached.value);
+      object["standby"]["lag_ms"] = overview.standby_lag_ms;
+    }
+  }
   if (overview.backups.saved_until != timestamp{}) object["last_backup"] = unix_ms(overview.backups.saved_until);
   if (const auto verified = verified_ms(overview); verified != 0) object["last_verify"] = verified;
   if (const auto troubles = troubles_of(overview); !troubles.empty()) object["troubles"] = troubles;

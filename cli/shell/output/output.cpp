@@ -177,6 +177,7 @@ struct console_writer {
 
   std::string operator()(const drain_answer& d) const { return d.node + " leads nothing until its next start " + elapsed() + "\n"; }
   std::string operator()(const mode_answer& m) const { return std::string(kv::to_string(m.mode)) + " " + elapsed() + "\n"; }
+  std::string operator()(const promote_answer& p) const { return "promoted, as of " + write_date(unix_ms(p.as_of)) + " " + elapsed() + "\n"; }
   std::string operator()(const verify_answer& v) const {
     return "the replicas agree: " + counted(v.partitions, "partition") + ", " + counted(v.replicas, "replica") + ", " + counted(v.records, "record") + " " +
            elapsed() + "\n";
@@ -377,6 +378,10 @@ struct json_writer {
     object["partitions"] = v.partitions;
     object["replicas"] = v.replicas;
     object["records"] = v.records;
+  }
+  void operator()(const promote_answer& p) const {
+    object["status"] = "promoted";
+    object["as_of"] = std::to_string(p.as_of.value);
   }
   void operator()(const mode_answer& m) const {
     object["status"] = "set";

@@ -91,6 +91,11 @@ struct verify_answer {
   std::uint64_t records = 0;  // in one replica of each partition
 };
 
+// A standby was opened with the state of this moment.
+struct promote_answer {
+  timestamp as_of;
+};
+
 // When a key expires.
 struct ttl_answer {
   bool is_found = false;
@@ -225,7 +230,7 @@ using outcome = std::variant<error, kv::set_response, kv::get_response, kv::exis
                              access_answer, kv::attach_response, changed_answer, reset_answer, current_answer, watched_answer,
                              holders_answer, locked_answer, busy_answer, kv::release_response, kv::relock_response, kv::require_response,
                              session_answer, session_end_answer, several_answer, history_answer, drain_answer, undo_answer, mode_answer,
-                             locks_answer, sessions_answer, top_answer, verify_answer>;
+                             locks_answer, sessions_answer, top_answer, verify_answer, promote_answer>;
 
 struct answer {
   std::string op_name;             // as in kv::statement; empty where the line was no statement

@@ -17,6 +17,7 @@ struct mode_record {
   backup_times backups{};
   timestamp verification{};  // the newest one that was begun
   verification_result verified{};
+  standby_state standby{};
 
   friend bool operator==(const mode_record&, const mode_record&) = default;
 };
@@ -28,6 +29,8 @@ std::optional<mode_record> decode_mode_record(std::string_view bytes);
 // Without a version the partition is open. Error: data_corrupted.
 result<mode_record> mode_record_of(const std::optional<version>& newest);
 
+// Returns why the request's step of a standby is refused; then nothing of the request is done.
+std::optional<error> refusal_of(const mode_record& record, const mode_request& asked, std::uint64_t client);
 // `stamp`: of the version that will hold the record.
 mode_record changed_by(mode_record record, const mode_request& asked, std::uint64_t client, timestamp stamp);
 

@@ -379,6 +379,9 @@ partition_core::figures partition_core::look() const {
   f.digest.asked = applied_mode_.verification;
   f.digest.is_damaged = fault_.has_value();
   f.verified = applied_mode_.verified;
+  f.standby = has_begun_serving_ ? mode_.standby : applied_mode_.standby;
+  if (const auto reached = mode_.standby.reached; reached != timestamp{})
+    f.standby_lag_ms = unix_ms(std::max(clock_.last(), reached)) - unix_ms(reached);
   return f;
 }
 

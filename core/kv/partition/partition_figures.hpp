@@ -33,7 +33,9 @@ struct partition_figures {
   backup_times backups{};
   replica_digest digest{};
   verification_result verified{};
-  std::int64_t etcd_revision = 0;  // 0: etcd's key space is in another partition, or was never written
+  standby_state standby{};
+  std::uint64_t standby_lag_ms = 0;  // known to the leader of partition 0
+  std::int64_t etcd_revision = 0;    // 0: etcd's key space is in another partition, or was never written
   std::size_t etcd_leases = 0;
 };
 

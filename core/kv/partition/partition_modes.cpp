@@ -32,7 +32,7 @@ bool is_for_every_mode(const partition_request& request) {
 }
 
 mode_response mode_answer_of(const mode_record& record, const partition_options& options) {
-  return {record.mode, record.backups, options.bounds.value_bytes_max, record.verification};
+  return {record.mode, record.backups, options.bounds.value_bytes_max, record.verification, record.standby};
 }
 
 }  // namespace
@@ -47,6 +47,9 @@ std::optional<error> partition_core::refuse_guests(const partition_request& requ
   if (mode_.mode != partition_mode::restoring || request.client == mode_.guest || is_for_every_mode(request))
     return std::nullopt;
   KAHUNA_SOMETIMES("partition.refuses_while_restoring");
+  if (mode_.standby.is_standby)
+    return error{errc::unavailable,
+                 "this cluster is a standby; connect to the cluster that it follows, or open it: \"cluster promote\""};
   return error{errc::unavailable,
                "a backup is being restored; retry when that is done. If the restore was abandoned: "
                "\"cluster set mode open\""};
@@ -74,6 +77,8 @@ void partition_core::evaluate_mode(const partition_request& request, instant now
   const auto current = persistent_.written(key);
   if (!current) return reply_now(request.origin, current.error());
   if (!asked.is_change()) return answer_when_certain(current->rests_on, request.origin, answer_of_mode(), now);
+  if (auto refusal = refusal_of(mode_, asked, request.client))
+    return answer_when_certain(current->rests_on, request.origin, std::move(*refusal), now);
 
   const auto stamp = next_stamp({});
   const auto next = changed_by(mode_, asked, request.client, stamp);

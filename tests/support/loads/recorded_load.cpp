@@ -19,10 +19,11 @@ std::string key_name(std::uint64_t number) { return "b" + std::to_string(number 
 
 }  // namespace
 
-recorded_load::recorded_load(const std::vector<std::string>& endpoints)
+recorded_load::recorded_load(const std::vector<std::string>& endpoints, const std::filesystem::path& certs)
     : clients_([&] {
         std::vector<client::client> all;
-        for (int i = 0; i < writers + 2; ++i) all.push_back(connect_or_fail(endpoints, std::chrono::milliseconds(10'000)));
+        for (int i = 0; i < writers + 2; ++i)
+          all.push_back(connect_or_fail(endpoints, std::chrono::milliseconds(10'000), certs));
         return all;
       }()),
       watch_(clients_.back().watch({.prefix = "", .with_state = true, .order = client::watch_order::all})) {

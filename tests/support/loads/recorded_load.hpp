@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <set>
@@ -17,7 +18,7 @@ namespace kahuna::testing {
 class recorded_load {
  public:
   // Requires that there are no keys.
-  explicit recorded_load(const std::vector<std::string>& endpoints);
+  explicit recorded_load(const std::vector<std::string>& endpoints, const std::filesystem::path& certs = {});
   ~recorded_load() { stop(); }
   recorded_load(const recorded_load&) = delete;
   recorded_load& operator=(const recorded_load&) = delete;

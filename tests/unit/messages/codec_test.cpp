@@ -579,6 +579,19 @@ CAF_TEST(the bytes of what backups ask for are fixed) {
   CAF_CHECK_EQUAL(hex(encode(restored, 5)), "01" + fields + "01" "00" "06" "8827");
   CAF_CHECK_EQUAL(hex(encode(kv::mode_request{partition_id{5}, kv::partition_mode::read_only, true, timestamp{300}}, 5)), "00" "05" "0101" "01" "ac02");
   CAF_CHECK_EQUAL(hex(encode(kv::mode_response{kv::partition_mode::restoring, {timestamp{9}, timestamp{8}}, 300}, 5)), "00" "02" "000908" "ac02");
+  const kv::verification_result verified{timestamp{7}, {node_id{2}}};
+  const kv::mode_request stepping{.begins_verification = true, .verified = verified, .standby = {kv::standby_step::write, timestamp{8}, 9}};
+  CAF_CHECK_EQUAL(hex(encode(stepping, 6)), "01" "00000000" "01" "01" "00070102" "00050809");
+  const kv::standby_state standby{true, timestamp{7}, timestamp{8}, 9, true};
+  CAF_CHECK_EQUAL(hex(encode(kv::mode_response{.verification = timestamp{6}, .standby = standby}, 6)), "01" "00" "000000" "00" "06" "000107080901");
+  replica_report report;
+  report.digest = {timestamp{1}, timestamp{2}, 3, 4, true, false};
+  report.verified = verified;
+  report.standby = standby;
+  report.standby_lag_ms = 5;
+  CAF_CHECK_EQUAL(hex(encode(report, 6)), "02" + hex(encode(report, 5)).substr(2) + "00010203040100" "00070102" "000107080901" "05");
+  check_round_trip(stepping);
+  check_round_trip(report);
   CAF_CHECK_EQUAL(hex(encode(kv::restore_request{{{.key = "k", .value = "v", .revision = 3, .expires_at_ms = 5000}}}, 5)),
                   "00" "01" "01" "016b" "0176" "06" "8827" "00" "00");
   CAF_CHECK_EQUAL(hex(encode(access_request{9, access::save_access{}}, 5)), "0009" "0c" "00");

@@ -101,7 +101,7 @@ CAF_TEST(everything else is the command language) {
 }
 
 CAF_TEST(mistakes are told with their place) {
-  check_wrong("cluster list", 9, "expected transfer-leader, drain, add, remove, replace, address, set, compact, verify or end of line, found list");
+  check_wrong("cluster list", 9, "expected transfer-leader, drain, add, remove, replace, address, set, compact, verify, promote or end of line, found list");
   check_wrong("cluster transfer-leader x n2", 25, "expected the number of a partition, found x");
   check_wrong("cluster transfer-leader 3", 26, "expected the name of a node, found end of line");
   check_wrong("cluster add", 12, "expected NODE=HOST:PORT, found end of line");

@@ -72,6 +72,9 @@ CAF_TEST(an error says which word was expected) {
   CAF_CHECK(!why_not({"backup", "full", "1d", "keep", "14d"}).empty());
   CAF_CHECK_EQUAL(why_not({"restore"}), "expected a file or a folder with backups");
   CAF_CHECK(why_not({"restore", "dir", "yes"}).starts_with("yes is only for parts"));
+  CAF_CHECK(restore_of({"restore", "dir", "follow", "without", "users"}).follows);
+  CAF_CHECK(why_not({"restore", "dir", "follow", "as", "of", "-10m"}).starts_with("follow takes everything from one folder"));
+  CAF_CHECK(why_not({"restore", "dir", "other", "follow"}).starts_with("follow takes everything from one folder"));
   CAF_CHECK(!why_not({"restore", "dir", "key", "a", "key", "b"}).empty());
   CAF_CHECK(!why_not({"restore", "dir", "key", "a", "more"}).empty());
   CAF_CHECK(!why_not({"restore", "dir", "as", "of", "once"}).empty());

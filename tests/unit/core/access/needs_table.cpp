@@ -66,6 +66,7 @@ const std::vector<row<kv::operation>> operation_rows{
     {kv::mode_request{.saved_until = timestamp{9}}, "read on all keys", "reader editor admin"},
     {kv::mode_request{.mode = kv::partition_mode::read_only}, "operate", "operator admin"},
     {kv::mode_request{.begins_verification = true}, "operate", "operator admin"},
+    {kv::mode_request{.standby = {kv::standby_step::want_promotion}}, "admin", "officer admin"},
     {kv::mode_request{.verified = kv::verification_result{}}, "operate", "operator admin"},
     {kv::mode_request{.mode = kv::partition_mode::restoring}, "admin", "officer admin"},
     {kv::mode_request{.mode = kv::partition_mode::open, .forgets_history = true}, "admin", "officer admin"},

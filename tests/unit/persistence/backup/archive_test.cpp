@@ -54,6 +54,20 @@ CAF_TEST(a moment needs the last full backup before it and the changes up to the
   CAF_CHECK(all.covered() == std::vector<covered_span>({{at_hour(1), at_hour(5)}}));
 }
 
+CAF_TEST(changes lead from one moment to a later one across full backups but not across gaps) {
+  const archive all({full(1), changes(1, 2), changes(2, 3), full(3), changes(3, 4), changes(2, 5), changes(5, 6), full(8)});
+  const auto between = [&](std::uint64_t after, std::uint64_t upto) -> std::string {
+    const auto last = std::ranges::find(all.files(), at_hour(upto), [](const auto& file) { return file.head.as_of; });
+    const auto found = all.changes_between(at_hour(after), static_cast<std::size_t>(last - all.files().begin()));
+    return found ? names(all, *found) : "none";
+  };
+  CAF_CHECK_EQUAL(between(1, 4), "changes 1-2, changes 2-3, changes 3-4");
+  CAF_CHECK_EQUAL(between(1, 6), "changes 1-2, changes 2-5, changes 5-6");
+  CAF_CHECK_EQUAL(between(4, 4), "");
+  CAF_CHECK_EQUAL(between(4, 6), "none");
+  CAF_CHECK_EQUAL(between(6, 8), "none");
+}
+
 CAF_TEST(a moment within a gap is refused with those that are covered) {
   const archive all({full(1), changes(1, 2), changes(3, 4), full(6)});
   CAF_CHECK_EQUAL(files_for(all, at_hour(2)), "full 1, changes 1-2");

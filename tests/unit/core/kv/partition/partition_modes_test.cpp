@@ -268,6 +268,28 @@ CAF_TEST(the result of a verification is kept until a later one replaces it) {
   CAF_CHECK(core->look().verified == second);
 }
 
+CAF_TEST(a standby takes steps only from its newest client and never after it was opened) {
+  const auto take = [&](standby_step step, std::uint64_t client, timestamp moment = {}) {
+    return done(mode_request{.standby = {step, moment, 77}}, client) == "other";
+  };
+  CAF_CHECK(!take(standby_step::take_over, restorer));
+  CAF_CHECK(take(standby_step::begin, restorer));
+  CAF_CHECK_EQUAL(done(get("k")), "unavailable");
+  const auto moment = timestamp_at(wall_ms - 3'000);
+  CAF_CHECK(take(standby_step::write, restorer, moment));
+  CAF_CHECK(!core->look().standby.is_complete());
+  CAF_CHECK(take(standby_step::want_promotion, 1));
+  change_leader();
+  CAF_CHECK(take(standby_step::take_over, restorer + 1));
+  for (const auto step : {standby_step::write, standby_step::finish, standby_step::open}) CAF_CHECK(!take(step, restorer));
+  CAF_CHECK(take(standby_step::finish, restorer + 1));
+  CAF_CHECK((core->look().standby == standby_state{true, moment, moment, 77, true}));
+  CAF_CHECK_EQUAL(core->look().standby_lag_ms, 3'000u);
+  CAF_CHECK(take(standby_step::open, restorer + 1));
+  CAF_CHECK(!take(standby_step::take_over, restorer));
+  CAF_CHECK_EQUAL(done(get("k")), "not found");
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
 
 CAF_TEST(the record of a mode is read back and a damaged one is refused) {
