@@ -287,6 +287,14 @@ bool session::print_lines(const std::vector<answer>& lines) {
 }
 
 void session::write(const answer& a, const json::value& id) {
+  // So many differences would take too much memory as one text, also in the pager.
+  if (const auto* undone = std::get_if<undo_answer>(&a.what); undone != nullptr && undone->plan->differences.is_spooled()) {
+    if (auto failure = print_undo(output_, a, style_, id)) {
+      has_failed_ = true;
+      write({a.op_name, a.key, std::move(*failure), a.elapsed}, id);
+    }
+    return;
+  }
   const auto text = format_answer(a, style_, id);
   const auto* top = std::get_if<top_answer>(&a.what);
   if (a.is_error() || (top != nullptr && top->is_redrawn) || !page_ || !page_(text)) (a.is_error() ? error_output_ : output_) << text;

@@ -19,9 +19,6 @@ namespace kahuna::cli {
 
 namespace {
 
-// The most keys that one transaction may write (docs/reference/limits.md).
-constexpr std::size_t keys_of_transaction_max = 10'000;
-constexpr std::size_t bytes_of_transaction_max = 1 << 20;
 constexpr std::chrono::seconds transaction_time{60};
 
 using key_batch = result<std::vector<kv::listed_key>>;
@@ -72,9 +69,25 @@ key_batch read_key(client::client& connection, const std::string& key, timestamp
   return keys;
 }
 
-key_batch read_bucket(client::client& connection, const std::string& bucket, timestamp moment) {
-  auto found = connection.get_by_bucket(bucket, {.as_of = moment});
-  return found ? key_batch(std::move(found->items)) : key_batch(found.error());
+// A page has as many keys as the bytes of the one before it suggest.
+std::function<key_batch()> bucket_pages(client::client& connection, const std::string& bucket, timestamp moment) {
+  constexpr std::size_t page_keys_first = 16;
+  static constexpr std::size_t page_keys_max = 10'000;
+  client::list_options options{.limit = page_keys_first, .as_of = moment};
+  return [&connection, bucket, options, has_more = true]() mutable -> key_batch {
+    if (!has_more) return std::vector<kv::listed_key>();
+    auto found = connection.get_by_bucket(bucket, options);
+    if (!found) return found.error();
+    has_more = found->has_more && !found->items.empty();
+    if (has_more) {
+      std::size_t bytes = 1;
+      for (const auto& item : found->items) bytes += item.key.size() + item.value.size();
+      options.after = found->items.back().key;
+      options.limit = static_cast<std::uint32_t>(
+          std::clamp(found->items.size() * kv::page_bytes_max / bytes, std::size_t{1}, page_keys_max));
+    }
+    return std::move(found->items);
+  };
 }
 
 std::size_t bytes_of(const backup::difference& what) {
@@ -82,17 +95,6 @@ std::size_t bytes_of(const backup::difference& what) {
 }
 
 using difference_iterator = std::vector<backup::difference>::const_iterator;
-
-// Returns the end of the differences that fit into one transaction.
-difference_iterator end_of_transaction(difference_iterator from, difference_iterator end) {
-  std::size_t bytes = 0;
-  auto at = from;
-  for (std::size_t keys = 0; at != end && keys < keys_of_transaction_max; ++at, ++keys) {
-    bytes += bytes_of(*at);
-    if (at != from && bytes > bytes_of_transaction_max) break;
-  }
-  return at;
-}
 
 kv::step_operation step_for(const backup::difference& what) {
   return std::visit([](auto write) { return kv::step_operation(std::move(write)); }, backup::write_for(what));
@@ -136,6 +138,31 @@ result<bool> write_to_etcd(client::client& connection, difference_iterator from,
   return refused->message.ends_with(kv::etcd_key_changed) ? result<bool>(false) : result<bool>(*refused);
 }
 
+// Repeats a transaction that lost a conflict, which is safe: its conditions show whether its keys have changed.
+result<bool> write_transaction(client::client& connection, kv::durability space, const std::vector<backup::difference>& all) {
+  constexpr int attempts_max = 10;
+  for (int attempt = 1;; ++attempt) {
+    auto is_done = space == kv::durability::etcd ? write_to_etcd(connection, all.begin(), all.end())
+                                                 : write_together(connection, all.begin(), all.end());
+    if (is_done || is_done.error().code != errc::aborted || attempt == attempts_max) return is_done;
+  }
+}
+
+// Returns the first key of `stopped` after those that were written whose difference is not the same in `now`; "": there is
+// none, or a list cannot be read.
+std::string first_changed_key(const difference_list& stopped, std::uint64_t written, const difference_list& now) {
+  const auto next_stopped = stopped.read(), next_now = now.read();
+  auto later = next_now();
+  for (std::uint64_t number = 0;; ++number) {
+    const auto what = next_stopped();
+    if (!what || *what == nullptr) return {};
+    if (number < written) continue;
+    while (later && *later != nullptr && (*later)->key() < (*what)->key()) later = next_now();
+    if (!later) return {};
+    if (*later == nullptr || **later != **what) return (*what)->key();
+  }
+}
+
 }  // namespace
 
 backup::key_source keys_of(std::shared_ptr<client::prefix_reading> reading) {
@@ -148,8 +175,7 @@ backup::key_source state_of(client::client& connection, const key_selection& ran
   if (range.space == kv::durability::etcd) return backup::with_values(etcd_records(connection, range, moment));
   if (range.kind == kv::watched_kind::key)
     return one_by_one(once([&connection, key = range.name, moment] { return read_key(connection, key, moment); }));
-  if (range.kind == kv::watched_kind::bucket)
-    return one_by_one(once([&connection, bucket = range.name, moment] { return read_bucket(connection, bucket, moment); }));
+  if (range.kind == kv::watched_kind::bucket) return one_by_one(bucket_pages(connection, range.name, moment));
   return keys_of(connection.read_prefix(range.name, {.as_of = moment}));
 }
 
@@ -163,12 +189,13 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
     auto next = all.next();
     if (!next) return next.error();
     if (!*next) break;
+    if (std::ranges::count(limits.excepted, (*next)->key()) != 0) continue;
     const auto more = bytes_of(**next) + ((*next)->present ? (*next)->present->value.size() : 0);
     bytes += more;
     // As a difference, as JSON, and as text.
     if (auto why = limits.meter != nullptr ? limits.meter->reserve(4 * (sizeof **next + more)) : std::nullopt)
       return std::move(*why);
-    plan.differences.push_back(std::move(**next));
+    if (auto failure = plan.differences.add(std::move(**next), limits.keys == 0 && limits.meter == nullptr)) return *failure;
     if ((limits.keys != 0 && plan.differences.size() > limits.keys) || (limits.bytes != 0 && bytes > limits.bytes))
       return error{errc::invalid_argument,
                    "there are too many differences for one answer; name a longer prefix, or use kahuna-cli"};
@@ -187,43 +214,37 @@ result<change_plan> plan_undo(client::client& connection, const key_selection& r
 
 result<change_result> write_changes(client::client& connection, const change_plan& plan) {
   change_result written;
-  const auto end = plan.differences.end();
-  for (auto from = plan.differences.begin(); from != end;) {
-    const auto next = end_of_transaction(from, end);
-    // Repeats a transaction that lost a conflict, which is safe: its conditions show whether its keys have changed.
-    constexpr int attempts_max = 10;
-    for (int attempt = 1;; ++attempt) {
-      const auto is_done = plan.range.space == kv::durability::etcd ? write_to_etcd(connection, from, next)
-                                                                    : write_together(connection, from, next);
-      if (!is_done && is_done.error().code == errc::aborted && attempt < attempts_max) continue;
-      if (const auto count = plan.written_before + written.written; !is_done && count != 0)
-        return error{is_done.error().code, std::to_string(count) + " keys were written, then: " + is_done.error().message +
-                                               "; repeat the command to write the rest; to undo this: " +
-                                               undo_command_for(plan.range, plan.before_writes())};
-      if (!is_done) return is_done.error();
-      if (!*is_done) {
-        written.is_stopped = true;
-        return written;
-      }
-      break;
+  const auto failed = [&](const error& why) {
+    const auto count = plan.written_before + written.written;
+    if (count == 0) return why;
+    return error{why.code, std::to_string(count) + " keys were written, then: " + why.message +
+                               "; repeat the command to write the rest; to undo this: " +
+                               undo_command_for(plan.range, plan.before_writes())};
+  };
+  transaction_divider divider;
+  std::vector<backup::difference> together;
+  for (const auto next = plan.differences.read();;) {
+    const auto what = next();
+    if (!what) return failed(what.error());
+    if ((*what == nullptr || divider.begins_with(**what)) && !together.empty()) {
+      const auto is_done = write_transaction(connection, plan.range.space, together);
+      if (!is_done) return failed(is_done.error());
+      written.is_stopped = !*is_done;
+      if (written.is_stopped) return written;
+      written.written += together.size();
+      together.clear();
     }
-    written.written += static_cast<std::uint64_t>(std::distance(from, next));
-    from = next;
+    if (*what == nullptr) return written;
+    // The condition of a write needs only the present revision.
+    if (auto& present = together.emplace_back(**what).present) present->value = {};
   }
-  return written;
 }
 
 void follow(change_plan& plan, const change_plan& stopped, const change_result& written) {
   plan.written_before = stopped.written_before + written.written;
   plan.written_after = stopped.before_writes();
-  const auto by_key = [](const backup::difference& a, const backup::difference& b) { return a.key() < b.key(); };
-  const auto has_changed = [&](const backup::difference& what) {
-    const auto now = std::lower_bound(plan.differences.begin(), plan.differences.end(), what, by_key);
-    return now == plan.differences.end() || *now != what;
-  };
-  const auto end = stopped.differences.end();
-  const auto found = std::find_if(stopped.differences.begin() + static_cast<std::ptrdiff_t>(written.written), end, has_changed);
-  plan.changed_key = found != end ? found->key() : stopped.changed_key;
+  const auto found = first_changed_key(stopped.differences, written.written, plan.differences);
+  plan.changed_key = !found.empty() ? found : stopped.changed_key;
 }
 
 std::string earlier_writes_of(const change_plan& plan) {
@@ -236,13 +257,6 @@ error too_busy(const change_plan& plan, const std::string& advice) {
   return {errc::aborted, "the keys change faster than they can be restored" +
                              (plan.changed_key.empty() ? "" : ", such as " + escape_text(plan.changed_key)) +
                              "; stop the programs that write them" + advice + "; " + earlier_writes_of(plan)};
-}
-
-std::size_t transactions_for(const change_plan& plan) {
-  std::size_t count = 0;
-  const auto end = plan.differences.end();
-  for (auto from = plan.differences.begin(); from != end; ++count) from = end_of_transaction(from, end);
-  return count;
 }
 
 std::string undo_command_for(const key_selection& range, timestamp moment) {

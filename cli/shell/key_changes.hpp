@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/shell/difference_list.hpp"
 #include "client/client.hpp"
 #include "persistence/backup/difference.hpp"
 
@@ -23,18 +24,20 @@ struct key_selection {
   friend bool operator==(const key_selection&, const key_selection&) = default;
 };
 
-// The maximum of differences; 0: no limit.
+// The maximum of differences; 0: no limit. Without a limit on keys and without a meter, many differences go to a temporary
+// file.
 struct change_limits {
   std::size_t keys = 0;
   std::size_t bytes = 0;
-  result_meter* meter = nullptr;  // claims their memory
+  result_meter* meter = nullptr;        // claims their memory
+  std::vector<std::string> excepted{};  // keys that are left as they are
 };
 
 struct change_plan {
   key_selection range;
   timestamp wanted{};       // the moment to restore; 0: a backup's
   timestamp compared_at{};  // the cluster was read as of this moment
-  std::vector<backup::difference> differences{};
+  difference_list differences{};
   std::uint64_t compared = 0;     // keys
   std::uint64_t of_sessions = 0;  // keys of sessions, which stay unchanged
 
@@ -76,8 +79,6 @@ void follow(change_plan& plan, const change_plan& stopped, const change_result& 
 std::string earlier_writes_of(const change_plan& plan);
 // Returns the error of a command that gives up before this plan. The advice is added to that of stopping the programs.
 error too_busy(const change_plan& plan, const std::string& advice = {});
-// The number of transactions needed.
-std::size_t transactions_for(const change_plan& plan);
 
 // Returns the command that restores a range to a moment: "undo by prefix a as of 117669005913030658".
 std::string undo_command_for(const key_selection& range, timestamp moment);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <sstream>
 #include <utility>
 #include <variant>
 
@@ -16,7 +17,7 @@ constexpr std::size_t bytes_of_answer_max = 64 << 20;  // applies only if the nu
 constexpr std::size_t value_bytes_shown = 60;
 
 // Returns a value for display in one line; a long one is cut between characters.
-std::string shown(const kv::listed_key& key) {
+std::string shown_value(const kv::listed_key& key) {
   auto text = key.value.view();
   const bool is_cut = text.size() > value_bytes_shown;
   if (is_cut) {
@@ -33,20 +34,40 @@ std::string expiry_of(const kv::listed_key& key) {
 
 std::string set_at(const kv::listed_key& key) { return "  set " + write_date(unix_ms(key.modified)); }
 
+std::string line_of(const backup::difference& what) {
+  const auto key = escape_text(what.key());
+  if (!what.present) return "+ " + key + "  " + shown_value(*what.wanted);
+  if (!what.wanted) return "- " + key + "  " + shown_value(*what.present) + set_at(*what.present);
+  if (what.wanted->value == what.present->value)
+    return "~ " + key + "  " + expiry_of(*what.present) + " → " + expiry_of(*what.wanted) + set_at(*what.present);
+  return "~ " + key + "  " + shown_value(*what.present) + " → " + shown_value(*what.wanted) + set_at(*what.present);
+}
+
+json::value item_of(const backup::difference& what) {
+  json::value row;
+  json::put_bytes(row, "key", what.key());
+  row["change"] = !what.wanted ? "delete" : what.present ? "replace" : "add";
+  if (what.wanted) {
+    json::put_bytes(row, "value", what.wanted->value.view());
+    json::put_expiry(row, what.wanted->expires_at_ms);
+  }
+  if (what.present) {
+    json::value now;
+    json::put_bytes(now, "value", what.present->value.view());
+    now["revision"] = what.present->revision;
+    json::put_expiry(now, what.present->expires_at_ms);
+    row["now"] = std::move(now);
+  }
+  return row;
+}
+
 }  // namespace
 
 outcome undo(client::client& connection, const kv::undo_command& wanted, result_meter* meter) {
   const key_selection range{wanted.kind, wanted.name, wanted.space};
-  const change_limits limits{wanted.keys_max, wanted.keys_max != 0 ? bytes_of_answer_max : 0, meter};
+  const change_limits limits{wanted.keys_max, wanted.keys_max != 0 ? bytes_of_answer_max : 0, meter, wanted.excepted};
   const bool was_shown = wanted.plan != nullptr || wanted.shown != timestamp{};
-  const auto compare = [&](timestamp compared_at) {
-    auto compared = plan_undo(connection, range, wanted.as_of, compared_at, limits);
-    if (compared)
-      std::erase_if(compared->differences, [&](const backup::difference& what) {
-        return std::find(wanted.excepted.begin(), wanted.excepted.end(), what.key()) != wanted.excepted.end();
-      });
-    return compared;
-  };
+  const auto compare = [&](timestamp compared_at) { return plan_undo(connection, range, wanted.as_of, compared_at, limits); };
   auto plan = wanted.plan;
   if (plan == nullptr) {
     auto compared = compare(wanted.shown);
@@ -72,7 +93,7 @@ outcome undo(client::client& connection, const kv::undo_command& wanted, result_
 
 std::optional<std::string> question_about(const undo_answer& told) {
   if (told.is_written || told.plan->differences.empty()) return std::nullopt;
-  const auto transactions = transactions_for(*told.plan);
+  const auto transactions = told.plan->differences.transactions();
   const std::string changed = told.plan->written_before == 0 ? "some were changed meanwhile, and nothing was written; "
                                                              : "some were changed meanwhile, so the rest was not written; ";
   return (told.has_changed ? changed : "") + "write this" +
@@ -87,22 +108,33 @@ request confirmed(const request& asked, const undo_answer& told) {
   return statement;
 }
 
+std::optional<error> print_lines(std::ostream& out, const change_plan& plan) {
+  return plan.differences.for_each([&](const backup::difference& what) { out << line_of(what) << '\n'; });
+}
+
 std::string lines_of(const change_plan& plan) {
-  std::string text;
-  for (const auto& what : plan.differences) {
-    const auto key = escape_text(what.key());
-    if (!what.present) {
-      text += "+ " + key + "  " + shown(*what.wanted);
-    } else if (!what.wanted) {
-      text += "- " + key + "  " + shown(*what.present) + set_at(*what.present);
-    } else if (what.wanted->value == what.present->value) {
-      text += "~ " + key + "  " + expiry_of(*what.present) + " → " + expiry_of(*what.wanted) + set_at(*what.present);
-    } else {
-      text += "~ " + key + "  " + shown(*what.present) + " → " + shown(*what.wanted) + set_at(*what.present);
-    }
-    text += '\n';
+  std::ostringstream text;
+  if (const auto failure = print_lines(text, plan)) text << "… " << failure->message << '\n';
+  return text.str();
+}
+
+std::optional<error> print_undo(std::ostream& out, answer given, const output_style& style, const json::value& id) {
+  auto& told = std::get<undo_answer>(given.what);
+  told.is_without_items = true;
+  const auto rest = format_answer(given, style, id);
+  if (style.format != output_format::json) {
+    auto failure = told.is_written ? std::nullopt : print_lines(out, *told.plan);
+    out << rest;
+    return failure;
   }
-  return text;
+  // The items are the last array of the answer.
+  const auto end = rest.rfind(']');
+  out << std::string_view(rest).substr(0, end);
+  const char* separator = "";
+  auto failure = told.plan->differences.for_each(
+      [&](const backup::difference& what) { out << std::exchange(separator, ",") << json::to_line(item_of(what)); });
+  out << std::string_view(rest).substr(end);
+  return failure;
 }
 
 void put_plan(json::value& object, const undo_answer& told) {
@@ -114,7 +146,7 @@ void put_plan(json::value& object, const undo_answer& told) {
   object["count"] = plan.differences.size();
   object["compared"] = plan.compared;
   if (plan.of_sessions != 0) object["sessions"] = plan.of_sessions;
-  object["transactions"] = transactions_for(plan);
+  object["transactions"] = plan.differences.transactions();
   object["to"] = std::to_string(plan.wanted.value);
   // Once the keys are written, `undo` as of this moment reverts this command.
   object["as_of"] = std::to_string((told.is_written ? plan.before_writes() : plan.compared_at).value);
@@ -123,23 +155,9 @@ void put_plan(json::value& object, const undo_answer& told) {
     object["written_after"] = std::to_string(plan.written_after.value);
   }
   json::value items = json::value::array();
-  for (const auto& what : plan.differences) {
-    json::value row;
-    json::put_bytes(row, "key", what.key());
-    row["change"] = !what.wanted ? "delete" : what.present ? "replace" : "add";
-    if (what.wanted) {
-      json::put_bytes(row, "value", what.wanted->value.view());
-      json::put_expiry(row, what.wanted->expires_at_ms);
-    }
-    if (what.present) {
-      json::value now;
-      json::put_bytes(now, "value", what.present->value.view());
-      now["revision"] = what.present->revision;
-      json::put_expiry(now, what.present->expires_at_ms);
-      row["now"] = std::move(now);
-    }
-    items.push_back(std::move(row));
-  }
+  if (!told.is_without_items)
+    if (const auto failure = plan.differences.for_each([&](const backup::difference& what) { items.push_back(item_of(what)); }))
+      object["message"] = failure->message;
   object["items"] = std::move(items);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <ostream>
 #include <string>
 
 #include "cli/shell/language/command_language.hpp"
@@ -24,5 +25,10 @@ request confirmed(const request& asked, const undo_answer& shown);
 // "+ a new\n", "~ a old → new\n" or "- a old\n" for each difference.
 std::string lines_of(const change_plan& plan);
 void put_plan(json::value& object, const undo_answer& told);
+
+// These write the same text as lines_of() and format_answer(), without holding it in memory. An error means that differences
+// are missing in it. print_undo() requires an undo_answer.
+std::optional<error> print_lines(std::ostream& out, const change_plan& plan);
+std::optional<error> print_undo(std::ostream& out, answer given, const output_style& style, const json::value& id);
 
 }  // namespace kahuna::cli

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "cli/shell/output/output.hpp"
+#include "cli/shell/spool.hpp"
 
 namespace kahuna::cli {
 
@@ -54,21 +55,12 @@ result<std::string> read_some(int descriptor, const std::string& path) {
   }
 }
 
-result<std::string> read_rest(int descriptor, const std::string& path) {
-  for (std::string all;;) {
-    const auto more = read_some(descriptor, path);
-    if (!more) return more.error();
-    if (more->empty()) return all;
-    all += *more;
-  }
-}
-
 result<backup::file_reader::source> source_of(const backup::archived_file& file) {
   using source = backup::file_reader::source;
   if (file.content)
-    return source([content = file.content, at = std::size_t{0}]() mutable -> result<std::string> {
-      auto bytes = content->substr(at, read_at_once);
-      at += bytes.size();
+    return source([content = file.content, at = std::uint64_t{0}]() mutable {
+      auto bytes = content(at);
+      if (bytes) at += bytes->size();
       return bytes;
     });
   const auto opened = std::make_shared<open_file>(::open(file.name.c_str(), O_RDONLY | O_CLOEXEC));
@@ -129,20 +121,24 @@ result<std::vector<backup::archived_file>> read_stream(const std::string& place)
   if (opened.descriptor < 0) return unreadable(name);
   if (::isatty(opened.descriptor) == 1)
     return error{errc::invalid_argument, escape_text(name) + " is a terminal; pipe a backup into this command, or name a file"};
-  auto all = read_rest(opened.descriptor, name);
-  if (!all) return all.error();
-  const auto parts = backup::split_files(*all);
-  std::vector<backup::archived_file> files;
-  if (parts.size() == 1) {
-    files.push_back({name, {}, all->size(), nullptr});
-    files.back().content = std::make_shared<const std::string>(std::move(*all));
-    return files;
+  const auto all = std::make_shared<spool>();
+  backup::file_splitter splitter;
+  for (;;) {
+    const auto more = read_some(opened.descriptor, name);
+    if (!more) return more.error();
+    if (more->empty()) break;
+    splitter.take(*more);
+    if (auto failure = all->append(*more)) return *failure;
   }
-  for (const auto part : parts)
-    files.push_back({"file " + std::to_string(files.size() + 1) + " of " + name,
-                     {},
-                     part.size(),
-                     std::make_shared<const std::string>(part)});
+  const auto& offsets = splitter.offsets();
+  std::vector<backup::archived_file> files;
+  for (std::size_t i = 0; i < offsets.size(); ++i) {
+    const auto bytes = (i + 1 < offsets.size() ? offsets[i + 1] : all->size()) - offsets[i];
+    const auto content = [all, offset = offsets[i], bytes](std::uint64_t at) {
+      return all->read(offset + at, std::min<std::uint64_t>(read_at_once, bytes - at));
+    };
+    files.push_back({offsets.size() == 1 ? name : "file " + std::to_string(i + 1) + " of " + name, {}, bytes, content});
+  }
   return files;
 }
 

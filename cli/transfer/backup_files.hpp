@@ -18,7 +18,7 @@ namespace kahuna::cli {
 bool is_folder(const std::string& path);
 
 // The backups in files, folders and pipes; their names are whole paths. The place "-" is standard input. A pipe may have
-// several files one after another, and is held in memory.
+// several files one after another, and is held in a spool.
 struct found_backups {
   backup::archive archive;
   std::vector<error> unreadable;  // of files whose beginnings can't be read: one line each, with the name and what to do

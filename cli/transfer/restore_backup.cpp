@@ -91,11 +91,15 @@ transfer_report restore_part(client::client& connection, const restore_command& 
     const auto summary = number_of(shown->differences.size(), "key") + " of " + with_commas(shown->compared) + " differ";
     if (shown->differences.empty()) return after_writes({"all keys are as in the backup", true});
     if (count == plans_max) return ended_by(too_busy(*shown));
-    for (const auto& what : shown->differences)
-      if (range.space != kv::durability::etcd && what.wanted && what.wanted->value.size() > bytes_max)
-        return ended_by(too_large(*what.wanted, bytes_max));
+    std::optional<error> refusal;
+    const auto unread = shown->differences.for_each([&](const backup::difference& what) {
+      if (!refusal && range.space != kv::durability::etcd && what.wanted && what.wanted->value.size() > bytes_max)
+        refusal = too_large(*what.wanted, bytes_max);
+    });
+    if (const auto why = unread ? unread : refusal) return after_writes(ended_by(*why));
     if (!order.is_confirmed) {
-      std::cout << lines_of(*shown) << std::flush;
+      if (const auto failure = print_lines(std::cout, *shown)) return after_writes(ended_by(*failure));
+      std::cout << std::flush;
       if (!order.confirm) return {summary + "; nothing was changed; write yes at the end of the command to restore them", true};
       say(summary);
       if (!order.confirm(*question_about({shown, false, count != 0})))

@@ -8,8 +8,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,7 +23,8 @@ struct archived_file {
   std::string name{};  // without its folder
   file_head head{};
   std::uint64_t bytes = 0;
-  std::shared_ptr<const std::string> content{};  // of a file from a pipe, which can be read only once
+  // Of a file from a pipe, which can be read only once: returns the next bytes from this offset on, and none at the end.
+  std::function<result<std::string>(std::uint64_t at)> content{};
 };
 
 // Moments that can be restored: `from`, and everything up to `upto`.

@@ -297,22 +297,23 @@ bool has_last_line(std::string_view tail) {
   return false;
 }
 
-std::vector<std::string_view> split_files(std::string_view joined) {
+void file_splitter::take(std::string_view more) {
+  if (is_lost_) return;
+  pending_ += more;
   const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context(ZSTD_createDCtx(), ZSTD_freeDCtx);
-  std::vector<std::string_view> files;
-  std::size_t begin = 0;
-  for (std::size_t at = 0; at < joined.size();) {
-    const auto rest = joined.substr(at);
+  std::string_view rest = pending_;
+  while (!rest.empty()) {
     const auto size = ZSTD_findFrameCompressedSize(rest.data(), rest.size());
-    if (ZSTD_isError(size) != 0) break;
-    if (at != 0 && begins_file(context.get(), rest.substr(0, size))) {
-      files.push_back(joined.substr(begin, at - begin));
-      begin = at;
+    if (ZSTD_isError(size) != 0) {
+      is_lost_ = ZSTD_getErrorCode(size) != ZSTD_error_srcSize_wrong ||
+                 rest.size() > ZSTD_compressBound(file_reader::frame_text_bytes_max);
+      break;
     }
-    at += size;
+    if (offset_ != 0 && begins_file(context.get(), rest.substr(0, size))) offsets_.push_back(offset_);
+    offset_ += size;
+    rest.remove_prefix(size);
   }
-  files.push_back(joined.substr(begin));
-  return files;
+  pending_.erase(0, is_lost_ ? pending_.size() : pending_.size() - rest.size());
 }
 
 std::string printable(std::string_view text) {

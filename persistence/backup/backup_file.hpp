@@ -195,8 +195,19 @@ class file_reader {
 // false if the bytes begin after the start of the last frame.
 bool has_last_line(std::string_view tail);
 
-// Splits files that were written one after another, as into a pipe. Bytes that are no frame stay with the file before them.
-std::vector<std::string_view> split_files(std::string_view joined);
+// Finds where files begin that were written one after another, as into a pipe. It holds one frame at a time. Bytes that are no
+// frame stay with the file before them, and so does everything after them.
+class file_splitter {
+ public:
+  void take(std::string_view more);
+  const std::vector<std::uint64_t>& offsets() const { return offsets_; }
+
+ private:
+  std::vector<std::uint64_t> offsets_{0};
+  std::string pending_;       // the beginning of a frame
+  std::uint64_t offset_ = 0;  // of that frame
+  bool is_lost_ = false;
+};
 
 // Replaces each byte that is not printable ASCII by a question mark, so that a terminal does not obey text from a file.
 std::string printable(std::string_view text);

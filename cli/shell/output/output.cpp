@@ -252,7 +252,7 @@ struct console_writer {
     if (u.is_written)
       return std::to_string(count) + (count == 1 ? " key" : " keys") + " written " + elapsed() + left_out + "; to undo this: " +
              undo_command_for(plan.range, plan.before_writes()) + "\n";
-    auto text = lines_of(plan) + std::to_string(count) + " of " + std::to_string(plan.compared) +
+    auto text = (u.is_without_items ? "" : lines_of(plan)) + std::to_string(count) + " of " + std::to_string(plan.compared) +
                 (plan.compared == 1 ? " key differs " : " keys differ ") + elapsed();
     return text + left_out + (plan.written_before != 0 ? "; " + earlier_writes_of(plan) : "") + "\n";
   }

@@ -146,6 +146,7 @@ struct undo_answer {
   std::shared_ptr<const change_plan> plan;
   bool is_written = false;
   bool has_changed = false;  // a key was changed meanwhile: nothing was written, and the plan is a new one
+  bool is_without_items = false;  // the caller prints the differences itself
 };
 
 // What became of a change of members.

@@ -526,6 +526,52 @@ CAF_TEST(an undo that gives up says what it has written) {
                 "1 key written; keys of sessions stay as they are: 1; to undo this"));
 }
 
+CAF_TEST(the memory of undo and of restores from a pipe does not grow with the keys) {
+  const temporary_directory folder;
+  const auto file = (folder.path() / "all.zst").string();
+  served here({.nodes = 1, .node_arguments = {"--partitions", "4", "--election-timeout", "3000"}});
+  // Returns the most memory that the command had, in KiB. Its input is the backup.
+  const auto peak_of = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), {cli_program(), "--connect", here.nodes.endpoint(1), "--timeout", "20s"});
+    process running(words, {file, {}, {}});
+    std::size_t peak = 0;
+    for (; running.is_running(); std::this_thread::sleep_for(milliseconds(5))) {
+      const auto status = read_file("/proc/" + std::to_string(running.id()) + "/status");
+      if (const auto at = status.find("VmHWM:"); at != std::string::npos && status.find("kahuna-cli") != std::string::npos)
+        peak = std::stoull(status.substr(at + 6));
+    }
+    CAF_CHECK(running.wait(milliseconds(0)).value().status == 0);
+    return peak;
+  };
+  auto writer = connect_or_fail(here.nodes.endpoints(), milliseconds(20'000));
+  prng draw(5);
+  std::vector<std::vector<std::size_t>> peaks;
+  for (const int keys : {800, 4'000}) {
+    const auto bucket = "b" + std::to_string(keys);
+    std::string value(20'000, '\0');
+    for (int i = 0; i < keys; ++i) {
+      for (auto& letter : value) letter = static_cast<char>('0' + draw.below(64));
+      must(writer.set({.key = bucket + '/' + std::to_string(i), .value = value}));
+    }
+    const auto good = here.now();
+    here.cli({"--timeout", "20s", "backup", file});
+    auto& peak = peaks.emplace_back();
+    for (const auto& command : std::vector<std::vector<std::string>>{
+             {"--format", "json", "undo", "by", "prefix", bucket + '/', "as", "of", good, "yes"},
+             {"undo", "by", "bucket", bucket, "as", "of", good, "yes"},
+             {"restore", "-", "by", "prefix", bucket + '/', "yes"}}) {
+      here.cli({"--timeout", "20s", "delete", "by", "prefix", bucket + '/', "yes"});
+      peak.push_back(peak_of(command));
+      CAF_CHECK(
+          has(here.cli({"--timeout", "20s", "restore", file, "by", "prefix", bucket + '/'}), "all keys are as in the backup"));
+    }
+  }
+  for (std::size_t command = 0; command < peaks[0].size(); ++command) {
+    CAF_MESSAGE(peaks[0][command] << " KiB for 16 MB, " << peaks[1][command] << " KiB for 80 MB");
+    CAF_CHECK_LESS(peaks[1][command], peaks[0][command] * 3 / 2);
+  }
+}
+
 CAF_TEST(the commands of the manual keep encrypted copies and restore them) {
   if (run({"/bin/sh", "-c", "command -v age && command -v rclone"}).status != 0) {
     CAF_MESSAGE("skipped, because age or rclone is not installed");

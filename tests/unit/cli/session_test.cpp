@@ -491,7 +491,7 @@ CAF_TEST(a plain number that looks like seconds is remarked) {
 CAF_TEST(an undo that only showed the differences is remarked) {
   std::ostringstream asides;
   const auto plan = std::make_shared<change_plan>();
-  plan->differences.push_back({.present = kv::listed_key{.key = "a", .value = "1", .revision = 0}});
+  plan->differences.add({.present = kv::listed_key{.key = "a", .value = "1", .revision = 0}});
   session s([&](const request& asked) { return to_answer(asked, undo_answer{plan}, std::chrono::steady_clock::now()); },
             {output_format::console, list_footer::shown}, output, error_output, &asides);
   s.run_line("undo a as of 1s yes", 1);

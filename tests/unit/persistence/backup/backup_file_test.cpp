@@ -155,7 +155,11 @@ CAF_TEST(the end of a file is found without reading the rest) {
   for (std::size_t size = 0; size < file.size(); ++size) CAF_REQUIRE(!has_last_line(std::string_view(file).substr(0, size)));
   const auto small = testing::written({}, {});
   const auto joined = small + file + small + "rest";
-  CAF_CHECK((split_files(joined) == std::vector<std::string_view>{small, file, small + "rest"}));
+  for (const std::size_t step : {std::size_t{3}, std::size_t{1000}, joined.size()}) {
+    file_splitter splitter;
+    for (std::size_t at = 0; at < joined.size(); at += step) splitter.take(std::string_view(joined).substr(at, step));
+    CAF_CHECK((splitter.offsets() == std::vector<std::uint64_t>{0, small.size(), small.size() + file.size()}));
+  }
 }
 
 CAF_TEST(control characters of a file are not printed) {
