@@ -64,7 +64,7 @@ kahuna_library(config DIRECTORY config DEPENDS core_base core_routing LINK Boost
 set_source_files_properties(config/version.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_VERSION="${KAHUNA_PROGRAM_VERSION}")
 kahuna_library(json DIRECTORY messages/json DEPENDS core_api core_routing core_access LINK nlohmann_json PLANTED)
 kahuna_library(backup DIRECTORY persistence/backup DEPENDS core_access codec json LINK zstd PLANTED)
-kahuna_library(shell DIRECTORY cli/shell SUBFOLDERS language output DEPENDS client json backup LINK OpenSSL::SSL nlohmann_json)
+kahuna_library(shell DIRECTORY cli/shell SUBFOLDERS language output DEPENDS client json backup LINK nlohmann_json)
 
 kahuna_library(web DIRECTORY web DEPENDS connection json LINK CAF::io boost_beast nghttp2 PRECOMPILE_CAF)
 include(${kahuna_cmake}/console.cmake)
@@ -75,7 +75,8 @@ kahuna_library(web_original DIRECTORY web/original DEPENDS web_common PRECOMPILE
 
 kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json web web_api web_etcd web_original
   LINK CAF::io nlohmann_json prometheus spdlog PRECOMPILE_CAF)
-kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/formats DEPENDS shell web web_api LINK Boost::program_options nlohmann_json readline)
+kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/etcd transfer/formats DEPENDS core_etcd shell web web_api
+  LINK Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline)
 kahuna_executable(bench DIRECTORY cli/bench DEPENDS client LINK Boost::program_options nlohmann_json)
 
 if(TARGET jemalloc)

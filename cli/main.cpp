@@ -120,6 +120,7 @@ struct transfer_runner {
     if (can_ask()) order.confirm = ask;
     return cli::import_keys(connection, order);
   }
+  cli::transfer_report operator()(const cli::etcd_import_command& order) const { return cli::import_etcd(connection, order); }
   cli::transfer_report operator()(cli::backup_command& order) const {
     order.program = KAHUNA_VERSION;
     return cli::run_backup(connection, order);

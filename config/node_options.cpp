@@ -43,6 +43,7 @@ po::options_description describe_options() {
       ("http-serves", text(), "what the http port serves: all, status or auto. With status, it serves only the cluster's state. auto means all on loopback or if only TLS is accepted, and status otherwise (default: auto)")
       ("http-origins", text(), "web pages that may use the HTTP API, as https://HOST,... (default: the node's own origin)")
       ("http-names", text(), "further host names under which browsers may reach the http port without TLS, as HOST,... (default: only the members' names)")
+      ("etcd-version", text(), "the release that the node reports to etcd's clients, some of which refuse older ones (default: 3.5.24)")
       ("data-dir", text(), "data directory of this node (default: ./kahuna-data)")
       ("initial-cluster", text(), "founding members, as n1=HOST:PORT,n2=HOST:PORT,... Give all founders the same list (default: this node alone)")
       ("partitions", text(), "number of partitions, from 1 to 4096. It is fixed when the cluster is formed (default: 16)")
@@ -447,6 +448,13 @@ result<node_options> parse(const settings& given) {
   read.text("http-advertise", [&](const std::string& value) -> std::optional<std::string> {
     if (!is_origin(value) && !parse_endpoint(value)) return "is no HOST:PORT, nor one with http:// or https:// before it, such as https://n1.example:4871";
     options.http_advertise = value;
+    return std::nullopt;
+  });
+  read.text("etcd-version", [&](const std::string& value) -> std::optional<std::string> {
+    const bool is_release = value.starts_with("3.") && value.size() <= 12 && std::ranges::count(value, '.') == 2 && !value.ends_with('.') &&
+                            value.find("..") == std::string::npos && value.find_first_not_of("0123456789.") == std::string::npos;
+    if (!is_release) return "is no release of etcd 3; give three numbers, such as 3.5.24";
+    options.etcd_version = value;
     return std::nullopt;
   });
   read.choice<http_service>("http-serves", options.http_serves,

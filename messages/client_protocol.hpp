@@ -45,6 +45,8 @@ inline constexpr std::size_t frame_header_bytes = 4;  // the length; the kind is
 // The largest frame after the handshake, in a cluster whose values have at most this many bytes: a set carries up to two
 // values, a page of a list or a batch of Raft entries about a MiB.
 constexpr std::uint32_t frame_bytes_max(std::uint32_t value_bytes_max) { return 2 * value_bytes_max + (4u << 20); }
+// From another node. A log entry or a page may hold a whole revision of etcd's key space (kv::revision_bytes_max).
+constexpr std::uint32_t node_frame_bytes_max(std::uint32_t value_bytes_max) { return frame_bytes_max(value_bytes_max) + (16u << 20); }
 
 // The numbers are on the wire: never change or reuse one.
 enum class frame_kind : std::uint8_t {

@@ -62,7 +62,7 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
 void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   actors::gateway_settings settings;
   settings.listening = std::move(listening);
-  const auto open_files = shares_of_open_files();
+  const auto open_files = shares_of_open_files(memory.total);
   settings.connections_max = open_files.connections_max;
   settings.handshakes_max = std::min(settings.handshakes_max, settings.connections_max);
   settings.descriptors_kept_free = open_files.kept_free;

@@ -3,6 +3,7 @@
 #include <climits>
 #include <utility>
 
+#include "config/version.hpp"
 #include "node/monitoring/http_load.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
@@ -49,6 +50,20 @@ std::string own_endpoint(const config::node_options& options) {
   if (own.host == "0.0.0.0") own.host = "127.0.0.1";
   if (own.host == "::") own.host = "::1";
   return own.text();
+}
+
+// What this node knows by itself. The size is that of all its data, since partitions share their files.
+etcd::status_response etcd_status_of(const std::optional<actors::node_status>& known, const std::string& data_dir) {
+  etcd::status_response own;
+  own.db_size = own.db_size_in_use = static_cast<std::int64_t>(directory_bytes(data_dir + "/data"));
+  if (!known) return own;
+  const auto partition = routing::partition_of_bucket(known->map, routing::etcd_prefix);
+  const auto replica = std::ranges::find(known->replicas, partition, &actors::replica_status::partition);
+  if (replica == known->replicas.end()) return own;
+  own.raft_index = replica->commit_index.value;
+  own.raft_applied_index = replica->applied_index.value;
+  own.raft_term = replica->term.value;
+  return own;
 }
 
 }  // namespace
@@ -105,8 +120,13 @@ std::optional<start_failure> running_node::implementation::open_http() {
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.
     doors.push_back(std::make_unique<web::original::original_door>(front));
     doors.push_back(std::make_unique<web::api::api_door>(front));
-    doors.push_back(
-        std::make_unique<web::etcd::etcd_door>(front, web::etcd::identities{member.newest.cluster_id, member.self.value}));
+    web::etcd::serving_node self{member.newest.cluster_id,
+                                 member.self.value,
+                                 options.etcd_version,
+                                 config::version,
+                                 [this] { return etcd_status_of(status(), options.data_dir); },
+                                 [places = http_places](std::uint32_t number) { return places->url(node_id{number}); }};
+    doors.push_back(std::make_unique<web::etcd::etcd_door>(front, std::move(self)));
     doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
   } else if (options.http_serves == config::http_service::by_protection) {
     events->write(severity::info, "http port tells the state alone",
@@ -117,7 +137,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
   }
 
   web::server_options serving;
-  const auto shares = shares_of_open_files();
+  const auto shares = shares_of_open_files(memory.total);
   serving.connections_max = shares.http_max;
   serving.kept_free = shares.kept_free;
   serving.certificates = secured.certificates();

@@ -45,7 +45,7 @@ std::string http_url(const config::node_options& options, const std::string& own
   const auto& given = options.http_advertise;
   if (given.find("://") != std::string::npos) return given;
   const auto url = [&](const std::string& endpoint, bool is_here) {
-    // On loopback a node speaks plain http (web/server.cpp).
+    // On loopback a node also speaks plain http (web/server.cpp).
     return (options.certs.empty() || is_here ? "http://" : "https://") + endpoint;
   };
   if (!given.empty()) return url(given, is_for_this_machine);
@@ -63,9 +63,12 @@ void tell_unreached(const node_port& port, const config::node_options& options, 
                 {"reason", "the name resolves to no other address on this machine; give an address to --listen"}});
 }
 
-open_files_shares shares_of_open_files() {
+open_files_shares shares_of_open_files(std::size_t memory_bytes) {
+  constexpr std::size_t http_most = 65'536, memory_of_connection = 512 << 10;
+  const auto http_max =
+      memory_bytes == 0 ? http_most : std::clamp<std::size_t>(memory_bytes / memory_of_connection, 4096, http_most);
   const auto open_files = messages::open_files_max();
-  return {std::clamp<std::size_t>(open_files / 2, 16, 4096), std::clamp<std::size_t>(open_files / 8, 64, 4096),
+  return {std::clamp<std::size_t>(open_files / 2, 16, 4096), std::clamp<std::size_t>(open_files / 8, 64, http_max),
           std::min<std::size_t>(open_files / 8, 1024)};
 }
 

@@ -37,12 +37,13 @@ std::string http_url(const config::node_options& options, const std::string& own
 void tell_unreached(const node_port& port, const config::node_options& options, event_log& events);
 
 // Clients and other nodes get at most half of the open files, the http port an eighth, and another eighth is kept free. RocksDB
-// uses the rest (persistence/rocksdb/rocksdb_store.cpp).
+// uses the rest (persistence/rocksdb/rocksdb_store.cpp). An idle connection is not counted in the memory budget, so the
+// budget limits their number; 0: there is none.
 struct open_files_shares {
   std::size_t connections_max = 0;
   std::size_t http_max = 0;
   std::size_t kept_free = 0;
 };
-open_files_shares shares_of_open_files();
+open_files_shares shares_of_open_files(std::size_t memory_bytes);
 
 }  // namespace kahuna::node

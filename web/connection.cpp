@@ -113,8 +113,11 @@ void connection::close() {
   if (auto* exchange = std::exchange(serving_, nullptr)) exchange->detach();
   if (http2_ != nullptr) {
     // Tells the caller which calls were not begun, if the socket takes that at once.
-    stream_.send(http2_->close());
-    stream_.flush();
+    auto last = http2_->close();
+    if (!has_ended_) {
+      stream_.send(std::move(last));
+      stream_.flush();
+    }
   }
   note_hanging_up();
   keeper_.bury(number_);
@@ -140,10 +143,15 @@ void connection::look(clock::time_point now) {
   const turn one(*this);
   const bool is_idle = waits_for_ == wait::request && !stream_.has_unsent();
   const bool may_stay = !keeper_.is_draining() && (stream_.tls() == nullptr || !keeper_.is_outdated(*stream_.tls()));
-  if (is_idle && !may_stay) return close();
-  if (http2_ != nullptr) {
+  if (is_idle && !may_stay && http2_ == nullptr) return close();
+  if (phase_ == phase::calls) {
+    const auto& shown = calls_from_.certificate;
+    const bool has_expired = shown && shown->expires_at <= std::chrono::system_clock::now();
+    if (keeper_.is_draining() || has_expired || (is_idle && !may_stay)) http2_->drain();
     const auto& times = keeper_.times();
-    keeper_.is_draining() ? http2_->drain() : http2_->look(now, {times.body_max, times.stalled_max, times.stream_stalled_max});
+    http2_->look(now, {times.body_max, times.stalled_max, times.stream_stalled_max});
+    // gRPC clients keep many connections for rare calls. Such a connection stays until a new one needs its place.
+    if (is_idle && !calls_door_.empty()) return;
   }
   if (waits_for_ == wait::none || now < deadline_) return;
   const bool has_asked = phase_ == phase::reading && reader_.has_begun() && !stream_.has_unsent();
@@ -168,7 +176,7 @@ bool connection::begin_speaking() {
   }
   stream_.protect(std::move(tls));
   from_.is_trusted = false;
-  from_.is_private = true;
+  from_.is_private = from_.is_over_tls = true;
   return true;
 }
 
@@ -469,11 +477,12 @@ void connection::settle() {
     has_progress = flush() || has_progress;
     if (stream_.is_full()) break;
   }
+  // A call that crosses the GOAWAY is read and ignored, since closing at once would reset the connection.
+  if (phase_ == phase::calls && http2_->is_over()) phase_ = phase::leaving;
   if (phase_ == phase::leaving && !stream_.has_unsent()) {
     if (!std::exchange(has_ended_, true)) stream_.end();
     if (is_silent_) close();
   }
-  if (phase_ == phase::calls && http2_->is_over() && !stream_.has_unsent()) close();
   if (phase_ == phase::over) return;
   unsent_claim_.force(stream_.held_bytes());
   watch_time(has_progress);

@@ -28,7 +28,7 @@ namespace kahuna::web {
 struct connection_times {
   std::chrono::milliseconds head_max{5'000};  // from its first byte; also for a TLS handshake
   std::chrono::milliseconds body_max{30'000};
-  std::chrono::milliseconds idle_max{60'000};            // before the next request
+  std::chrono::milliseconds idle_max{60'000};            // before the next request, unless gRPC has been used
   std::chrono::milliseconds stalled_max{10'000};         // while the caller reads nothing of the answer
   std::chrono::milliseconds stream_stalled_max{60'000};  // likewise, for a lasting call by gRPC
   std::chrono::milliseconds farewell_max{1'000};         // for the caller to close, after the last answer

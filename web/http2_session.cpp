@@ -166,14 +166,18 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     session_->carrier_.wake();
   }
 
-  void send(std::string message, std::function<void()> taken) {
+  void begin_message(std::size_t bytes) {
+    if (!is_over_ && !has_ended_) queue(prefix_of(bytes), {});
+  }
+
+  void send(std::string message, std::function<void()> taken, bool is_part) {
     if (is_over_ || has_ended_) return;
     if (unread_bytes_ > unread_bytes_tolerated && !output_claim_.fits(unread_bytes_ + message.size())) {
       drop();
       return session_->carrier_.wake();
     }
     carrier_->report({door_, {}, 0, message.size()});
-    put(std::move(message), std::move(taken));
+    is_part ? queue(std::move(message), std::move(taken)) : put(std::move(message), std::move(taken));
     if (!has_begun_) return begin();
     resume();
     session_->carrier_.wake();
@@ -421,7 +425,11 @@ class stream_exchange final : public rpc_exchange {
   std::size_t unread_bytes() const override { return on_->unread_bytes(); }
   void ask_for_pause(std::chrono::milliseconds pause) override { on_->ask_for_pause(pause); }
   void begin() override { on_->begin(); }
-  void send(std::string message, std::function<void()> taken) override { on_->send(std::move(message), std::move(taken)); }
+  void send(std::string message, std::function<void()> taken) override {
+    on_->send(std::move(message), std::move(taken), false);
+  }
+  void begin_message(std::size_t bytes) override { on_->begin_message(bytes); }
+  void send_part(std::string part, std::function<void()> taken) override { on_->send(std::move(part), std::move(taken), true); }
   void answer(std::string message) override { on_->answer(std::move(message)); }
   void end(int code, std::string_view text) override { on_->end(code, text); }
   void when_left(std::function<void()> left) override { on_->when_left(std::move(left)); }
@@ -564,6 +572,8 @@ void http2_session::drain() {
                         nullptr, 0);
   const auto all = streams_;
   for (const auto& [id, stream] : all) {
+    // Other calls end by themselves within a moment, and their callers could not know whether to repeat them.
+    if (!stream->record().is_lasting) continue;
     stream->leave(carrier_);
     stream->end(unavailable, "etcdserver: server stopped");
   }

@@ -67,6 +67,7 @@ struct caller {
   std::optional<security::shown_certificate> certificate{};
   std::string distrust{};  // why the given certificate is not trusted
   std::string address{};   // without the port
+  bool is_over_tls = false;
 };
 
 struct request {

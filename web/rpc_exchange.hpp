@@ -40,6 +40,9 @@ class rpc_exchange {
   virtual void begin() = 0;
   // `taken` runs when the next message may be sent; not before this returns.
   virtual void send(std::string message, std::function<void()> taken = {}) = 0;
+  // Begins a message that is too long to be held. Its parts must add up to `bytes`, unless the call ends with an error.
+  virtual void begin_message(std::size_t bytes) = 0;
+  virtual void send_part(std::string part, std::function<void()> taken) = 0;
   // Sends the only message and ends with success, with one write to the socket instead of two.
   virtual void answer(std::string message) {
     send(std::move(message));

@@ -93,9 +93,9 @@ void server::take_connections(const messages::listener& from) {
     who.address = address_of(socket);
     who.is_trusted = options_.certificates == nullptr || options_.is_plain_allowed;
     who.is_private = from.is_loopback;
-    const auto speaks = options_.certificates == nullptr || from.is_loopback ? speech::plain
-                        : options_.is_plain_allowed                          ? speech::either
-                                                                             : speech::tls;
+    const auto speaks = options_.certificates == nullptr                ? speech::plain
+                        : options_.is_plain_allowed || from.is_loopback ? speech::either
+                                                                        : speech::tls;
     const auto number = next_number_++;
     connection_keeper& keeper = *this;
     auto& made = connections_[number];
@@ -122,12 +122,24 @@ bool server::make_place() {
     const bool is_waited_for = !waiting_.empty() && waiting_.front() == &oldest;
     if (!is_waited_for && !oldest.is_over()) continue;
     const auto number = oldest.number();
+    if (!oldest.is_over()) note_eviction();
     oldest.close();
     connections_.erase(number);
     return true;
   }
   const auto buried = std::erase_if(connections_, [](const auto& entry) { return entry.second->is_over(); });
   return buried != 0 || connections_.size() <= options_.connections_max;
+}
+
+void server::note_eviction() {
+  ++evictions_;
+  const auto now = connection::clock::now();
+  if (eviction_noted_ && now - *eviction_noted_ < std::chrono::minutes(1)) return;
+  eviction_noted_ = now;
+  events_.write(severity::warn, "http port full",
+                {{"connections", std::to_string(options_.connections_max)},
+                 {"closed", std::to_string(evictions_)},
+                 {"reason", "idle connections are closed to make room for new ones; raise the limit on open files"}});
 }
 
 void server::look_at_times() {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -61,6 +62,7 @@ class server final : private connection_keeper {
   void handle(std::uint64_t number, std::uint32_t events);
   void take_connections(const messages::listener& from);
   bool make_place();
+  void note_eviction();
   void look_at_times();
 
   const connection_times& times() const override { return options_.times; }
@@ -98,6 +100,8 @@ class server final : private connection_keeper {
   std::int64_t date_second_ = 0;
   std::string date_;
   connection::clock::time_point failure_noted_{};
+  std::optional<connection::clock::time_point> eviction_noted_;
+  std::uint64_t evictions_ = 0;
   std::shared_ptr<bool> is_here_ = std::make_shared<bool>(true);  // expires with this, for posted tasks
 };
 

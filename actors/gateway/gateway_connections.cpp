@@ -148,7 +148,8 @@ void gateway_connections::settle_received(gateway_connection& connection, std::s
   if (is_another || connection.frame_began_at == instant{}) connection.frame_began_at = now;
   count_unfinished(connection, std::max((had_frames ? 0 : connection.unfinished_bytes) + received_bytes,
                                         connection.stream.large_frame_bytes()));
-  if (unfinished_bytes_ > settings_.unfinished_frames_max * messages::frame_bytes_max(settings_.value_bytes_max))
+  if (unfinished_bytes_ > settings_.unfinished_frames_max * messages::frame_bytes_max(settings_.value_bytes_max) &&
+      (connection.is_client() || unfinished_bytes_ > messages::node_frame_bytes_max(settings_.value_bytes_max)))
     close_fullest(&gateway_connection::unfinished_bytes, "too much is half received", now);
 }
 

@@ -82,7 +82,8 @@ void close_earlier(gateway_pointer self, const gateway_connection& newest) {
 void say_welcome(gateway_pointer self, gateway_connection& connection, std::uint16_t version) {
   auto& state = self->state;
   const auto& settings = state.settings;
-  const auto bound = messages::frame_bytes_max(settings.value_bytes_max);
+  const auto bound = connection.is_client() ? messages::frame_bytes_max(settings.value_bytes_max)
+                                            : messages::node_frame_bytes_max(settings.value_bytes_max);
   connection.stream.set_bound(bound);
   connection.stream.speak(version);
   const auto now = connection.is_client() ? settings.clock->told_to_clients() : settings.clock->told_to_nodes();

@@ -29,7 +29,11 @@ void gateway_outbox::want_drain() {
 }
 
 void gateway_outbox::to_partition(partition_id partition, kv::partition_request request) {
-  to_partitions_[partition].push_back(std::move(request));
+  // Requests are long, so growing the list costs more than some unused room.
+  constexpr std::size_t usual_batch = 8;
+  auto& batch = to_partitions_[partition];
+  if (batch.empty()) batch.reserve(usual_batch);
+  batch.push_back(std::move(request));
   want_drain();
 }
 

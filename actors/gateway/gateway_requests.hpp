@@ -99,13 +99,13 @@ class gateway_requests {
   std::size_t large_bytes() const { return large_bytes_; }
 
   // Valid until the next one is added.
-  std::pair<std::uint64_t, gateway_request*> add(const gateway_request& request, instant deadline) {
+  std::pair<std::uint64_t, gateway_request*> add(gateway_request&& request, instant deadline) {
     const auto token = next_token_++;
     deadlines_.add(token, deadline);
     if (request.is_waiting) ++waiting_;
     if (request.bytes > small_bytes_max) large_bytes_ += request.bytes;
     if (const auto* client = waiting_client(request)) waiting_of_clients_.emplace(client->number, token);
-    return {token, &requests_.emplace(token, request).first->second};
+    return {token, &requests_.emplace(token, std::move(request)).first->second};
   }
 
   // nullptr: it has ended.
@@ -118,7 +118,7 @@ class gateway_requests {
   std::optional<gateway_request> end(std::uint64_t token) {
     const auto found = requests_.find(token);
     if (found == requests_.end()) return std::nullopt;
-    std::optional<gateway_request> ended(found->second);
+    std::optional<gateway_request> ended(std::move(found->second));
     requests_.erase(found);
     if (ended->is_waiting) --waiting_;
     if (ended->bytes > small_bytes_max) large_bytes_ -= ended->bytes;

@@ -74,6 +74,8 @@ void add_etcd_writes(const kv::etcd_write_request& request, std::optional<std::u
     event.key = std::string(range.first);
     event.revision = revision;
     if (!range.range_end.empty()) event.detail = "and the keys after it, before " + std::string(range.range_end);
+    if (!range.range_end.empty() && request.method == kv::etcd_method::lease_revoke)
+      event.detail += ", if they had the revoked lease";
     if (!revision) event.detail = unknown_words;
     if (request.method == kv::etcd_method::txn)
       event.detail += event.detail.empty() ? "if its branch of the txn was taken" : ", if its branch of the txn was taken";

@@ -1,11 +1,9 @@
 // Bytes that a command has to read again, however many there are. The first few MiB stay in memory, and more go to a temporary
 // file.
 //
-// The file has no name, so it vanishes with the process. It may hold a backup that was decrypted only into a pipe, so OpenSSL
-// encrypts it with a key that exists only in this object.
+// The file has no name, so it vanishes with the process. Only its owner can read it.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -33,11 +31,8 @@ class spool {
 
  private:
   std::optional<error> open();
-  // Encrypts or decrypts the bytes at this place of the file.
-  bool apply_key(std::uint64_t at, std::string& bytes) const;
 
   int descriptor_ = -1;
-  std::array<unsigned char, 32> key_{};
   std::uint64_t file_bytes_ = 0;
   std::string held_;  // what follows the file's bytes
 };

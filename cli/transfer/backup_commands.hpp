@@ -57,6 +57,9 @@ transfer_report follow_backups(client::client& connection, const restore_command
 class checked_backup;
 class stop_signals;
 result<bool> has_no_keys(client::client& connection);
+// Refuses all other clients. `modes`: of all partitions. Returns a report if the cluster cannot be restored into.
+std::optional<transfer_report> close_for_restore(client::client& connection, const std::vector<kv::mode_response>& modes,
+                                                 const std::string& if_not_empty);
 // Writes the keys that differ from the backup, and its users. Neither settings nor the mode are changed.
 transfer_report restore_state(client::client& connection, const restore_command& order, const checked_backup& from,
                               const stop_signals& signals);

@@ -12,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "cli/shell/cluster_description.hpp"
 #include "cli/shell/cluster_mode.hpp"
 #include "cli/shell/language/moment.hpp"
 #include "cli/shell/standby.hpp"
@@ -19,7 +20,6 @@
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/checked_backup.hpp"
-#include "cli/transfer/cluster_description.hpp"
 #include "cli/transfer/restore_writer.hpp"
 #include "client/access.hpp"
 #include "persistence/backup/etcd_keys.hpp"

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cli/progress.hpp"
+#include "cli/shell/cluster_description.hpp"
 #include "cli/shell/cluster_mode.hpp"
 #include "cli/shell/etcd_reading.hpp"
 #include "cli/shell/language/moment.hpp"
@@ -16,7 +17,6 @@
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/checked_backup.hpp"
-#include "cli/transfer/cluster_description.hpp"
 #include "cli/transfer/restore_writer.hpp"
 #include "client/access.hpp"
 #include "core/routing/partition_map.hpp"
@@ -133,7 +133,10 @@ class full_restore {
       return {"this cluster is a standby; add follow to keep it current, or open it: cluster promote", false};
     partitions_ = static_cast<std::uint32_t>(before->size());
     if (const auto why = why_too_large(value_bytes_max(*before))) return ended_by(*why);
-    if (const auto refused = close(*before)) return *refused;
+    if (const auto refused = close_for_restore(
+            connection_, *before,
+            "everything can be restored only into an empty one; to restore a part: restore FILE by prefix PREFIX"))
+      return *refused;
     // While the cluster is closed, it answers only this client.
     const auto now = connection_.read_clock();
     if (!now) return ended_by(now.error());
@@ -189,24 +192,6 @@ class full_restore {
         if ((*key)->value.size() > most) return too_large(**key, bytes_max);
       }
     return std::nullopt;
-  }
-
-  // Refuses all other clients. Returns a report if the cluster cannot be restored into.
-  std::optional<transfer_report> close(const std::vector<kv::mode_response>& before) {
-    const bool is_resumed = std::any_of(before.begin(), before.end(),
-                                        [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
-    const auto closed = set_mode(connection_, {.mode = kv::partition_mode::restoring});
-    if (!closed) return ended_by(closed.error());
-    if (is_resumed) return std::nullopt;
-    const auto is_empty = has_no_keys(connection_);
-    if (is_empty && *is_empty) return std::nullopt;
-    const auto opened = set_mode(connection_, {.mode = kv::partition_mode::open});
-    if (!is_empty) return ended_by(is_empty.error());
-    return transfer_report{
-        std::string("the cluster has keys, but everything can be restored only into an empty one; to restore a part: "
-                    "restore FILE by prefix PREFIX") +
-            (opened ? "" : "; to open the cluster again: cluster set mode open"),
-        false};
   }
 
   // Writes the differences until there are none: the last round is the check.
@@ -306,6 +291,21 @@ result<bool> has_no_keys(client::client& connection) {
   if (!now) return now.error();
   const auto of_etcd = etcd_reading(connection, all_of_etcd, *now).next();
   return of_etcd ? result<bool>(of_etcd->empty()) : result<bool>(of_etcd.error());
+}
+
+std::optional<transfer_report> close_for_restore(client::client& connection, const std::vector<kv::mode_response>& modes,
+                                                 const std::string& if_not_empty) {
+  const bool is_resumed = std::ranges::count(modes, kv::partition_mode::restoring, &kv::mode_response::mode) != 0;
+  const auto closed = set_mode(connection, {.mode = kv::partition_mode::restoring});
+  if (!closed) return ended_by(closed.error());
+  if (is_resumed) return std::nullopt;
+  const auto is_empty = has_no_keys(connection);
+  if (is_empty && *is_empty) return std::nullopt;
+  const auto opened = set_mode(connection, {.mode = modes.front().mode});
+  if (!is_empty) return ended_by(is_empty.error());
+  return transfer_report{
+      "the cluster has keys, but " + if_not_empty + (opened ? "" : "; to open the cluster again: cluster set mode open"),
+      false};
 }
 
 transfer_report restore_state(client::client& connection, const restore_command& order, const checked_backup& from,

@@ -3,7 +3,6 @@
 #include <deque>
 #include <filesystem>
 #include <fstream>
-#include <functional>
 #include <future>
 #include <iostream>
 #include <memory>
@@ -15,16 +14,16 @@
 #include <utility>
 
 #include "cli/progress.hpp"
+#include "cli/shell/cluster_description.hpp"
 #include "cli/shell/etcd_reading.hpp"
+#include "cli/shell/full_backup.hpp"
 #include "cli/shell/language/moment.hpp"
 #include "cli/shell/output/output.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/backup_throttle.hpp"
-#include "cli/transfer/cluster_description.hpp"
 #include "cli/transfer/new_file.hpp"
-#include "client/access.hpp"
 #include "client/internal/answers.hpp"
 #include "client/internal/machine.hpp"
 #include "client/prefix_reading.hpp"
@@ -95,15 +94,10 @@ class saver {
     return std::move(*report);
   }
 
-  // Must be called after the moment is chosen, so that the record has every revocation up to that moment.
   std::optional<error> read_users(file_head& head) {
-    if (!head.prefix.empty()) return std::nullopt;
-    auto users = connection_.change_access(access::save_access{});
-    // Users with the right to read all keys, but not users, make backups without users.
-    if (!users && users.error().code != errc::permission_denied) return users.error();
-    users_ = users ? std::move(users->record) : access::access_record{};
-    head.users_version = users_.version;
-    head.lacks_users = !users && has_logins_;
+    auto users = cli::read_users(connection_, head, has_logins_);
+    if (!users) return users.error();
+    users_ = std::move(*users);
     return std::nullopt;
   }
 
@@ -112,42 +106,24 @@ class saver {
 
   // `as_of` 0: now. Otherwise the users must have been read for that moment.
   transfer_report save_full(file_head head, timestamp as_of, const std::string& place) {
-    head.kind = file_kind::full;
-    head.from = {};
     backup_throttle pace(client::steady_now());
-    const auto limit = leave_time_to_others(pace, nullptr);
-    const auto reading =
-        connection_.read_prefix(head.prefix, {.limit = limit, .as_of = as_of, .is_as_of_now = as_of == timestamp{}});
-    const auto next = [&] {
-      return client::wait_for<result<std::vector<kv::listed_key>>>([&](auto done) { reading->next(std::move(done)); });
-    };
-    auto keys = next();
+    const auto keys = full_backup::begin(connection_, head, as_of, leave_time_to_others(pace, nullptr));
     if (!keys) return ended_by(keys.error());
-    head.as_of = reading->moment();
     if (as_of == timestamp{})
       if (auto failure = read_users(head)) return ended_by(*failure);
-    etcd_reading of_etcd(connection_, etcd_range(head), head.as_of);
-    of_etcd.change_limit(limit);
-    auto records = of_etcd.next();
-    if (!records) return ended_by(records.error());
-    head.etcd_revision = of_etcd.revision();
 
     auto file = open(head, place);
     if (!file) return ended_by(file.error());
     backup::file_writer lines(head, [&](std::string_view bytes) { return (*file)->write(bytes); });
     const stop_signals signals;
-    const auto leave_time = [&] { of_etcd.change_limit(leave_time_to_others(pace, nullptr)); };
-    if (auto failure = put_all(lines, of_etcd, std::move(*records), leave_time)) return ended_by(*failure);
-    progress shown("saved", 0);
-    for (; keys && !keys->empty(); keys = next()) {
-      for (const auto& key : *keys)
-        if (auto failure = lines.put(key)) return ended_by(*failure);
+    for (progress shown("saved", 0);;) {
+      const auto has_more = (*keys)->put_page(lines);
+      if (!has_more) return ended_by(has_more.error());
+      if (!*has_more) break;
       shown.update(lines.lines(), 0);
       if (signals.is_raised()) return {"stopped; no backup was written", false};
-      reading->change_limit(leave_time_to_others(pace, reading.get()));
+      (*keys)->change_limit(leave_time_to_others(pace, (*keys)->reading_ahead()));
     }
-    shown.clear();
-    if (!keys) return ended_by(keys.error());
     const auto count = lines.lines();
     // Probably a misspelt prefix.
     if (count == 0 && !head.prefix.empty() && is_file(place))
@@ -173,17 +149,11 @@ class saver {
     return begin != zstd_mark;
   }
 
-  static key_selection etcd_range(const file_head& head) {
-    return {kv::watched_kind::prefix, head.prefix, kv::durability::etcd};
-  }
-
   // Writes this page and all further ones.
-  static std::optional<error> put_all(backup::file_writer& lines, etcd_reading& reading, std::vector<kv::etcd_record> records,
-                                      const std::function<void()>& between_pages) {
+  static std::optional<error> put_all(backup::file_writer& lines, etcd_reading& reading, std::vector<kv::etcd_record> records) {
     while (!records.empty()) {
       for (auto& record : records)
         if (auto failure = lines.put(backup::file_line(std::move(record)))) return failure;
-      between_pages();
       auto more = reading.next();
       if (!more) return more.error();
       records = std::move(*more);
@@ -233,7 +203,7 @@ class saver {
     if (!file) return ended_by(file.error());
     backup::file_writer lines(head, [&](std::string_view bytes) { return (*file)->write(bytes); });
     const stop_signals signals;
-    if (auto failure = put_all(lines, of_etcd, std::move(*records), [] {})) return failed(*failure);
+    if (auto failure = put_all(lines, of_etcd, std::move(*records))) return failed(*failure);
     // Asks all at once: each partition answers once it has passed the moment, which takes a while without writes.
     std::deque<std::future<result<kv::changes_response>>> first_pages;
     std::uint32_t asked = 0;
@@ -291,11 +261,8 @@ class saver {
       if (auto failure = lines.put(backup::file_line(users_))) return ended_by(*failure);
     if (auto failure = lines.finish()) return ended_by(*failure);
     if (auto failure = file.keep()) return ended_by(*failure);
-    // Lets monitoring report when the last backup is too old. Older nodes do not support it.
     if (head.prefix.empty())
-      client::wait_for<kv::operation_response>([&](auto done) {
-        connection_.submit(kv::mode_request{.partition = partition_id{0}, .saved_until = head.as_of}, std::move(done));
-      });
+      client::wait_for<kv::operation_response>([&](auto done) { connection_.submit(note_of_backup(head), std::move(done)); });
     const std::string users = with_users         ? ", users and roles"
                               : head.lacks_users ? ", without users and roles (only an administrator may save them)"
                                                  : "";

@@ -77,7 +77,7 @@ void client_core::submit(std::uint64_t token, kv::operation op, duration timeout
     ++long_requests_;
   }
   const auto sequence = next_sequence_++;
-  requests_.emplace(sequence, std::move(request));
+  requests_.emplace_hint(requests_.end(), sequence, std::move(request));
   waiting_.insert(sequence);
   dispatch(sequence, now);
 }
@@ -149,7 +149,12 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
     due_.add(sequence, request.deadline);
     return;
   }
-  waiting_.erase(sequence);
+  // Moving the node saves an allocation for each request.
+  auto& under_way = slots_[*slot].at;
+  if (auto waited = waiting_.extract(sequence))
+    under_way.insert(under_way.end(), std::move(waited));
+  else
+    under_way.insert(sequence);
   request.at = slot;
   if (request.partition) request.sent_in = leaders_[request.partition->value].term;
   if (request.waits_until != instant{}) limit_wait(request.op, request.waits_until - now);
@@ -160,7 +165,6 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
   request.attempt_ends = std::min(request.deadline, std::max(now, left_until) + attempt_time);
   ++request.attempts;
   slots_[*slot].outbox.push_back(sequence);
-  slots_[*slot].at.insert(sequence);
   due_.add(sequence, request.attempt_ends);
 }
 

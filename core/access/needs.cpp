@@ -98,7 +98,7 @@ few_needs needs_of_one(const kv::rollback_step&) { return {}; }
 
 // The partition refuses a message that can't be decoded.
 needs needs_of_message(kv::etcd_method method, std::string_view message) {
-  if (method == kv::etcd_method::compact) return {need{right::operate}};
+  if (method == kv::etcd_method::compact) return {need_to_compact};
   if (method == kv::etcd_method::lease_leases) return {need{right::read}};
   needs all;
   for (const auto& named : kv::ranges_of(method, message).value_or(std::vector<kv::named_range>())) {

@@ -32,6 +32,10 @@ using needs = std::vector<need>;
 // For requests that only nodes may send: no user has rights on reserved names.
 inline constexpr need need_of_nodes{right::write, range_kind::prefix, routing::reserved_prefix};
 
+// Compacting etcd's history needs `operate`, or a grant of `write` that names exactly this key, in which Kubernetes notes its
+// compactions. A grant on a prefix is not enough, since a compaction also ends `undo` for other users' keys.
+inline constexpr need need_to_compact{right::operate, range_kind::key, "compact_rev_key"};
+
 // One or two needs, without an allocation.
 class few_needs {
  public:

@@ -106,6 +106,7 @@ namespace {
 
 // Allows the whole bucket of a key, since neighbouring keys are usually written too.
 grant grant_for(const need& wanted) {
+  if (wanted == need_to_compact) return {right::write, wanted.kind, std::string(wanted.name)};
   const auto slash = wanted.name.rfind('/');
   if (wanted.kind == range_kind::key && slash != std::string_view::npos)
     return {wanted.what, range_kind::prefix, std::string(wanted.name.substr(0, slash + 1))};
@@ -117,6 +118,7 @@ std::string deed_of(const need& wanted) {
     case right::observe:
       return "see the state of the cluster";
     case right::operate:
+      if (wanted == need_to_compact) return "compact the history of etcd's keys";
       return "change members, leaders and settings of the cluster";
     case right::admin:
       return "change or see other users and their rights";
@@ -156,6 +158,7 @@ struct rights::contents {
   judging::reach write{};
   bool may_observe = false;
   bool may_operate = false;
+  bool may_compact = false;
   bool may_administrate = false;
   std::uint64_t lost_at_ms = 0;
 
@@ -164,6 +167,7 @@ struct rights::contents {
       case right::read:
         return read.add(given);
       case right::write:
+        may_compact |= given.kind == need_to_compact.kind && given.name == need_to_compact.name;
         return write.add(given);
       case right::observe:
         may_observe = true;
@@ -234,7 +238,7 @@ bool rights::may(const need& wanted) const {
     case right::observe:
       return contents_->may_observe;
     case right::operate:
-      return contents_->may_operate;
+      return contents_->may_operate || (contents_->may_compact && wanted == need_to_compact);
     case right::admin:
       return contents_->may_administrate;
   }

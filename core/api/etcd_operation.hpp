@@ -2,6 +2,7 @@
 // partition. Requests and answers carry etcd's protobuf messages, which that partition's leader evaluates (core/etcd).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -17,6 +18,15 @@ inline constexpr format_level format_level_of_etcd = 5;
 
 // The largest etcd message has this many bytes more than the largest value of a key outside etcd's key space.
 inline constexpr std::size_t etcd_bytes_besides_value = 512 << 10;
+
+// From this level on, a revision may be larger, a watch may get it in pages, and a revocation may name a range of keys.
+inline constexpr format_level format_level_of_large_revisions = 6;
+
+// A revision is one log entry, and must fit into a frame between nodes (messages::node_frame_bytes_max) together with the
+// entries and messages that may come before it.
+constexpr std::size_t revision_bytes_max(std::size_t value_bytes_max, format_level level) {
+  return std::max<std::size_t>(2 * value_bytes_max + (2 << 20), level >= format_level_of_large_revisions ? 16 << 20 : 0);
+}
 
 // On the wire: never change or reuse a number.
 enum class etcd_method : std::uint8_t {
@@ -79,16 +89,29 @@ struct etcd_watch_request {
   bool with_previous = false;
   bool without_puts = false;
   bool without_deletes = false;
+  // The first change of revision `from` that is wanted, counted from 1. 0: an answer has only whole revisions, and lacks the
+  // previous values of very large ones.
+  std::uint32_t position = 0;
 
-  KAHUNA_FIELDS(etcd_watch_request, first, range_end, from, until, wait_ms, watch, with_previous, without_puts, without_deletes)
+  format_level level() const { return position > 1 ? format_level_of_large_revisions : row.level; }
+
+  friend bool operator==(const etcd_watch_request&, const etcd_watch_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & first & range_end & from & until & wait_ms & watch & with_previous & without_puts & without_deletes;
+    if (class_version >= 1) archive & position;
+  }
 };
 
 struct etcd_response {
-  shared_bytes message{};      // without etcd's header; of a watch: the events, as in WatchResponse
-  std::int64_t revision = 0;   // of the key space; of a watch: everything up to here is sent
-  term_id term{};              // of the leader that answered
-  node_id member{};            // likewise
-  std::string next{};          // not empty: `after` of the next page
+  shared_bytes message{};     // without etcd's header; of a watch: the events, as in WatchResponse
+  std::int64_t revision = 0;  // of the key space; of a watch: everything up to here is sent
+  term_id term{};             // of the leader that answered
+  node_id member{};           // likewise
+  // Not empty: `after` of the next page. Of a watch, it is a number if the events are only a part of the revision after
+  // `revision`; that is the `position` of the rest.
+  std::string next{};
   std::int64_t compacted = 0;  // of a watch, not 0: events up to here, which it asks for, are gone
 
   KAHUNA_FIELDS(etcd_response, message, revision, term, member, next, compacted)

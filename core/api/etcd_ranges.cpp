@@ -60,8 +60,10 @@ bool add_txn(std::string_view message, int depth, std::vector<named_range>& rang
 // The HTTP port names the keys of the lease (etcd::lease_revoke_request).
 bool add_revoked(std::string_view message, std::vector<named_range>& ranges) {
   field_reader fields(message);
-  while (fields.next())
+  while (fields.next()) {
     if (fields.number() == 1000) ranges.push_back({fields.bytes(), {}, false, true});
+    if (fields.number() == 1001 && !add_range(fields.bytes(), delete_message, ranges)) return false;
+  }
   return fields.is_good();
 }
 

@@ -11,9 +11,6 @@ namespace kahuna::etcd {
 
 namespace {
 
-constexpr std::size_t key_bytes_max = 4'096;
-// Limits the names of the keys that a request changes: one log entry has them, besides the values.
-constexpr std::size_t changed_key_bytes_max = 4 << 20;
 // A request is evaluated in one step, which blocks its partition meanwhile. Only a Range outside of a txn is read in pages.
 constexpr std::size_t keys_looked_at_max = 100'000;
 // Of keys and values that comparisons and operations read. Those that are deleted count a quarter, since they are read once.
@@ -76,8 +73,7 @@ class evaluator {
     if (found) {
       made.create_revision = found->create_revision;
       made.version = found->version + 1;
-      if (asked.ignore_value && rewritten_bytes_ + changed_key_bytes_ > rewritten_bytes_max)
-        return fail(error_of(failure::request_too_large));
+      if (asked.ignore_value && rewritten_bytes_ > rewritten_bytes_max) return fail(error_of(failure::request_too_large));
       if (asked.ignore_value) rewritten_bytes_ += (made.value = found->value).size();
       if (asked.prev_kv && !add_to_answer(*found)) return false;
       if (asked.ignore_lease) made.lease = found->lease;
@@ -92,11 +88,13 @@ class evaluator {
     const auto range = range_of(asked.key, asked.range_end);
     if (!pass_written(range)) return false;
     std::vector<key_value> found;
+    std::size_t name_bytes = 0;
     const auto damage = current_.walk(range, [&](key_value&& one) {
       const auto bytes = bytes_of(one);
       hidden_bytes_ += bytes;
       if (asked.prev_kv && !add_to_answer(one)) return false;
       if (!asked.prev_kv) std::string().swap(one.value);
+      if ((name_bytes += one.key.size()) > space_.changed_bytes_max()) return fail(error_of(failure::request_too_large));
       found.push_back(std::move(one));
       return look(bytes / 4);
     });
@@ -232,8 +230,8 @@ class evaluator {
   }
 
   bool change(key_change one) {
-    changed_key_bytes_ += one.key.size();
-    if (one.key.size() > key_bytes_max || changed_key_bytes_ > changed_key_bytes_max)
+    changed_bytes_ += entry_bytes_of(one);
+    if (one.key.size() > key_bytes_max || changed_bytes_ > space_.changed_bytes_max())
       return fail(error_of(failure::request_too_large));
     written_[one.key] = one.put;
     changes.push_back(std::move(one));
@@ -277,7 +275,7 @@ class evaluator {
   const key_space& space_;
   layered_state::changes written_;
   const layered_state current_;
-  std::size_t changed_key_bytes_ = 0;
+  std::size_t changed_bytes_ = 0;
   std::size_t rewritten_bytes_ = 0;
   std::size_t hidden_bytes_ = 0;  // of the former versions of the keys in written_
   std::size_t looked_at_ = 0;
@@ -298,6 +296,16 @@ result<evaluation> evaluate_as(std::string_view message, const key_space& space,
 }
 
 }  // namespace
+
+std::size_t entry_bytes_of(const key_change& change) {
+  constexpr std::size_t record_bytes = 64;  // besides its name and value
+  const auto escapes =
+      static_cast<std::size_t>(std::ranges::count_if(change.key, [](char c) { return c == '\0' || c == '\1'; }));
+  const auto lease = change.put ? change.put->lease : 0;
+  const std::size_t marks = lease == change.lease_before ? 0u : lease == 0 || change.lease_before == 0 ? 1u : 2u;
+  return (1 + marks) * (record_bytes + change.key.size() + escapes) + change.key.size() +
+         (change.put ? change.put->value.size() : 0);
+}
 
 std::optional<error> why_not_at(std::int64_t revision, const key_space& space) {
   if (revision == 0) return std::nullopt;

@@ -29,8 +29,11 @@ class key_space {
   // Requires a revision between compacted() and revision().
   virtual result<std::unique_ptr<key_state>> at(std::int64_t revision) const = 0;
   virtual bool has_lease(std::int64_t id) const = 0;
+  // Of the changes of one request, as entry_bytes_of() counts them.
+  virtual std::size_t changed_bytes_max() const { return kv::revision_bytes_max(0, format_level_max); }
 };
 
+inline constexpr std::size_t key_bytes_max = 4'096;
 // Of the answer to a request that is evaluated in one step. It travels in one frame.
 inline constexpr std::size_t answer_bytes_max = 4 << 20;
 
@@ -39,6 +42,9 @@ struct key_change {
   std::optional<key_value> put{};  // nullopt: deleted
   std::int64_t lease_before = 0;   // 0: it had none
 };
+
+// Returns what a change takes in a log entry: its version, its line in the log of changes, and the marks of its leases.
+std::size_t entry_bytes_of(const key_change& change);
 
 struct evaluation {
   std::string answer{};               // etcd's message, without a header

@@ -8,13 +8,30 @@ namespace {
 
 class page_writer {
  public:
-  page_writer(const kv::partition_store& store, const kv::etcd_watch_request& asked, const events_limits& limits)
-      : store_(store), asked_(asked), limits_(limits), range_(range_of(asked.first, asked.range_end)) {}
+  page_writer(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
+              const events_limits& limits)
+      : store_(store),
+        asked_(asked),
+        limits_(limits),
+        range_(range_of(asked.first, asked.range_end)),
+        page_{.upto = from - 1} {}
 
+  // A revision is split only if it is the first one of the page, and the cluster's level lets the rest be asked for.
   std::optional<error> add(std::int64_t revision, const log_revision& changed) {
-    for (const auto& change : changed.changes) {
+    const auto bytes_before = page_.message.size();
+    const std::size_t first = revision == asked_.from && asked_.position != 0 ? asked_.position - 1 : 0;
+    for (auto at = first; at < changed.changes.size(); ++at) {
+      const auto& change = changed.changes[at];
       if (change.is_delete ? asked_.without_deletes : asked_.without_puts) continue;
       if (!range_.contains(change.key)) continue;
+      if (is_full() && (may_split_ || bytes_before != 0)) {
+        page_.is_cut = true;
+        if (bytes_before == 0)
+          page_.position = static_cast<std::uint32_t>(at + 1);
+        else
+          page_.message.resize(bytes_before);
+        return std::nullopt;
+      }
       if (auto damage = add(revision, change)) return damage;
     }
     page_.upto = revision;
@@ -22,6 +39,8 @@ class page_writer {
   }
 
   bool is_full() const { return events_ >= limits_.events || page_.message.size() >= limits_.bytes; }
+
+  bool is_cut() const { return page_.is_cut; }
 
   events_page take() { return std::move(page_); }
 
@@ -42,7 +61,7 @@ class page_writer {
     if (asked_.with_previous && !is_new) {
       auto previous = value_before(store_, change.key, revision);
       if (!previous) return previous.error();
-      if (*previous && previous_bytes_ + (*previous)->value.size() <= limits_.previous_bytes) {
+      if (*previous && (may_split_ || previous_bytes_ + (*previous)->value.size() <= limits_.previous_bytes)) {
         previous_bytes_ += (*previous)->value.size();
         told.prev_kv = std::move(*previous);
       }
@@ -57,6 +76,8 @@ class page_writer {
   const kv::etcd_watch_request& asked_;
   const events_limits& limits_;
   const key_range range_;
+  const bool may_split_ =
+      asked_.position > 1 || (asked_.position == 1 && store_.level() >= kv::format_level_of_large_revisions);
   events_page page_;
   std::size_t events_ = 0;
   std::size_t previous_bytes_ = 0;
@@ -67,7 +88,7 @@ class page_writer {
 result<events_page> events_between(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
                                    std::int64_t upto, const events_limits& limits) {
   const change_log log(store);
-  page_writer page(store, asked, limits);
+  page_writer page(store, asked, from, limits);
   std::size_t looked_at = 0;
   auto record = log.containing(from);
   for (auto revision = from; revision <= upto;) {
@@ -81,6 +102,7 @@ result<events_page> events_between(const kv::partition_store& store, const kv::e
       }
       if (const auto damage = page.add(revision, (*record)->revisions[static_cast<std::size_t>(revision - (*record)->first)]))
         return *damage;
+      if (page.is_cut()) return page.take();
     }
     if (revision <= upto) record = log.beginning_at(revision);
   }

@@ -11,19 +11,22 @@
 namespace kahuna::etcd {
 
 struct events_limits {
-  std::size_t events = 2'000;  // both: unless a single revision has more
+  std::size_t events = 2'000;  // both: unless a single revision has more, and the request has no position
   std::size_t bytes = 1 << 20;
   std::size_t revisions = 20'000;        // looked at
-  std::size_t previous_bytes = 2 << 20;  // in one answer; further previous values are left out
+  std::size_t previous_bytes = 2 << 20;  // for a request without a position: further previous values are left out
 };
 
 struct events_page {
   std::string message{};  // encoded events, as in watch_response
   std::int64_t upto = 0;  // all events up to this revision are in the pages so far
   bool is_cut = false;    // more may follow
+  // Not 0: the events are only a part of revision `upto` + 1, and the rest begins at this position.
+  std::uint32_t position = 0;
 };
 
-// Returns the events of revisions `from` to `upto`, which must be stored. Never splits the events of one revision.
+// Returns the events of revisions `from` to `upto`, which must be stored. The request's position applies to its own first
+// revision.
 result<events_page> events_between(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
                                    std::int64_t upto, const events_limits& limits = {});
 

@@ -20,6 +20,7 @@ class host : public kv::participant_host {
     kv::proposal_number applied_proposals = 0;  // of this term
     kv::partition_mode mode{};
     routing::disk_room tightest_disk{};
+    std::size_t value_bytes_max = 0;
   };
   virtual replica_view view() const = 0;
   // Takes the replica out of service.

@@ -301,6 +301,7 @@ struct status_response {
   std::uint64_t raft_index = 0;
   std::uint64_t raft_term = 0;
   std::uint64_t raft_applied_index = 0;
+  std::vector<protobuf::text> errors{};
   std::int64_t db_size_in_use = 0;
 
   template <class Visitor>
@@ -312,6 +313,7 @@ struct status_response {
     visit(5, "raftIndex", raft_index);
     visit(6, "raftTerm", raft_term);
     visit(7, "raftAppliedIndex", raft_applied_index);
+    visit(8, "errors", errors);
     visit(9, "dbSizeInUse", db_size_in_use);
   }
 };
@@ -347,14 +349,16 @@ struct lease_grant_response {
 
 struct lease_revoke_request {
   std::int64_t id = 0;
-  // Not etcd's: all keys of the lease, because the user needs the right to write each of them. The HTTP port adds them; if one
-  // is missing, the lease is not revoked.
+  // Not etcd's: the keys of the lease, one by one or as a range, because the user needs the right to write each of them. The
+  // HTTP port adds them; if one is missing, the lease is not revoked.
   std::vector<std::string> keys{};
+  std::optional<delete_range_request> range{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
     visit(1, "ID", id);
     visit(1000, "", keys);
+    visit(1001, "", range);
   }
 };
 
@@ -362,11 +366,14 @@ struct lease_revoke_request {
 struct lease_request {
   std::int64_t id = 0;
   bool keys = false;  // of time_to_live
+  // Not etcd's. Not 0: if the lease may have more keys than this, the answer is abridged.
+  std::uint64_t keys_max = 0;
 
   template <class Visitor>
   void fields(Visitor& visit) {
     visit(1, "ID", id);
     visit(2, "keys", keys);
+    visit(1000, "", keys_max);
   }
 };
 
@@ -389,6 +396,7 @@ struct lease_time_to_live_response {
   std::int64_t ttl = 0;  // -1: there is no such lease
   std::int64_t granted_ttl = 0;
   std::vector<std::string> keys{};
+  bool is_abridged = false;  // not etcd's: `keys` are two, and all keys of the lease lie between them or are one of them
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -397,6 +405,7 @@ struct lease_time_to_live_response {
     visit(3, "TTL", ttl);
     visit(4, "grantedTTL", granted_ttl);
     visit(5, "keys", keys);
+    visit(1000, "", is_abridged);
   }
 };
 

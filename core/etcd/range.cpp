@@ -11,18 +11,24 @@ namespace kahuna::etcd {
 namespace {
 
 constexpr std::size_t bytes_beside_strings = 48;  // of a key in an answer
+// Smaller ranges are counted again each time.
+constexpr std::int64_t followed_keys_min = 100;
 
 // The place where the next page continues.
 struct place {
   std::string last{};  // the last key that was looked at
   std::int64_t count = 0;
   std::int64_t taken = 0;
+  std::optional<std::int64_t> known{};  // the count of the whole range
+  std::string last_taken{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
     visit(1, "", last);
     visit(2, "", count);
     visit(3, "", taken);
+    visit(4, "", known);
+    visit(5, "", last_taken);
   }
 };
 
@@ -41,8 +47,8 @@ bool passes(const range_request& asked, const key_value& found) {
 // Returns how many keys are collected before they are sorted; 0: all. Like etcd, a target without an order and without filters
 // sorts only the first `limit` + 1 keys.
 std::int64_t collected_max(const range_request& asked) {
-  if (asked.limit <= 0 || asked.sort_order != sort_order::none) return 0;
-  return is_sorted(asked) && has_filters(asked) ? 0 : asked.limit + 1;
+  if (asked.limit <= 0 || asked.limit == INT64_MAX) return 0;
+  return is_sorted(asked) && (asked.sort_order != sort_order::none || has_filters(asked)) ? 0 : asked.limit + 1;
 }
 
 template <class Field>
@@ -54,23 +60,8 @@ void sort_by(std::vector<key_value>& kvs, bool is_descending, Field key_value::*
 
 }  // namespace
 
-void count_memory::note(std::int64_t revision, const std::string& end, std::string last, std::int64_t left) {
-  if (entries_.size() == entries_max) entries_.pop_front();
-  entries_.push_back({revision, end, std::move(last), left});
-}
-
-std::optional<std::int64_t> count_memory::find(std::int64_t revision, const std::string& end, const std::string& first) const {
-  // The next possible key after a key is the same one with a NUL byte at its end.
-  const auto follows = [&](const entry& e) {
-    return first.size() == e.last.size() + 1 && first.back() == '\0' && first.starts_with(e.last);
-  };
-  const auto found = std::find_if(entries_.begin(), entries_.end(),
-                                  [&](const entry& e) { return e.revision == revision && e.end == end && follows(e); });
-  return found != entries_.end() ? std::optional(found->left) : std::nullopt;
-}
-
 bool is_sorted(const range_request& asked) {
-  return asked.sort_order != sort_order::none || asked.sort_target != sort_target::key;
+  return asked.sort_order == sort_order::descend || asked.sort_target != sort_target::key;
 }
 
 void finish_range(const range_request& asked, range_response& whole) {
@@ -78,7 +69,7 @@ void finish_range(const range_request& asked, range_response& whole) {
   const bool is_descending = asked.sort_order == sort_order::descend;
   switch (asked.sort_target) {
     case sort_target::key:
-      if (is_descending) std::reverse(kvs.begin(), kvs.end());
+      sort_by(kvs, is_descending, &key_value::key);
       break;
     case sort_target::version:
       sort_by(kvs, is_descending, &key_value::version);
@@ -106,21 +97,30 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
   if (asked.sort_order < sort_order::none || asked.sort_order > sort_order::descend || asked.sort_target < sort_target::key ||
       asked.sort_target > sort_target::value)
     return error_of(failure::invalid_sort_option);
-  auto range = range_of(asked.key, asked.range_end);
+  const auto whole = range_of(asked.key, asked.range_end);
+  auto range = whole;
+  const bool is_plain = !is_sorted(asked) && !has_filters(asked) && !asked.count_only;
+  const auto collected = collected_max(asked);
+  const auto in_full = [&](const std::string& next) { return std::to_string(revision) + ' ' + protobuf::encode(asked) + next; };
+  // Whether keys are looked at only for the count, which is therefore remembered.
+  const bool is_counted = counts != nullptr && !whole.is_one_key() && (asked.count_only || (is_plain && collected != 0)) &&
+                          (after.empty() || counts->take_issued(in_full(after)));
   place at;
   if (!after.empty()) {
     auto said = protobuf::decode<place>(after);
     if (!said) return error_of(failure::malformed);
     at = std::move(*said);
     range.from = at.last + '\0';
+  } else if (is_counted) {
+    at.known = counts->find(revision, whole);
   }
-  const bool is_plain = !is_sorted(asked) && !has_filters(asked) && !asked.count_only;
-  const auto collected = collected_max(asked);
-  const auto known = counts != nullptr && is_plain && asked.limit > 0 && after.empty() && !range.is_one_key()
-                         ? counts->find(revision, range.to, range.from)
-                         : std::nullopt;
+  const auto known = at.known;
 
   range_page page;
+  if (known && asked.count_only) {
+    page.answer.count = *known;
+    return page;
+  }
   std::size_t bytes = 0, looked_at = 0;
   bool is_cut = false;
   const auto damage = state.walk(range, [&](key_value&& found) {
@@ -140,19 +140,25 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
       page.answer.more = true;
       return !known;
     }
-    if (asked.keys_only && !is_sorted(asked)) found.value.clear();
+    if (asked.keys_only && asked.sort_target != sort_target::value) std::string().swap(found.value);
     bytes += found.key.size() + found.value.size() + bytes_beside_strings;
     page.answer.kvs.push_back(std::move(found));
     return true;
   });
   if (damage) return *damage;
+  if (is_counted && !page.answer.kvs.empty()) at.last_taken = page.answer.kvs.back().key;
+  if (is_counted && !known && after.empty() && (is_cut || at.count >= followed_keys_min))
+    counts->begin_counting(revision, whole);
   if (is_cut) {
     page.next = protobuf::encode(at);
+    if (is_counted) counts->note_issued(in_full(page.next));
     return page;
   }
   page.answer.count = known.value_or(at.count);
-  if (counts != nullptr && is_plain && page.answer.more && !page.answer.kvs.empty())
-    counts->note(revision, range.to, page.answer.kvs.back().key, page.answer.count - at.taken + 1);
+  if (is_counted && !known) counts->finish_counting(revision, whole, at.count);
+  // The next possible key after a key is the same one with a NUL byte at its end.
+  if (is_counted && is_plain && at.taken == collected)
+    counts->note_rest(revision, {at.last_taken + '\0', range.to}, page.answer.count - asked.limit);
   if (is_sorted(asked) && after.empty()) finish_range(asked, page.answer);
   return page;
 }

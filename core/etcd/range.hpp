@@ -6,11 +6,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
-#include <optional>
 #include <string>
 
 #include "core/base/errc.hpp"
+#include "core/etcd/count_memory.hpp"
 #include "core/etcd/key_state.hpp"
 
 namespace kahuna::etcd {
@@ -23,23 +22,6 @@ struct page_limits {
 inline constexpr page_limits no_limits{static_cast<std::size_t>(-1), static_cast<std::size_t>(-1),
                                        static_cast<std::size_t>(-1)};
 
-// Remembers how many keys follow the last one of an answer with a limit, since clients ask for the rest with the next request.
-class count_memory {
- public:
-  void note(std::int64_t revision, const std::string& end, std::string last, std::int64_t left);
-  std::optional<std::int64_t> find(std::int64_t revision, const std::string& end, const std::string& first) const;
-
- private:
-  struct entry {
-    std::int64_t revision = 0;
-    std::string end{};
-    std::string last{};
-    std::int64_t left = 0;
-  };
-  static constexpr std::size_t entries_max = 32;
-  std::deque<entry> entries_;
-};
-
 struct range_page {
   range_response answer{};
   std::string next{};  // not empty: more pages follow
@@ -50,7 +32,7 @@ struct range_page {
 result<range_page> evaluate_range(const range_request& asked, const key_state& state, const std::string& after,
                                   const page_limits& limits, std::int64_t revision, count_memory* counts);
 
-// Whether finish_range() has to sort an answer of several pages.
+// Whether the order is another one than that of the pages, so that finish_range() has to sort an answer of several.
 bool is_sorted(const range_request& asked);
 void finish_range(const range_request& asked, range_response& whole);
 

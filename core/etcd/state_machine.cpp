@@ -14,7 +14,6 @@ namespace kahuna::etcd {
 
 namespace {
 
-constexpr std::size_t bytes_of_a_change = 64;  // in an entry, besides its key and value
 constexpr std::size_t waiting_events_max = 131'072;
 
 const error forgotten{errc::timeout, "the request was applied before, and its answer is forgotten"};
@@ -48,6 +47,7 @@ class state_machine::space_view final : public key_space {
     return under_way_yet;
   }
   bool has_lease(std::int64_t id) const override { return side_.leases_.contains(id); }
+  std::size_t changed_bytes_max() const override { return side_.revision_bytes_max(); }
 
  private:
   state_machine& side_;
@@ -65,6 +65,7 @@ class state_machine::past_view final : public key_space {
   const key_state& newest() const override { return newest_; }
   result<std::unique_ptr<key_state>> at(std::int64_t revision) const override { return state_at(revision, store_); }
   bool has_lease(std::int64_t) const override { return true; }
+  std::size_t changed_bytes_max() const override { return SIZE_MAX; }
 
  private:
   const kv::partition_store& store_;
@@ -78,6 +79,7 @@ void state_machine::begin(instant now) {
   const auto newest = change_log(store_).newest();
   if (!newest) return host_.fail(newest.error());
   revision_ = applied_revision_ = *newest ? (*newest)->next() - 1 : 1;
+  counts_.reach(applied_revision_);
   if (KAHUNA_PLANTED("etcd.revision_given_again") && revision_ > 2) --revision_;
 
   const auto floor = store_.latest(floor_name);
@@ -269,8 +271,7 @@ void state_machine::remove_record(std::string name) {
 
 void state_machine::write(std::vector<key_change> changes, timestamp stamp) {
   std::size_t bytes = 0;
-  for (const auto& change : changes)
-    bytes += 2 * change.key.size() + (change.put ? change.put->value.size() : 0) + bytes_of_a_change;
+  for (const auto& change : changes) bytes += entry_bytes_of(change);
   auto& entry = open_entry(bytes);
   entry.revision = ++revision_;
   log_revision logged{stamp.value, {}};
@@ -288,7 +289,7 @@ void state_machine::write(std::vector<key_change> changes, timestamp stamp) {
     if (!are_put_again[i])
       open_batch().mutations.push_back({stored_name(change.key), version_of(change.put, revision_, stamp)});
     writer_of_[change.key] = entry.proposal;
-    entry.changed.emplace_back(revision_, change.key);
+    entry.changed.push_back({revision_, change.key, !change.put ? -1 : change.put->version == 1 ? 1 : 0});
     ahead_[std::move(change.key)] = std::move(change.put);
   }
   if (open_log_.revisions.empty()) open_log_first_ = revision_;
@@ -308,7 +309,10 @@ void state_machine::take_applied(kv::proposal_number proposal) {
     const auto& entry = under_way_.front();
     applied_revision_ = entry.revision;
     applied_compacted_ = entry.compacted;
-    for (const auto& [revision, key] : entry.changed) {
+    if (entry.is_restoring) counts_ = {};
+    counts_.reach(applied_revision_);
+    for (const auto& [revision, key, keys_added] : entry.changed) {
+      if (keys_added != 0) counts_.note_change(key, keys_added);
       if (const auto writer = writer_of_.find(key); writer != writer_of_.end() && writer->second == entry.proposal) {
         writer_of_.erase(writer);
         ahead_.erase(key);
@@ -350,7 +354,7 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
       answer = time_to_live(asked.message.view(), now);
       break;
     case kv::etcd_method::lease_leases:
-      answer = list_leases();
+      answer = list_leases(now);
       break;
     case kv::etcd_method::status: {
       const auto replica = host_.view();
@@ -403,7 +407,7 @@ void state_machine::replace_earlier(std::uint64_t client, std::uint64_t watch) {
   const auto origin = watches_.waiting_for(client, watch);
   if (!origin) return;
   const auto earlier = watches_.take(*origin);
-  if (!earlier->changes) return host_.reply_now(*origin, response({}, earlier->from - 1));
+  if (!earlier->changes) return host_.reply_now(*origin, response({}, std::min(applied_revision_, earlier->from - 1)));
   const auto nothing = kv::answer_of_replaced(*earlier->changes);
   host_.reply_now(*origin, nothing ? kv::operation_response(*nothing) : kv::operation_response(nothing.error()));
 }
@@ -418,8 +422,7 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
   }
   if (asked.from <= applied_revision_ && answer_events(request.origin, asked, std::max<std::int64_t>(asked.from, 2))) return;
   const bool is_satisfied = asked.until != 0 && asked.until <= applied_revision_;
-  if (asked.wait_ms == 0 || is_satisfied)
-    return host_.reply_now(request.origin, response({}, std::max(applied_revision_, asked.from - 1)));
+  if (asked.wait_ms == 0 || is_satisfied) return host_.reply_now(request.origin, response({}, applied_revision_));
   await_events(
       request,
       {.origin = request.origin, .client = request.client, .asked = asked, .from = std::max(asked.from, applied_revision_ + 1)},
@@ -453,17 +456,20 @@ bool state_machine::answer_events(std::uint64_t origin, const kv::etcd_watch_req
   }
   if (page->message.empty() && !page->is_cut) return false;
   auto told = response(std::move(page->message), page->upto);
-  if (page->is_cut) told.next = "more";
+  if (page->is_cut) told.next = page->position != 0 ? std::to_string(page->position) : "more";
   host_.reply_now(origin, std::move(told));
   return true;
 }
 
-// Is called after entries were applied, so it also takes the next step of a sweep.
-void state_machine::answer_due(instant) {
+void state_machine::continue_after_applied() {
   if (sweep_under_way_ != 0 && sweep_under_way_ <= host_.view().applied_proposals) {
     sweep_under_way_ = 0;
     sweep_history(unix_ms(host_.next_stamp({})));
   }
+  answer_due();
+}
+
+void state_machine::answer_due() {
   if (watches_.size() == 0) return;
   for (const auto& [origin, first] : watches_.take_due()) {
     auto waiting = watches_.take(origin);
@@ -485,7 +491,7 @@ void state_machine::end_waits(instant now) {
     if (over->changes)
       host_.reply_now(origin, kv::changes_response{.upto = std::max(over->changes->after, store_.applied_stamp())});
     else
-      host_.reply_now(origin, response({}, std::max(applied_revision_, over->from - 1)));
+      host_.reply_now(origin, response({}, applied_revision_));
   }
 }
 
@@ -500,7 +506,7 @@ void state_machine::refuse_watches(const error& why) {
 
 void state_machine::sweep(std::uint64_t now_ms, instant now) {
   // Sends events first that were applied during a handover: a wait that ends says that there were none.
-  answer_due(now);
+  answer_due();
   end_waits(now);
   end_silent_leases(now);
   move_floor(now_ms);

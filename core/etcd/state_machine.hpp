@@ -48,7 +48,8 @@ class state_machine {
   // Adds the log of its changes to the open batch, which is about to be proposed.
   void finish_batch(kv::write_batch& batch);
   void take_applied(kv::proposal_number proposal);
-  void answer_due(instant now);
+  // Answers the watches that the applied entries concern, and takes the next step of a sweep.
+  void continue_after_applied();
   // Compacts history older than this; 0: never.
   void limit_history(std::uint64_t age_ms_max) { history_age_ms_max_ = age_ms_max; }
   // Ends leases and waits, and removes compacted versions; to be called a few times a second.
@@ -92,7 +93,13 @@ class state_machine {
     kv::proposal_number proposal = 0;
     std::int64_t revision = 0;  // the last one in it
     compaction compacted{};
-    std::vector<std::pair<std::int64_t, std::string>> changed{};
+    struct change {
+      std::int64_t revision = 0;
+      std::string key{};
+      int keys_added = 0;
+    };
+    std::vector<change> changed{};
+    bool is_restoring = false;  // the versions of its keys do not tell whether they are new
   };
 
   // --- state_machine.cpp
@@ -120,6 +127,7 @@ class state_machine {
   void answer_unchanged(const kv::partition_request& request, const kv::write_result& result, kv::operation_response answer,
                         instant now);
 
+  std::size_t revision_bytes_max() const { return kv::revision_bytes_max(host_.view().value_bytes_max, store_.level()); }
   // 0: nothing is under way.
   kv::proposal_number last_proposal() const { return under_way_.empty() ? 0 : under_way_.back().proposal; }
   under_way& open_entry(std::size_t bytes);
@@ -162,12 +170,14 @@ class state_machine {
   result<written> revoke(std::string_view message, timestamp stamp);
   result<std::string> keep_alive(std::string_view message, instant now);
   result<std::string> time_to_live(std::string_view message, instant now);
-  std::string list_leases() const;
-  // Returns the keys attached to a lease in this state, in order. `marks`: receives the names of all its marks.
+  std::string list_leases(instant now) const;
+  // Returns the keys attached to a lease in this state, in order. `outdated`: receives the names of its other marks.
   result<std::vector<std::string>> keys_of_lease(std::int64_t id, const key_state& state,
-                                                 std::vector<std::string>* marks) const;
-  // Deletes a lease, its keys and its records. `named`: fails if other keys are attached too. nullopt: done.
-  std::optional<error> end_lease(std::int64_t id, const std::vector<std::string>* named, timestamp stamp);
+                                                 std::vector<std::string>* outdated) const;
+  // Returns the keys of a lease's first and last mark, if it has more than `count` marks; otherwise nothing.
+  result<std::vector<std::string>> outer_keys_of_lease(std::int64_t id, std::uint64_t count) const;
+  // Deletes a lease, its keys and its records. `named`: fails if other keys are attached too; its list is sorted.
+  std::optional<error> end_lease(std::int64_t id, const lease_revoke_request* named, timestamp stamp);
   void end_silent_leases(instant now);
 
   // --- state_machine_compaction.cpp
@@ -176,6 +186,7 @@ class state_machine {
   void move_floor(std::uint64_t now_ms);
   void sweep_history(std::uint64_t now_ms);
 
+  void answer_due();
   void end_waits(instant now);
   void refuse_watches(const error& why);
 

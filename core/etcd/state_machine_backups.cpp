@@ -60,7 +60,7 @@ void state_machine::evaluate_state(const kv::partition_request& request, const k
 }
 
 result<std::int64_t> state_machine::revision_at(timestamp moment) const {
-  const auto swept = std::max<std::int64_t>(applied_compacted_.swept, 1);
+  const auto swept = std::max<std::int64_t>(applied_compacted_.oldest_whole(), 1);
   const auto now_ms = unix_ms(host_.last_stamp());
   const auto recent = timestamp_at(now_ms - std::min(now_ms, kv::request_window::retention_ms / 2));
   return find_revision(change_log(store_), swept, applied_revision_, moment, recent);
@@ -80,7 +80,7 @@ result<state_machine::state_answer> state_machine::read_state(const kv::etcd_sta
   if (!after.empty()) {
     const auto* end = after.data() + after.size();
     const auto [stop, failure] = std::from_chars(after.data(), end, *from);
-    if (failure != std::errc() || stop != end || *from < applied_compacted_.swept) return error_of(failure::malformed);
+    if (failure != std::errc() || stop != end || *from < applied_compacted_.oldest_whole()) return error_of(failure::malformed);
   }
   if (auto damage = add_changes(wanted, *from + 1, answer)) return std::move(*damage);
   return answer;
@@ -172,6 +172,7 @@ result<state_machine::written> state_machine::replace(std::string_view message, 
   std::vector<std::pair<std::int64_t, std::int64_t>> leases;  // with their TTLs
   for (auto& record : asked->records) {
     if (record.key.empty()) return error_of(failure::key_not_provided);
+    if (record.key.size() > key_bytes_max) return error_of(failure::request_too_large);
     const auto before = newest_.find(record.key);
     if (!before) return before.error();
     if (!is_restoring && (*before ? (*before)->mod_revision : 0) != record.mod_revision) return error_of(failure::key_changed);
@@ -189,6 +190,9 @@ result<state_machine::written> state_machine::replace(std::string_view message, 
     }
     changes.push_back(std::move(change));
   }
+  std::size_t bytes = 0;
+  for (const auto& change : changes) bytes += entry_bytes_of(change);
+  if (bytes > revision_bytes_max()) return error_of(failure::request_too_large);
   const bool leaves_gap = next != revision_ + 1;
   if (changes.empty() && !leaves_gap) return written{};
 
@@ -201,6 +205,8 @@ result<state_machine::written> state_machine::replace(std::string_view message, 
   for (const auto& [id, ttl] : leases)
     if (!leases_.contains(id)) add_lease(id, ttl, stamp, now);
   write(std::move(changes), stamp);
+  // A request may also name a key twice.
+  under_way_.back().is_restoring = true;
   if (leaves_gap) compact_to({revision_, revision_ - 1}, stamp);
   return written{{}, true};
 }

@@ -15,6 +15,8 @@ constexpr std::uint64_t kept_for_repeats_ms = kv::request_window::retention_ms;
 constexpr std::size_t records_per_sweep_max = 2'000;
 // Each change costs a read from the files, and requests wait for the whole step. The next one follows when this one is applied.
 constexpr std::size_t changes_per_sweep_max = 128;
+// Each step reads the whole list of a revision's changes, so a large revision is swept in larger steps.
+constexpr std::size_t sweeps_per_revision = 64;
 constexpr std::size_t swept_bytes_max = 256 << 10;
 
 }  // namespace
@@ -24,7 +26,7 @@ result<state_machine::written> state_machine::compact(std::string_view message, 
   if (!asked) return error_of(failure::malformed);
   if (asked->revision <= compacted_.revision) return error_of(failure::compacted);
   if (asked->revision > revision_) return error_of(failure::future_revision);
-  compact_to({asked->revision, compacted_.swept}, stamp);
+  compact_to({asked->revision, compacted_.swept, compacted_.swept_changes}, stamp);
   return written{{}, true};
 }
 
@@ -52,12 +54,14 @@ void state_machine::move_floor(std::uint64_t now_ms) {
     next = (*record)->next();
     record = log.beginning_at(next);
   }
-  if (next - 1 > std::max<std::int64_t>(compacted_.revision, 1)) compact_to({next - 1, compacted_.swept}, host_.next_stamp({}));
+  if (next - 1 > std::max<std::int64_t>(compacted_.revision, 1))
+    compact_to({next - 1, compacted_.swept, compacted_.swept_changes}, host_.next_stamp({}));
 }
 
 // Follows the log up to the compacted revision. Each change of a key has replaced an older version, which is removed; so is a
 // tombstone that hides nothing older any more. The record with the compacted revision stays.
 void state_machine::sweep_history(std::uint64_t now_ms) {
+  auto done = compacted_.swept_changes;  // of the present revision
   const auto from = std::max<std::int64_t>(compacted_.swept, 1) + 1;
   const auto upto = std::min(compacted_.revision, applied_revision_);
   // The removals of the last sweep must be applied first, or they would be found again.
@@ -80,28 +84,32 @@ void state_machine::sweep_history(std::uint64_t now_ms) {
       goes_on = is_due(changed);
       if (!goes_on) break;
       const auto are_put_again = put_again(changed.changes);
-      for (std::size_t i = 0; i < changed.changes.size(); ++i) {
-        const auto& change = changed.changes[i];
+      const auto step_end = done + std::max(changes_per_sweep_max, changed.changes.size() / sweeps_per_revision);
+      for (; done < changed.changes.size() && done < step_end && bytes < swept_bytes_max; ++done) {
+        const auto& change = changed.changes[done];
         ++looked_at;
         const auto name = stored_name(change.key);
         const auto before = version_before(store_, name, revision);
         if (!before) return host_.fail(before.error());
         bytes += 2 * name.size();
         if (*before) removals.push_back(**before);
-        if (!change.is_delete || are_put_again[i]) continue;
+        if (!change.is_delete || are_put_again[done]) continue;
         // A txn may have put it first.
         removals.push_back({name, revision, false});
         removals.push_back({name, revision, true});
       }
+      goes_on = done >= changed.changes.size();
+      if (!goes_on) break;
+      done = 0;
     }
     if (revision != (*record)->next() || revision > compacted_.revision) break;
     removals.push_back({std::string(log_name), first, false});
     record = log.beginning_at(revision);
   }
-  if (revision == from) return;
+  if (revision == from && done == compacted_.swept_changes) return;
   // In an entry of its own: removals must name applied versions only.
   host_.close_batch();
-  compact_to({compacted_.revision, revision - 1}, host_.next_stamp({}));
+  compact_to({compacted_.revision, revision - 1, done}, host_.next_stamp({}));
   open_batch().removals = std::move(removals);
   host_.close_batch();
   sweep_under_way_ = last_proposal();

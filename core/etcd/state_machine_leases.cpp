@@ -11,8 +11,6 @@ namespace kahuna::etcd {
 namespace {
 
 constexpr std::size_t leases_ended_per_sweep_max = 100;
-// Limits the names of the keys that are deleted in one revision. The keys of a larger lease are deleted in several.
-constexpr std::size_t ended_key_bytes_max = 1 << 20;
 
 }  // namespace
 
@@ -38,8 +36,11 @@ void state_machine::add_lease(std::int64_t id, std::int64_t ttl, timestamp stamp
 }
 
 result<state_machine::written> state_machine::revoke(std::string_view message, timestamp stamp) {
-  const auto asked = protobuf::decode<lease_revoke_request>(message);
+  auto asked = protobuf::decode<lease_revoke_request>(message);
   if (!asked) return error_of(failure::malformed);
+  // A node of a lower level has not checked the right to the range.
+  if (store_.level() < kv::format_level_of_large_revisions) asked->range.reset();
+  std::ranges::sort(asked->keys);
   const auto found = leases_.find(asked->id);
   if (found == leases_.end()) return error_of(failure::lease_not_found);
   // The marks of the lease must be stored first, so that all are found.
@@ -47,12 +48,12 @@ result<state_machine::written> state_machine::revoke(std::string_view message, t
     is_to_wait_ = true;
     return written{};
   }
-  if (const auto why = end_lease(asked->id, &asked->keys, stamp)) return *why;
+  if (const auto why = end_lease(asked->id, &*asked, stamp)) return *why;
   return written{{}, true};
 }
 
 result<std::vector<std::string>> state_machine::keys_of_lease(std::int64_t id, const key_state& state,
-                                                              std::vector<std::string>* marks) const {
+                                                              std::vector<std::string>* outdated) const {
   std::vector<std::string> keys;
   std::optional<error> damage;
   const auto prefix = leased_names(id);
@@ -60,8 +61,10 @@ result<std::vector<std::string>> state_machine::keys_of_lease(std::int64_t id, c
     auto key = key_of_stored(name.substr(prefix.size()));
     const auto found = state.find(key);
     if (!found) damage = found.error();
-    if (marks != nullptr) marks->emplace_back(name);
-    if (found && *found && (*found)->lease == id) keys.push_back(std::move(key));
+    if (found && *found && (*found)->lease == id)
+      keys.push_back(std::move(key));
+    else if (outdated != nullptr)
+      outdated->emplace_back(name);
     return kv::version_reader::step{damage ? kv::version_reader::walk::stop : kv::version_reader::walk::next, {}};
   });
   if (damage) return *damage;
@@ -69,30 +72,51 @@ result<std::vector<std::string>> state_machine::keys_of_lease(std::int64_t id, c
   return keys;
 }
 
-std::optional<error> state_machine::end_lease(std::int64_t id, const std::vector<std::string>* named, timestamp stamp) {
-  std::vector<std::string> marks;
-  auto keys = keys_of_lease(id, newest_, &marks);
-  if (!keys) return keys.error();
-  const auto is_named = [&](const std::string& key) { return std::find(named->begin(), named->end(), key) != named->end(); };
-  if (named != nullptr && !std::all_of(keys->begin(), keys->end(), is_named)) return error_of(failure::not_all_keys_named);
+result<std::vector<std::string>> state_machine::outer_keys_of_lease(std::int64_t id, std::uint64_t count) const {
+  const auto prefix = leased_names(id);
+  std::string first, last;
+  std::uint64_t marks = 0;
+  const auto unread = store_.walk_keys(prefix, {}, any_time, [&](std::string_view name, const kv::version*) {
+    (marks++ == 0 ? first : last) = name.substr(prefix.size());
+    return kv::version_reader::step{};
+  });
+  if (unread) return *unread;
+  return marks > count ? std::vector{key_of_stored(first), key_of_stored(last)} : std::vector<std::string>();
+}
 
+// The keys of a lease that is too large for one revision are deleted in several.
+std::optional<error> state_machine::end_lease(std::int64_t id, const lease_revoke_request* named, timestamp stamp) {
+  std::vector<std::string> outdated;
+  auto keys = keys_of_lease(id, newest_, &outdated);
+  if (!keys) return keys.error();
+  if (named != nullptr) {
+    const auto range = named->range ? std::optional(range_of(named->range->key, named->range->range_end)) : std::nullopt;
+    const auto is_named = [&](const std::string& key) {
+      return (range && range->contains(key)) || std::ranges::binary_search(named->keys, key);
+    };
+    if (!std::ranges::all_of(*keys, is_named)) return error_of(failure::not_all_keys_named);
+  }
+
+  const auto bytes_max = revision_bytes_max();
   std::vector<key_change> changes;
   std::size_t bytes = 0;
   for (auto& key : *keys) {
-    if (bytes >= ended_key_bytes_max) {
+    key_change change{std::move(key), std::nullopt, id};
+    const auto more = entry_bytes_of(change);
+    if (bytes + more > bytes_max) {
       write(std::exchange(changes, {}), stamp);
       stamp = host_.next_stamp({});
       bytes = 0;
     }
-    bytes += key.size();
-    changes.push_back({std::move(key), std::nullopt, id});
+    bytes += more;
+    changes.push_back(std::move(change));
   }
   if (!changes.empty()) write(std::move(changes), stamp);
-  std::size_t mark_bytes = 0;
-  for (const auto& mark : marks) mark_bytes += mark.size();
-  open_entry(mark_bytes);
-  for (auto& mark : marks) remove_record(std::move(mark));
-  remove_record(lease_name(id));
+  outdated.push_back(lease_name(id));
+  for (auto& name : outdated) {
+    open_entry(name.size());
+    remove_record(std::move(name));
+  }
   leases_.erase(id);
   silence_.forget(static_cast<std::uint64_t>(id));
   return std::nullopt;
@@ -135,7 +159,13 @@ result<std::string> state_machine::time_to_live(std::string_view message, instan
   if (found == leases_.end()) return protobuf::encode(lease_time_to_live_response{{}, asked->id, -1, 0, {}});
   const auto left = std::chrono::floor<std::chrono::seconds>(silence_.left(static_cast<std::uint64_t>(asked->id), now));
   lease_time_to_live_response answer{{}, asked->id, left.count(), found->second.ttl, {}};
-  if (asked->keys) {
+  if (asked->keys && asked->keys_max != 0 && store_.level() >= kv::format_level_of_large_revisions) {
+    auto outer = outer_keys_of_lease(asked->id, asked->keys_max);
+    if (!outer) return outer.error();
+    answer.keys = std::move(*outer);
+    answer.is_abridged = !answer.keys.empty();
+  }
+  if (asked->keys && !answer.is_abridged) {
     auto keys = keys_of_lease(asked->id, applied_, nullptr);
     if (!keys) return keys.error();
     answer.keys = std::move(*keys);
@@ -143,10 +173,13 @@ result<std::string> state_machine::time_to_live(std::string_view message, instan
   return protobuf::encode(answer);
 }
 
-std::string state_machine::list_leases() const {
+std::string state_machine::list_leases(instant now) const {
+  std::vector<std::pair<duration, std::int64_t>> by_expiry;
+  by_expiry.reserve(leases_.size());
+  for (const auto& [id, one] : leases_) by_expiry.emplace_back(silence_.left(static_cast<std::uint64_t>(id), now), id);
+  std::ranges::sort(by_expiry);
   lease_leases_response answer;
-  for (const auto& [id, one] : leases_) answer.leases.push_back({id});
-  std::sort(answer.leases.begin(), answer.leases.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  for (const auto& [left, id] : by_expiry) answer.leases.push_back({id});
   return protobuf::encode(answer);
 }
 

@@ -46,6 +46,7 @@ BOOST_CLASS_VERSION(kahuna::kv::vote, 1)
 BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 2)
 BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 1)
+BOOST_CLASS_VERSION(kahuna::kv::etcd_watch_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_response, 1)
 BOOST_CLASS_VERSION(kahuna::access::user, 1)
@@ -120,6 +121,9 @@ inline constexpr std::array<growth, 2> growths_of<kv::changes_response>{{{4, 0},
 // The size of a page.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}}};
+// Pages within a revision.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::etcd_watch_request>{{{5, 0}, {6, 1}}};
 // Verifications and standbys.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::mode_request>{{{5, 0}, {6, 1}}};

@@ -137,7 +137,11 @@ class portable_output {
     }
   }
 
-  void put_byte(std::uint8_t byte) { out_.push_back(static_cast<char>(byte)); }
+  // A vector appends a variable inline, but a temporary by a call.
+  void put_byte(std::uint8_t byte) {
+    const auto c = static_cast<char>(byte);
+    out_.push_back(c);
+  }
 
   // A string appends much faster than it inserts.
   void put_raw(std::string_view bytes) {

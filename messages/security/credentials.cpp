@@ -53,16 +53,20 @@ struct credentials::contents {
     if (!owner) return refuse(owner.error().message);
     if (must_be_node && owner->kind != owner_kind::node)
       return refuse("the certificate is of " + text_of(*owner) + ", but only a node may answer");
-    X509_STORE_CTX_set0_trusted_stack(look, authorities_of(owner->kind));
-    X509_STORE_CTX_set_flags(look, X509_V_FLAG_PARTIAL_CHAIN);
-    forgive_early_clock(look, *certificate);
-    if (X509_verify_cert(look) == 1) return std::nullopt;
-    return words_of(X509_STORE_CTX_get_error(look), text_of(*owner));
+    return verify(look, *certificate, *owner);
   }
 
-  // `use`: OpenSSL's name for the purpose of a handshake; nullptr: any.
-  std::optional<error> look_at(const X509& certificate, STACK_OF(X509) * others, bool is_expiry_overlooked,
-                               const char* use) const {
+  std::optional<std::string> verify(X509_STORE_CTX* look, const X509& certificate, const identity& owner) const {
+    X509_STORE_CTX_set0_trusted_stack(look, authorities_of(owner.kind));
+    X509_STORE_CTX_set_flags(look, X509_V_FLAG_PARTIAL_CHAIN);
+    forgive_early_clock(look, certificate);
+    if (X509_verify_cert(look) == 1) return std::nullopt;
+    return words_of(X509_STORE_CTX_get_error(look), text_of(owner));
+  }
+
+  // `use`: OpenSSL's name for the purpose of a handshake; nullptr: any. `owner`: nullptr for the one in the URI.
+  std::optional<error> look_at(const X509& certificate, STACK_OF(X509) * others, bool is_expiry_overlooked, const char* use,
+                               const identity* owner = nullptr) const {
     const std::unique_ptr<X509_STORE_CTX, freed_by<X509_STORE_CTX_free>> look(X509_STORE_CTX_new());
     // OpenSSL changes cached values in a certificate, under its lock.
     const bool has_begun =
@@ -70,7 +74,7 @@ struct credentials::contents {
     if (!has_begun || (use != nullptr && X509_STORE_CTX_set_default(look.get(), use) != 1))
       return error{errc::internal, "out of memory while checking a certificate"};
     if (is_expiry_overlooked) X509_STORE_CTX_set_flags(look.get(), X509_V_FLAG_NO_CHECK_TIME);
-    auto why = judge(look.get(), false);
+    auto why = owner != nullptr ? verify(look.get(), certificate, *owner) : judge(look.get(), false);
     ERR_clear_error();
     if (why) return error{errc::unauthenticated, std::move(*why)};
     return std::nullopt;
@@ -130,6 +134,16 @@ stack_st_X509* credentials::authorities_of_users() const { return contents_->aut
 
 std::optional<error> credentials::check(const x509_st& certificate, stack_st_X509* others, bool is_expiry_overlooked) const {
   return contents_->look_at(certificate, others, is_expiry_overlooked, nullptr);
+}
+
+result<identity> credentials::check_at_http_port(const x509_st& certificate, stack_st_X509* others) const {
+  const bool is_by_common_name = contents_->users_authorities != nullptr && has_no_uri(certificate);
+  auto owner = is_by_common_name ? user_of_common_name(certificate) : identity_of(certificate);
+  if (!owner) return owner;
+  // The same authority may sign servers' certificates, whose common names are those of hosts.
+  if (auto refused = contents_->look_at(certificate, others, false, is_by_common_name ? "ssl_client" : nullptr, &*owner))
+    return std::move(*refused);
+  return owner;
 }
 
 result<std::shared_ptr<const credentials>> credentials::load(const std::string& folder, own_certificate need) {

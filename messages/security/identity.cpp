@@ -49,4 +49,26 @@ result<identity> identity_of(const x509_st& certificate) {
       {reinterpret_cast<const char*>(ASN1_STRING_get0_data(found)), static_cast<std::size_t>(ASN1_STRING_length(found))});
 }
 
+bool has_no_uri(const x509_st& certificate) {
+  int state = 0;
+  const names_handle names(static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(&certificate, NID_subject_alt_name, &state, nullptr)));
+  if (names == nullptr) return state == -1;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i)
+    if (sk_GENERAL_NAME_value(names.get(), i)->type == GEN_URI) return false;
+  return true;
+}
+
+result<identity> user_of_common_name(const x509_st& certificate) {
+  const auto* subject = X509_get_subject_name(&certificate);
+  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+    return nameless("has neither a URI nor a single common name");
+  const auto* text = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));
+  const std::string name(reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
+                         static_cast<std::size_t>(ASN1_STRING_length(text)));
+  if (!routing::is_node_name(name)) return nameless("has a common name that is not 1 to 64 letters, digits, '-', '_' or '.'");
+  if (name == administrator_name) return nameless("names admin by its common name, which is not accepted");
+  return identity{owner_kind::user, name};
+}
+
 }  // namespace kahuna::security

@@ -79,11 +79,9 @@ web_channel::web_channel(std::shared_ptr<const web_context> context)
 void web_channel::look_at_certificate() {
   const auto* shown = SSL_get0_peer_certificate(ssl_.get());
   if (shown == nullptr) return;
-  auto owner = identity_of(*shown);
+  auto owner = context_->own()->check_at_http_port(*shown, SSL_get_peer_cert_chain(ssl_.get()));
   if (!owner) {
     distrust_ = owner.error().message;
-  } else if (auto refused = context_->own()->check(*shown, SSL_get_peer_cert_chain(ssl_.get()), false)) {
-    distrust_ = std::move(refused->message);
   } else {
     peer_ = shown_certificate{std::move(*owner), time_of(X509_get0_notBefore(shown)), time_of(X509_get0_notAfter(shown)),
                               serial_of(*shown)};

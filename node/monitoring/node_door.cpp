@@ -57,6 +57,9 @@ json::partition told_partition(const messages::partition_leader& known, const ac
   return told;
 }
 
+// Probes that were written for etcd or Kubernetes use other names.
+std::string own_path(const std::string& path) { return path == "/livez" ? "/health" : path == "/readyz" ? "/ready" : path; }
+
 reply unknown_state() { return {503, "application/json", "{\"error\":\"the node did not say in time where it stands\"}\n"}; }
 
 void tell(web::exchange& asking, reply what) {
@@ -124,16 +127,16 @@ node_door::node_door(web::executor& thread, node_door_sources sources)
     : thread_(thread), answers_(std::make_shared<answers>(std::move(sources))) {}
 
 bool node_door::takes(const web::request& head) const {
-  const auto& path = head.path();
+  const auto path = own_path(head.path());
   return (head.method == "GET" || head.method == "HEAD") &&
          (path == "/health" || path == "/ready" || path == "/metrics" || path == "/v1/cluster");
 }
 
 void node_door::serve(std::shared_ptr<web::exchange> asking) {
-  if (auto known = answers_->at_once(asking->asked().path())) return tell(*asking, std::move(*known));
+  if (auto known = answers_->at_once(own_path(asking->asked().path()))) return tell(*asking, std::move(*known));
   // Copied, since the exchange belongs to the server's thread.
   thread_.work(
-      [answers = answers_, who = asking->asked().from, path = asking->asked().path(),
+      [answers = answers_, who = asking->asked().from, path = own_path(asking->asked().path()),
        accepts_standby = asking->asked().asks_for.find("standby").has_value(),
        authorization = std::string(asking->asked().head.find("Authorization").value_or(""))]() mutable {
         auto found = answers->find(who, authorization, path, accepts_standby);

@@ -135,6 +135,8 @@ class file_writer {
 
   std::optional<error> put(const kv::listed_key& item);
   std::optional<error> put(const file_line& line);
+  // Gives the sink all lines so far.
+  std::optional<error> end_frame() { return text_.empty() ? std::nullopt : pack(); }
   // Adds the last line. Nothing may follow.
   std::optional<error> finish();
 

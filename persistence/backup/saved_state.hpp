@@ -28,7 +28,7 @@ class saved_state {
   // order.
   using opener = std::function<result<std::unique_ptr<file_reader>>(std::size_t number)>;
 
-  static constexpr std::size_t changes_bytes_max = 1 << 30;
+  static constexpr std::size_t changes_bytes_max = 128 << 20;
 
   // `as_of` 0: everything in the files.
   saved_state(opener open, std::size_t files, timestamp as_of, std::string prefix = {}, saved_keys which = saved_keys::own,

@@ -81,10 +81,11 @@ class Requests:
                 request[bound] = self.near_revision()
         return request
 
-    def put(self):
+    def put(self, may_be_large=False):
         request = {"key": self.key()}
         if self.chance(0.9):
-            request["value"] = encoded(str(self.dice.randint(0, 9)))
+            # A few large values make ranges of several pages.
+            request["value"] = encoded(str(self.dice.randint(0, 9)) * (300_000 if may_be_large and self.chance(0.25) else 1))
         for flag, share in (("prev_kv", 0.2), ("ignore_value", 0.05), ("ignore_lease", 0.05)):
             if self.chance(share):
                 request[flag] = True
@@ -134,6 +135,8 @@ class Requests:
             return "/v3/lease/revoke", {"ID": self.lease()}
         if kind == "compaction":
             return "/v3/kv/compaction", {"revision": self.near_revision()}
+        if kind == "put":
+            return "/v3/kv/put", self.put(may_be_large=self.revision // 100 % 4 == 3)
         return "/v3/kv/" + kind, getattr(self, kind)()
 
 
@@ -156,7 +159,7 @@ def main():
             continue
         differences += 1
         if differences <= 10:
-            print(f"request {number}: {path} {json.dumps(request)}\n  etcd:   {expected}\n  Kahuna: {found}")
+            print(f"request {number}: {path} {json.dumps(request):.2000}\n  etcd:   {expected!s:.2000}\n  Kahuna: {found!s:.2000}")
     for outcome, count in sorted(outcomes.items(), key=lambda entry: -entry[1]):
         print(f"{count:7} {outcome}")
     print(f"{options.requests - differences} passed, {differences} failed")

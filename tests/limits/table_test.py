@@ -273,6 +273,8 @@ def transaction_writes(trial: Trial, caller: Caller) -> None:
 # Results
 
 simple_case("List in one answer", "64 MiB", 64, lambda caller, count: caller.list(large_prefix(caller, count)), is_counted=True)
+simple_case("Sorted range of etcd", "64 MiB", 64, is_counted=True,
+            ask=lambda caller, count: caller.ask(m.etcd_range(large_prefix(caller, count), True, is_sorted=True)))
 simple_case("Result of `/v1/command`", "64 MiB", 64, is_counted=True,
             ask=lambda caller, count: caller.ask("POST", "/v1/command", f"scan by prefix {large_prefix(caller, count)}".encode(),
                                                  timeout="60s"))
@@ -310,7 +312,7 @@ def examined_keys(trial: Trial, caller: Etcd) -> None:
     trial.check(lambda count: caller.ask(m.etcd_txn(compare=[thousand] * (count // 1000) + [one] * (count % 1000))), 100_000, True)
 
 
-@case("Names of the keys that a request changes", "4 MiB")
+@case("Changes of one request", "16 MiB")
 def changed_names(trial: Trial, caller: Etcd) -> None:
     def ask(count: int) -> Answer:
         prefix = fresh("doomed") + "/"
@@ -318,7 +320,7 @@ def changed_names(trial: Trial, caller: Etcd) -> None:
         in_parallel(lambda at: EtcdGrpc(caller.cluster).ask(m.etcd_txn(puts[at:at + 128])), range(0, count, 128))
         return caller.ask(m.etcd_delete(prefix))
 
-    trial.check(ask, 1024)
+    trial.check(ask, 16 * MIB // (2 * 4096 + 64), is_counted=True)
 
 
 @case("Comparisons and operations of a `Txn` with its inner ones", "16,384")

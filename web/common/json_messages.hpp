@@ -110,7 +110,7 @@ class json_writer {
       const auto names = names_of(field);
       const auto number = static_cast<std::size_t>(field);
       number < names.size() ? append_text(out_, names[number]) : void(out_ += std::to_string(static_cast<std::int64_t>(field)));
-    } else if constexpr (Style == json_style::whole) {
+    } else if constexpr (Style == json_style::whole || sizeof(Field) < sizeof(std::int64_t)) {
       out_ += std::to_string(field);
     } else {
       out_ += '"' + std::to_string(field) + '"';

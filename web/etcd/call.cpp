@@ -11,12 +11,23 @@ void call::make_lasting(call_record& record) {
   });
 }
 
-void call::submit(kv::operation op, answered done) {
+void call::listen_once(std::function<void(std::string)> take) {
+  listen([take = std::move(take), is_taken = std::make_shared<bool>(false)](std::optional<std::string> message) {
+    if (!std::exchange(*is_taken, true)) take(std::move(message).value_or(""));
+  });
+}
+
+void call::after(std::chrono::milliseconds pause, std::function<void()> then) const {
+  const auto timer = std::make_shared<executor::timer>();
+  *timer = thread().after(pause, [timer, then = std::move(then)] { then(); });
+}
+
+void call::submit(kv::operation op, std::chrono::milliseconds within, answered done) {
   if (by_ == nullptr) return;
   if (const auto* asked = std::get_if<kv::etcd_watch_request>(&op); asked != nullptr && asked->wait_ms != 0)
     if (const auto [place, is_new] = waits_.try_emplace(asked->watch); is_new)
       place->second = {.first = asked->first, .range_end = asked->range_end, .watch = asked->watch};
-  send_to_cluster(std::move(op), {.timeout = timeout()},
+  send_to_cluster(std::move(op), {.timeout = within},
                   [self = shared_from_this(), done = std::move(done)](kv::operation_response response) {
                     done(client::answer_as<kv::etcd_response>(std::move(response)));
                   });

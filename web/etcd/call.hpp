@@ -1,6 +1,6 @@
 // A call of etcd's API until its answer, received as JSON or by gRPC. Shared by its callbacks, only on the server's thread.
 //
-// It ends once: by answer(), or by any number of send() and end(). Messages are encoded as protobuf.
+// It ends once: by answer() or end_long_answer(), or by any number of send() and end(). Messages are encoded as protobuf.
 #pragma once
 
 #include <chrono>
@@ -26,19 +26,22 @@ namespace kahuna::web::etcd {
 
 using kahuna::etcd::response_header;
 
-// The release of etcd whose API is served. Clients derive from it which features they may use.
-inline constexpr std::string_view served_version = "3.5.13";
-
-// The numbers by which etcd's clients know the cluster and this node.
-struct identities {
+// The node that serves a call.
+struct serving_node {
+  // The numbers by which etcd's clients know the cluster and this node.
   std::uint64_t cluster = 0;
   std::uint64_t member = 0;
+  std::string version{};                                        // of etcd; clients derive from it which features they may use
+  std::string program{};                                        // Kahuna's own version
+  std::function<kahuna::etcd::status_response()> own_status{};  // may block
+  std::function<std::string(std::uint32_t member)> last_url{};  // empty: none was heard
 };
+using node_pointer = std::shared_ptr<const serving_node>;
 
 class call : public common::cluster_call, public std::enable_shared_from_this<call> {
  public:
-  call(std::shared_ptr<common::principal> by, std::shared_ptr<common::call_context> context, const identities& ids)
-      : cluster_call(std::move(by), std::move(context)), ids_(ids) {}
+  call(std::shared_ptr<common::principal> by, std::shared_ptr<common::call_context> context, node_pointer node)
+      : cluster_call(std::move(by), std::move(context)), node_(std::move(node)) {}
 
   // --- the caller
   virtual const request& asked() const = 0;
@@ -65,6 +68,8 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   // Passes the messages of a stream in order, then nullopt after the last one. An empty function: they may wait for the next
   // listen().
   virtual void listen(std::function<void(std::optional<std::string>)> take) = 0;
+  // For a stream whose caller sends one request. `take` gets it, or an empty one if there is none.
+  void listen_once(std::function<void(std::string)> take);
   // Whether a stream must end while the cluster has no leader.
   virtual bool requires_leader() const { return false; }
   virtual std::chrono::milliseconds timeout() const { return std::chrono::milliseconds(7'000); }
@@ -74,12 +79,21 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
     send(std::move(message));
     end();
   }
+  // Sends a single answer of this many bytes that is too long to be held: its header, the items of its list a few at a time,
+  // and then its other fields. A call that ends in between fails for its caller.
+  virtual void begin_long_answer(std::string header, std::size_t bytes) = 0;
+  virtual void send_items(std::string items, std::function<void()> taken) = 0;
+  virtual void end_long_answer(std::string rest) = 0;
   void fail(const error& why) { end(status_of(why)); }
+
+  // Runs `then` later, even if the call is over by then.
+  void after(std::chrono::milliseconds pause, std::function<void()> then) const;
 
   // --- the cluster
   // Asks nothing if the call is over.
   using answered = std::function<void(result<kv::etcd_response>)>;
-  void submit(kv::operation op, answered done);
+  void submit(kv::operation op, answered done) { submit(std::move(op), timeout(), std::move(done)); }
+  void submit(kv::operation op, std::chrono::milliseconds within, answered done);
   // Errors end the call.
   void ask(kv::operation op, std::function<void(kv::etcd_response)> then);
   // Tells the leader that the request of this watch need not wait any longer. The end of the call does so for all.
@@ -87,11 +101,17 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   // The watch has no request under way, and asks no more.
   void forget_wait(std::uint64_t watch) { waits_.erase(watch); }
 
+  const node_pointer& node() const { return node_; }
+  // For work on other threads, which may outlast the call. nullptr: the call is over.
+  const std::shared_ptr<common::principal>& caller() const { return by_; }
+  // Counts one of several results of a stream.
+  std::unique_ptr<result_meter> new_meter() const { return std::make_unique<result_meter>(memory(), result_copies()); }
+
   response_header header_of(const kv::etcd_response& told) const {
-    return {ids_.cluster, told.member.value, told.revision, told.term.value};
+    return {node_->cluster, told.member.value, told.revision, told.term.value};
   }
   // For answers in which no partition's leader takes part.
-  response_header own_header() const { return {ids_.cluster, ids_.member, 0, 0}; }
+  response_header own_header() const { return {node_->cluster, node_->member, 0, 0}; }
   // Returns a message with only its header, which all answers have.
   std::string with_header(const kv::etcd_response& told) const;
 
@@ -103,7 +123,7 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   std::function<void()> left_{};
 
  private:
-  const identities ids_;
+  const node_pointer node_;
   std::map<std::uint64_t, kv::etcd_watch_request> waits_;  // by watch: the request that ends its wait
 };
 

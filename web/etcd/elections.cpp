@@ -15,7 +15,7 @@ const status no_leader{grpc_code::unavailable, "election: no leader"};
 const status no_key{grpc_code::invalid_argument, "\"leader\" field must be provided"};
 
 void answer_campaign(const call_pointer& call, const campaign_request& wanted, const turn& own) {
-  await_turn(call, wanted.name, own, false, [=](const response_header&) {
+  await_turn(call, wanted.name, own, not_leader, [=](const response_header&) {
     call->answer(protobuf::encode(campaign_response{own.header, leader_key{wanted.name, own.key, own.revision, own.lease}}));
   });
 }
@@ -94,9 +94,8 @@ void serve_leader(const call_pointer& call, std::string message) {
 }
 
 void serve_observe(const call_pointer& call, std::string) {
-  call->listen([call, is_begun = std::make_shared<bool>(false)](const std::optional<std::string>& message) {
-    if (!message || std::exchange(*is_begun, true)) return;
-    const auto wanted = protobuf::decode<leader_request>(*message);
+  call->listen_once([call](const std::string& message) {
+    const auto wanted = protobuf::decode<leader_request>(message);
     if (!wanted) return call->end(refused(kahuna::etcd::failure::malformed));
     const auto watching = std::make_shared<observation>(call, wanted->name);
     call->when_left([watching] { watching->has_left = true; });

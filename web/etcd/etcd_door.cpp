@@ -65,7 +65,8 @@ void etcd_door::serve(std::shared_ptr<exchange> call) {
   const auto& asked = call->asked();
   if (asked.path() == version_path)
     return call->answer(200, {{"Content-Type", "application/json"}},
-                        "{\"etcdserver\":\"" + std::string(served_version) + "\",\"etcdcluster\":\"3.5.0\"}");
+                        json::to_line({{"etcdserver", node_->version},
+                                       {"etcdcluster", node_->version.substr(0, node_->version.rfind('.')) + ".0"}}));
   const auto path = path_in_api(asked.path()).value_or("");
   const auto* what = find_json(path);
   if (what == nullptr) {
@@ -89,7 +90,7 @@ void etcd_door::serve_json(const std::shared_ptr<exchange>& call, const method& 
   }
   identify(call->asked(), call->record(), [this, call, &what](const result<std::shared_ptr<common::principal>>& by) {
     if (!by) return refuse(*call, status_of(by.error()));
-    std::make_shared<json_call>(call, what, *by, front_->context(), ids_)->begin();
+    std::make_shared<json_call>(call, what, *by, front_->context(), node_)->begin();
   });
 }
 
@@ -112,7 +113,7 @@ void etcd_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
     });
   identify(call->asked(), call->record(), [this, call, end, what](const result<std::shared_ptr<common::principal>>& by) {
     if (!by) return end(status_of(by.error()));
-    std::make_shared<grpc_call>(call, *by, front_->context(), ids_)->begin(*what);
+    std::make_shared<grpc_call>(call, *by, front_->context(), node_)->begin(*what);
   });
 }
 
@@ -139,7 +140,7 @@ void etcd_door::authenticate(const request& asked, const std::string& message, s
                  [this, is_private = asked.from.is_private,
                   then = std::move(then)](const result<std::pair<std::string, common::login_token>>& made) {
                    if (!made) return then(why_no_login(made.error(), is_private));
-                   authenticate_response answer{response_header{ids_.cluster, ids_.member, 0, 0}, {made->first}};
+                   authenticate_response answer{response_header{node_->cluster, node_->member, 0, 0}, {made->first}};
                    then(protobuf::encode(answer));
                  });
 }

@@ -16,7 +16,8 @@ namespace kahuna::web::etcd {
 
 class etcd_door final : public door {
  public:
-  etcd_door(std::shared_ptr<common::front> front, const identities& ids) : front_(std::move(front)), ids_(ids) {}
+  etcd_door(std::shared_ptr<common::front> front, serving_node node)
+      : front_(std::move(front)), node_(std::make_shared<const serving_node>(std::move(node))) {}
 
   std::string_view name() const override { return "etcd"; }
   bool takes(const request& head) const override;
@@ -33,7 +34,7 @@ class etcd_door final : public door {
   void serve_json(const std::shared_ptr<exchange>& call, const method& what);
 
   const std::shared_ptr<common::front> front_;
-  const identities ids_;
+  const node_pointer node_;
 };
 
 }  // namespace kahuna::web::etcd

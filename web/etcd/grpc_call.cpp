@@ -8,8 +8,8 @@
 namespace kahuna::web::etcd {
 
 grpc_call::grpc_call(std::shared_ptr<rpc_exchange> with, std::shared_ptr<common::principal> by,
-                     std::shared_ptr<common::call_context> context, const identities& ids)
-    : call(std::move(by), std::move(context), ids), with_(std::move(with)) {
+                     std::shared_ptr<common::call_context> context, node_pointer node)
+    : call(std::move(by), std::move(context), std::move(node)), with_(std::move(with)) {
   const auto& head = with_->asked().head;
   if (const auto said = head.find("grpc-timeout"))
     if (const auto time = common::timeout_in(*said)) deadline_ = thread().now() + *time;
@@ -62,6 +62,21 @@ void grpc_call::answer(std::string message) {
   left_ = nullptr;
   with_->answer(std::move(message));
   release();
+}
+
+void grpc_call::begin_long_answer(std::string header, std::size_t bytes) {
+  if (is_over_) return;
+  with_->begin_message(bytes);
+  with_->send_part(std::move(header), {});
+}
+
+void grpc_call::send_items(std::string items, std::function<void()> taken) {
+  if (!is_over_) with_->send_part(std::move(items), std::move(taken));
+}
+
+void grpc_call::end_long_answer(std::string rest) {
+  if (!rest.empty()) send_items(std::move(rest), {});
+  end({});
 }
 
 std::chrono::milliseconds grpc_call::timeout() const {

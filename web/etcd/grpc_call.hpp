@@ -15,7 +15,7 @@ namespace kahuna::web::etcd {
 class grpc_call final : public call {
  public:
   grpc_call(std::shared_ptr<rpc_exchange> with, std::shared_ptr<common::principal> by,
-            std::shared_ptr<common::call_context> context, const identities& ids);
+            std::shared_ptr<common::call_context> context, node_pointer node);
 
   // Serves a method once its first message has arrived, and a stream at once.
   void begin(const method& what);
@@ -24,6 +24,9 @@ class grpc_call final : public call {
   void send(std::string message, std::function<void()> taken) override;
   void end(const status& how) override;
   void answer(std::string message) override;
+  void begin_long_answer(std::string header, std::size_t bytes) override;
+  void send_items(std::string items, std::function<void()> taken) override;
+  void end_long_answer(std::string rest) override;
   bool is_over() const override { return is_over_; }
   void listen(std::function<void(std::optional<std::string>)> take) override { with_->listen(std::move(take)); }
   bool requires_leader() const override { return requires_leader_; }

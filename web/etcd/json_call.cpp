@@ -34,8 +34,8 @@ void refuse(exchange& call, const status& why) {
 }
 
 json_call::json_call(std::shared_ptr<exchange> with, const method& what, std::shared_ptr<common::principal> by,
-                     std::shared_ptr<common::call_context> context, const identities& ids)
-    : call(std::move(by), std::move(context), ids), with_(std::move(with)), what_(what) {}
+                     std::shared_ptr<common::call_context> context, node_pointer node)
+    : call(std::move(by), std::move(context), std::move(node)), with_(std::move(with)), what_(what) {}
 
 void json_call::begin() {
   const auto self = std::static_pointer_cast<json_call>(shared_from_this());
@@ -70,7 +70,7 @@ void json_call::send(std::string message, std::function<void()> taken) {
 void json_call::answer(std::string message) {
   if (is_over_ || what_.is_stream || message.size() <= common::bytes_handled_here) return call::answer(std::move(message));
   const auto held = std::make_shared<memory_claim>(memory());
-  if (!has_long_result()) held->force(result_copies() * message.size());
+  held->force(result_copies() * message.size());
   thread().work([&what = what_, message = std::make_shared<std::string>(
                                     std::move(message))] { return what.json_of(std::exchange(*message, {})); },
                 [self = std::static_pointer_cast<json_call>(shared_from_this()), held](std::string text) {
@@ -79,10 +79,46 @@ void json_call::answer(std::string message) {
                 });
 }
 
+// Each part is written as an object of its own, and their brackets are cut away.
+void json_call::begin_long_answer(std::string header, std::size_t) {
+  if (is_over_) return;
+  begin_stream();
+  auto text = what_.json_of(header);
+  text.pop_back();
+  with_->write(std::move(text), {});
+}
+
+void json_call::send_items(std::string items, std::function<void()> taken) {
+  if (is_over_) return;
+  const auto held = std::make_shared<memory_claim>(memory());
+  held->force(result_copies() * items.size());
+  thread().work(
+      [&what = what_, items = std::make_shared<std::string>(std::move(items))] {
+        return what.json_of(std::exchange(*items, {}));
+      },
+      [self = std::static_pointer_cast<json_call>(shared_from_this()), held, taken = std::move(taken)](std::string text) {
+        if (self->is_over_) return;
+        text.resize(text.rfind(']'));
+        text.replace(0, std::exchange(self->has_items_, true) ? text.find('[') + 1 : 1, ",");
+        self->with_->write(std::move(text), taken);
+      });
+}
+
+void json_call::end_long_answer(std::string rest) {
+  if (is_over_) return;
+  auto text = what_.json_of(rest);
+  text.replace(0, 1, std::string(has_items_ ? "]" : "") + (text == "{}" ? "" : ","));
+  with_->write(std::move(text), {});
+  with_->end();
+  end({});
+}
+
 void json_call::end(const status& how) {
   if (std::exchange(is_over_, true)) return;
   if (!what_.is_stream) {
-    how.is_ok() ? with_->answer(200, {{"Content-Type", "application/json"}}, std::move(answer_)) : refuse(*with_, how);
+    // A long answer that has not ended is cut off when this call is destroyed.
+    if (!has_begun_)
+      how.is_ok() ? with_->answer(200, {{"Content-Type", "application/json"}}, std::move(answer_)) : refuse(*with_, how);
   } else {
     begin_stream();
     if (!how.is_ok()) with_->write(to_json_line(how));

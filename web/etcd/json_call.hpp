@@ -28,7 +28,7 @@ void refuse(exchange& call, const status& why);
 class json_call final : public call {
  public:
   json_call(std::shared_ptr<exchange> with, const method& what, std::shared_ptr<common::principal> by,
-            std::shared_ptr<common::call_context> context, const identities& ids);
+            std::shared_ptr<common::call_context> context, node_pointer node);
 
   // Reads the body, and serves the method.
   void begin();
@@ -37,6 +37,9 @@ class json_call final : public call {
   void send(std::string message, std::function<void()> taken) override;
   void end(const status& how) override;
   void answer(std::string message) override;
+  void begin_long_answer(std::string header, std::size_t bytes) override;
+  void send_items(std::string items, std::function<void()> taken) override;
+  void end_long_answer(std::string rest) override;
   bool is_over() const override { return is_over_; }
   void listen(std::function<void(std::optional<std::string>)> take) override;
 
@@ -53,6 +56,7 @@ class json_call final : public call {
   std::string answer_;
   bool is_listened_to_ = false;
   bool has_begun_ = false;
+  bool has_items_ = false;  // of a long answer
   bool is_over_ = false;
 };
 

@@ -8,7 +8,7 @@ void serve_lock(const call_pointer& call, std::string message) {
   const auto wanted = protobuf::decode<lock_request>(message);
   if (!wanted) return call->end(refused(kahuna::etcd::failure::malformed));
   enter(call, wanted->name, wanted->lease, {}, [call, name = wanted->name](const turn& own) {
-    await_turn(call, name, own, true,
+    await_turn(call, name, own, {grpc_code::unavailable, "mutex: session is expired"},
                [call, own](const response_header& header) { call->answer(protobuf::encode(lock_response{header, own.key})); });
   });
 }

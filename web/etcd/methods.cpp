@@ -38,6 +38,8 @@ constexpr method watching = {"/etcdserverpb.Watch/Watch",
 
 constexpr std::array rows{
     row<messages::range_request, messages::range_response>("/etcdserverpb.KV/Range", "/kv/range", serve_range),
+    stream(row<messages::range_request, range_stream_response>("/etcdserverpb.KV/RangeStream", "/kv/rangestream",
+                                                               serve_range_stream)),
     row<messages::put_request, messages::put_response>("/etcdserverpb.KV/Put", "/kv/put", serve_put),
     row<messages::delete_range_request, messages::delete_range_response>("/etcdserverpb.KV/DeleteRange", "/kv/deleterange",
                                                                          serve_delete_range),
@@ -56,6 +58,10 @@ constexpr std::array rows{
                                                         "/kv/lease/leases"),
     row<empty_request, member_list_response>("/etcdserverpb.Cluster/MemberList", "/cluster/member/list", serve_member_list),
     row<empty_request, messages::status_response>("/etcdserverpb.Maintenance/Status", "/maintenance/status", serve_status),
+    row<empty_request, hash_response>("/etcdserverpb.Maintenance/Hash", "/maintenance/hash", serve_hash),
+    row<hash_request, hash_response>("/etcdserverpb.Maintenance/HashKV", "/maintenance/hashkv", serve_hash_kv),
+    stream(
+        row<empty_request, snapshot_response>("/etcdserverpb.Maintenance/Snapshot", "/maintenance/snapshot", serve_snapshot)),
     row<empty_request, messages::empty_response>("/etcdserverpb.Maintenance/Alarm", "/maintenance/alarm", serve_nothing_to_do),
     row<empty_request, messages::empty_response>("/etcdserverpb.Maintenance/Defragment", "/maintenance/defragment",
                                                  serve_nothing_to_do),
@@ -82,8 +88,6 @@ constexpr std::array others{
     other_way{"/cluster/", "kahuna-cli cluster add, address, remove or replace"},
     other_way{"/etcdserverpb.Maintenance/MoveLeader", "kahuna-cli cluster transfer-leader"},
     other_way{"/maintenance/transfer-leadership", "kahuna-cli cluster transfer-leader"},
-    other_way{"/etcdserverpb.Maintenance/Snapshot", "kahuna-cli backup"},
-    other_way{"/maintenance/snapshot", "kahuna-cli backup"},
     other_way{"/etcdserverpb.Maintenance/", "kahuna-cli cluster"},
     other_way{"/maintenance/", "kahuna-cli cluster"},
     other_way{"/etcdserverpb.", "a method of etcd 3.5"},

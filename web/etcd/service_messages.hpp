@@ -1,4 +1,4 @@
-// The messages of etcd's Cluster, Maintenance, Auth, Lock and Election services.
+// The messages of etcd's API that only the HTTP port reads or writes.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,15 @@ using protobuf::text;
 struct empty_request {
   template <class Visitor>
   void fields(Visitor&) {}
+};
+
+struct range_stream_response {
+  std::optional<kahuna::etcd::range_response> range_response{};
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "range_response", range_response);
+  }
 };
 
 // --- cluster and maintenance
@@ -44,6 +53,40 @@ struct member_list_response {
   void fields(Visitor& visit) {
     visit(1, "header", header);
     visit(2, "members", members);
+  }
+};
+
+struct hash_request {
+  std::int64_t revision = 0;
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "revision", revision);
+  }
+};
+
+// The answer to Hash has only the first two fields.
+struct hash_response {
+  std::optional<response_header> header{};
+  std::uint32_t hash = 0;
+  std::int64_t compact_revision = 0;
+  std::int64_t hash_revision = 0;
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "header", header);
+    visit(2, "hash", hash);
+    visit(3, "compact_revision", compact_revision);
+    visit(4, "hash_revision", hash_revision);
+  }
+};
+
+struct snapshot_response {
+  std::string blob{};
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(3, "blob", blob);
   }
 };
 

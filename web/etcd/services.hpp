@@ -9,8 +9,10 @@
 
 namespace kahuna::web::etcd {
 
-// keys.cpp
+// ranges.cpp
 void serve_range(const call_pointer& call, std::string message);
+void serve_range_stream(const call_pointer& call, std::string message);
+// keys.cpp
 void serve_put(const call_pointer& call, std::string message);
 void serve_delete_range(const call_pointer& call, std::string message);
 void serve_txn(const call_pointer& call, std::string message);
@@ -29,6 +31,11 @@ void serve_member_list(const call_pointer& call, std::string message);
 void serve_status(const call_pointer& call, std::string message);
 void serve_nothing_to_do(const call_pointer& call, std::string message);
 void serve_auth_status(const call_pointer& call, std::string message);
+// hashes.cpp
+void serve_hash(const call_pointer& call, std::string message);
+void serve_hash_kv(const call_pointer& call, std::string message);
+// snapshots.cpp
+void serve_snapshot(const call_pointer& call, std::string message);
 // locks.cpp
 void serve_lock(const call_pointer& call, std::string message);
 void serve_unlock(const call_pointer& call, std::string message);

@@ -31,11 +31,16 @@ status status_of(const error& why) {
   }
 }
 
+bool is_transient(const error& why) {
+  return why.code == errc::unavailable || why.code == errc::timeout || why.code == errc::overloaded;
+}
+
 status refused(kahuna::etcd::failure what) {
   // Clients compare only the texts that etcd has too.
-  const auto* limits = what == kahuna::etcd::failure::answer_too_large
-                           ? " (a Range returns at most 64 MiB and what --memory allows, other calls 4 MiB)"
-                           : "";
+  const auto* limits =
+      what == kahuna::etcd::failure::answer_too_large
+          ? " (a sorted Range returns at most 64 MiB and what --memory allows, another Range 2 GiB, other calls 4 MiB)"
+          : "";
   return {kahuna::etcd::code_of(what), kahuna::etcd::error_of(what).message + limits};
 }
 

@@ -46,22 +46,13 @@ void run(const call_pointer& call, const messages::txn_request& txn,
             });
 }
 
-bool is_transient(const error& why) {
-  return why.code == errc::unavailable || why.code == errc::timeout || why.code == errc::overloaded;
-}
-
-void after_pause(const call_pointer& call, std::function<void()> then) {
-  const auto timer = std::make_shared<executor::timer>();
-  *timer = call->thread().after(pause, [timer, then = std::move(then)] { then(); });
-}
-
 // `is_in_queue`: the call has made its key. If it failed now, that key would keep all others waiting, so the read is repeated.
 void read(const call_pointer& call, const messages::range_request& range, bool is_in_queue,
           std::function<void(messages::range_response, response_header)> then) {
   call->submit(kv::etcd_read_request{etcd_method::range, protobuf::encode(range), 0, {}},
                [=, then = std::move(then)](const result<kv::etcd_response>& told) {
                  if (!told && is_in_queue && is_transient(told.error()))
-                   return after_pause(call, [=] { read(call, range, true, then); });
+                   return call->after(pause, [=] { read(call, range, true, then); });
                  if (!told) return call->fail(told.error());
                  auto answer = protobuf::decode<messages::range_response>(told->message.view());
                  if (!answer) return call->fail({errc::internal, "cannot decode the answer to a range"});
@@ -104,7 +95,7 @@ struct waiting_turn : std::enable_shared_from_this<waiting_turn> {
     range.max_create_revision = own.revision - 1;
     read(call, range, true, [self = shared_from_this()](const messages::range_response& older, const response_header& header) {
       if (self->has_left) return;
-      if (older.kvs.empty()) return self->is_checked ? self->check(header) : self->finish(header);
+      if (older.kvs.empty()) return self->check(header);
       kv::etcd_watch_request question{.first = older.kvs.front().key, .from = header.revision + 1, .without_puts = true};
       await_event(self->call, std::move(question), [self](const seen_event&) { self->look(); });
     });
@@ -115,7 +106,7 @@ struct waiting_turn : std::enable_shared_from_this<waiting_turn> {
     read(call, {.key = own.key}, true,
          [self = shared_from_this(), reached](const messages::range_response& found, const response_header&) {
            if (self->has_left) return;
-           found.kvs.empty() ? self->call->end({grpc_code::unavailable, "mutex: session is expired"}) : self->finish(reached);
+           found.kvs.empty() ? self->call->end(self->if_expired) : self->finish(reached);
          });
   }
 
@@ -128,7 +119,7 @@ struct waiting_turn : std::enable_shared_from_this<waiting_turn> {
   std::string prefix;
   turn own;
   std::function<void(response_header)> then;
-  bool is_checked = false;
+  status if_expired;
   bool has_left = false;
   bool is_done = false;
 };
@@ -144,13 +135,13 @@ void enter(const call_pointer& call, const std::string& name, std::int64_t lease
       [=, then = std::move(then)](const kv::etcd_response&) { enter_with(call, name, drawn, value, then); });
 }
 
-void await_turn(const call_pointer& call, const std::string& name, const turn& own, bool is_checked,
+void await_turn(const call_pointer& call, const std::string& name, const turn& own, status if_expired,
                 std::function<void(response_header)> then) {
   auto waiting = std::make_shared<waiting_turn>();
   waiting->call = call;
   waiting->prefix = name + '/';
   waiting->own = own;
-  waiting->is_checked = is_checked;
+  waiting->if_expired = std::move(if_expired);
   waiting->then = std::move(then);
   call->when_left([waiting] {
     waiting->has_left = true;
@@ -189,7 +180,7 @@ void await_event(const call_pointer& call, kv::etcd_watch_request question, std:
     if (!told) {
       if (!is_transient(told.error())) return call->fail(told.error());
       // No event is lost: the request is repeated from the same revision.
-      return after_pause(call, [=] { await_event(call, question, then); });
+      return call->after(pause, [=] { await_event(call, question, then); });
     }
     if (told->compacted != 0) return call->end(refused(messages::failure::compacted));
     auto events = protobuf::decode<messages::watch_response>(told->message.view());

@@ -26,8 +26,8 @@ void enter(const call_pointer& call, const std::string& name, std::int64_t lease
            std::function<void(turn)> then);
 
 // Waits until all older keys below `name` are gone. If the caller leaves first, its key is deleted.
-// `is_checked`: the call fails if its own key is gone by then.
-void await_turn(const call_pointer& call, const std::string& name, const turn& own, bool is_checked,
+// The call ends with `if_expired` if its own key is gone by then.
+void await_turn(const call_pointer& call, const std::string& name, const turn& own, status if_expired,
                 std::function<void(response_header)> then);
 
 // Puts the key, or deletes it without a `value`, if it still is the one created by that revision.

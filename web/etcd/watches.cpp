@@ -1,6 +1,7 @@
 // etcd's Watch service. Each watch of a stream knows the revision up to which everything was reported, and has one request
 // waiting at the partition's leader. It asks a new leader from that revision on.
 #include <algorithm>
+#include <charconv>
 #include <deque>
 #include <map>
 #include <memory>
@@ -88,6 +89,9 @@ struct watched {
   kv::etcd_watch_request asked{};  // everything before `from` was reported
   bool is_notified = false;
   bool is_fragmented = false;
+  // The pages so far of a revision that has several. It is sent at once: fragments of two watches must not alternate.
+  std::string joined{};
+  std::unique_ptr<result_meter> meter{};
   std::uint64_t question = 0;  // the number of the last request; answers to earlier ones are ignored
 };
 
@@ -189,6 +193,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     made.asked.wait_ms = wanted.progress_notify ? quiet_ms : wait_ms_max;
     made.asked.watch = client::random_number();
     made.asked.with_previous = wanted.prev_kv;
+    made.asked.position = 1;
     for (const auto filter : wanted.filters)
       (filter == messages::event_filter::no_put ? made.asked.without_puts : made.asked.without_deletes) = true;
     const auto id = made.id;
@@ -246,32 +251,71 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     auto& one = found->second;
     if (!told) {
       if (told.error().code == errc::permission_denied) return drop(id, {}, status_of(told.error()).message);
-      if (is_to_end(told.error())) return;
-      timers_[id] = asking_->thread().after(pause_without_leader, [self = shared_from_this(), id] { self->read(id); });
+      if (told.error().code == errc::overloaded) forget_pages(one);
+      if (!is_to_end(told.error())) read_later(id);
       return;
     }
     leaderless_since_.reset();
     newest_ = *told;
     newest_.message = {};  // only its header is needed
     if (told->compacted != 0) return drop(id, told->compacted, {});
-    const bool has_events = !told->message.empty();
+    // A watch from a future revision is told no progress.
+    const bool is_reached = told->revision >= one.asked.from - 1;
+    std::uint32_t position = 0;
+    std::from_chars(told->next.data(), told->next.data() + told->next.size(), position);
+    // A leader that was replaced may lack the revision.
+    if (one.meter != nullptr && told->message.empty()) return read_later(id);
+    if ((position != 0 || one.meter != nullptr) && !join(one, *told)) return;
     one.asked.from = std::max(one.asked.from, told->revision + 1);
+    one.asked.position = std::max<std::uint32_t>(position, 1);
+    if (position != 0) return read(id);
+    const auto joined = std::exchange(one.joined, {});
+    // The connection counts what is sent.
+    const bool is_joined = std::exchange(one.meter, nullptr) != nullptr;
+    const auto events = is_joined ? std::string_view(joined) : told->message.view();
     one.asked.until = 0;
     const auto go_on = [self = shared_from_this(), id] { self->read(id); };
-    if (!has_events && !(one.is_notified && told->next.empty() && !progress_)) {
+    if (events.empty() && !(one.is_notified && is_reached && told->next.empty() && !progress_)) {
       go_on();
     } else {
       messages::watch_response said;
       said.watch_id = id;
-      if (one.is_fragmented && has_events) {
-        said.events =
-            protobuf::decode<messages::watch_response>(told->message.view()).value_or(messages::watch_response{}).events;
+      if (one.is_fragmented && !events.empty()) {
+        said.events = protobuf::decode<messages::watch_response>(events).value_or(messages::watch_response{}).events;
         send_fragments(std::move(said), *told, go_on);
       } else {
-        send(std::move(said), *told, go_on, told->message.view());
+        send(std::move(said), *told, go_on, events);
       }
     }
     answer_progress();
+  }
+
+  // Returns false if the page has no room. The watch then begins its revision again later, or is cancelled.
+  bool join(watched& one, const kv::etcd_response& page) {
+    if (one.meter == nullptr) one.meter = asking_->new_meter();
+    const auto why = one.meter->add(page.message.size());
+    if (!why) {
+      one.joined += page.message.view();
+      return true;
+    }
+    if (why->code != errc::overloaded) {
+      drop(one.id, 0,
+           "the events of one revision are longer than 64 MiB, or than --memory allows; watch fewer keys, or without prev_kv");
+      return false;
+    }
+    forget_pages(one);
+    read_later(one.id);
+    return false;
+  }
+
+  static void forget_pages(watched& one) {
+    std::string().swap(one.joined);
+    one.meter.reset();
+    one.asked.position = 1;
+  }
+
+  void read_later(std::int64_t id) {
+    timers_[id] = asking_->thread().after(pause_without_leader, [self = shared_from_this(), id] { self->read(id); });
   }
 
   void drop(std::int64_t id, std::int64_t compacted, std::string why) {

@@ -51,7 +51,7 @@ void partition_core::step(partition_input input, instant now) {
   const auto answer_watches = [&] {
     if (!is_serving()) return;
     feed_.answer_due(now);
-    etcd_->answer_due(now);
+    etcd_->continue_after_applied();
   };
   std::visit(overloaded{
                  [&](operations& work) {

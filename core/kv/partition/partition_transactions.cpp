@@ -132,7 +132,13 @@ void partition_core::ask(manager_news::question question) { ready_.manager.quest
 // --- further services for etcd's state machine ---------------------------------------------------------------------
 
 etcd::host::replica_view partition_core::view() const {
-  return {options_.self, role_.term, applied_index_, applied_proposals_, mode_.mode, room_.tightest};
+  return {options_.self,
+          role_.term,
+          applied_index_,
+          applied_proposals_,
+          mode_.mode,
+          room_.tightest,
+          options_.bounds.value_bytes_max};
 }
 
 proposal_number partition_core::proposal_with(const partition_request& request) const {

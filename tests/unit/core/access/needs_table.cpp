@@ -76,7 +76,7 @@ const std::vector<row<kv::operation>> operation_rows{
     {kv::etcd_write_request{kv::etcd_method::put, "\n\1k\x12\1v"}, "write on key k", "writer editor admin"},
     {kv::etcd_write_request{kv::etcd_method::delete_range, "\n\1k\x12\1l\x18\1"}, "write on prefix k, read on prefix k",
      "editor admin"},
-    {kv::etcd_write_request{kv::etcd_method::compact, ""}, "operate", "operator admin"},
+    {kv::etcd_write_request{kv::etcd_method::compact, ""}, "operate on key compact_rev_key", "operator admin"},
     {kv::etcd_read_request{kv::etcd_method::range, "\n\1k"}, "read on key k", "reader editor admin"},
     {kv::etcd_read_request{kv::etcd_method::state, "\n\1k\x12\1l"}, "read on prefix k", "reader editor admin"},
     {kv::etcd_write_request{kv::etcd_method::replace, "\n\3\n\1k\n\3\n\1l"}, "write on key k, write on key l",

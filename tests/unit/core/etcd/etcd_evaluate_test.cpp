@@ -233,9 +233,24 @@ CAF_TEST(the number of remaining keys in a range is remembered) {
     CAF_CHECK_EQUAL(page->answer.count, left);
     CAF_CHECK_EQUAL(page->answer.more, left > 10);
     first = page->answer.kvs.back().key + nul;
-    if (left > 10) CAF_CHECK(counts.find(9, "l", first) == left - 10);
+    if (left > 10) CAF_CHECK(counts.find(9, {first, "l"}) == left - 10);
   }
-  CAF_CHECK(!counts.find(8, "l", "k109" + nul).has_value());
+  CAF_CHECK(!counts.find(8, {"k109" + nul, "l"}).has_value());
+}
+
+CAF_TEST(a count is remembered only from places that were issued) {
+  state keys;
+  for (int i = 0; i < 100; ++i) keys.add("k" + std::to_string(100 + i), 1, 2, "v");
+  const range_request asked{.key = "k", .range_end = "l", .count_only = true};
+  for (const bool is_forged : {true, false}) {
+    count_memory counts;
+    counts.reach(9);
+    auto next = evaluate_range(asked, keys, {}, {.keys = 60}, 9, &counts)->next;
+    if (is_forged) next = evaluate_range(asked, keys, {}, {.keys = 50}, 9, nullptr)->next;
+    const auto last = evaluate_range(asked, keys, next, no_limits, 9, &counts);
+    CAF_CHECK_EQUAL(last->answer.count, 100);
+    CAF_CHECK_EQUAL(counts.find(9, {"k", "l"}).has_value(), !is_forged);
+  }
 }
 
 CAF_TEST(the keys that a request names are known without its values) {

@@ -3,6 +3,7 @@
 #include "caf/test/unit_test.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "core/base/prng.hpp"
 #include "core/etcd/errors.hpp"
@@ -252,6 +253,91 @@ CAF_TEST(revoking a lease needs the right to write all of its keys) {
   CAF_CHECK_EQUAL(revision(done(revoke({"b", "a"}))), 4);
   CAF_CHECK_EQUAL(everything(), "");
   CAF_CHECK_EQUAL(said(done(revoke({}))), "etcdserver: requested lease not found");
+}
+
+CAF_TEST(a large lease is named by the range of its keys) {
+  done(grant(77, 5));
+  for (const auto* key : {"a/1", "a/2", "a/3"}) done(put(key, "1", 77));
+  const auto keys = [&](std::uint64_t most) {
+    const auto told = message<etcd::lease_time_to_live_response>(
+        done(read(etcd_method::lease_time_to_live, etcd::lease_request{77, true, most})));
+    return std::to_string(told.keys.size()) + (told.is_abridged ? " up to " : " with ") + told.keys.back();
+  };
+  CAF_CHECK_EQUAL(keys(3), "3 with a/3");
+  CAF_CHECK_EQUAL(keys(2), "2 up to a/3");
+  const auto revoke = [](const std::string& end) {
+    return write(etcd_method::lease_revoke, etcd::lease_revoke_request{77, {}, etcd::delete_range_request{"a/", end}});
+  };
+  CAF_CHECK_EQUAL(said(done(revoke("a/3"))), etcd::error_of(etcd::failure::not_all_keys_named).message);
+  CAF_CHECK_EQUAL(revision(done(revoke("a0"))), 5);
+  CAF_CHECK_EQUAL(stored(etcd::leased_prefix), 0u);
+}
+
+CAF_TEST(leases are listed in the order of their expiry) {
+  for (const std::int64_t id : {1, 2, 3}) done(grant(id, 100 - id));
+  const auto told = message<etcd::lease_leases_response>(done(read(etcd_method::lease_leases, etcd::empty_response{})));
+  CAF_REQUIRE_EQUAL(told.leases.size(), 3u);
+  CAF_CHECK(told.leases[0].id == 3 && told.leases[2].id == 1);
+}
+
+CAF_TEST(a watch from a future revision is told the present one) {
+  done(put("a", "1"));
+  CAF_CHECK_EQUAL(revision(ask(watch(1000, 0))), 2);
+}
+
+CAF_TEST(a large revision is told in pages that have all previous values) {
+  const std::string value(400'000, 'v');
+  for (char key = 'b'; key < 'j'; ++key) done(put(std::string(1, key), value));
+  auto asked = watch(revision(done(put("a", "1"))), 0);
+  const auto last = revision(done(erase("b", nul)));
+  asked.position = 1;
+  std::string pages;
+  while (asked.from <= last) {
+    const auto told = ask(asked);
+    for (const auto& one : message<etcd::watch_response>(told).events) pages += one.kv->key + (one.prev_kv ? "" : "!");
+    pages += ' ';
+    asked.from = revision(told) + 1;
+    asked.position = static_cast<std::uint32_t>(std::max(std::strtol(response(told).next.c_str(), nullptr, 10), 1L));
+  }
+  CAF_CHECK_EQUAL(pages, "a! bcd efg hi ");
+}
+
+CAF_TEST(a large revision is swept in steps that outlast a leader) {
+  for (int i = 0; i < 1000; ++i) done(put("k" + std::to_string(i), "1"));
+  done(erase("k", "l"));
+  done(put("a", "1"));
+  pass(milliseconds(302'000));
+  done(compaction(1003));
+  pass(milliseconds(200));
+  // Up to the middle of the deletion.
+  for (int turn = 0; turn < 100 && stored(etcd::key_prefix) == 2001; ++turn) commit(1);
+  const auto left = stored(etcd::key_prefix);
+  CAF_CHECK(left > 1000 && left < 2001);
+  uncommitted.clear();
+  follow(2);
+  lead(3);
+  commit();
+  pass(milliseconds(4000));
+  CAF_CHECK_EQUAL(stored(etcd::key_prefix), 1u);
+  CAF_CHECK_EQUAL(everything(), "a=1 c1003 m1003 v1");
+}
+
+CAF_TEST(remembered counts follow random changes) {
+  prng dice(7);
+  const auto key = [&] { return std::string(1, static_cast<char>('a' + dice.below(3))) + std::to_string(dice.below(200)); };
+  for (int i = 0; i < 900; ++i) done(put(key(), "1"));
+  for (int round = 0; round < 300; ++round) {
+    // The write is still under way while the keys are counted.
+    const auto first = key();
+    const etcd::delete_range_request gone{first, dice.below(10) == 0 ? first + "9" : ""};
+    ask(dice.below(2) == 0 ? put(first, "2") : write(etcd_method::delete_range, gone));
+    etcd::range_request range{.key = dice.below(2) == 0 ? "a" : "b", .range_end = dice.below(2) == 0 ? "c" : nul};
+    const auto whole = ask(read(etcd_method::range, range));
+    dice.below(2) == 0 ? void(range.count_only = true) : void(range.limit = 3);
+    const auto counted = done(read(etcd_method::range, range));
+    const auto count = message<etcd::range_response>(counted).count;
+    CAF_REQUIRE_EQUAL(static_cast<std::size_t>(count), message<etcd::range_response>(whole).kvs.size());
+  }
 }
 
 // Both in one log entry, which removes before it writes.

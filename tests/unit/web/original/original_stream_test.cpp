@@ -55,6 +55,8 @@ class memory_call final : public web::rpc_exchange {
     caller_.take = std::move(take);
     caller_.give();
   }
+  void begin_message(std::size_t) override { CAF_ERROR("the original's messages are sent whole"); }
+  void send_part(std::string, std::function<void()>) override {}
   void begin() override {}
   void send(std::string message, std::function<void()> taken) override {
     if (caller_.ended) return;

@@ -1,4 +1,4 @@
-#include "cli/transfer/cluster_description.hpp"
+#include "cli/shell/cluster_description.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -7,6 +7,7 @@
 
 #include "cli/shell/cluster_mode.hpp"
 #include "cli/shell/language/text_lists.hpp"
+#include "client/access.hpp"
 #include "client/internal/answers.hpp"
 
 namespace kahuna::cli {
@@ -82,6 +83,16 @@ result<cluster_description> describe_cluster(client::client& connection, const s
   for (const auto moment : {times.saved_before, times.saved_until})
     if (moment != timestamp{} && unix_ms(moment) < head.formed_at_ms) head.restored_from = moment;
   return found;
+}
+
+result<access::access_record> read_users(client::client& connection, backup::file_head& head, bool has_logins) {
+  if (!head.prefix.empty()) return access::access_record{};
+  auto users = connection.change_access(access::save_access{});
+  // Users with the right to read all keys, but not users, make backups without users.
+  if (!users && users.error().code != errc::permission_denied) return users.error();
+  head.users_version = users ? users->record.version : 0;
+  head.lacks_users = !users && has_logins;
+  return users ? std::move(users->record) : access::access_record{};
 }
 
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved) {

@@ -17,6 +17,15 @@ struct cluster_description {
 // Needs only the right to read the keys with this prefix. Waits for the answers.
 result<cluster_description> describe_cluster(client::client& connection, const std::string& prefix);
 
+// Returns the users and roles for a backup, and notes in its head whether it has them. It must be called after the moment is
+// chosen, so that the record has every revocation up to that moment.
+result<access::access_record> read_users(client::client& connection, backup::file_head& head, bool has_logins);
+
+// Returns the request that lets monitoring report when the last backup is too old. Older nodes refuse it.
+inline kv::mode_request note_of_backup(const backup::file_head& head) {
+  return {.partition = partition_id{0}, .saved_until = head.as_of};
+}
+
 // Gives the cluster the settings of a backup, except those that it already has a value for. Returns their names.
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved);
 // Gives a standby the settings of a backup, also those that it already has a value for.

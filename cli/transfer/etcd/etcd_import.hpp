@@ -1,0 +1,28 @@
+// `kahuna-cli etcd import from URL`: copies the keys and leases of a running etcd into an empty cluster.
+//
+//   "etcd" "import" "from" url { "cacert" file | "cert" file | "key" file | "user" name | "anyway" }
+#pragma once
+
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "cli/transfer/etcd/grpc_channel.hpp"
+#include "cli/transfer/transfer_keys.hpp"
+
+namespace kahuna::cli {
+
+struct etcd_import_command {
+  grpc_address server{};
+  std::string user{};            // etcd's; the password is in ETCDCTL_PASSWORD
+  bool accepts_changes = false;  // `anyway`: one revision is copied although etcd is still being written
+};
+
+// Whether the words begin with this command. `from` is followed by a number in the import of a file.
+bool is_etcd_import(const std::vector<std::string>& words);
+// Returns the order, or an error message. Requires is_etcd_import(). Pure.
+std::variant<etcd_import_command, std::string> read_etcd_import(const std::vector<std::string>& words);
+
+transfer_report import_etcd(client::client& connection, const etcd_import_command& order);
+
+}  // namespace kahuna::cli
