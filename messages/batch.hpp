@@ -33,8 +33,15 @@ inline std::size_t item_bytes(const forwarded_request& forwarded) { return 64 + 
 // `items` is left empty.
 template <class Body, class Item, class Send>
 void send_in_batches(Body& body, std::vector<Item> Body::*items, Send send) {
-  auto all = std::exchange(body.*items, {});
   std::size_t bytes = 0;
+  for (const auto& item : body.*items) bytes += item_bytes(item);
+  // Nearly always one body has room for all, and nothing has to be moved.
+  if (bytes < batch_bytes_max) {
+    if (!(body.*items).empty()) send(body);
+    return (body.*items).clear();
+  }
+  auto all = std::exchange(body.*items, {});
+  bytes = 0;
   for (auto& item : all) {
     bytes += item_bytes(item);
     (body.*items).push_back(std::move(item));

@@ -172,9 +172,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   return {
       // What comes with every operation first: CAF tries them one after the other.
       [=](const caf::io::new_data_msg& message) { take_data(self, message); },
-      [=](partition_replies& replies) {
-        for (auto& reply : replies.replies) answer(self, reply.origin, std::move(reply.response), reply.evaluated_at);
-      },
+      [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },
       [=](const caf::io::new_connection_msg& message) { self->state.connections->open(message.handle, self->state.is_stopping, now_of(*self)); },
       [=](const caf::io::connection_closed_msg& message) {

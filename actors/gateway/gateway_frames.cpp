@@ -231,6 +231,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
     answer_client(self, connection.number, request.sequence, request.attempt, std::move(why));
   };
   const auto* rights = rights_of(state, connection);
+  const auto now = now_of(*self);
   for (auto& request : body.requests) {
     const bool is_waiting = kv::wait_ms_of(request.op) != 0;
     const bool has_too_much_unread =
@@ -252,10 +253,10 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
       const client_connection asking{connection.number, request.sequence, request.attempt};
       const auto client = take_origin(connection, request);
       if (rights == nullptr) {
-        route(self, asking, client, std::move(request), routing::may_go::anywhere);
+        route(self, asking, client, std::move(request), routing::may_go::anywhere, now);
       } else {
         rights->make_own(request.op);
-        route(self, asking, rights->number_of(client), std::move(request), routing::may_go::anywhere,
+        route(self, asking, rights->number_of(client), std::move(request), routing::may_go::anywhere, now,
               lost_at_ms_of(state, *rights));
       }
     }
@@ -379,7 +380,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::f
       continue;
     }
     route(self, from, forwarded.client, std::move(forwarded.request),
-          forwarded.may_pass_on ? may_go::to_leader : may_go::nowhere, forwarded.lost_at_ms);
+          forwarded.may_pass_on ? may_go::to_leader : may_go::nowhere, now_of(*self), forwarded.lost_at_ms);
   }
   return std::nullopt;
 }

@@ -1,5 +1,6 @@
 #include "actors/gateway/gateway_outbox.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/gateway/gateway_parts.hpp"
@@ -8,6 +9,8 @@
 namespace kahuna::actors {
 
 namespace {
+
+constexpr std::size_t replies_reserved_max = 32;
 
 // nullptr: no request is large.
 std::shared_ptr<const memory_claim> claim_large(const std::vector<kv::partition_request>& requests,
@@ -28,7 +31,7 @@ void gateway_outbox::want_drain() {
   self_->send(self_, actors::drain{});
 }
 
-void gateway_outbox::to_partition(partition_id partition, kv::partition_request request) {
+void gateway_outbox::to_partition(partition_id partition, kv::partition_request&& request) {
   // Requests are long, so growing the list costs more than some unused room.
   constexpr std::size_t usual_batch = 8;
   auto& batch = to_partitions_[partition];
@@ -64,9 +67,10 @@ void gateway_outbox::return_to(node_id asking, messages::forwarded_reply reply) 
   want_drain();
 }
 
-void gateway_outbox::to_client(gateway_connection& connection, messages::client_reply reply) {
+void gateway_outbox::to_client(gateway_connection& connection, std::uint64_t sequence, std::uint32_t attempt,
+                               kv::operation_response&& response) {
   if (connection.replies.replies.empty()) connections_with_replies_.push_back(connection.number);
-  connection.replies.replies.push_back(std::move(reply));
+  connection.replies.replies.push_back({sequence, attempt, std::move(response)});
   want_drain();
 }
 
@@ -105,6 +109,8 @@ void gateway_outbox::drain() {
     auto* connection = state.connections->find(number);
     if (connection == nullptr) continue;
     auto replies = std::exchange(connection->replies, {});
+    // The next batch is probably as long.
+    connection->replies.replies.reserve(std::min(replies.replies.size(), replies_reserved_max));
     connection->reply_bytes = 0;
     replies.now = state.settings.clock->now();
     messages::send_in_batches(replies, &messages::client_replies::replies, [&](const messages::client_replies& batch) {

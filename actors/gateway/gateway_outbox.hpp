@@ -29,7 +29,7 @@ class gateway_outbox {
  public:
   explicit gateway_outbox(gateway_pointer self) : self_(self) {}
 
-  void to_partition(partition_id partition, kv::partition_request request);
+  void to_partition(partition_id partition, kv::partition_request&& request);
   // The partition may drop the waiting request with this token.
   void drop_waiting(partition_id partition, std::uint64_t token);
   void to_manager(partition_id manager, kv::partition_reply reply);
@@ -37,7 +37,8 @@ class gateway_outbox {
   void to_raft_peers(node_id from, std::vector<messages::peer_envelope>& envelopes);
   void forward(node_id to, messages::forwarded_request request);
   void return_to(node_id asking, messages::forwarded_reply reply);
-  void to_client(gateway_connection& connection, messages::client_reply reply);
+  void to_client(gateway_connection& connection, std::uint64_t sequence, std::uint32_t attempt,
+                 kv::operation_response&& response);
   // Counts the bytes of a large reply until the next drain, from which on the connection counts them as unread.
   void count_reply(gateway_connection& connection, std::size_t bytes);
   std::size_t reply_bytes() const { return reply_bytes_; }

@@ -86,11 +86,12 @@ kv::load_report report_load(gateway_pointer self);
 // Sends a request to its partition, and the answer back to `from`. `client`: the client that it is for; 0: none.
 // `lost_at_ms`: see kv::partition_request.
 void route(gateway_pointer self, const requester& from, std::uint64_t client, messages::client_request&& request,
-           routing::may_go way, std::uint64_t lost_at_ms = 0);
+           routing::may_go way, instant now, std::uint64_t lost_at_ms = 0);
 // Does nothing if the request has ended.
-void answer(gateway_pointer self, std::uint64_t token, kv::operation_response response, instant evaluated_at = {});
+void answer(gateway_pointer self, std::uint64_t token, kv::operation_response&& response);
+void answer_all(gateway_pointer self, std::vector<kv::partition_reply>& replies);
 void answer_client(gateway_pointer self, std::uint64_t connection, std::uint64_t sequence, std::uint32_t attempt,
-                   kv::operation_response response);
+                   kv::operation_response&& response);
 // Answers requests whose deadlines have passed.
 void answer_late(gateway_pointer self, instant now);
 void take_manager_requests(gateway_pointer self, manager_requests& asked);

@@ -30,20 +30,14 @@ void hide_sessions(kv::operation_response& response) {
   }
 }
 
-}  // namespace
-
-void answer_client(gateway_pointer self, std::uint64_t connection_number, std::uint64_t sequence, std::uint32_t attempt,
-                   kv::operation_response response) {
-  auto* connection = self->state.connections->find(connection_number);
-  if (connection == nullptr) return;
-  if (const auto level = connection->stream.level(); !messages::is_known_at(level, response))
+void answer_on(gateway_pointer self, gateway_connection& connection, std::uint64_t sequence, std::uint32_t attempt,
+               kv::operation_response&& response) {
+  if (const auto level = connection.stream.level(); !messages::is_known_at(level, response))
     response = error{errc::internal, "the answer needs a newer format level than " + std::to_string(level) +
                                          ", the one that this client speaks"};
   hide_sessions(response);
-  self->state.outbox->to_client(*connection, {sequence, attempt, std::move(response)});
+  self->state.outbox->to_client(connection, sequence, attempt, std::move(response));
 }
-
-namespace {
 
 // Whether a large answer fits among those that clients have not read. A quarter is left for other answers.
 bool has_room(const gateway_state& state, const gateway_connection& connection, std::size_t bytes) {
@@ -56,9 +50,8 @@ bool has_room(const gateway_state& state, const gateway_connection& connection, 
 }
 
 void answer_to(gateway_pointer self, const client_connection& client, const gateway_request& request,
-               kv::operation_response response, instant evaluated_at) {
+               kv::operation_response&& response, instant evaluated_at, instant now) {
   auto& state = self->state;
-  const auto now = now_of(*self);
   auto* connection = state.connections->find(client.number);
   auto bytes = kv::payload_bytes(response);
   if (bytes > small_bytes_max && connection != nullptr) {
@@ -77,19 +70,20 @@ void answer_to(gateway_pointer self, const client_connection& client, const gate
     state.settings.metrics->operation_answered(request.operation, request.space, response, std::nullopt);
   }
   if (request.audited) note_writes(state, *request.audited, response);
-  answer_client(self, client.number, client.sequence, client.attempt, std::move(response));
+  if (connection != nullptr) answer_on(self, *connection, client.sequence, client.attempt, std::move(response));
 }
 
-void answer_to(gateway_pointer self, const peer_node& peer, const gateway_request&, kv::operation_response response, instant) {
+void answer_to(gateway_pointer self, const peer_node& peer, const gateway_request&, kv::operation_response&& response, instant,
+               instant) {
   self->state.outbox->return_to(peer.node, {peer.token, std::move(response)});
 }
 
-void answer_to(gateway_pointer self, const local_manager& manager, const gateway_request&, kv::operation_response response,
-               instant) {
+void answer_to(gateway_pointer self, const local_manager& manager, const gateway_request&, kv::operation_response&& response,
+               instant, instant) {
   self->state.outbox->to_manager(manager.partition, {manager.token, std::move(response)});
 }
 
-void answer_to(gateway_pointer, const no_requester&, const gateway_request&, const kv::operation_response&, instant) {}
+void answer_to(gateway_pointer, const no_requester&, const gateway_request&, const kv::operation_response&, instant, instant) {}
 
 // Returns the numbers that the client itself uses, if it is connected here.
 std::string words_of_identity(gateway_state& state, const gateway_request& request) {
@@ -113,12 +107,29 @@ void tell_late(gateway_state& state, const gateway_request& request, instant now
                    now);
 }
 
+void answer_at(gateway_pointer self, std::uint64_t token, kv::operation_response&& response, instant evaluated_at,
+               instant now) {
+  const auto ended = self->state.requests->end(token);
+  if (!ended) return;
+  const auto& request = ended.mapped();
+  std::visit([&](const auto& from) { answer_to(self, from, request, std::move(response), evaluated_at, now); }, request.from);
+}
+
 }  // namespace
 
-void answer(gateway_pointer self, std::uint64_t token, kv::operation_response response, instant evaluated_at) {
-  const auto request = self->state.requests->end(token);
-  if (!request) return;
-  std::visit([&](const auto& from) { answer_to(self, from, *request, std::move(response), evaluated_at); }, request->from);
+void answer_client(gateway_pointer self, std::uint64_t connection_number, std::uint64_t sequence, std::uint32_t attempt,
+                   kv::operation_response&& response) {
+  if (auto* connection = self->state.connections->find(connection_number))
+    answer_on(self, *connection, sequence, attempt, std::move(response));
+}
+
+void answer(gateway_pointer self, std::uint64_t token, kv::operation_response&& response) {
+  answer_at(self, token, std::move(response), {}, now_of(*self));
+}
+
+void answer_all(gateway_pointer self, std::vector<kv::partition_reply>& replies) {
+  const auto now = now_of(*self);
+  for (auto& reply : replies) answer_at(self, reply.origin, std::move(reply.response), reply.evaluated_at, now);
 }
 
 void answer_late(gateway_pointer self, instant now) {
@@ -175,9 +186,8 @@ counted counts_as(const kv::operation& op) {
 }  // namespace
 
 void route(gateway_pointer self, const requester& from, std::uint64_t client, messages::client_request&& request,
-           routing::may_go way, std::uint64_t lost_at_ms) {
+           routing::may_go way, instant now, std::uint64_t lost_at_ms) {
   auto& state = self->state;
-  const auto now = now_of(*self);
   const auto wait_ms = std::min(kv::wait_ms_of(request.op), kv::changes_wait_ms_max);
   // A wait as long as the deadline must end with an answer, not an error.
   const auto wanted_ms = wait_ms == 0 ? request.budget_ms : std::max(request.budget_ms, wait_ms + answer_ms_after_wait);
@@ -258,7 +268,7 @@ void take_manager_requests(gateway_pointer self, manager_requests& asked) {
     forwarded.issued_at = state.settings.clock->now();
     forwarded.budget_ms = request.budget_ms;
     forwarded.op = std::move(request.op);
-    route(self, from, 0, std::move(forwarded), routing::may_go::anywhere);
+    route(self, from, 0, std::move(forwarded), routing::may_go::anywhere, now_of(*self));
   }
 }
 

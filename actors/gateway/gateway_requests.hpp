@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string_view>
 #include <unordered_map>
@@ -114,15 +113,14 @@ class gateway_requests {
     return found == requests_.end() ? nullptr : &found->second;
   }
 
-  // Nothing: the deadline has passed, or another answer came first.
-  std::optional<gateway_request> end(std::uint64_t token) {
-    const auto found = requests_.find(token);
-    if (found == requests_.end()) return std::nullopt;
-    std::optional<gateway_request> ended(std::move(found->second));
-    requests_.erase(found);
-    if (ended->is_waiting) --waiting_;
-    if (ended->bytes > small_bytes_max) large_bytes_ -= ended->bytes;
-    if (const auto* client = waiting_client(*ended)) waiting_of_clients_.erase({client->number, token});
+  // Empty: the deadline has passed, or another answer came first.
+  std::unordered_map<std::uint64_t, gateway_request>::node_type end(std::uint64_t token) {
+    auto ended = requests_.extract(token);
+    if (!ended) return ended;
+    const auto& request = ended.mapped();
+    if (request.is_waiting) --waiting_;
+    if (request.bytes > small_bytes_max) large_bytes_ -= request.bytes;
+    if (const auto* client = waiting_client(request)) waiting_of_clients_.erase({client->number, token});
     return ended;
   }
 

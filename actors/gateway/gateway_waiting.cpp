@@ -37,7 +37,7 @@ void take_back(gateway_pointer self, const gateway_request& denied, const kv::cl
   release.issued_at = self->state.settings.clock->now();
   release.budget_ms = self->state.settings.budget_ms_max;
   release.op = kv::release_request{claim.key, {}, claim.session.number, claim.number, claim.floor};
-  route(self, no_requester{}, denied.identity.client, std::move(release), routing::may_go::anywhere);
+  route(self, no_requester{}, denied.identity.client, std::move(release), routing::may_go::anywhere, now_of(*self));
 }
 
 // Also true for removed users. Other users may return with a new password or certificate, and then want their answers.

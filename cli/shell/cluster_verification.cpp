@@ -21,6 +21,10 @@ constexpr int verifications_max = 3;
 constexpr std::chrono::milliseconds digest_look_interval{100};
 constexpr std::chrono::seconds digest_patience{10};
 
+bool is_undecided(const replica_comparison& found) {
+  return found.agreeing.empty() && !found.differing.empty() && found.awaited.size() + found.missed.size() != 0;
+}
+
 class cluster_verification {
  public:
   explicit cluster_verification(client::client& connection) : connection_(connection) {}
@@ -48,7 +52,7 @@ class cluster_verification {
   struct open_verification {
     timestamp name{};
     int attempts = 0;
-    std::uint64_t progress = 0;
+    decltype(replica_comparison::progress) progress{};
     clock::time_point moved_at{};
   };
 
@@ -56,7 +60,7 @@ class cluster_verification {
     const auto begun = change_mode(connection_, {.partition = partition_id{partition}, .begins_verification = true});
     if (!begun) return begun.error();
     auto& open = open_[partition];
-    open = {begun->verification, open.attempts + 1, 0, clock::now()};
+    open = {begun->verification, open.attempts + 1, {}, clock::now()};
     return std::nullopt;
   }
 
@@ -80,7 +84,11 @@ class cluster_verification {
       if (replica.state) open.name = std::max(open.name, replica.state->digest.asked);
     const auto found = compare_replicas(partition, open.name);
     if (!found.missed.empty() && open.attempts < verifications_max) return begin(partition.id);
-    if (std::exchange(open.progress, found.progress) != found.progress) open.moved_at = seen_at_;
+    for (const auto& [node, reached] : found.progress)
+      if (auto& furthest = open.progress[node]; reached > furthest) {
+        furthest = reached;
+        open.moved_at = seen_at_;
+      }
     const bool is_hopeless = std::ranges::all_of(partition.replicas, [&](const auto& replica) {
       return std::ranges::count(found.awaited, replica.node) == 0 || (!replica.state && silent_.contains(replica.node));
     });
@@ -90,7 +98,8 @@ class cluster_verification {
     open_.erase(partition.id);
     note(partition.id, found);
     // A replica that was not compared may still differ, so an earlier result is not cleared.
-    if (found.differing.empty() && found.agreeing.size() != partition.replicas.size()) return std::nullopt;
+    if (is_undecided(found) || (found.differing.empty() && found.agreeing.size() != partition.replicas.size()))
+      return std::nullopt;
     const auto recorded = change_mode(connection_, {.partition = partition_id{partition.id}, .verified = verified});
     return recorded ? std::nullopt : std::optional(recorded.error());
   }
@@ -100,7 +109,9 @@ class cluster_verification {
     replicas_ += found.agreeing.size();
     records_ += found.records;
     is_data_wrong_ |= !found.differing.empty() || !found.damaged.empty();
-    if (found.agreeing.empty() && !found.differing.empty())
+    if (is_undecided(found))
+      add(joined(found.differing) + " differ, and a replica that was not compared has to show which is right");
+    else if (found.agreeing.empty() && !found.differing.empty())
       add(joined(found.differing) +
           " differ, and there is no majority to show which is right; restore a backup into a new cluster");
     else
@@ -137,7 +148,8 @@ replica_comparison compare_replicas(const client::partition_overview& partition,
       found.missed.push_back(replica.node);
     } else {
       found.awaited.push_back(replica.node);
-      found.progress += digest.of == verification ? digest.records : replica.state ? replica.state->applied_index : 0;
+      const bool has_begun = digest.of == verification;
+      found.progress[replica.node] = {has_begun, has_begun ? digest.records : replica.state ? replica.state->applied_index : 0};
     }
   }
   const auto content_of = [](const client::replica_overview* replica) {

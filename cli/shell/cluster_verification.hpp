@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/shell/output/output.hpp"
@@ -19,8 +21,9 @@ struct replica_comparison {
   std::vector<std::string> agreeing{};   // more than half of those that have finished, or none
   std::vector<std::string> differing{};  // the others that have finished
   std::vector<node_id> differing_numbers{};
-  std::uint64_t records = 0;   // in a replica that agrees
-  std::uint64_t progress = 0;  // changes as long as an awaited replica gets nearer to its end
+  std::uint64_t records = 0;  // in a replica that agrees
+  // Of each awaited replica: whether it has begun, and its records so far or else its applied index.
+  std::map<std::string, std::pair<bool, std::uint64_t>> progress{};
 };
 
 // Pure.

@@ -43,6 +43,9 @@ result<std::optional<timestamp>> await_promotion(client::client& connection, std
   while (seen && seen->standby.is_standby && std::chrono::steady_clock::now() < until) {
     std::this_thread::sleep_for(promotion_look_interval);
     seen = change_mode(connection, {});
+    // The follower withdraws the wish to see whether this command still waits.
+    if (seen && seen->standby.is_standby && !seen->standby.is_promotion_wanted)
+      seen = change_mode(connection, {.standby = {standby_step::want_promotion}});
   }
   if (seen && seen->standby.is_standby) {
     const auto withdrawn = take_standby_step(connection, {standby_step::withdraw_promotion});

@@ -60,9 +60,10 @@ result<bool> has_no_keys(client::client& connection);
 // Refuses all other clients. `modes`: of all partitions. Returns a report if the cluster cannot be restored into.
 std::optional<transfer_report> close_for_restore(client::client& connection, const std::vector<kv::mode_response>& modes,
                                                  const std::string& if_not_empty);
-// Writes the keys that differ from the backup, and its users. Neither settings nor the mode are changed.
+// Writes the keys that differ from the backup, and its users. Neither settings nor the mode are changed. `begin` is called once
+// the backup is known to fit, before anything is written.
 transfer_report restore_state(client::client& connection, const restore_command& order, const checked_backup& from,
-                              const stop_signals& signals);
+                              const stop_signals& signals, const std::function<std::optional<error>()>& begin);
 
 // Returns the report of a backup or restore that ended with an error.
 transfer_report ended_by(const error& why);

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <iostream>
 #include <map>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -153,6 +154,7 @@ class backup_follower {
     if (!modes) return ended_by(modes.error());
     if (is_promotion_unfinished(*modes)) return promote();
     standby_ = modes->front().standby;
+    value_bytes_max_ = modes->front().value_bytes_max;
     // A mistaken folder must neither close the cluster nor disturb the command that follows the right one.
     if (const auto found = read_folder(); !found) return ended_by(found.error());
     if (const auto refusal = take_cluster(modes->front())) return ended_by(*refusal);
@@ -232,10 +234,17 @@ class backup_follower {
     }
     failure_.clear();
     if (!done.summary.empty()) std::cerr << "kahuna-cli: " << done.summary << std::endl;
-    if (!is_wanted) return std::nullopt;
-    // The operator may have given up waiting.
-    const auto now = change_mode(connection_, {});
-    return now && now->standby.is_promotion_wanted ? std::optional(promote()) : std::nullopt;
+    // More files may have arrived while these were written.
+    return is_wanted && done.summary.empty() && is_promotion_still_wanted() ? std::optional(promote()) : std::nullopt;
+  }
+
+  // The command that has asked may have been killed long ago. One that still waits asks again.
+  bool is_promotion_still_wanted() {
+    if (take_step({kv::standby_step::withdraw_promotion})) return false;
+    for (const auto until = clock::now() + look_after_failure; clock::now() < until;
+         std::this_thread::sleep_for(follow_interval / 4))
+      if (const auto now = change_mode(connection_, {}); now && now->standby.is_promotion_wanted) return true;
+    return false;
   }
 
   void tell_failure(const std::string& text) {
@@ -312,13 +321,24 @@ class backup_follower {
     if (!from) return ended_by(from.error());
     if (from->moment() < standby_.target)
       return {"files have been removed from " + escape_text(folder_) + "; put them back", false};
-    if (auto failure = begin_writing(from->last())) return ended_by(*failure);
-    return finish_writing(restore_state(connection_, order_, *from, signals_), from->last());
+    const auto begin = [&] { return begin_writing(from->last()); };
+    return finish_writing(restore_state(connection_, order_, *from, signals_, begin), from->last());
   }
 
   transfer_report write_changes_of(const folder_state& state, const std::vector<std::size_t>& changes, std::uint64_t now_ms) {
     // A damaged file must not leave the standby between two moments.
-    if (const auto verified = verify_files(state.found, changes); !verified) return ended_by(verified.error());
+    const auto verified = verify_files(state.found, changes);
+    if (!verified) return ended_by(verified.error());
+    if (verified->value_bytes_max > value_bytes_max_) return write_everything();
+    // The values of extended keys may be read from the earlier files.
+    std::set<std::string> names;
+    for (const auto file : state.chain) {
+      const auto& name = state.found.files()[file].name;
+      if (!verified_names_.contains(name) && std::ranges::count(changes, file) == 0)
+        if (const auto whole = verify_files(state.found, {file}); !whole) return ended_by(whole.error());
+      names.insert(name);
+    }
+    verified_names_ = std::move(names);
     if (auto failure = begin_writing(state.newest())) return ended_by(*failure);
     change_writer writer(connection_, state.found, state.chain, now_ms, signals_);
     if (auto failure = writer.write(changes)) return ended_by(*failure);
@@ -332,6 +352,11 @@ class backup_follower {
   }
 
   std::optional<error> begin_writing(const backup::file_head& head) {
+    // Another follower that started at the same time may have taken the other partitions. The first step changes nothing, and
+    // fails unless this one has partition 0.
+    if (auto failure = take_step({kv::standby_step::write, standby_.target, standby_.source})) return failure;
+    if (const auto others = set_mode(connection_, {.standby = {kv::standby_step::take_over}}, 1); !others)
+      return others.error();
     return take_step({kv::standby_step::write, head.as_of, head.formed_at_ms});
   }
 
@@ -358,6 +383,8 @@ class backup_follower {
   kv::standby_state standby_;  // as partition 0 told it last
   bool is_replaced_ = false;   // the standby refuses the steps of this client
   bool had_users_ = false;
+  std::uint64_t value_bytes_max_ = 0;
+  std::set<std::string> verified_names_;
   std::optional<std::pair<routing::history_setting, routing::leader_choice>> settings_;  // that the standby has got
   std::pair<std::int64_t, std::int64_t> changed_at_{};                                   // of the folder, before the last look
   clock::time_point next_look_{};

@@ -163,11 +163,12 @@ class full_restore {
     return done;
   }
 
-  transfer_report check_and_write(const stop_signals& signals) {
+  transfer_report check_and_write(const stop_signals& signals, const std::function<std::optional<error>()>& begin) {
     const auto modes = set_mode(connection_, {});
     if (!modes) return ended_by(modes.error());
     partitions_ = static_cast<std::uint32_t>(modes->size());
     if (const auto why = why_too_large(value_bytes_max(*modes))) return ended_by(*why);
+    if (const auto failure = begin()) return ended_by(*failure);
     return write_state(signals);
   }
 
@@ -309,8 +310,8 @@ std::optional<transfer_report> close_for_restore(client::client& connection, con
 }
 
 transfer_report restore_state(client::client& connection, const restore_command& order, const checked_backup& from,
-                              const stop_signals& signals) {
-  return full_restore(connection, order, from).check_and_write(signals);
+                              const stop_signals& signals, const std::function<std::optional<error>()>& begin) {
+  return full_restore(connection, order, from).check_and_write(signals, begin);
 }
 
 transfer_report run_restore(client::client& connection, const restore_command& order) {

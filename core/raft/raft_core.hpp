@@ -147,6 +147,7 @@ class raft_core {
     // Somebody was asked to campaign, whom nobody's promise to this leader holds back: no lease any more in this term.
     bool is_lease_forfeited = false;
     std::optional<configuration> goal;
+    log_index committed_at_goal{};
     bool has_tried_to_leave = false;
     std::pair<std::uint64_t, log_index> followers_as_of;  // version of the configurations, index of the last that is committed
   };

@@ -100,6 +100,7 @@ void raft_core::take_change(change_configuration& input) {
     KAHUNA_SOMETIMES("raft.change_would_lose_the_quorum");
     return answer(change_refusal::would_lose_quorum);
   }
+  if (!leading->goal || leading->goal->voters != goal.voters) leading->committed_at_goal = commit_index_;
   leading->goal = goal;
   answer(change_refusal::none);
 }
@@ -231,7 +232,8 @@ void raft_core::advance_change() {
     }
     auto& follower = leading->followers.at(node);
     if (!current.is_voter(node) && !has_caught_up(follower)) return;
-    alive += is_heard(follower) ? 1 : 0;
+    // A voter that answers but stays behind could not commit the joint configuration, and then nothing else would be committed.
+    alive += is_heard(follower) && (!current.is_voter(node) || follower.match_index >= leading->committed_at_goal) ? 1 : 0;
   }
   // Those who are left would not be enough to lead on.
   if (alive <= goal.voters.size() / 2) return;

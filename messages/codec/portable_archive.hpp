@@ -137,11 +137,7 @@ class portable_output {
     }
   }
 
-  // A vector appends a variable inline, but a temporary by a call.
-  void put_byte(std::uint8_t byte) {
-    const auto c = static_cast<char>(byte);
-    out_.push_back(c);
-  }
+  void put_byte(std::uint8_t byte) { out_.push_back(static_cast<char>(byte)); }
 
   // A string appends much faster than it inserts.
   void put_raw(std::string_view bytes) {

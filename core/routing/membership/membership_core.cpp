@@ -405,7 +405,11 @@ std::optional<partition_map> membership_core::retargeted(const partition_map& ma
       return is_new && (!active.contains(node) || (!there.contains(node) && !is_new_here));
     };
     const bool is_left = std::any_of(held.target.begin(), held.target.end(), [&](node_id node) { return !active.contains(node); });
-    if (!is_left && std::none_of(held.target.begin(), held.target.end(), is_hopeless)) continue;
+    // A group that shrinks for a lower factor chooses again if a member that it keeps falls silent, or the factor is raised.
+    const auto is_unable = [&](node_id node) { return !able.contains(node) && !is_new_here; };
+    const bool is_shrinking = held.target.size() < held.voters.size() && std::ranges::all_of(held.voters, [&](node_id node) { return active.contains(node); });
+    const bool is_outdated = is_shrinking && (held.target.size() < map.replication_factor || std::ranges::any_of(held.target, is_unable));
+    if (!is_left && !is_outdated && std::none_of(held.target.begin(), held.target.end(), is_hopeless)) continue;
     // As if nothing were under way, from those who vote and can stay.
     auto later = map;
     auto& next = later.placements[p];
@@ -590,6 +594,8 @@ result<evaluated> membership_core::evaluate(const set_replication_factor& comman
   if (command.factor < map.replication_factor && !silent.empty())
     return not_now("the replication factor can't be lowered while " + joined(map, silent) + (silent.size() == 1 ? " does" : " do") +
                    " not answer; bring back what can be, or remove it first");
+  if (command.factor < map.replication_factor && is_one_late())
+    return not_now("the replication factor can't be lowered while a member has not caught up; see \"status\", and wait for it or replace it");
   auto later = map;
   later.replication_factor = command.factor;
   return evaluated(std::move(later), no_node);

@@ -139,6 +139,22 @@ CAF_TEST(a key that has expired in the standby comes back with its extension) {
   CAF_CHECK_EQUAL(standby.keys(), first.keys());
 }
 
+CAF_TEST(a backup that cannot be written leaves the standby at a complete moment) {
+  cluster first({.nodes = 1, .node_arguments = {"--partitions", "4", "--max-value-size", "2MiB"}});
+  first.start_all_and_wait();
+  const single_node standby;
+  followed_folder folder;
+  ask(first, {"set", "a", "1"});
+  folder.back_up(first);
+  folder.follow(standby);
+  CAF_REQUIRE(folder.is_reached_by(standby));
+  ask(first, {}, 0, "set a 2\nset large " + std::string(1'100'000, 'x') + "\n");
+  folder.back_up(first);
+  CAF_CHECK(folder.comes_to_say("--max-value-size"));
+  CAF_CHECK(tells(ask(standby, {"cluster", "promote", "anyway"}), "promoted"));
+  CAF_CHECK_EQUAL(standby.keys(), "a=1 0\n");
+}
+
 CAF_TEST(a standby is not promoted without a word while it may lack a backup) {
   const single_node first, other, standby;
   followed_folder folder, wrong;
@@ -202,6 +218,15 @@ CAF_TEST(a standby with a part of a backup is not promoted and an interrupted pr
   take(0, {kv::standby_step::write, timestamp{std::stoull(folder.moment)}, source});
   CAF_CHECK(tells(ask(standby, {"cluster", "promote", "anyway"}, 1), "only a part of the backup"));
   folder.follow(standby);
+  CAF_REQUIRE(folder.is_reached_by(standby));
+  folder.follower.reset();
+
+  // A promotion whose command was killed does not happen later.
+  take(0, {kv::standby_step::want_promotion});
+  folder.follow(standby);
+  CAF_CHECK(eventually(patience, [&] { return !take(0, {}).is_promotion_wanted; }));
+  ask(first, {"set", "a", "3"});
+  folder.back_up(first);
   CAF_REQUIRE(folder.is_reached_by(standby));
   folder.follower.reset();
 
