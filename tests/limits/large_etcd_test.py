@@ -292,7 +292,8 @@ class Rights(WithCluster):
         for name in ("etcd-ca", "other-ca"):
             openssl("-keyout", f"{name}.key", "-out", f"{name}.crt", "-subj", f"/CN={name}")
         for file, name, authority, use in (("good", "apiserver", "etcd-ca", "clientAuth"), ("admin", "admin", "etcd-ca", "clientAuth"),
-                                           ("server", "apiserver", "etcd-ca", "serverAuth"), ("foreign", "apiserver", "other-ca", "clientAuth")):
+                                           ("server", "apiserver", "etcd-ca", "serverAuth"),
+                                           ("foreign", "apiserver", "other-ca", "clientAuth")):
             openssl("-keyout", f"{file}.key", "-out", f"{file}.crt", "-subj", f"/CN={name}", "-CA", f"{authority}.crt", "-CAkey",
                     f"{authority}.key", "-addext", f"extendedKeyUsage={use}")
         cluster.run("-e", "user add apiserver", "-e", "grant read, write on prefix /registry/ to apiserver",

@@ -132,7 +132,8 @@ class Kahuna(Store):
         super().__init__(folder, name, port, folder / "certs/ca/ca.crt")
         self.endpoints = [f"127.0.0.1:{port + 3 + number}" for number in range(3)]
         self.members = [
-            Process(folder / f"{name}{number}.log", program("kahuna-node"), "--node-id", f"n{number}", "--data-dir", folder / f"{name}{number}",
+            Process(folder / f"{name}{number}.log", program("kahuna-node"), "--node-id", f"n{number}",
+                    "--data-dir", folder / f"{name}{number}",
                     "--initial-cluster", ",".join(f"n{at}={one}" for at, one in enumerate(self.endpoints, 1)), "--listen", endpoint,
                     "--http", url.removeprefix("https://"), "--certs", folder / f"certs/n{number}")
             for number, (url, endpoint) in enumerate(zip(self.urls, self.endpoints), 1)]
@@ -153,14 +154,15 @@ class ControlPlane:
         folder, pki = store.folder, store.folder / "pki"
         self.context = ssl.create_default_context(cafile=pki / "ca.crt")
         self.kubeconfig = folder / "kubeconfig"
+        cluster = {"server": f"https://{ADDRESS}:{self.PORTS[0]}", "certificate-authority": str(pki / "ca.crt")}
         self.kubeconfig.write_text(json.dumps({
-            "apiVersion": "v1", "kind": "Config", "current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
-            "clusters": [{"name": "a", "cluster": {"server": f"https://{ADDRESS}:{self.PORTS[0]}", "certificate-authority": str(pki / "ca.crt")}}],
-            "users": [{"name": "a", "user": {"token": TOKEN}}]}))
+            "apiVersion": "v1", "kind": "Config", "current-context": "a", "clusters": [{"name": "a", "cluster": cluster}],
+            "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}], "users": [{"name": "a", "user": {"token": TOKEN}}]}))
         self.apiservers = [
             Process(folder / f"apiserver{number}-{store.name}.log", "kube-apiserver", "--secure-port", port, "--bind-address", ADDRESS,
                     "--advertise-address", f"10.77.0.{number}", "--tls-cert-file", pki / "apiserver.crt",
-                    "--tls-private-key-file", pki / "apiserver.key", "--authorization-mode", "RBAC", "--token-auth-file", folder / "tokens.csv",
+                    "--tls-private-key-file", pki / "apiserver.key", "--authorization-mode", "RBAC",
+                    "--token-auth-file", folder / "tokens.csv",
                     "--service-account-key-file", pki / "sa.pub", "--service-account-signing-key-file", pki / "sa.key",
                     "--service-account-issuer", "https://kubernetes.default.svc", "--service-cluster-ip-range", "10.96.0.0/16",
                     "--etcd-servers", ",".join(store.urls), "--etcd-cafile", store.authority, "--etcd-certfile", store.certificate,

@@ -24,7 +24,8 @@ MAPS = path_of("configmaps")
 # Lines of an apiserver about its store, and those of them that only tell of a lost connection.
 ABOUT_STORE = re.compile(r"etcd|rpc error|watcher\.go|cacher\.go|compact\.go|PrevKv", re.IGNORECASE)
 RECONNECTION = re.compile(r"connection refused|connection reset|error reading from server: EOF|server stopped|operation was canceled|"
-                          r"context canceled|grpc: the client connection is closing|goaway|broken pipe|handshake failed: EOF", re.IGNORECASE)
+                          r"context canceled|grpc: the client connection is closing|goaway|broken pipe|handshake failed: EOF",
+                          re.IGNORECASE)
 
 
 def say(text: str) -> None:
@@ -85,21 +86,26 @@ def write_under_faults(store: Kahuna, api: Api) -> list[str]:
     wait_for("the events of all writes", lambda: watch.errors or set(acknowledged) <= set(watch.names("ADDED")))
     watch.is_stopped = True
     assert not watch.errors and len(watch.names("ADDED")) == len(set(watch.names("ADDED"))), watch.errors
-    say(f"three restarts and three killed leaders: {len(acknowledged)} writes acknowledged and watched, {len(failures)} failed: {set(failures)}")
+    say(f"three restarts and three killed leaders: {len(acknowledged)} writes acknowledged and watched, "
+        f"{len(failures)} failed: {set(failures)}")
     return acknowledged
 
 
 def undo_namespace(store: Kahuna, api: Api) -> None:
     api.create_all("/api/v1/namespaces", [{"metadata": {"name": "shop"}}])
     api.create_all(path_of("configmaps", "shop"), (config_map(f"map{number}") for number in range(10)))
-    before = wait_for("the objects", lambda: [(item["metadata"]["uid"], item["data"]) for item in api.list(path_of("configmaps", "shop"))[0]])
+
+    def objects() -> list:
+        return [(item["metadata"]["uid"], item["data"]) for item in api.list(path_of("configmaps", "shop"))[0]]
+
+    before = wait_for("the objects", objects)
     time.sleep(1)
     moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     api.ask("DELETE", "/api/v1/namespaces/shop")
     wait_for("the deletion of the namespace", lambda: api.ask("GET", "/api/v1/namespaces/shop")[0] == 404)
     store.cli("etcd", "undo", "/registry/namespaces/shop", "as", "of", moment, "yes")
     store.cli("etcd", "undo", "by", "prefix", "/registry/configmaps/shop/", "as", "of", moment, "yes")
-    after = [(item["metadata"]["uid"], item["data"]) for item in api.list(path_of("configmaps", "shop"))[0]]
+    after = objects()
     assert all(one in after for one in before) and api.ask("GET", "/api/v1/namespaces/shop")[1]["status"]["phase"] == "Active"
     say("the objects of a deleted namespace are back")
 
