@@ -261,7 +261,9 @@ void command_runner::start(const request& asked, done_function done) {
       done(overview ? outcome(compact_answer{std::move(*overview)}) : outcome(overview.error()));
     });
   const auto tell = [notice = notice_](const client::cluster_overview& overview) {
-    if (notice && overview.steps_left > 0) notice(std::to_string(overview.steps_left) + (overview.steps_left == 1 ? " partition" : " partitions") + " to go");
+    // A partition may have to move more than once.
+    const auto left = std::min<std::size_t>(overview.steps_left, overview.partitions.size());
+    if (notice && left > 0) notice(std::to_string(left) + (left == 1 ? " partition" : " partitions") + " to go");
   };
   if (command.what == inspection::add || command.what == inspection::remove || command.what == inspection::replace ||
       command.what == inspection::address) {

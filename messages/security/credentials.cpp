@@ -139,6 +139,9 @@ std::optional<error> credentials::check(const x509_st& certificate, stack_st_X50
 result<identity> credentials::check_at_http_port(const x509_st& certificate, stack_st_X509* others) const {
   const bool is_by_common_name = contents_->users_authorities != nullptr && has_no_uri(certificate);
   auto owner = is_by_common_name ? user_of_common_name(certificate) : identity_of(certificate);
+  if (!owner && !is_by_common_name && has_no_uri(certificate))
+    return error{owner.error().code,
+                 owner.error().message + "; or add its authority to the node's client-ca.crt, so that its common name counts"};
   if (!owner) return owner;
   // The same authority may sign servers' certificates, whose common names are those of hosts.
   if (auto refused = contents_->look_at(certificate, others, false, is_by_common_name ? "ssl_client" : nullptr, &*owner))

@@ -34,7 +34,10 @@ class etcd_import {
 
   transfer_report run() {
     const auto first = server_.present();
-    if (!first) return ended_by(first.error());
+    if (!first) return ended_by(with_advice(first.error()));
+    // The URL may be that of the empty cluster itself, which would stop answering once it is closed.
+    if (first->revision <= 1)
+      return {order_.server.authority + " has never had a key, so there is nothing to import; check the URL", false};
     const auto modes = set_mode(connection_, {});
     if (!modes) return ended_by(modes.error());
     if (modes->front().standby.is_standby) return {"this cluster is a standby; import into a new, empty cluster", false};
@@ -134,6 +137,8 @@ class etcd_import {
     if (etcd::failure_of(why) == etcd::failure::request_too_large)
       why.message =
           "a value is too large for this cluster; restart its nodes with etcd's --max-request-bytes as their --max-value-size";
+    else if (why.message.ends_with("user name is empty") || why.message.ends_with("etcdserver: permission denied"))
+      why.message += "; name a user of etcd who may read all keys, by adding: user NAME";
     return why;
   }
 

@@ -39,8 +39,8 @@ result<security::context_handle> context_for(const grpc_address& to) {
   security::context_handle made(SSL_CTX_new(TLS_client_method()));
   auto* context = made.get();
   const auto wrong = [](const std::string& file) {
-    return error{errc::invalid_argument,
-                 backup::printable(file) + ": " + openssl_reason("it cannot be used") + "; name a file in PEM format"};
+    return error{errc::invalid_argument, backup::printable(file) + ": " + openssl_reason("it cannot be used") +
+                                             "; name a PEM file, and the key that belongs to the certificate"};
   };
   static constexpr unsigned char protocols[] = "\x02h2";
   KAHUNA_CHECK(context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
@@ -125,7 +125,7 @@ struct grpc_channel::state {
 
   error lost(const std::string& why) const {
     return {errc::unavailable, "no answer from " + to.authority + ": " + why + "; check the URL" +
-                                   (to.has_tls ? ", and whether the server needs a certificate (cert, key)"
+                                   (to.has_tls ? ", and whether the server needs http:// or another certificate (cert, key)"
                                                : ", and whether the server needs https://")};
   }
 
