@@ -216,12 +216,19 @@ CAF_TEST(requests that are not calls are refused) {
   CAF_CHECK(session.is_over());
 }
 
-CAF_TEST(a session that drains ends its calls and takes no more) {
-  const auto id = client.call("/s/M", framed("1"), false);
+CAF_TEST(a session that drains ends its lasting calls and lets the others finish) {
+  const auto lasting = client.call("/s/M", framed("1"), false);
+  const auto write = client.call("/s/M", framed("2"), true);
   exchange();
+  CAF_REQUIRE_EQUAL(calls.size(), 2u);
+  calls[0]->record().is_lasting = true;
   session.drain();
   exchange();
-  CAF_CHECK_EQUAL(client.answers[id].fields.at("grpc-status"), "14");
+  CAF_CHECK_EQUAL(client.answers[lasting].fields.at("grpc-status"), "14");
+  CAF_CHECK(session.has_calls());
+  calls[1]->answer("done");
+  exchange();
+  CAF_CHECK_EQUAL(client.answers[write].fields.at("grpc-status"), "0");
   CAF_CHECK(!session.has_calls());
 }
 
