@@ -176,6 +176,18 @@ class client {
   void submit_transaction(std::function<void(transaction&, attempt_ended)> body, transaction_options options,
                           std::function<void(result<kv::commit_response>)> done);
 
+  // Runs the operations as one transaction in one request, and commits unless one of the writes is not done: then `refused` of the
+  // answer says which. It is applied once, however often it is sent. It is begun again if it is aborted, until the client's timeout has
+  // passed. Of the options, `locking` and `timeout` count; they matter only if the transaction has to take locks.
+  result<kv::run_and_commit_response> run_and_commit(std::vector<kv::step_operation> operations, transaction_options options = {});
+  // With an origin in `how`, it is tried once: `aborted` is for the origin's program, which begins again under a new number.
+  void submit_run_and_commit(std::vector<kv::step_operation> operations, transaction_options options, const submit_options& how,
+                             std::function<void(result<kv::run_and_commit_response>)> done);
+
+  // Runs a script likewise (docs/reference/scripts.md). A script that is invalid, fails or throws is no error: see `outcome`.
+  result<kv::script_response> run_script(kv::script_step script);
+  void submit_script(kv::script_step script, const submit_options& how, std::function<void(result<kv::script_response>)> done);
+
   // A timestamp at or after every write acknowledged so far: a read as of it sees them all.
   result<timestamp> read_clock();
 

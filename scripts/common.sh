@@ -10,7 +10,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # What Debian 12 and 13 need to build and test Kahuna. Ubuntu 24.04 has the same packages.
 packages=(
-  g++ cmake ninja-build mold ccache iproute2
+  g++ bison cmake ninja-build mold ccache iproute2
   libcaf-dev libssl-dev openssl librocksdb-dev libisal-dev libboost-serialization-dev libboost-program-options-dev libxxhash-dev libzstd-dev
   nlohmann-json3-dev libnghttp2-dev libspdlog-dev libreadline-dev prometheus-cpp-dev libjemalloc-dev libabsl-dev
   node-mithril node-diff

@@ -230,15 +230,24 @@ struct add_request {
   durability space = durability::persistent;
   std::int64_t amount = 1;  // may be negative
   std::optional<std::int64_t> max{};  // only if the sum is not above this
+  std::optional<std::int64_t> min{};  // only if the sum is not below this
 
-  KAHUNA_FIELDS(add_request, key, space, amount, max)
+  format_level level() const { return min ? format_level_of_receipts : format_level_first; }
+
+  friend bool operator==(const add_request&, const add_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & key & space & amount & max;
+    if (class_version >= 1) archive & min;
+  }
 };
 
 struct add_response {
   bool is_done() const { return is_added; }
   std::string_view status() const { return is_added ? "added" : "not added"; }
 
-  bool is_added = false;  // false: the sum would exceed `max`, or 64 bits
+  bool is_added = false;  // false: the sum would be beyond `min`, `max` or 64 bits
   std::int64_t revision = no_revision;  // as in set_response
   timestamp modified{};
   std::int64_t number = 0;  // added: the sum; not added: the number as it is

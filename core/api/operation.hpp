@@ -35,7 +35,8 @@ class operation_response
                           clock_response, commit_response, rollback_response, participant_response, lock_response,
                           several_response, commit_refusal, add_response, changes_response, attach_response, renew_response,
                           end_session_response, claim_response, release_response, relock_response, holders_response,
-                          require_response, locks_response, sessions_response, mode_response, etcd_response> {
+                          require_response, locks_response, sessions_response, mode_response, etcd_response,
+                          run_and_commit_response, script_response> {
   KAHUNA_VARIANT(operation_response)
 };
 

@@ -13,6 +13,7 @@
 
 #include "core/api/coordination_operation.hpp"
 #include "core/api/key_operation.hpp"
+#include "core/api/script_operation.hpp"
 #include "core/api/transaction_id.hpp"
 #include "core/base/fields.hpp"
 #include "core/base/variant_class.hpp"
@@ -111,6 +112,14 @@ struct commit_with_receipt {
 
 inline constexpr std::size_t receipt_bytes_max = 17 << 10;
 
+// A whole transaction in one request, so always step 1. The operations are done in order, and each sees the earlier ones' writes. If
+// one of the writes is not done, nothing is committed. Deleting an absent key counts as done, unless the deletion has a condition.
+struct run_and_commit_step {
+  std::vector<step_operation> operations;  // as in several_step
+
+  KAHUNA_FIELDS(run_and_commit_step, operations)
+};
+
 struct rollback_step {
   friend bool operator==(const rollback_step&, const rollback_step&) = default;
 
@@ -122,13 +131,18 @@ struct rollback_step {
 class transaction_step
     : public std::variant<set_request, get_request, exists_request, delete_request, extend_request, get_by_bucket_request,
                           commit_step, rollback_step, lock_step, several_step, write_and_commit_step, add_request,
-                          require_request, commit_with_receipt> {
+                          require_request, commit_with_receipt, run_and_commit_step, script_step> {
   KAHUNA_VARIANT(transaction_step)
 };
 
+// Whether the step is a whole transaction (docs/internals/transactions.md, "A transaction in one request").
+inline bool is_whole(const transaction_step& step) {
+  return std::holds_alternative<run_and_commit_step>(step) || std::holds_alternative<script_step>(step);
+}
+
 inline bool is_commit(const transaction_step& step) {
   return std::holds_alternative<commit_step>(step) || std::holds_alternative<write_and_commit_step>(step) ||
-         std::holds_alternative<commit_with_receipt>(step);
+         std::holds_alternative<commit_with_receipt>(step) || is_whole(step);
 }
 
 // Whether it reads history: a fixed revision, or as of a moment. Such a read locks nothing and is not validated.
@@ -153,7 +167,7 @@ lock_demand demand_of([[maybe_unused]] const Request& request) {
     return lock_demand::exclusive;
 }
 
-// Calls `visit` with each operation of the step that names a key, in order.
+// Calls `visit` with each operation of the step that names a key, in order. For those of a script, see script_names.hpp.
 template <class Visit>
 void for_each_keyed(const transaction_step& step, Visit visit) {
   std::visit(
@@ -171,12 +185,13 @@ void for_each_keyed(const transaction_step& step, Visit visit) {
 }
 
 // A step of a transaction. Number 1 begins it; a repeated step gets the same answer, and another step under its number is refused.
-// The answer is that of the operation, several_response, commit_response, commit_refusal, rollback_response, lock_response, or an
-// error; `aborted` if the transaction is over. A rollback is accepted under any number.
+// The answer is that of the operation, several_response, commit_response, commit_refusal, rollback_response, lock_response,
+// run_and_commit_response, script_response, or an error; `aborted` if the transaction is over. A rollback is accepted under any number.
 struct transaction_request {
   static constexpr operation_row row{.name = "transaction"};
   format_level level() const {
-    auto highest = std::holds_alternative<commit_with_receipt>(step) ? format_level_of_receipts : format_level_first;
+    const bool has_receipt = std::holds_alternative<commit_with_receipt>(step) || is_whole(step);
+    auto highest = has_receipt ? format_level_of_receipts : format_level_first;
     for_each_keyed(step, [&](const auto& request) { highest = std::max(highest, level_needed_by(request)); });
     return highest;
   }
@@ -231,6 +246,18 @@ struct commit_refusal {
   step_answer answer;
 
   KAHUNA_FIELDS(commit_refusal, write, answer)
+};
+
+struct run_and_commit_response {
+  bool is_done() const { return !refused; }
+
+  timestamp modified{};                    // as in commit_response; 0 if a write was refused
+  std::optional<std::uint32_t> refused{};  // the index of the first write that was not done; nothing is committed then
+  std::vector<step_answer> answers{};      // one for each operation, also after a refused one
+  // This answers a repeated request, and the first answer was too long to be kept: `answers` is empty.
+  bool are_answers_omitted = false;
+
+  KAHUNA_FIELDS(run_and_commit_response, modified, refused, answers, are_answers_omitted)
 };
 
 struct rollback_response {

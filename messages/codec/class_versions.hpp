@@ -30,6 +30,7 @@ BOOST_CLASS_VERSION(kahuna::raft::configuration, 1)
 BOOST_CLASS_VERSION(kahuna::routing::member, 1)
 BOOST_CLASS_VERSION(kahuna::routing::partition_map, 4)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
+BOOST_CLASS_VERSION(kahuna::kv::add_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::changes_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::changes_response, 1)
@@ -79,7 +80,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::commit_response>{{{1, 0}, 
 template <>
 inline constexpr std::array<growth, 4> growths_of<kv::operation>{{{1, 10}, {3, 11}, {4, 19}, {5, 26}}};
 template <>
-inline constexpr std::array<growth, 4> growths_of<kv::operation_response>{{{1, 14}, {3, 15}, {4, 24}, {5, 28}}};
+inline constexpr std::array<growth, 5> growths_of<kv::operation_response>{{{1, 14}, {3, 15}, {4, 24}, {5, 28}, {6, 30}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::step_operation>{{{1, 6}, {3, 7}}};
 template <>
@@ -87,7 +88,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::step_answer>{{{1, 6}, {3, 
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::write_request>{{{1, 3}, {3, 4}}};
 template <>
-inline constexpr std::array<growth, 4> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}, {6, 14}}};
+inline constexpr std::array<growth, 4> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}, {6, 16}}};
 // Sessions and locks.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::write_batch>{{{1, 0}, {4, 1}}};
@@ -129,6 +130,9 @@ template <>
 inline constexpr std::array<growth, 2> growths_of<kv::mode_request>{{{5, 0}, {6, 1}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::mode_response>{{{5, 0}, {6, 1}}};
+// The lower bound of `add`.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::add_request>{{{3, 0}, {6, 1}}};
 // Rate limits.
 template <>
 inline constexpr std::array<growth, 2> growths_of<access::user>{{{1, 0}, {6, 1}}};

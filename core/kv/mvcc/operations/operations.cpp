@@ -84,7 +84,8 @@ write_decision<add_response> evaluate(const add_request& request, const std::opt
 
   std::int64_t sum = 0;
   const bool is_beyond_64_bits = __builtin_add_overflow(*before, request.amount, &sum);
-  if (is_beyond_64_bits || (request.max && sum > *request.max)) return {{false, revision, {}, *before}, std::nullopt};
+  if (is_beyond_64_bits || (request.max && sum > *request.max) || (request.min && sum < *request.min))
+    return {{false, revision, {}, *before}, std::nullopt};
 
   auto next = next_version(newest, stamp);
   next.expires_at_ms = live != nullptr ? live->expires_at_ms : 0;
