@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view description_path = "/v1/openapi.json";
 constexpr std::string_view login_path = "/v1/login";
 constexpr std::string_view cluster_field = "Kahuna-Cluster";
-// The longest body of a transaction or command, not counting its values, and of all requests without values.
+// The longest body of a transaction, script or command, not counting its values, and of all requests without values.
 constexpr std::size_t body_bytes_besides_values = 1 << 20;
 
 void answer(exchange& call, int status, const json::value& object, fields head = {}) {
@@ -92,8 +92,9 @@ void api_door::serve_as(const std::shared_ptr<exchange>& call, const route_match
   const auto name = call->asked().asks_for.find("name");
   if (name && !match.rest.empty())
     return refuse(*call, {errc::invalid_argument, "name: the path has a name already; give only one of them"});
+  const auto level = settings_.level ? settings_.level() : format_level_first;
   match.found->serve(
-      std::make_shared<api::call>(call, std::string(name.value_or(match.rest)), std::move(by), front_->context()));
+      std::make_shared<api::call>(call, std::string(name.value_or(match.rest)), std::move(by), front_->context(), level));
 }
 
 void api_door::tell_places(exchange& call) const {

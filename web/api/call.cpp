@@ -12,6 +12,9 @@ namespace kahuna::web::api {
 namespace {
 
 constexpr std::chrono::milliseconds claim_age_max{60'000};
+// A proxy may send even a first try twice. Partitions record the refusal of a second try, so that no late copy is applied after
+// it.
+constexpr std::uint32_t write_tries_min = 2;
 
 // Returns the value of `key` in "key=value, key=value".
 std::optional<std::string_view> part_of(std::string_view field, std::string_view key) {
@@ -79,8 +82,8 @@ result<request_identity> identity_in(std::string_view field) {
 }
 
 call::call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<common::principal> by,
-           std::shared_ptr<common::call_context> context)
-    : cluster_call(std::move(by), std::move(context)), with_(std::move(with)), rest_(std::move(rest)) {
+           std::shared_ptr<common::call_context> context, format_level level)
+    : cluster_call(std::move(by), std::move(context)), with_(std::move(with)), rest_(std::move(rest)), level_(level) {
   constexpr std::chrono::milliseconds usual(5'000), longest(60'000);
   timeout_ = time("timeout", usual);
   if (timeout_.count() < 1 || timeout_ > longest) wrong(invalid("timeout: expected 1ms to 60s"));
@@ -174,14 +177,38 @@ void call::send(kv::operation op, const client::submit_options& how, std::functi
 
 void call::submit_as(client::request_origin origin, kv::operation op, std::function<void(kv::operation_response)> done) {
   if (identity_) {
-    // A proxy may send even a first try twice. Partitions record the refusal of a second try, so that no late copy is applied
-    // after it. For a claim that record opens a part of its session, which only the caller can renew: so it decides.
-    origin.tries = std::max(identity_->tries, kv::is_write(op) ? 2u : 1u);
+    // The record of a refused claim opens a part of its session, which only the caller can renew: so it decides.
+    origin.tries = std::max(identity_->tries, kv::is_write(op) ? write_tries_min : 1u);
     // Partitions refuse a request that is too old to be remembered. But a program may wait for a lock, or try to release it,
     // for any time; the lock's record shows what the earlier tries have done.
     origin.age = kv::is_claim(op) ? std::min(identity_->age, claim_age_max) : identity_->age;
   }
   send(std::move(op), {.timeout = timeout_, .origin = origin}, std::move(done));
+}
+
+client::submit_options call::options_of_write() const {
+  if (!identity_) return {.timeout = timeout_};
+  const auto tries = std::max(identity_->tries, write_tries_min);
+  return {timeout_, client::request_origin{identity_->client, identity_->number, identity_->floor, tries, identity_->age}};
+}
+
+// The client keeps a request for its retries, and has another copy in its connection.
+std::optional<error> call::reserve_for_request(std::size_t bytes) {
+  return bytes > small_bytes_max && meter()->reserve(2 * bytes) ? std::optional(no_memory_left()) : std::nullopt;
+}
+
+void call::run_and_commit(std::vector<kv::step_operation> operations, const client::transaction_options& options,
+                          std::function<void(result<kv::run_and_commit_response>)> done) {
+  if (auto why = reserve_for_request(kv::payload_bytes(operations))) return done(std::move(*why));
+  cluster().submit_run_and_commit(std::move(operations), options, options_of_write(),
+                                  here<result<kv::run_and_commit_response>>(std::move(done)));
+}
+
+void call::run_script(kv::script_step script, std::function<void(result<kv::script_response>)> done) {
+  auto bytes = script.text.size();
+  for (const auto& parameter : script.parameters) bytes += parameter.name.size() + parameter.value.size();
+  if (auto why = reserve_for_request(bytes)) return done(std::move(*why));
+  cluster().submit_script(std::move(script), options_of_write(), here<result<kv::script_response>>(std::move(done)));
 }
 
 // Creating a watch without reading it sends nothing.

@@ -4,7 +4,9 @@
 // Keeps the first wrong parameter: call is_refused() once all are read.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -17,6 +19,7 @@
 #include "client/client.hpp"
 #include "client/internal/answers.hpp"
 #include "core/api/operation.hpp"
+#include "core/base/format_level.hpp"
 #include "messages/json/bytes.hpp"
 #include "web/common/cluster_call.hpp"
 #include "web/common/protocol_forms.hpp"
@@ -51,9 +54,9 @@ struct moment {
 
 class call final : public common::cluster_call, public std::enable_shared_from_this<call> {
  public:
-  // `rest`: the part of the path after the route's fixed part.
+  // `rest`: the part of the path after the route's fixed part. `level`: the cluster has at least this format level.
   call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<common::principal> by,
-       std::shared_ptr<common::call_context> context);
+       std::shared_ptr<common::call_context> context, format_level level);
 
   const request& asked() const { return with_->asked(); }
   exchange& with() { return *with_; }
@@ -76,7 +79,24 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
   // Answers with the first wrong parameter, if there is one.
   bool is_refused();
 
+  // Parses the body, by a worker if it is long. `then` gets what `read` has returned, and has to own this object; errors go to
+  // the caller.
+  template <class Parsed, class Then>
+  void read_body(result<Parsed> (*read)(std::string_view), Then then) {
+    const auto parse = [self = shared_from_this(), read] { return read(self->asked().body); };
+    const auto take = [this, then = std::move(then)](result<Parsed> parsed) {
+      parsed ? then(std::move(*parsed)) : fail(parsed.error());
+    };
+    const auto bytes = asked().body.size();
+    if (bytes <= common::bytes_handled_here) return take(parse());
+    // An operation of 30 bytes takes some hundred as a request, a step and a result.
+    if (const auto why = meter()->reserve(std::min<std::size_t>(32 * bytes, bytes + (8 << 20)))) return fail(*why);
+    thread().work(parse, take);
+  }
+
   // --- the cluster
+  // The cluster has at least this format level.
+  format_level level() const { return level_; }
   // `then` gets the answer; errors go to the caller.
   template <class Request, class Then>
   void ask(Request request, Then then) {
@@ -90,6 +110,10 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
   void submit(kv::operation op, std::function<void(kv::operation_response)> done);
   // Sends a request under this client and number, with the tries and the age of the caller's.
   void submit_as(client::request_origin origin, kv::operation op, std::function<void(kv::operation_response)> done);
+  // These run a whole transaction, under the request's own identity if it has one. `done` has to own this object.
+  void run_and_commit(std::vector<kv::step_operation> operations, const client::transaction_options& options,
+                      std::function<void(result<kv::run_and_commit_response>)> done);
+  void run_script(kv::script_step script, std::function<void(result<kv::script_response>)> done);
   partition_id partition_of(const std::string& key);
   std::vector<partition_id> partitions();
 
@@ -98,10 +122,13 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
   void fail(const error& why);
 
  private:
+  client::submit_options options_of_write() const;
+  std::optional<error> reserve_for_request(std::size_t bytes);
   void send(kv::operation op, const client::submit_options& how, std::function<void(kv::operation_response)> done);
 
   std::shared_ptr<exchange> with_;
   const std::string rest_;
+  const format_level level_;
   std::chrono::milliseconds timeout_{0};
   std::optional<request_identity> identity_;
   std::optional<error> wrong_;

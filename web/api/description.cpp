@@ -40,6 +40,10 @@ const std::vector<route_example>& examples() {
        R"({"status":"committed","modified":"117669005913030658","results":[{"key":"app/limit","status":"found","value":"10",)"
        R"("revision":0,"modified":"117669005913030658"},{"key":"app/old","status":"set","revision":0,)"
        R"("modified":"117669005913030658"}]})"},
+      {"POST", "/v1/script",
+       R"(-d '{"script":"LET limit = GET @key RETURN limit * @factor","parameters":{"key":"app/limit","factor":2}}' )"
+       "localhost:4871/v1/script",
+       R"({"status":"committed","modified":"117669005913030658","result":20})"},
       {"PUT", "/v1/locks/{name}", "-X PUT 'localhost:4871/v1/locks/migration?ex=10m&wait=30s&note=ann'",
        R"({"name":"migration","status":"locked","token":"117669005913030658"})"},
       {"GET", "/v1/locks/{name}", "localhost:4871/v1/locks/migration",
@@ -125,7 +129,7 @@ std::vector<parameter> fields_of_head(const route& of) {
   if (is_key && is_read) fields.push_back({"If-None-Match", text, "304 while the key has this revision: \"3\""});
   if (is_key && !is_read) fields.push_back({"If-Match", text, "only if the key has this revision: \"3\"; or *: if it exists"});
   if (is_key && of.method == "PUT") fields.push_back({"If-None-Match", text, "*: only if the key does not exist"});
-  if (!is_read && (is_key || of.path == "/v1/locks/{name}" || of.path == "/v1/transaction"))
+  if (!is_read && (is_key || of.path == "/v1/locks/{name}" || of.path == "/v1/transaction" || of.path == "/v1/script"))
     fields.push_back(
         {"Kahuna-Request", text, "identifies the request, so that repetitions are applied once: client=…, number=…"});
   return fields;

@@ -71,9 +71,10 @@ void serve_addition(const call_pointer& call) {
   kv::add_request add{.key = call->rest(), .space = call->space()};
   add.amount = call->number("add", lowest, 0);
   if (call->has("max")) add.max = call->number("max", lowest, 0);
+  if (call->has("min")) add.min = call->number("min", lowest, 0);
   const auto& head = call->asked().head;
   if (head.find("If-Match") || head.find("If-None-Match") || call->has("cmp"))
-    call->wrong({errc::invalid_argument, "add: the only condition that it accepts is max"});
+    call->wrong({errc::invalid_argument, "add: the only conditions that it accepts are min and max"});
   if (call->is_refused()) return;
   call->ask(add, [call](const kv::add_response& answer) { answer_write(*call, answer); });
 }

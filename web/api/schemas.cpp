@@ -9,7 +9,8 @@ namespace kahuna::web::api {
 
 namespace {
 
-// A type is one of JSON's, the name of a schema, or either with "[]" for a list. Numbers that exceed 2^53 are strings.
+// A type is one of JSON's, the name of a schema, or either with "[]" for a list; or "any". Numbers that exceed 2^53 are
+// strings.
 struct schema_field {
   std::string_view name;
   std::string_view type;
@@ -52,7 +53,7 @@ constexpr schema_field schema_fields[] = {
     {"transaction", "string", "continues the transaction; each answer has the one for the next request"},
     {"refused", "integer", "the place of the write whose condition does not hold, from 0"},
     {"results", "Result[]", "one for each operation"},
-    {"results_omitted", "boolean", "this is a retry, and the results were too long to be kept"},
+    {"results_omitted", "boolean", "the results were too long to be kept for a retry, or for the node's memory"},
     {"operations", "Operation[]", "done in this order"},
     {"commit", "boolean", "false: the transaction continues with the next request"},
     {"rollback", "boolean", "ends the transaction without changes"},
@@ -65,9 +66,18 @@ constexpr schema_field schema_fields[] = {
     {"xx", "boolean", "only if the key exists"},
     {"cmprev", "integer", "only if this is the present revision"},
     {"ex", "string", "expires after this time, such as 60s"},
+    {"min", "integer", "only if the sum is not below this"},
     {"max", "integer", "only if the sum does not exceed this"},
     {"limit", "integer", "the maximum number of items"},
     {"page", "boolean", "reads only one page of the bucket"},
+    {"script", "string", "the text of the script; in an error: invalid if it was not run, or failed"},
+    {"parameters", "object", "the values of the script's parameters by their names: strings, numbers or booleans"},
+    {"parameters_base64", "object", "the values that are not UTF-8, in base64"},
+    {"result", "any", "null, a boolean, a number, a string or an array; bytes that are not UTF-8 are an object with base64"},
+    {"result_status", "string", "the answer of the statement that gave the result, such as found or not set"},
+    {"result_omitted", "boolean", "the result was too long to be kept for a retry, or for the node's memory"},
+    {"line", "integer", "the place in the script, from 1"},
+    {"column", "integer", "the place in that line, in bytes from 1"},
     {"session", "string", "the session"},
     {"id", "string", "names the session in lists, but gives no access to it"},
     {"ttl_ms", "integer", "how long the session lives without a renewal"},
@@ -92,7 +102,7 @@ struct schema_row {
 };
 constexpr schema_row schema_rows[] = {
     {"Answer", 1, "status"},
-    {"Error", 4, "status code applied message oldest"},
+    {"Error", 4, "status code applied message oldest script line column"},
     {"Key", 0, "status key* folder* value* revision modified expires remaining_ms session:boolean part"},
     {"Keys", 3, "status count items:Key[] key* more"},
     {"Holder", 0, "token note* shared of expires since session"},
@@ -100,10 +110,12 @@ constexpr schema_row schema_rows[] = {
     {"Locks", 3, "status count items:Lock[] more"},
     {"Change", 1,
      "status key* value* revision modified expires previous name* holders position age_ms of count code applied message"},
-    {"Operation", 1, "op key* value* ephemeral nx xx cmp* cmprev ex max bucket* after* limit page lock* token"},
+    {"Operation", 1, "op key* value* ephemeral nx xx cmp* cmprev ex min max bucket* after* limit page lock* token"},
     {"TransactionRequest", 0, "operations commit rollback transaction timeout locking"},
     {"Result", 1, "status key* value* revision modified expires name* bucket* count items:Key[] more continue_after*"},
     {"Transaction", 1, "status modified transaction refused results results_omitted"},
+    {"ScriptRequest", 1, "script parameters parameters_base64"},
+    {"Script", 1, "status modified result result_status key* revision result_omitted message line column"},
     {"Renewal", 0, "parts"},
     {"Session", 1, "status session ttl_ms parts"},
     {"ListedSession", 6, "id since ttl_ms silent_ms keys locks"},
@@ -117,6 +129,7 @@ constexpr schema_row schema_rows[] = {
 json::value schema_of_type(std::string_view type) {
   if (type.ends_with("[]")) return {{"type", "array"}, {"items", schema_of_type(type.substr(0, type.size() - 2))}};
   if (type.front() < 'a') return schema_named(type);
+  if (type == "any") return json::value::object();
   if (type == "integer") return {{"type", type}, {"format", "int64"}};
   return {{"type", type}};
 }
@@ -158,6 +171,7 @@ std::string_view answer_schema_of(std::string_view method, std::string_view path
   if (path == "/v1/keys" || path == "/v1/history/{key}") return "Keys";
   if (path == "/v1/watch") return "Change";
   if (path == "/v1/transaction") return "Transaction";
+  if (path == "/v1/script") return "Script";
   if (path == "/v1/locks") return "Locks";
   if (path == "/v1/locks/{name}") return "Lock";
   if (path.starts_with("/v1/sessions")) return method == "GET" ? "Sessions" : "Session";
@@ -168,6 +182,7 @@ std::string_view answer_schema_of(std::string_view method, std::string_view path
 }
 
 std::string_view body_schema_of(std::string_view path) {
+  if (path == "/v1/script") return "ScriptRequest";
   return path == "/v1/transaction" ? "TransactionRequest" : path == "/v1/login" ? "LoginRequest" : "Renewal";
 }
 

@@ -21,6 +21,8 @@ void serve_status(const call_pointer& call);
 void serve_watch(const call_pointer& call);
 // transactions.cpp
 void serve_transaction(const call_pointer& call);
+// scripts.cpp
+void serve_script(const call_pointer& call);
 // locks.cpp
 void serve_lock(const call_pointer& call);
 void serve_relock(const call_pointer& call);

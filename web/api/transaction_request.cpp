@@ -1,5 +1,6 @@
 #include "web/api/transaction_request.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -57,11 +58,12 @@ kv::step_operation read_keyed(common::json_fields& fields, const std::string& op
     read_conditions(fields, extend);
     return extend;
   }
-  fields.allow({"op", "key", "key_base64", "ephemeral", "value", "max"});
+  fields.allow({"op", "key", "key_base64", "ephemeral", "value", "min", "max"});
   kv::add_request add{.key = name, .space = space};
   const auto amount = fields.number("value");
   if (!amount) fields.wrong("value is missing: the number to add");
   add.amount = amount.value_or(0);
+  add.min = fields.number("min");
   add.max = fields.number("max");
   return add;
 }
@@ -169,6 +171,21 @@ std::vector<kv::transaction_step> steps_of(const std::vector<transaction_order::
   return steps;
 }
 
+std::optional<std::vector<kv::step_operation>> whole_step_of(const transaction_order& order) {
+  if (order.goes_on || !order.is_commit || order.is_rollback || order.operations.size() > kv::operations_max)
+    return std::nullopt;
+  auto steps = steps_of(order.operations);
+  auto* several = steps.size() == 1 ? std::get_if<kv::several_step>(&steps.front()) : nullptr;
+  if (several == nullptr) return std::nullopt;
+  // The step refuses such a deletion if the key is absent, whereas is_refused() counts it as done.
+  const auto is_conditional_deletion = [](const kv::step_operation& operation) {
+    const auto* deletion = std::get_if<kv::delete_request>(&operation);
+    return deletion != nullptr && (deletion->if_value || deletion->if_revision);
+  };
+  if (std::ranges::any_of(several->operations, is_conditional_deletion)) return std::nullopt;
+  return std::move(several->operations);
+}
+
 std::uint64_t digest_of(const transaction_order& order) {
   std::uint64_t digest = order.goes_on ? order.goes_on->heard : 0;
   for (auto& step : steps_of(order.operations))
@@ -176,17 +193,6 @@ std::uint64_t digest_of(const transaction_order& order) {
   for (const auto& operation : order.operations)
     if (const auto* reading = std::get_if<bucket_reading>(&operation)) digest = 3 * digest + (reading->is_one_page ? 1 : 0);
   return digest;
-}
-
-json::value result_of(const kv::step_operation& asked, const kv::step_answer& answer) {
-  json::value object;
-  std::visit([&](const auto& request) { json::put_bytes(object, "key", request.key); }, asked);
-  std::visit(
-      [&](const auto& given) {
-        if constexpr (!std::is_same_v<std::decay_t<decltype(given)>, kv::lock_response>) json::put_answer(object, given);
-      },
-      answer);
-  return object;
 }
 
 json::value result_of(const kv::require_request& asked) {

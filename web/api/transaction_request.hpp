@@ -39,11 +39,14 @@ result<transaction_order> read_transaction_order(std::string_view body);
 // Of a bucket only the first page is among them.
 std::vector<kv::transaction_step> steps_of(const std::vector<transaction_order::operation>& operations);
 
+// Returns the operations if the request is a whole transaction that one run_and_commit_step can do. This depends only on the
+// request, so all its tries take the same way.
+std::optional<std::vector<kv::step_operation>> whole_step_of(const transaction_order& order);
+
 // Tells a retry of the request from a different request.
 std::uint64_t digest_of(const transaction_order& order);
 
-// The results of operations, each with the name of its key, lock or bucket.
-json::value result_of(const kv::step_operation& asked, const kv::step_answer& answer);
+// The results of operations, each with the name of its lock or bucket.
 json::value result_of(const kv::require_request& asked);
 json::value result_of(const bucket_reading& asked, const kv::list_response& list);
 

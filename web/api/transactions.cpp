@@ -1,11 +1,13 @@
 // Runs several operations as one transaction: POST /v1/transaction.
 //
-// Sends the same requests to the transaction's anchor as the client library (client/transaction.cpp). The caller gets the state
-// for the next step as a string, and sends it back to any node.
+// A request that is a whole transaction on keys becomes one run_and_commit_step, under the identity in Kahuna-Request.
 //
-// A request that has operations, commits, and carries Kahuna-Request may run many times, also at several nodes at once. Each
-// run ends by offering its answer to the anchor as a receipt, under the same identity: with its writes if it succeeded, and
-// alone if it failed. The anchor takes the first offer, and gives that receipt to all later ones
+// Others become the same steps as the client library sends (client/transaction.cpp). The caller gets the state for the next
+// step as a string, and sends it back to any node.
+//
+// If such a request has operations, commits, and carries Kahuna-Request, it may run many times, also at several nodes at once.
+// Each run ends by offering its answer to the anchor as a receipt, under the same identity: with its writes if it succeeded,
+// and alone if it failed. The anchor takes the first offer, and gives that receipt to all later ones
 // (docs/internals/transactions.md).
 #include <algorithm>
 #include <deque>
@@ -16,11 +18,13 @@
 #include <vector>
 
 #include "cli/shell/language/moment.hpp"
+#include "cli/shell/whole_transaction.hpp"
 #include "client/internal/machine.hpp"
 #include "core/api/answer_digest.hpp"
 #include "core/api/request_digest.hpp"
 #include "core/base/text/json_escapes.hpp"
 #include "messages/json/answers.hpp"
+#include "messages/json/transactions.hpp"
 #include "messages/security/client_number.hpp"
 #include "web/api/receipts.hpp"
 #include "web/api/services.hpp"
@@ -157,7 +161,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
   void take_answers(const std::vector<kv::step_answer>& answers) {
     for (const auto& answer : answers) {
       if (!refused && is_refused(answer)) refused = results.size();
-      results.push_back(result_of(std::get<kv::step_operation>(order.operations.at(results.size())), answer));
+      results.push_back(json::result_of(std::get<kv::step_operation>(order.operations.at(results.size())), answer));
     }
   }
 
@@ -271,20 +275,38 @@ struct transacting : std::enable_shared_from_this<transacting> {
   std::optional<std::size_t> refused;          // the place of the first write that was not done
 };
 
+void run_in_steps(const call_pointer& call, transaction_order order) {
+  std::make_shared<transacting>(call, std::move(order))->go_on();
+}
+
+void answer_whole(call& call, const std::vector<kv::step_operation>& operations, kv::run_and_commit_response response) {
+  if (const auto why = cli::count_results(*call.meter(), operations, response)) return call.fail(*why);
+  json::value object;
+  json::put_answer(object, operations, response);
+  call.answer(response.is_done() ? 200 : 412, std::move(object));
+}
+
+void run_order(const call_pointer& call, transaction_order order) {
+  // An older cluster knows only the steps. A request with an identity can't commit there on either way, since receipts are as
+  // new. It must not begin with the steps: the level may rise, and another try would then commit the other way too.
+  const bool is_known = call->level() >= kv::format_level_of_receipts || call->identity();
+  auto operations = is_known ? whole_step_of(order) : std::nullopt;
+  if (!operations) return run_in_steps(call, std::move(order));
+  const client::transaction_options options{.locking = order.locking, .timeout = order.timeout};
+  auto take = [call, order = std::move(order), operations = *operations](result<kv::run_and_commit_response> response) mutable {
+    if (response) return answer_whole(*call, operations, std::move(*response));
+    // The anchor keeps this refusal under the request's identity, so every other try gets it too.
+    if (response.error().message.starts_with(kv::step_reads_too_much)) return run_in_steps(call, std::move(order));
+    call->fail(response.error());
+  };
+  call->run_and_commit(std::move(*operations), options, std::move(take));
+}
+
 }  // namespace
 
 void serve_transaction(const call_pointer& call) {
   if (call->is_refused()) return;
-  const auto read = [call] { return read_transaction_order(call->asked().body); };
-  const auto begin = [call](result<transaction_order> order) {
-    if (!order) return call->fail(order.error());
-    std::make_shared<transacting>(call, std::move(*order))->go_on();
-  };
-  const auto bytes = call->asked().body.size();
-  if (bytes <= common::bytes_handled_here) return begin(read());
-  // An operation of 30 bytes takes some hundred as a request, a step and a result.
-  if (const auto why = call->meter()->reserve(std::min<std::size_t>(32 * bytes, bytes + (8 << 20)))) return call->fail(*why);
-  call->thread().work(read, begin);
+  call->read_body(read_transaction_order, [call](transaction_order order) { run_order(call, std::move(order)); });
 }
 
 }  // namespace kahuna::web::api

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/client.hpp"
+#include "core/base/format_level.hpp"
 #include "web/common/callers.hpp"
 #include "web/common/cluster_call.hpp"
 #include "web/common/logins.hpp"
@@ -42,6 +43,7 @@ struct front_settings {
   std::function<known_users()> users{};               // empty: an open cluster
   std::function<std::vector<node_place>()> places{};  // of all nodes that are known to serve it; may be empty
   std::function<std::string()> identity{};            // of the cluster, for Kahuna-Cluster; may be empty
+  std::function<format_level()> level{};              // at which the cluster writes; empty: unknown
   std::optional<single_user> alone{};                 // then `cluster`, `certs` and `users` are not used
   std::uint32_t value_bytes_max = 1 << 20;
   std::shared_ptr<memory_budget> memory{};  // the same as the server's; nullptr: there is no bound

@@ -79,6 +79,16 @@ std::vector<std::string_view> json_fields::items(const std::string& name) {
   return items;
 }
 
+std::vector<json::element> json_fields::members(const std::string& name) {
+  const auto* field = fields_.find(name);
+  if (field == nullptr) return {};
+  auto read = json::read_elements(field->raw);
+  if (auto* object = std::get_if<json::element_list>(&read); object != nullptr && object->is_object)
+    return std::move(object->items);
+  wrong(name + ": expected an object");
+  return {};
+}
+
 void json_fields::allow(std::initializer_list<std::string_view> names) {
   for (const auto& field : fields_.items)
     if (std::find(names.begin(), names.end(), field.name) == names.end()) wrong("unknown field " + field.name);

@@ -27,6 +27,7 @@ class json_fields {
   std::int64_t time_ms(const std::string& name);  // "30s", or a number of ms
   bool flag(const std::string& name);
   std::vector<std::string_view> items(const std::string& name);  // as written
+  std::vector<json::element> members(const std::string& name);   // of an object
 
   // Refuses other fields: a misspelt condition must not be ignored.
   void allow(std::initializer_list<std::string_view> names);

@@ -10,7 +10,7 @@
 //                                      | "by" ( "bucket" | "prefix" ) key [ "yes" ] | "all" "keys" [ "yes" ] )
 //           | ( "extend" | "eextend" ) key time { "cmp" value | "cmprev" number }
 //           | "undo" ( key | "by" ( "bucket" | "prefix" ) key ) "as" "of" moment { "shown" moment | "yes" }
-//           | ( "add" | "eadd" ) key number [ "max" number ]
+//           | ( "add" | "eadd" ) key number { "min" number | "max" number }
 //           | ( "get" | "eget" ) "by" ( "bucket" | "prefix" ) key { page }
 //           | ( "scan" | "escan" ) "by" "prefix" key { page }
 //           | ( "keys" | "ekeys" ) [ key ] { page }

@@ -86,6 +86,7 @@ class web_caller {
     web::common::front_settings settings;
     settings.cluster.endpoints = {endpoint};
     settings.cluster.system = &system_;
+    settings.level = [] { return format_level_max; };
     door_ = std::make_unique<web::api::api_door>(std::make_shared<web::common::front>(std::move(settings), thread_));
   }
   ~web_caller() { door_.reset(); }
