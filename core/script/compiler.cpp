@@ -1,0 +1,313 @@
+#include "core/script/compiler.hpp"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <utility>
+#include <vector>
+
+#include "core/api/transaction_operation.hpp"
+#include "core/base/text/nearest_word.hpp"
+#include "core/script/conversions.hpp"
+#include "core/script/functions.hpp"
+
+namespace kahuna::script {
+
+namespace {
+
+[[noreturn]] void fail_at(token place, std::string message) { throw failure{std::move(message), place.offset}; }
+
+template <class T>
+T or_fail_at(token place, result<T> found) {
+  if (!found) fail_at(place, found.error().message);
+  return *found;
+}
+
+[[noreturn]] void refuse_integer(token literal) {
+  fail_at(literal, "the integer has more than 64 bits; write a larger number as a float, such as 1e19");
+}
+
+// "a, b or c"
+template <class Words>
+std::string alternatives(const Words& words) {
+  std::string text;
+  for (std::size_t i = 0; i < words.size(); ++i)
+    text.append(i == 0 ? "" : i + 1 < words.size() ? ", " : " or ").append(words[i]);
+  return text;
+}
+
+bool is_between(token_kind kind, token_kind first, token_kind last) { return kind >= first && kind <= last; }
+
+// Names the tokens by what they begin, where all such tokens are expected.
+std::string summary_of(std::span<const expected_token> expected) {
+  const auto has = [&](token_kind kind) {
+    return std::ranges::any_of(expected, [&](const auto& one) { return one.kind == kind; });
+  };
+  const bool has_expression = has(token_kind::not_word);
+  const bool has_statement = has(token_kind::let);
+  const bool has_operator = has(token_kind::plus);
+  const bool has_key = has(token_kind::string) && !has(token_kind::integer);
+  std::vector<std::string> words;
+  if (has_expression) words.push_back("an expression");
+  if (has_statement) words.push_back("a statement");
+  if (has_key) words.push_back("a key");
+  for (const auto& [kind, name] : expected) {
+    const bool is_operand = is_between(kind, token_kind::name, token_kind::null_word);
+    const bool begins_expression = is_operand || kind == token_kind::not_word || kind == token_kind::minus ||
+                                   kind == token_kind::open_parenthesis || kind == token_kind::open_bracket;
+    if ((has_expression && begins_expression) || (has_key && is_operand) ||
+        (has_operator && kind >= token_kind::open_bracket) ||
+        (has_statement && is_between(kind, token_kind::let, token_kind::rollback)) || kind == token_kind::end_of_text)
+      continue;
+    words.push_back(kind >= token_kind::open_parenthesis ? script::quoted(name) : std::string(name));
+  }
+  if (has_operator) words.push_back("an operator");
+  if (has(token_kind::end_of_text)) words.push_back("the end of the script");
+  return alternatives(words);
+}
+
+constexpr std::uint64_t bit_of(opcode code) { return std::uint64_t{1} << static_cast<int>(code); }
+static_assert(static_cast<int>(opcode::throw_text) < 64);
+
+}  // namespace
+
+program compile(const kv::script_step& step) {
+  if (const auto wrong = kv::validate_size(step)) fail(wrong->message);
+  compiler out(step);
+  parse(out);
+  return std::move(out).finish();
+}
+
+compiler::compiler(const kv::script_step& step) : step_(step), lexer_(step.text.view()), symbols_(step, lexer_) {
+  if (const auto* repeated = symbols_.repeated_parameter())
+    fail("the parameter " + script::quoted(repeated->name) + " is given twice; give it once");
+  // Enough for most scripts.
+  program_.instructions.reserve(8 + step.text.size() / 4);
+  program_.constants.reserve(4 + step.text.size() / 16);
+  program_.texts.reserve(step.parameters.size());
+}
+
+program compiler::finish() && {
+  emit_return(token_);
+  program_.names = std::move(symbols_.names());
+  program_.variables.resize(variables_.size());
+  for (const auto& [name, index] : variables_) program_.variables[index] = name;
+  return std::move(program_);
+}
+
+token compiler::next_token() {
+  token_ = lexer_.next();
+  switch (token_.kind) {
+    case token_kind::open_parenthesis:
+    case token_kind::open_bracket:
+    case token_kind::begin:
+    case token_kind::if_word:
+    case token_kind::for_word:
+    case token_kind::switch_word:
+      enter(token_);
+      break;
+    case token_kind::close_parenthesis:
+    case token_kind::close_bracket:
+    case token_kind::end:
+      leave();  // if nothing is open, the parser refuses this token
+      break;
+    default:
+      break;
+  }
+  return token_;
+}
+
+void compiler::refuse_token(std::span<const expected_token> expected) const {
+  const auto has = [&](token_kind kind) {
+    return std::ranges::any_of(expected, [&](const auto& one) { return one.kind == kind; });
+  };
+  if (token_.kind == token_kind::wrong) fail_at(token_, std::string(lexer_.complaint()) + hint_for_key());
+  if (token_.kind == token_kind::sleep && has(token_kind::let))
+    fail_at(token_, "SLEEP is not supported, because it would hold locks while nothing happens; wait in the client");
+  const auto spelling = lexer_.spelling_of(token_);
+  auto message = "expected " + summary_of(expected) + ", found ";
+  if (token_.kind == token_kind::end_of_text) fail_at(token_, message + "the end of the script");
+  message += token_.kind == token_kind::string ? "a string" : script::quoted(spelling);
+  const bool is_keyword = is_between(token_.kind, token_kind::true_word, token_kind::not_word) && spelling != "!";
+  if (is_keyword && has(token_kind::name) && !has(token_kind::integer))
+    message += "; put a reserved word in back quotes to use it as a name";
+  fail_at(token_, message + hint_for_key());
+}
+
+// For `GET jobs/1` and `GET user:1`.
+std::string compiler::hint_for_key() const {
+  if (end_of_bare_key_ != token_.offset || lexer_.spelling_of(token_) == ";") return "";
+  return "; put a key in quotes if it has other characters than letters, digits and _";
+}
+
+void compiler::enter(token opening) {
+  if (++depth_ > kv::script_nesting_max)
+    fail_at(opening,
+            "the script is nested more than " + std::to_string(kv::script_nesting_max) + " deep; keep parts in variables");
+}
+
+std::uint32_t compiler::emit(opcode code, token place, std::uint32_t operand) {
+  if (least_integer_) refuse_integer(*least_integer_);
+  program_.instructions.push_back({.code = code, .count = 0, .operand = operand, .offset = place.offset});
+  return static_cast<std::uint32_t>(program_.instructions.size() - 1);
+}
+
+std::uint32_t compiler::link(std::uint32_t jump, std::uint32_t others) {
+  program_.instructions[jump].operand = others;
+  return jump;
+}
+
+void compiler::land(std::uint32_t jumps) {
+  const auto target = static_cast<std::uint32_t>(program_.instructions.size());
+  while (jumps != no_jump) jumps = std::exchange(program_.instructions[jumps].operand, target);
+}
+
+void compiler::emit_constant(value constant, token place) {
+  emit(opcode::push, place, static_cast<std::uint32_t>(program_.constants.size()));
+  program_.constants.push_back(std::move(constant));
+}
+
+void compiler::emit_literal(token literal) {
+  switch (literal.kind) {
+    case token_kind::integer: {
+      constexpr auto least = std::uint64_t{1} << 63;
+      const auto magnitude = lexer_.magnitude_of(literal);
+      if (!magnitude || *magnitude > least) refuse_integer(literal);
+      emit_constant(value::integer(static_cast<std::int64_t>(*magnitude)), literal);
+      if (*magnitude == least) least_integer_ = literal;
+      return;
+    }
+    case token_kind::floating: {
+      const auto number = parse_number(lexer_.spelling_of(literal));
+      if (!number) fail_at(literal, "the number does not fit into a float; its size must be 0, or from 5e-324 to 1.7e308");
+      return emit_constant(*number, literal);
+    }
+    case token_kind::string: {
+      std::string unescaped;
+      auto text = lexer_.content_of(literal, unescaped);
+      if (!unescaped.empty()) text = program_.texts.emplace_back(shared_bytes::copy_of(text)).view();
+      return emit_constant(value::literal(text), literal);
+    }
+    case token_kind::parameter: {
+      const auto index = or_fail_at(literal, symbols_.parameter_of(literal));
+      const auto& bytes = step_.parameters[index].value;
+      if (!kept_parameters_[index]) program_.texts.push_back(bytes);
+      kept_parameters_[index] = true;
+      return emit_constant(value::literal(bytes.view()), literal);
+    }
+    case token_kind::null_word:
+      return emit_constant({}, literal);
+    default:
+      return emit_constant(value::boolean(literal.kind == token_kind::true_word), literal);
+  }
+}
+
+void compiler::emit_negation(token minus) {
+  // That constant has wrapped around to its negation already.
+  if (!std::exchange(least_integer_, std::nullopt)) emit(opcode::negate, minus);
+}
+
+std::string_view compiler::text_of(token given) { return or_fail_at(given, symbols_.text_of(given)); }
+
+void compiler::emit_variable(opcode code, token name) {
+  emit(code, name, variables_.try_emplace(text_of(name), static_cast<std::uint32_t>(variables_.size())).first->second);
+}
+
+void compiler::emit_call(token name, std::uint32_t arguments) {
+  const auto wanted = text_of(name);
+  const auto all = functions();
+  const auto found = std::partition_point(all.begin(), all.end(), [&](const function& one) { return one.name < wanted; });
+  if (found == all.end() || found->name != wanted) {
+    std::vector<std::string_view> known;
+    for (const auto& one : all) known.push_back(one.name);
+    const auto nearest = nearest_word(wanted.substr(0, 32), known);
+    fail_at(name, "there is no function " + script::quoted(wanted) +
+                      (nearest.empty() ? "; expected one such as to_int, concat or count"
+                                       : "; did you mean " + std::string(nearest) + "?"));
+  }
+  if (arguments < found->arguments_min || arguments > found->arguments_max) {
+    auto count = std::to_string(found->arguments_min);
+    if (found->arguments_max > found->arguments_min) count += " or " + std::to_string(found->arguments_max);
+    fail_at(name, std::string(wanted) + " expects " + count + (count == "1" ? " argument" : " arguments") + ", not " +
+                      std::to_string(arguments));
+  }
+  emit(opcode::call_function, name, static_cast<std::uint32_t>(found - all.begin()));
+  program_.instructions.back().count = static_cast<std::uint8_t>(arguments);
+}
+
+void compiler::emit_assignment(token name) {
+  emit(opcode::push_result, name);
+  emit_variable(opcode::store, name);
+}
+
+void compiler::emit_return(token place) {
+  emit_end(place, commits_at_end_ ? kv::script_outcome::committed : kv::script_outcome::rolled_back);
+}
+
+std::uint32_t compiler::resolve(kv::script_name_kind kind, token word, token name) {
+  if (name.kind == token_kind::name) end_of_bare_key_ = name.offset + name.size;
+  return static_cast<std::uint32_t>(or_fail_at(name, symbols_.add(kind, word.space, name)));
+}
+
+void compiler::begin_statement(opcode code, token word, std::uint32_t name) {
+  if (program_.snapshot != timestamp{}) {
+    if (code == opcode::begin_set || code == opcode::begin_delete || code == opcode::begin_extend)
+      fail_at(word, "a script with a snapshot can't write; remove the write or the option");
+    if (word.space == kv::durability::ephemeral)
+      fail_at(word, "a script with a snapshot can't read ephemeral keys, which have no history; remove the read or the option");
+  }
+  statement_options_ = 0;
+  emit(code, word, name);
+}
+
+void compiler::begin_statement(opcode code, token word, token name) {
+  const auto kind = code == opcode::begin_bucket ? kv::script_name_kind::bucket : kv::script_name_kind::key;
+  begin_statement(code, word, resolve(kind, word, name));
+}
+
+void compiler::emit_option(opcode code, token option) {
+  if ((statement_options_ & bit_of(code)) != 0)
+    fail_at(option, std::string(lexer_.spelling_of(option)) + " is given twice; give it once");
+  statement_options_ |= bit_of(code);
+  constexpr auto contradiction = bit_of(opcode::if_absent) | bit_of(opcode::if_present);
+  if ((statement_options_ & contradiction) == contradiction)
+    fail_at(option, "NX and XX contradict each other; give one of them");
+  emit(code, option);
+}
+
+void compiler::refuse_scan(token word) const {
+  fail_at(word,
+          "SCAN BY PREFIX must be the only statement of its script, and its AS OF takes only a positive integer or a "
+          "parameter, for "
+          "persistent keys; use GET BY BUCKET among other statements");
+}
+
+std::uint64_t compiler::number_option(token name, token given, std::uint64_t max) {
+  if (const auto number = symbols_.number_of(given, max)) return *number;
+  const std::string option(text_of(name));
+  fail_at(given, option + " expects milliseconds from 1 to " + std::to_string(max) + ", not " + script::quoted(text_of(given)));
+}
+
+void compiler::take_option(token name, token given) {
+  // Those after the first three choose among mechanisms of the original, and are ignored.
+  static constexpr auto known =
+      std::to_array<std::string_view>({"timeout", "snapshot", "autoCommit", "locking", "priority", "admissionWait",
+                                       "asyncRelease", "readValidation", "decisionDurability"});
+  const auto option = text_of(name);
+  const auto index = static_cast<std::size_t>(std::ranges::find(known, option) - known.begin());
+  if (index == known.size())
+    fail_at(name, "BEGIN has no option " + script::quoted(option) + "; expected " + alternatives(known));
+  if ((transaction_options_ >> index & 1) != 0) fail_at(name, std::string(option) + " is given twice; give it once");
+  transaction_options_ |= 1U << index;
+
+  if (option == "timeout") number_option(name, given, kv::transaction_timeout_ms_max);  // names_in() passes it on
+  if (option == "snapshot")
+    program_.snapshot = kv::moment_of(number_option(name, given, std::numeric_limits<std::int64_t>::max()));
+  const auto text = text_of(given);
+  if (option != "autoCommit") return;
+  commits_at_end_ = given.kind == token_kind::true_word || text == "true" || text == "yes";
+  if (!commits_at_end_ && given.kind != token_kind::false_word && text != "false" && text != "no")
+    fail_at(given, "autoCommit expects true or false, not " + script::quoted(text));
+}
+
+}  // namespace kahuna::script

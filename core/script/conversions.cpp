@@ -1,0 +1,130 @@
+#include "core/script/conversions.hpp"
+
+#include <charconv>
+#include <cmath>
+#include <limits>
+
+namespace kahuna::script {
+
+namespace {
+
+// No float needs more, and the exact conversion of longer ones is slow.
+constexpr std::size_t number_bytes_max = 400;
+
+std::string_view text_of_number(const value& number, number_buffer& buffer) {
+  auto* const begin = buffer.data();
+  auto* const end = begin + buffer.size();
+  if (number.is(script_type::integer)) return {begin, std::to_chars(begin, end, number.as_integer()).ptr};
+  const auto size = std::abs(number.as_floating());
+  const auto format = size == 0 || (size >= 1e-5 && size < 1e15) ? std::chars_format::fixed : std::chars_format::scientific;
+  return {begin, std::to_chars(begin, end, number.as_floating(), format).ptr};
+}
+
+}  // namespace
+
+std::string quoted(std::string_view text) {
+  constexpr std::size_t shown_bytes_max = 40;
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string shown = "'";
+  for (const char c : text.substr(0, shown_bytes_max)) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte >= ' ' && byte < 0x7F)
+      shown += c;
+    else
+      shown += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+  }
+  return shown + (text.size() > shown_bytes_max ? "...'" : "'");
+}
+
+std::string described(const value& given) {
+  number_buffer buffer;
+  switch (given.type()) {
+    case script_type::null:
+      return "null";
+    case script_type::boolean:
+      return given.as_boolean() ? "true" : "false";
+    case script_type::integer:
+      return "the integer " + std::string(text_of_number(given, buffer));
+    case script_type::floating:
+      return "the float " + std::string(text_of_number(given, buffer));
+    case script_type::string:
+      return "the string " + script::quoted(given.as_string());
+    case script_type::array:
+      break;
+  }
+  return "an array";
+}
+
+void refuse(std::string_view user, std::string_view wanted, const value& given) {
+  auto message = std::string(user) + " expects " + std::string(wanted) + ", not " + described(given);
+  if (given.is(script_type::null) && given.source() != nullptr)
+    message += "; the key " + script::quoted(given.source()->item.key) + " is absent, so compare its value with null first";
+  fail(std::move(message));
+}
+
+std::optional<value> parse_number(std::string_view text) {
+  if (text.empty() || text.size() > number_bytes_max) return std::nullopt;
+  // from_chars() takes no plus sign, and would take "inf" and "nan".
+  const auto digits = text.substr(text[0] == '+' || text[0] == '-' ? 1 : 0);
+  if (digits.empty() || ((digits[0] < '0' || digits[0] > '9') && digits[0] != '.')) return std::nullopt;
+  const auto* const begin = text[0] == '+' ? digits.data() : text.data();
+  const auto* const end = text.data() + text.size();
+  const auto is_all = [&](std::from_chars_result read) { return read.ec == std::errc{} && read.ptr == end; };
+  if (std::int64_t integer = 0; is_all(std::from_chars(begin, end, integer))) return value::integer(integer);
+  if (double floating = 0; is_all(std::from_chars(begin, end, floating))) return value::floating(floating);
+  return std::nullopt;
+}
+
+bool boolean_for(std::string_view user, const value& given) {
+  if (!given.is(script_type::boolean)) refuse(user, "a boolean", given);
+  return given.as_boolean();
+}
+
+value number_for(meter& counted, std::string_view user, const value& given) {
+  if (given.is(script_type::integer) || given.is(script_type::floating)) return given;
+  auto number = given.is(script_type::string) ? parse_number(given.as_string()) : std::nullopt;
+  if (!number) refuse(user, "a number", given);
+  // Digits take longer than other bytes.
+  counted.count_work_on(8 * given.as_string().size());
+  return *std::move(number);
+}
+
+std::int64_t integer_for(meter& counted, std::string_view user, const value& given) {
+  const auto number = number_for(counted, user, given);
+  if (number.is(script_type::integer)) return number.as_integer();
+  const auto whole = truncated(number.as_floating());
+  if (!whole || static_cast<double>(*whole) != number.as_floating()) refuse(user, "an integer", given);
+  return *whole;
+}
+
+std::string_view string_for(std::string_view user, const value& given) {
+  if (!given.is(script_type::string)) refuse(user, "a string", given);
+  return given.as_string();
+}
+
+long double exactly(const value& number) {
+  static_assert(std::numeric_limits<long double>::digits >= 64);
+  return number.is(script_type::integer) ? static_cast<long double>(number.as_integer()) : number.as_floating();
+}
+
+std::optional<std::int64_t> truncated(double number) {
+  return number >= -0x1p63 && number < 0x1p63 ? std::optional(static_cast<std::int64_t>(number)) : std::nullopt;
+}
+
+std::string_view text_for(meter& counted, std::string_view user, const value& given, number_buffer& buffer) {
+  if (given.is(script_type::array)) refuse(user, "a value that has a text, such as the result of to_json", given);
+  if (given.is(script_type::null)) return {};
+  if (given.is(script_type::boolean)) return given.as_boolean() ? "true" : "false";
+  if (given.is(script_type::string)) return given.as_string();
+  if (given.is(script_type::floating)) counted.count_steps(1);
+  return text_of_number(given, buffer);
+}
+
+shared_bytes bytes_for(meter& counted, std::string_view user, const value& given) {
+  number_buffer buffer;
+  const auto text = text_for(counted, user, given, buffer);
+  counted.count_work_on(text.size());
+  return given.is(script_type::string) && given.source() != nullptr ? given.source()->item.value : shared_bytes::copy_of(text);
+}
+
+}  // namespace kahuna::script

@@ -1,0 +1,44 @@
+// Turns a value into what an operator, a function or a statement needs, or fails with a message that names both.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/base/shared_bytes.hpp"
+#include "core/script/value.hpp"
+
+namespace kahuna::script {
+
+// For messages: the beginning of the text in quotes, with escapes for all but printable ASCII.
+std::string quoted(std::string_view text);
+// For messages: "null", "the integer 5", "an array".
+std::string described(const value& given);
+// `user` is what needs the value, here and below: "+", "IF", "to_int".
+[[noreturn]] void refuse(std::string_view user, std::string_view wanted, const value& given);
+
+// Reads a decimal number with an optional sign, fraction and exponent. It is an integer if it has neither of the last two, and
+// fits.
+std::optional<value> parse_number(std::string_view text);
+
+bool boolean_for(std::string_view user, const value& given);
+// An integer or a float; a numeric string is converted.
+value number_for(meter& counted, std::string_view user, const value& given);
+// A number without a fraction.
+std::int64_t integer_for(meter& counted, std::string_view user, const value& given);
+std::string_view string_for(std::string_view user, const value& given);
+
+// Holds every integer and every float exactly. Requires a number.
+long double exactly(const value& number);
+// Drops the fraction; nullopt if the rest has more than 64 bits.
+std::optional<std::int64_t> truncated(double number);
+
+// The text of anything but an array. The view points into `given` or into `buffer`.
+using number_buffer = std::array<char, 40>;
+std::string_view text_for(meter& counted, std::string_view user, const value& given, number_buffer& buffer);
+// The same text, to be kept beyond the script.
+shared_bytes bytes_for(meter& counted, std::string_view user, const value& given);
+
+}  // namespace kahuna::script

@@ -1,0 +1,74 @@
+#include "core/script/operators.hpp"
+
+#include <limits>
+#include <string>
+
+#include "core/script/conversions.hpp"
+
+namespace kahuna::script {
+
+namespace {
+
+[[noreturn]] void refuse_overflow(std::string_view user) {
+  fail("integer overflow: the result of " + std::string(user) + " has more than 64 bits; use to_float for larger numbers");
+}
+
+std::int64_t calculate_integers(std::string_view sign, std::int64_t a, std::int64_t b) {
+  std::int64_t c = 0;
+  if (sign[0] == '+' && !__builtin_add_overflow(a, b, &c)) return c;
+  if (sign[0] == '-' && !__builtin_sub_overflow(a, b, &c)) return c;
+  if (sign[0] == '*' && !__builtin_mul_overflow(a, b, &c)) return c;
+  if (sign[0] == '/' && (a != std::numeric_limits<std::int64_t>::min() || b != -1)) return a / b;
+  refuse_overflow(sign);
+}
+
+bool is_number(const value& given) { return given.is(script_type::integer) || given.is(script_type::floating); }
+
+}  // namespace
+
+value calculate(meter& counted, std::string_view sign, const value& left, const value& right) {
+  const auto a = number_for(counted, sign, left);
+  const auto b = number_for(counted, sign, right);
+  if (sign[0] == '/' && exactly(b) == 0) fail("division by zero; check the divisor first");
+  if (a.is(script_type::integer) && b.is(script_type::integer))
+    return value::integer(calculate_integers(sign, a.as_integer(), b.as_integer()));
+  const auto x = static_cast<double>(exactly(a));
+  const auto y = static_cast<double>(exactly(b));
+  return value::floating(sign[0] == '+' ? x + y : sign[0] == '-' ? x - y : sign[0] == '*' ? x * y : x / y);
+}
+
+value negated(meter& counted, std::string_view user, const value& operand) {
+  const auto number = number_for(counted, user, operand);
+  if (number.is(script_type::floating)) return value::floating(-number.as_floating());
+  if (number.as_integer() == std::numeric_limits<std::int64_t>::min()) refuse_overflow(user);
+  return value::integer(-number.as_integer());
+}
+
+bool are_equal(meter& counted, const value& left, const value& right) {
+  if (left.is(script_type::null) || right.is(script_type::null)) return left.type() == right.type();
+  if (left.is(script_type::boolean) && right.is(script_type::boolean)) return left.as_boolean() == right.as_boolean();
+  if (left.is(script_type::string) && right.is(script_type::string)) {
+    if (left.as_string().size() != right.as_string().size()) return false;
+    counted.count_work_on(left.as_string().size());
+    return left.as_string() == right.as_string();
+  }
+  if (is_number(left) || is_number(right)) return std::is_eq(order_of(counted, "a comparison with a number", left, right));
+  fail(described(left) + " can't be compared with " + described(right) + "; convert them first, with to_str or to_json");
+}
+
+std::partial_ordering order_of(meter& counted, std::string_view user, const value& left, const value& right) {
+  const auto a = number_for(counted, user, left);
+  return exactly(a) <=> exactly(number_for(counted, user, right));
+}
+
+value element_of(meter& counted, const value& array, const value& index) {
+  if (!array.is(script_type::array)) refuse("[]", "an array", array);
+  const auto elements = array.as_array();
+  const auto place = integer_for(counted, "[]", index);
+  if (place < 0 || static_cast<std::size_t>(place) >= elements.size())
+    fail("the index " + std::to_string(place) + " is outside the array; it must be at least 0 and below " +
+         std::to_string(elements.size()));
+  return elements[place];
+}
+
+}  // namespace kahuna::script
