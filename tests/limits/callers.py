@@ -8,7 +8,7 @@ import re
 import subprocess
 import time
 from dataclasses import dataclass, field
-from typing import Optional
+from typing import Callable, Optional
 from urllib.parse import quote, urlencode
 
 import messages
@@ -186,20 +186,39 @@ class Etcd(Foreign):
 
 def original_refusal(call: Call, reply: Reply, is_grpc: bool) -> str:
     """The first refusal in an answer of the original's protocol, be it of the call or of an item. Empty if there is none."""
+    refusals = (3, 5, 99) if call.grpc_path.startswith("/Sequencer/") else (99, 100, 101, 102)
     if not is_grpc:
-        found = re.search(rb'"type":(99|100|101)\b(?:.{0,300}?"reason":"([^"]*))?', reply.body)
+        found = re.search(rb'"type":(%s)\b(?:.{0,300}?"reason":"([^"]*))?' % "|".join(map(str, refusals)).encode(), reply.body)
         return f"type {found[1].decode()} {(found[2] or b'').decode()}" if found else ""
     fields = fields_of(next(reply.messages()))
+    if call.grpc_path.endswith("Requests"):
+        fields = fields_of(fields[max(fields)][0])
     if call.grpc_path.endswith("ManyValues"):
-        # This answer has no type of its own, so a refused call has no items.
-        types = [fields_of(item).get(1, [0])[0] for item in fields.get(2, [])] or [100]
+        types = [fields_of(item).get(1, [0])[0] for item in fields[2]]
     else:
         types = fields.get(1 if call.grpc_path.endswith("ByPrefix") else 2, [])
-    return next((f"type {number}" for number in types if number in (99, 100, 101)), "")
+    return next((f"type {number}" for number in types if number in refusals), "")
 
 
 class Original(Foreign):
     small_call = messages.original_scan("none")
+    last_reply: Reply
+
+    def begin(self) -> Callable[[Call], Answer]:
+        """Returns a function that asks within a new transaction."""
+        succeeds(self.ask(messages.original_start()))
+        if self.is_grpc:
+            told = fields_of(next(self.last_reply.messages()))
+            parts = [told.get(number, [0])[0] for number in (3, 4, 5)]
+        else:
+            parts = list(json.loads(self.last_reply.body)["transactionId"].values())
+
+        def ask(call: Call) -> Answer:
+            first = 2 if call == messages.original_rollback() else 1
+            named = {(first + at, "nlc"[at]): part for at, part in enumerate(parts)}
+            return self.ask(call._replace(message={**(named if self.is_grpc else {(0, "transactionId"): named}), **call.message}))
+
+        return ask
 
     def set(self, key: str, value: bytes = b"v", expires_ms: int = 0) -> Answer:
         return self.ask(messages.original_set(key, value, expires_ms=expires_ms))
@@ -214,6 +233,7 @@ class Original(Foreign):
         return self.ask(self.small_call, head=basic(user, password))
 
     def judge(self, call: Call, reply: Reply) -> Answer:
+        self.last_reply = reply
         answer = super().judge(call, reply)
         refusal = answer.is_ok and original_refusal(call, reply, self.is_grpc)
         return Answer(False, refusal, reply.seconds) if refusal else answer

@@ -89,6 +89,33 @@ def original_get_many(keys: Sequence[str]) -> Call:
     return Call("/v1/kv/try-get-many", "/KeyValuer/TryGetManyValues", {(4, "items"): items})
 
 
+def original_exists_many(keys: Sequence[str]) -> Call:
+    return Call("/v1/kv/try-exists-many", "/KeyValuer/TryExistsManyValues", original_get_many(keys).message)
+
+
+def original_start() -> Call:
+    """An optimistic transaction of five minutes."""
+    return Call("/v1/kv/start-tx-session", "/KeyValuer/StartTransaction", {(2, "lockingType"): 1, (3, "timeout"): 300_000})
+
+
+def original_rollback() -> Call:
+    return Call("/v1/kv/rollback-tx-session", "/KeyValuer/RollbackTransaction", {})
+
+
+def original_in_stream(number: int, call: Call) -> Call:
+    """`number` is the call's field in an item of the stream."""
+    return Call("", "/KeyValuer/BatchClientKeyValueRequests", {(2, "requestId"): 1, (number, "call"): call.message})
+
+
+def original_create_sequence(name: str) -> Call:
+    return Call("/v1/sequences/create", "/Sequencer/CreateSequence", {(1, "name"): name, (3, "increment"): 1})
+
+
+def original_reserve(name: str, count: int = 1, idempotency_key: str = "") -> Call:
+    return Call("/v1/sequences/reserve", "/Sequencer/ReserveSequenceRange",
+                {(1, "name"): name, (2, "count"): count, (3, "idempotencyKey"): idempotency_key})
+
+
 def original_bucket(bucket: str) -> Call:
     return Call("/v1/kv/get-by-bucket", "/KeyValuer/GetByBucket", {(4, "prefixKey"): bucket, (5, "durability"): PERSISTENT})
 

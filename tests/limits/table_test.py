@@ -112,7 +112,7 @@ class Trial(unittest.TestCase):
     def refused(self, answer: Answer, further_seconds: float = 0) -> None:
         self.assertFalse(answer.is_ok, f"the request above the limit has succeeded: {answer.text}")
         # The original's messages for gRPC have no field for a reason.
-        is_mute = isinstance(self.caller, OriginalGrpc) and answer.text == ("type 101" if self.row.section == "Rate" else "type 100")
+        is_mute = isinstance(self.caller, OriginalGrpc) and answer.text in (["type 101"] if self.row.section == "Rate" else ["type 100", "type 3"])
         self.assertTrue(is_mute or any(text in answer.text for text in self.row.refusals),
                         f"the refusal has none of {self.row.refusals}: {answer.text}")
         self.assertLess(answer.seconds, REFUSAL_SECONDS + further_seconds, f"the refusal came late: {answer.text}")
@@ -221,6 +221,19 @@ def shell_line(trial: Trial, caller: Native) -> None:
 
 # Transactions
 
+def fill_original_transaction(trial: Trial, caller: Original, legal: list[dict], excess: dict) -> None:
+    def call_of(operations: list[dict]) -> m.Call:
+        if operations[0]["op"] == "set":
+            return m.original_set(operations[0]["key"], operations[0]["value"].encode())
+        return m.original_exists_many([operation["key"] for operation in operations])
+
+    ask, per_call = caller.begin(), 1 if excess["op"] == "set" else 500
+    for at in range(0, len(legal), per_call):
+        succeeds(ask(call_of(legal[at:at + per_call])))
+    trial.refused(ask(call_of([excess])))
+    succeeds(ask(m.original_rollback()))
+
+
 def fill_transaction(trial: Trial, caller: Caller, legal: list[dict], excess: dict, per_request: int) -> None:
     """The operations of `legal` must succeed, and `excess` must be refused in the same transaction."""
     if isinstance(caller, Native):
@@ -229,6 +242,8 @@ def fill_transaction(trial: Trial, caller: Caller, legal: list[dict], excess: di
         trial.refused(caller.ask(*excess.values()))
         succeeds(caller.ask("rollback"))
         return
+    if isinstance(caller, Original):
+        return fill_original_transaction(trial, caller, legal, excess)
     state: dict = {"locking": "optimistic"}
     for at in range(0, len(legal), per_request):
         answer = succeeds(caller.transaction(legal[at:at + per_request], commit=False, **state))
@@ -302,8 +317,21 @@ simple_case("Bytes that a `Txn` examines", "64 MiB", 64, is_counted=True,
             ask=lambda caller, count: caller.ask(m.etcd_txn(compare=[m.etcd_present(key) for key in large_keys(True)[:count]])))
 simple_case("Values that `ignore_value` writes again", "3 MiB", 4,
             lambda caller, count: caller.ask(m.etcd_txn([m.etcd_put(key, ignore_value=True) for key in large_keys(True)[:count]])))
-simple_case("Items of a call for many keys", "10,000", 10_000,
+simple_case("Items of a call for many keys", "20,000", 20_000,
             lambda caller, count: caller.ask(m.original_get_many([f"absent/{number}" for number in range(count)])))
+simple_case("Name of a sequence", "1,024 bytes", 1024, lambda caller, size: caller.ask(m.original_create_sequence(padded(fresh(), size))))
+simple_case("Idempotency key of a sequence", "1,024 bytes", 1024,
+            lambda caller, size: caller.ask(m.original_reserve(padded(fresh(), 1024), idempotency_key="i" * size)))
+simple_case("Values of one reservation", "2,147,483,647", 2**31 - 1, lambda caller, count: caller.ask(m.original_reserve(fresh(), count)))
+
+
+@case("Answer in a stream of calls", "4 MiB")
+def streamed_answer(trial: Trial, caller: OriginalGrpc) -> None:
+    def ask(count: int) -> Answer:
+        in_parallel(lambda number: caller.set(f"streamed/{number}", LARGE), range(count))
+        return caller.ask(m.original_in_stream(11, m.original_bucket("streamed")))
+
+    trial.check(ask, 4)
 
 
 @case("Keys that a `Txn` or `DeleteRange` examines", "100,000")

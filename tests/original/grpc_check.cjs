@@ -116,7 +116,7 @@ async function main() {
   assert.deepStrictEqual([scanned.Type, scanned.Items[0].Value.toString()], [3, '3']);
   assert.strictEqual((await ask(keys, 'TryDeleteKeyValue', { Key, ...persistent })).Type, 4);
   assert.strictEqual((await get()).Type, 103);
-  assert.strictEqual((await ask(keys, 'StartTransaction', { CoordinatorKey: 'a' })).Type, 99);
+  assert.strictEqual((await ask(keys, 'StartTransaction', { CoordinatorKey: 'a' })).Type, 0);
 
   const items = [];
   for (let i = 1; i <= 3000; ++i)
@@ -124,7 +124,7 @@ async function main() {
   items.push({ Type: 11, RequestId: 3001, StartTransaction: { CoordinatorKey: 'a' } });
   const told = await askInStream(keys, 'BatchClientKeyValueRequests', items);
   assert(items.slice(0, 3000).every((item) => told.get(item.RequestId).TrySetKeyValue.Type === 0));
-  assert.strictEqual(told.get(3001).StartTransaction.Type, 99);
+  assert.strictEqual(told.get(3001).StartTransaction.Type, 0);
 
   const lock = { Resource: space, Owner: Buffer.from('me'), ExpiresMs: 20000 };
   const held = (await askInStream(locks, 'BatchClientLockRequests', [{ Type: 1, RequestId: 1, TryLock: lock }])).get(1).TryLock;

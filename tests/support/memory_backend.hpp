@@ -1,5 +1,5 @@
 // A cluster of one map, for calls of the original's API: operations are evaluated as partitions do it, and the test moves the
-// time.
+// time. A transaction works on a copy of the keys, which its commit puts in their place.
 #pragma once
 
 #include <algorithm>
@@ -9,11 +9,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "core/api/validation.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
+#include "core/script/machine.hpp"
+#include "tests/support/callers/web_exchange.hpp"
 #include "web/original/backend.hpp"
 
 namespace kahuna::testing {
@@ -29,6 +32,9 @@ class memory_backend final : public web::original::backend {
   bool is_silent = false;                // answers no operation
   // If set, it keeps the callbacks of the operations that are not answered.
   std::vector<std::function<void(kv::operation_response)>>* unanswered = nullptr;
+  std::string user{};
+  std::vector<client::transaction_options> begun{};
+  manual_executor thread{};  // of the open transactions
 
   void submit(kv::operation op, std::function<void(kv::operation_response)> done) override {
     ++asked;
@@ -40,20 +46,55 @@ class memory_backend final : public web::original::backend {
     done(std::visit([&](const auto& request) { return answer(request); }, op));
   }
 
-  void list(client::list_query what, std::function<void(result<std::vector<kv::listed_key>>)> done) override {
+  void run_script(kv::script_step text, std::function<void(result<kv::script_response>)> done) override {
     ++asked;
     if (failure) return done(*failure);
-    const bool is_bucket = what.kind == client::list_kind::bucket;
-    if (is_bucket && !what.argument.ends_with('/')) what.argument += '/';
-    std::vector<kv::listed_key> found;
-    for (const auto& [key, history] : space(what.options.space)) {
-      const auto* live = kv::live_version(history.back(), now_ms);
-      const bool is_meant = key.starts_with(what.argument) && !(is_bucket && key.find('/', what.argument.size()) != key.npos);
-      if (live != nullptr && is_meant)
-        found.push_back({key, live->value, live->revision, live->expires_at_ms, live->modified, false});
+    const auto before = spaces_;
+    script::machine running(text);
+    running.set_clock(timestamp_at(now_ms));
+    while (!running.has_ended()) {
+      std::uint64_t steps = 1'000;
+      if (const auto* wanted = running.run(steps))
+        std::visit(
+            [&](const auto& request) {
+              running.take(std::get<typename std::decay_t<decltype(request)>::response_type>(answer(request)));
+            },
+            *wanted);
     }
-    done(std::move(found));
+    auto told = running.take_response();
+    if (!told.is_done()) spaces_ = before;
+    done(std::move(told));
   }
+
+  // In batches of three keys.
+  web::original::key_batches list(client::list_query what) override {
+    ++asked;
+    if (what.options.as_of == timestamp{}) what.options.as_of = next_stamp();
+    const auto left = std::make_shared<std::vector<kv::listed_key>>(listed(what));
+    const auto wrong = what.options.after.empty() ? failure : kv::validate(kv::get_request{what.options.after}, {});
+    return {[left, wrong](const web::original::key_batches::came& came) {
+              if (wrong) return came(*wrong);
+              const auto end = left->begin() + std::min<std::ptrdiff_t>(3, std::ssize(*left));
+              std::vector<kv::listed_key> batch(left->begin(), end);
+              left->erase(left->begin(), end);
+              came(std::move(batch));
+            },
+            [moment = what.options.as_of] { return moment; }};
+  }
+
+  void begin(client::transaction_options options, std::function<void(result<web::original::step_sender>)> done) override {
+    begun.push_back(options);
+    done(web::original::step_sender([this, own = std::make_shared<all_keys>(spaces_)](
+                                        const kv::transaction_step& step, const web::original::step_done& answered) {
+      std::swap(spaces_, *own);
+      auto response = failure ? *failure : std::visit([&](const auto& request) { return answer(request); }, step);
+      if (failure || !kv::is_commit(step)) std::swap(spaces_, *own);
+      answered(std::move(response));
+    }));
+  }
+
+  web::original::open_transactions& transactions() override { return *transactions_; }
+  const std::string& user_name() const override { return user; }
 
   void work(std::function<void()> job, std::function<void()> then) override {
     job();
@@ -66,6 +107,24 @@ class memory_backend final : public web::original::backend {
  private:
   using versions = std::vector<std::optional<kv::version>>;
   using keys = std::map<std::string, versions>;
+
+  using all_keys = std::map<kv::durability, keys>;
+
+  std::vector<kv::listed_key> listed(client::list_query what) {
+    const bool is_bucket = what.kind == client::list_kind::bucket;
+    if (is_bucket && !what.argument.ends_with('/')) what.argument += '/';
+    std::vector<kv::listed_key> found;
+    for (const auto& [key, history] : space(what.options.space)) {
+      const auto seen = std::find_if(history.rbegin(), history.rend(), [&](const auto& one) {
+        return what.options.as_of == timestamp{} || one->modified <= what.options.as_of;
+      });
+      const auto* live = seen != history.rend() ? kv::live_version(*seen, now_ms) : nullptr;
+      const bool is_meant = key.starts_with(what.argument) && !(is_bucket && key.find('/', what.argument.size()) != key.npos);
+      if (live != nullptr && is_meant && key > what.options.after)
+        found.push_back({key, live->value, live->revision, live->expires_at_ms, live->modified, false});
+    }
+    return found;
+  }
 
   keys& space(kv::durability of) { return spaces_[of]; }
   timestamp next_stamp() { return last_ = std::max(timestamp_at(now_ms), last_ + 1); }
@@ -82,6 +141,14 @@ class memory_backend final : public web::original::backend {
   kv::operation_response answer(const kv::set_request& request) { return write(request); }
   kv::operation_response answer(const kv::delete_request& request) { return write(request); }
   kv::operation_response answer(const kv::extend_request& request) { return write(request); }
+
+  static kv::operation_response answer(const kv::lock_step&) { return kv::lock_response{}; }
+  static kv::operation_response answer(const kv::commit_step&) { return kv::commit_response{}; }
+
+  kv::operation_response answer(const kv::get_by_bucket_request& request) {
+    return kv::list_response{
+        listed({client::list_kind::bucket, request.bucket, {.space = request.space, .after = request.after}})};
+  }
 
   kv::operation_response answer(const kv::get_request& request) {
     const auto known = space(request.space).find(request.key);
@@ -134,9 +201,11 @@ class memory_backend final : public web::original::backend {
     return error{errc::internal, "the test has no such operation"};
   }
 
-  std::map<kv::durability, keys> spaces_;
+  all_keys spaces_;
   std::map<std::string, std::vector<kv::lock_holder>> locks_;
   timestamp last_{};
+  const std::shared_ptr<web::original::open_transactions> transactions_ =
+      std::make_shared<web::original::open_transactions>(thread, nullptr);
 };
 
 }  // namespace kahuna::testing

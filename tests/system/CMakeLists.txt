@@ -118,6 +118,7 @@ system_test(contract_table 120 LIGHT DEFAULT ALL)
 system_test(http_api 120 ALONE SOURCES ${CMAKE_SOURCE_DIR}/tests/support/callers/web_caller.cpp LINK kahuna_web_api kahuna_web_original
   DEFAULT "of the original Kahuna|conditional requests|a repeated write|lists can be read|a watch continues|history is read")
 system_test(http_retries 120 LIGHT DEFAULT "a transaction in one request is applied once")
+system_test(original 120 LIGHT LINK kahuna_json DEFAULT "a transaction holds its locks")
 system_test(etcd 120 LIGHT LINK kahuna_core_etcd kahuna_json DEFAULT "every node answers by JSON")
 system_test(transaction_anomaly 120 LIGHT
   DEFAULT_EXCEPT "a deadlock ends at once|what runs past its deadline|a commit with writes is all")

@@ -42,7 +42,7 @@ unit_test(cli FOLDERS cli cli/bench cli/run cli/shell cli/transfer cli/transfer/
 unit_test(config FOLDERS config SOURCES ${support}/process.cpp DEPENDS config)
 target_compile_definitions(unit_config PRIVATE KAHUNA_PROJECT_VERSION="${PROJECT_VERSION}")
 unit_test(node FOLDERS actors node SOURCES ${support}/process.cpp DEPENDS node)
-unit_test(web FOLDERS web web/api web/etcd web/original DEPENDS web_api web_etcd web_original)
+unit_test(web FOLDERS web web/api web/etcd web/original DEPENDS web_api web_etcd web_original core_script)
 
 # Each must catch the defects that are planted in its subject.
 unit_test(planted_access SOURCES core/access/planted_needs_test.cpp core/access/needs_table.cpp ${support}/planted_bugs.cpp

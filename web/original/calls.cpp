@@ -28,7 +28,7 @@ void handle(const backend_pointer& cluster, form how, std::size_t bytes, Job job
 
 template <class Message>
 std::optional<Message> message_in(form how, const std::string& text, std::size_t& items_left) {
-  if (how == form::protobuf) return protobuf::decode<Message>(text, items_left);
+  if (how != form::json) return protobuf::decode<Message>(text, items_left);
   auto read = common::from_json<Message>(text, items_left);
   // In JSON, programs leave out the revision when they mean the newest.
   const auto fill = [](auto& asked) {
@@ -38,11 +38,32 @@ std::optional<Message> message_in(form how, const std::string& text, std::size_t
   if (read) fill(*read);
   if constexpr (requires { read->items.front().revision; })
     if (read) std::for_each(read->items.begin(), read->items.end(), fill);
+  if constexpr (requires { read->increment; })
+    if (read && !read->increment) read->increment = 1;
   return read;
 }
 
 template <class Answer>
-void tell(const backend_pointer& cluster, form how, Answer answer, const std::function<void(std::string)>& done) {
+void tell(const backend_pointer& cluster, form how, Answer answer, const call_done& done);
+
+template <class Answer>
+void refuse_long_item(const backend_pointer& cluster, const call_done& done) {
+  if constexpr (requires { Answer::follows_writes; })
+    tell(cluster, form::item, refused<Answer>(key_outcome::failed, "the call was run, but its answer is longer than 4 MiB"),
+         done);
+  else
+    tell(cluster, form::item, refused<Answer>(decltype(Answer::type)::invalid, "the answer is longer than 4 MiB"), done);
+}
+
+template <class Answer>
+void tell(const backend_pointer& cluster, form how, Answer answer, const call_done& done) {
+  // Clients take an answer about several keys for an empty list, unless it has the type 99 or 101.
+  if constexpr (requires { Answer::has_type_in_json_only; }) {
+    const bool is_passing = answer.type == key_outcome::must_retry;
+    if (answer.reason && how != form::json)
+      return done(error{is_passing ? errc::overloaded : errc::invalid_argument, std::move(answer.reason->value)});
+    if (answer.reason && !is_passing) answer.type = key_outcome::failed;
+  }
   if constexpr (requires { answer.elapsed_ms; }) answer.elapsed_ms = cluster->elapsed_ms();
   std::size_t bytes = 0;
   if constexpr (requires { answer.size(); })
@@ -56,21 +77,24 @@ void tell(const backend_pointer& cluster, form how, Answer answer, const std::fu
         *written = how == form::json ? common::json_of<common::json_style::whole>(*answer) : protobuf::encode(*answer);
       },
       // The backend counts the answer until the connection does.
-      [cluster, written, done] { done(std::move(*written)); });
+      [cluster, how, written, done] {
+        if (how == form::item && written->size() > item_answer_bytes_max) return refuse_long_item<Answer>(cluster, done);
+        done(std::move(*written));
+      });
 }
 
 template <auto Serve>
 struct served;
 template <class Request, class Answer, void (*Serve)(const backend_pointer&, Request, answered<Answer>)>
 struct served<Serve> {
-  static void run(const backend_pointer& cluster, form how, std::string message, std::function<void(std::string)> done) {
+  static void run(const backend_pointer& cluster, form how, std::string message, call_done done) {
     const auto bytes = message.size();
     const auto answer = [cluster, how, done = std::move(done)](Answer told) { tell(cluster, how, std::move(told), done); };
     if (const auto why = bytes > small_bytes_max ? cluster->reserve(2 * bytes) : std::nullopt)
       return answer(refused<Answer>(*why));
     struct reading {
       std::optional<Request> request{};
-      std::size_t items_left = common::items_max;
+      std::size_t items_left = call_items_max + 1;
       std::optional<std::string> excess{};
     };
     const auto read = std::make_shared<reading>();
@@ -78,16 +102,18 @@ struct served<Serve> {
         cluster, how, bytes,
         [read, how, message = std::move(message)] {
           read->request = message_in<Request>(how, message, read->items_left);
-          if (read->items_left == 0)
-            read->excess = "items: 10,000 at most";
-          else if (!read->request && how != form::protobuf)
+          if (read->items_left == 0) {
+            read->request.reset();
+            read->excess = "items: 20,000 at most; divide them between several calls";
+          } else if (!read->request && how == form::json) {
             read->excess = common::excess_nesting_in(message);
+          }
         },
         [cluster, read, answer] {
           constexpr auto invalid = decltype(Answer::type)::invalid;
           if (!read->request)
             return answer(refused<Answer>(invalid, read->excess.value_or("the request is not a valid message of this call")));
-          const auto items = common::items_max - read->items_left;
+          const auto items = call_items_max + 1 - read->items_left;
           if (const auto why = items != 0 ? cluster->reserve(items * item_bytes) : std::nullopt)
             return answer(refused<Answer>(*why));
           Serve(cluster, std::move(*read->request), answer);
@@ -100,20 +126,9 @@ constexpr call row(std::string_view grpc_path, std::string_view rest_path, int i
   return {grpc_path, rest_path, item, served<Serve>::run};
 }
 
-// Calls that are not served, since the cluster offers the same in other ways.
-enum class other_way : std::uint8_t { transaction, range, sequence, history };
-template <other_way Instead>
-void refuse(const backend_pointer&, any_request, answered<refusal> done) {
-  constexpr std::array<std::string_view, 4> ways{
-      "transactions of the original Kahuna are not served here; use POST /v1/transaction",
-      "ranges of keys are not served here; use GET /v1/keys with after and limit",
-      "sequences are not served here; use PATCH /v1/keys/KEY?add=1", "history needs no holds here; set history-max-age"};
-  done(refused<refusal>(key_outcome::failed, std::string(ways[static_cast<std::size_t>(Instead)])));
+void no_holds(const backend_pointer&, any_request, answered<plain_answer> done) {
+  done(refused<plain_answer>(key_outcome::failed, "history needs no holds here; set history-max-age"));
 }
-constexpr auto no_transactions = refuse<other_way::transaction>;
-constexpr auto no_ranges = refuse<other_way::range>;
-constexpr auto no_sequences = refuse<other_way::sequence>;
-constexpr auto no_holds = refuse<other_way::history>;
 
 constexpr std::array rows{
     row<serve_set>("/KeyValuer/TrySetKeyValue", "/v1/kv/try-set", 3),
@@ -131,22 +146,22 @@ constexpr std::array rows{
     row<serve_unlock>("/Locker/Unlock", "/v1/locks/try-unlock", 4),
     row<serve_relock>("/Locker/TryExtendLock", "/v1/locks/try-extend", 5),
     row<serve_holder>("/Locker/GetLock", "/v1/locks/get-info", 6),
-    row<no_transactions>("/KeyValuer/TryExecuteTransactionScript", "/v1/kv/try-execute-tx-script", 9),
-    row<no_transactions>("/KeyValuer/TryAcquireExclusiveLock", "/v1/kv/try-acquire-exclusive-lock", 10),
-    row<no_transactions>("/KeyValuer/StartTransaction", "/v1/kv/start-tx-session", 13),
-    row<no_transactions>("/KeyValuer/CommitTransaction", "/v1/kv/commit-tx-session", 14),
-    row<no_transactions>("/KeyValuer/RollbackTransaction", "/v1/kv/rollback-tx-session", 15),
-    row<no_transactions>("/KeyValuer/TryReleaseExclusiveLock", "", 0),
-    row<no_transactions>("/KeyValuer/TryAcquireExclusivePrefixLock", "/v1/kv/try-acquire-prefix-lock", 0),
-    row<no_transactions>("/KeyValuer/TryReleaseExclusivePrefixLock", "/v1/kv/try-release-prefix-lock", 0),
-    row<no_transactions>("/KeyValuer/TryAcquireExclusiveRangeLock", "/v1/kv/try-acquire-range-lock", 0),
-    row<no_transactions>("/KeyValuer/TryReleaseExclusiveRangeLock", "/v1/kv/try-release-range-lock", 0),
-    row<no_ranges>("/KeyValuer/GetByRange", "/v1/kv/get-by-range", 0),
-    row<no_sequences>("/Sequencer/CreateSequence", "/v1/sequences/create", 0),
-    row<no_sequences>("/Sequencer/GetSequence", "/v1/sequences/get", 0),
-    row<no_sequences>("/Sequencer/NextSequenceValue", "/v1/sequences/next", 0),
-    row<no_sequences>("/Sequencer/ReserveSequenceRange", "/v1/sequences/reserve", 0),
-    row<no_sequences>("/Sequencer/DeleteSequence", "/v1/sequences/delete", 0),
+    row<serve_script>("/KeyValuer/TryExecuteTransactionScript", "/v1/kv/try-execute-tx-script", 9),
+    row<serve_lock_key>("/KeyValuer/TryAcquireExclusiveLock", "/v1/kv/try-acquire-exclusive-lock", 10),
+    row<serve_start>("/KeyValuer/StartTransaction", "/v1/kv/start-tx-session", 13),
+    row<serve_commit>("/KeyValuer/CommitTransaction", "/v1/kv/commit-tx-session", 14),
+    row<serve_rollback>("/KeyValuer/RollbackTransaction", "/v1/kv/rollback-tx-session", 15),
+    row<serve_release>("/KeyValuer/TryReleaseExclusiveLock", "", 0),
+    row<serve_lock_keys>("/KeyValuer/TryAcquireExclusivePrefixLock", "/v1/kv/try-acquire-prefix-lock", 0),
+    row<serve_release>("/KeyValuer/TryReleaseExclusivePrefixLock", "/v1/kv/try-release-prefix-lock", 0),
+    row<serve_lock_keys>("/KeyValuer/TryAcquireExclusiveRangeLock", "/v1/kv/try-acquire-range-lock", 0),
+    row<serve_release>("/KeyValuer/TryReleaseExclusiveRangeLock", "/v1/kv/try-release-range-lock", 0),
+    row<serve_range>("/KeyValuer/GetByRange", "/v1/kv/get-by-range", 0),
+    row<serve_create_sequence>("/Sequencer/CreateSequence", "/v1/sequences/create", 0),
+    row<serve_get_sequence>("/Sequencer/GetSequence", "/v1/sequences/get", 0),
+    row<serve_next_value>("/Sequencer/NextSequenceValue", "/v1/sequences/next", 0),
+    row<serve_reserve>("/Sequencer/ReserveSequenceRange", "/v1/sequences/reserve", 0),
+    row<serve_delete_sequence>("/Sequencer/DeleteSequence", "/v1/sequences/delete", 0),
     // Only for REST: gRPC clients expect another form of answer.
     row<no_holds>("", "/v1/kv/snapshot-hold/acquire", 0),
     row<no_holds>("", "/v1/kv/snapshot-hold/renew", 0),

@@ -22,11 +22,15 @@ class cluster_backend final : public backend,
   };
 
   cluster_backend(std::shared_ptr<common::principal> by, std::shared_ptr<common::call_context> context,
-                  std::chrono::milliseconds timeout, std::shared_ptr<const caller_state> caller);
+                  std::shared_ptr<open_transactions> transactions, std::chrono::milliseconds timeout,
+                  std::shared_ptr<const caller_state> caller);
 
   void submit(kv::operation op, std::function<void(kv::operation_response)> done) override;
-  // Error: invalid_argument for a list that is too long for one answer.
-  void list(client::list_query what, std::function<void(result<std::vector<kv::listed_key>>)> done) override;
+  void run_script(kv::script_step script, std::function<void(result<kv::script_response>)> done) override;
+  key_batches list(client::list_query what) override;
+  void begin(client::transaction_options options, std::function<void(result<step_sender>)> done) override;
+  open_transactions& transactions() override { return *transactions_; }
+  const std::string& user_name() const override { return user(); }
   void work(std::function<void()> job, std::function<void()> then) override;
   std::int64_t elapsed_ms() const override;
   std::optional<error> count_answer(std::size_t bytes) override { return meter()->add(bytes); }
@@ -36,9 +40,11 @@ class cluster_backend final : public backend,
 
  private:
   std::size_t unread_bytes() const override;
-  void take(const std::shared_ptr<const kv::operation>& asked, kv::operation_response response,
-            const std::function<void(kv::operation_response)>& done);
+  client::submit_options time_left() const;
+  // Schedules `again` if the failure will pass, and the call has time for that.
+  bool repeat_later(const error& failure, std::function<void()> again);
 
+  const std::shared_ptr<open_transactions> transactions_;
   const executor::clock::time_point begun_;
   const executor::clock::time_point deadline_;
   const std::shared_ptr<const caller_state> caller_;

@@ -62,12 +62,15 @@ void item_stream::take(const std::string& bytes) {
   if (!item) return with_->end(malformed, "an item of the stream is malformed");
   ++awaited_;
   pause_if_full();
-  const auto answer_item = [self = shared_from_this(), type = item->type, number = item->number, call = item->call](
-                               std::string message) { self->answer(write_item(type, number, call, std::move(message))); };
+  // The C# client raises an error for an answer without a message.
+  const auto answer_item = [self = shared_from_this(), type = item->type, number = item->number,
+                            call = item->call](result<std::string> message) {
+    self->answer(message ? write_item(type, number, call, std::move(*message)) : write_item(type, number, 0, {}));
+  };
   const auto* asked = find_item(of_, item->call);
   // Answers even unknown items, since their callers would wait for half a minute.
-  if (asked == nullptr) return answer_item(protobuf::encode(refusal{}));
-  asked->serve(make_backend_(), form::protobuf, std::move(item->message), answer_item);
+  if (asked == nullptr) return answer_item(protobuf::encode(plain_answer{}));
+  asked->serve(make_backend_(), form::item, std::move(item->message), answer_item);
 }
 
 void item_stream::answer(std::string item) {

@@ -24,7 +24,7 @@ class item_stream : public std::enable_shared_from_this<item_stream> {
   static constexpr std::size_t bytes_max = 8 << 20;
 
   // `make_backend`: called for each item.
-  item_stream(std::shared_ptr<rpc_exchange> with, const stream& of, std::function<backend_pointer()> make_backend)
+  item_stream(std::shared_ptr<rpc_exchange> with, const stream& of, backend_maker make_backend)
       : with_(std::move(with)), of_(of), make_backend_(std::move(make_backend)) {}
 
   void start() { listen(); }
@@ -40,7 +40,7 @@ class item_stream : public std::enable_shared_from_this<item_stream> {
 
   const std::shared_ptr<rpc_exchange> with_;
   const stream& of_;
-  const std::function<backend_pointer()> make_backend_;
+  const backend_maker make_backend_;
   std::size_t awaited_ = 0;  // items not answered yet
   std::size_t unread_ = 0;   // answers that the caller has not read
   std::size_t unread_bytes_ = 0;

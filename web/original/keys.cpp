@@ -1,6 +1,7 @@
-// The original's calls about one key, and its lists.
+// The original's calls about one key, in a transaction or not.
 #include <utility>
 
+#include "core/base/memory_claim.hpp"
 #include "web/original/outcomes.hpp"
 #include "web/original/services.hpp"
 
@@ -44,56 +45,56 @@ kv::get_request reading(const get_request& asked) {
   return get;
 }
 
-template <class Answer>
-void serve_list(const backend_pointer& cluster, client::list_query what, answered<Answer> done) {
-  cluster->list(std::move(what), [done = std::move(done)](result<std::vector<kv::listed_key>> told) {
-    if (!told) return done(refused<Answer>(told.error()));
-    Answer answer;
-    answer.type = key_outcome::got;
-    answer.items.reserve(told->size());
-    for (auto& key : *told)
-      answer.items.push_back({{std::move(key.key)},
-                              std::exchange(key.value, {}).str(),
-                              key.revision,
-                              stamp_of_ms(key.expires_at_ms),
-                              stamp_of(key.modified)});
-    done(std::move(answer));
-  });
+// As ask(), but in the transaction that the request names, if any.
+template <class Request, class Answer, class Operation, class Then>
+void ask_for(const backend_pointer& cluster, const Request& asked, Operation op, const answered<Answer>& done, Then then) {
+  if (asked.transaction == stamp{}) return ask(cluster, std::move(op), done, std::move(then));
+  operation_id operation{};
+  if constexpr (requires { asked.operation; }) operation = asked.operation;
+  submit_step(cluster, asked.transaction, std::move(op), operation,
+              [cluster, take = answering_errors<typename Operation::response_type>(done, std::move(then))](
+                  kv::operation_response response) {
+                // Only reads have large answers, and they can be repeated.
+                const auto bytes = kv::payload_bytes(response);
+                if (auto why = bytes > small_bytes_max ? cluster->reserve(2 * bytes) : std::nullopt) response = std::move(*why);
+                take(std::move(response));
+              });
 }
 
 }  // namespace
 
+// The original's null is stored as an empty value.
 void serve_set(const backend_pointer& cluster, set_request asked, answered<write_answer> done) {
   if (auto why = refusal_of<write_answer>(asked)) return done(std::move(*why));
-  if (!asked.value) return done(refused<write_answer>(key_outcome::invalid, "value is missing; it may be empty"));
-  kv::set_request set{.key = std::move(asked.key.value), .value = std::move(*asked.value), .space = space_of(asked.space)};
+  kv::set_request set{
+      .key = std::move(asked.key.value), .value = std::move(asked.value).value_or(""), .space = space_of(asked.space)};
   set.if_absent = (asked.flags & if_absent) != 0;
   set.if_present = (asked.flags & if_present) != 0;
   if ((asked.flags & if_value) != 0) set.if_value = shared_bytes(std::move(asked.compared_value).value_or(""));
   if ((asked.flags & if_revision) != 0) set.if_revision = asked.compared_revision;
   set.expires_ms = asked.expires_ms;
-  ask(cluster, std::move(set), done, [done](const kv::set_response& told) {
+  ask_for(cluster, asked, std::move(set), done, [done](const kv::set_response& told) {
     done(written(told.is_set ? key_outcome::set : key_outcome::not_set, told.revision, told.modified));
   });
 }
 
 void serve_extend(const backend_pointer& cluster, extend_request asked, answered<write_answer> done) {
   if (auto why = refusal_of<write_answer>(asked)) return done(std::move(*why));
-  if (asked.expires_ms <= 0) return done(refused<write_answer>(key_outcome::invalid, "expiresMs: expected 1 or more"));
   kv::extend_request extend{.key = std::move(asked.key.value), .space = space_of(asked.space), .expires_ms = asked.expires_ms};
-  ask(cluster, std::move(extend), done,
-      [done](const kv::extend_response& told) { done(changed(told, key_outcome::extended)); });
+  ask_for(cluster, asked, std::move(extend), done,
+          [done](const kv::extend_response& told) { done(changed(told, key_outcome::extended)); });
 }
 
 void serve_delete(const backend_pointer& cluster, delete_request asked, answered<write_answer> done) {
   if (auto why = refusal_of<write_answer>(asked)) return done(std::move(*why));
   kv::delete_request erase{.key = std::move(asked.key.value), .space = space_of(asked.space)};
-  ask(cluster, std::move(erase), done, [done](const kv::delete_response& told) { done(changed(told, key_outcome::deleted)); });
+  ask_for(cluster, asked, std::move(erase), done,
+          [done](const kv::delete_response& told) { done(changed(told, key_outcome::deleted)); });
 }
 
 void serve_get(const backend_pointer& cluster, get_request asked, answered<get_answer> done) {
   if (auto why = refusal_of<get_answer>(asked)) return done(std::move(*why));
-  ask(cluster, reading(asked), done, [done](const kv::get_response& told) {
+  ask_for(cluster, asked, reading(asked), done, [done](const kv::get_response& told) {
     auto answer = found<get_answer>(told, key_outcome::got);
     if (told.is_found) answer.value = told.value.str();
     done(std::move(answer));
@@ -104,28 +105,8 @@ void serve_exists(const backend_pointer& cluster, exists_request asked, answered
   if (auto why = refusal_of<exists_answer>(asked)) return done(std::move(*why));
   const auto get = reading(asked);
   const auto answer = [done](const auto& told) { done(found<exists_answer>(told, key_outcome::exists)); };
-  if (get.at_revision) return ask(cluster, get, done, answer);
-  ask(cluster, kv::exists_request{get.key, get.space, get.as_of}, done, answer);
-}
-
-void serve_bucket(const backend_pointer& cluster, bucket_request asked, answered<bucket_answer> done) {
-  if (auto why = refusal_of<bucket_answer>(asked)) return done(std::move(*why));
-  serve_list<bucket_answer>(cluster,
-                            {client::list_kind::bucket,
-                             std::move(asked.prefix.value),
-                             {.space = space_of(asked.space), .as_of = moment_of(asked.as_of)}},
-                            std::move(done));
-}
-
-// The original refuses an empty prefix.
-void serve_scan(const backend_pointer& cluster, scan_request asked, answered<scan_answer> done) {
-  if (auto why = refusal_of<scan_answer>(asked)) return done(std::move(*why));
-  if (asked.prefix.value.empty()) return done(refused<scan_answer>(key_outcome::invalid, "prefixKey is empty"));
-  serve_list<scan_answer>(cluster,
-                          {client::list_kind::scan,
-                           std::move(asked.prefix.value),
-                           {.space = space_of(asked.space), .as_of = moment_of(asked.as_of)}},
-                          std::move(done));
+  if (get.at_revision) return ask_for(cluster, asked, get, done, answer);
+  ask_for(cluster, asked, kv::exists_request{get.key, get.space, get.as_of}, done, answer);
 }
 
 }  // namespace kahuna::web::original

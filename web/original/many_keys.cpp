@@ -13,8 +13,6 @@ namespace kahuna::web::original {
 
 namespace {
 
-constexpr std::size_t items_max = 10'000;
-
 // The calls of a node share a number of items under way, so that other requests do not wait for thousands of them.
 class item_share {
  public:
@@ -41,7 +39,8 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
       const auto place = next++;
       if (!stopped && is_read && cluster->has_caller_left()) stopped = error{errc::unavailable, "the caller has left"};
       // Such an item would time out at once, and the next ones would follow it faster than the cluster can work.
-      if (!stopped && cluster->is_time_up())
+      // A transaction has its own time, and must not go on without some of its keys.
+      if (!stopped && requests[place].transaction == stamp{} && cluster->is_time_up())
         stopped = error{errc::unavailable, "the call's time was up before this key; retry it"};
       if (stopped) {
         answers[place] = refused<Answer>(*stopped);
@@ -94,17 +93,9 @@ void serve_each(const backend_pointer& cluster, void (*serve)(const backend_poin
   all->go_on();
 }
 
-template <class Answer, class Item>
-bool is_too_long(const std::vector<Item>& items, const answered<Answer>& done) {
-  if (items.size() <= items_max) return false;
-  done(refused<Answer>(key_outcome::invalid, "items: 10,000 at most"));
-  return true;
-}
-
 template <class Request>
 void write_each(const backend_pointer& cluster, void (*serve)(const backend_pointer&, Request, answered<write_answer>),
                 key_outcome type, std::vector<Request> items, const answered<write_many_answer>& done) {
-  if (is_too_long(items, done)) return;
   std::vector<written_item> told;
   for (const auto& item : items) told.push_back({{}, {}, item.key, 0, {}, item.space, {}});
   serve_each<Request, write_answer>(cluster, serve, std::move(items),
@@ -125,7 +116,6 @@ void write_each(const backend_pointer& cluster, void (*serve)(const backend_poin
 template <class Request, class Answer, class Item>
 void read_each(const backend_pointer& cluster, void (*serve)(const backend_pointer&, Request, answered<Answer>),
                get_many_request asked, const answered<read_many_answer<Item>>& done) {
-  if (is_too_long(asked.items, done)) return;
   std::vector<Request> requests(asked.items.size());
   for (std::size_t i = 0; i < requests.size(); ++i) {
     requests[i].transaction = asked.transaction;
@@ -161,6 +151,7 @@ void serve_set_many(const backend_pointer& cluster, set_many_request asked, answ
 }
 
 void serve_delete_many(const backend_pointer& cluster, delete_many_request asked, answered<write_many_answer> done) {
+  for (auto& item : asked.items) item.operation = asked.operation;
   write_each(cluster, serve_delete, key_outcome::deleted, std::move(asked.items), done);
 }
 

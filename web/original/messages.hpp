@@ -3,6 +3,7 @@
 // Field numbers are those of its releases from client 1.2.8 on. Its clients read no other fields of the answers.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -29,6 +30,10 @@ enum class key_outcome : std::int64_t {
   extended = 2,
   got = 3,
   deleted = 4,
+  locked = 5,
+  unlocked = 6,
+  committed = 8,
+  rolled_back = 9,
   exists = 10,
   failed = 99,
   invalid = 100,
@@ -50,6 +55,16 @@ enum class lock_outcome : std::int64_t {
   other_owner = 103,
 };
 
+enum class sequence_outcome : std::int64_t {
+  done = 0,
+  not_found = 1,
+  exists = 2,
+  invalid = 3,
+  exhausted = 4,
+  must_retry = 5,
+  failed = 99,
+};
+
 // Enumerators are numbers in its JSON.
 template <class Enum>
   requires std::is_enum_v<Enum>
@@ -63,7 +78,7 @@ struct stamp {
   std::int64_t ms = 0;  // Unix time; 0: none
   std::int64_t counter = 0;
 
-  friend bool operator==(const stamp&, const stamp&) = default;
+  friend auto operator<=>(const stamp&, const stamp&) = default;
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -71,6 +86,12 @@ struct stamp {
     visit(2, "l", ms);
     visit(3, "c", counter);
   }
+};
+
+// Chosen by the caller for a write in a transaction, and the same if it repeats the call. 0: none.
+struct operation_id {
+  std::uint64_t high = 0;
+  std::uint64_t low = 0;
 };
 
 namespace detail {
@@ -88,6 +109,12 @@ void visit_stamp(Visitor& visit, int first, std::string_view name, stamp& s) {
     visit(first + 1, "", s.ms);
     visit(first + 2, "", s.counter);
   }
+}
+
+template <class Visitor>
+void visit_operation(Visitor& visit, int first, operation_id& id) {
+  visit(first, "operationIdHigh", id.high);
+  visit(first + 1, "operationIdLow", id.low);
 }
 
 template <class Visitor, class Field>
@@ -108,6 +135,7 @@ struct set_request {
   std::int64_t flags = 0;  // of set_flag
   std::int64_t expires_ms = 0;
   durability space = durability::ephemeral;
+  operation_id operation{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -119,6 +147,7 @@ struct set_request {
     visit(8, "flags", flags);
     visit(9, "expiresMs", expires_ms);
     visit(10, "durability", space);
+    detail::visit_operation(visit, 13, operation);
   }
 };
 
@@ -127,6 +156,7 @@ struct extend_request {
   text key{};
   std::int64_t expires_ms = 0;
   durability space = durability::ephemeral;
+  operation_id operation{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -134,6 +164,7 @@ struct extend_request {
     visit(4, "key", key);
     visit(5, "expiresMs", expires_ms);
     visit(6, "durability", space);
+    detail::visit_operation(visit, 8, operation);
   }
 };
 
@@ -141,12 +172,14 @@ struct delete_request {
   stamp transaction{};
   text key{};
   durability space = durability::ephemeral;
+  operation_id operation{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
     detail::visit_stamp(visit, 1, "transactionId", transaction);
     visit(4, "key", key);
     visit(5, "durability", space);
+    detail::visit_operation(visit, 7, operation);
   }
 };
 
@@ -255,10 +288,12 @@ struct set_many_request {
 
 struct delete_many_request {
   std::vector<delete_request> items{};
+  operation_id operation{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
     visit(1, "items", items);
+    detail::visit_operation(visit, 3, operation);
   }
 };
 
@@ -284,6 +319,9 @@ struct written_item {
 };
 
 struct write_many_answer {
+  static constexpr bool has_type_in_json_only = true;
+  static constexpr bool follows_writes = true;
+
   key_outcome type = key_outcome::failed;  // of the call; each item has its own
   std::vector<written_item> items{};
   std::int64_t elapsed_ms = 0;
@@ -368,6 +406,8 @@ struct present_item : got_item {
 // `Item`: got_item or present_item.
 template <class Item>
 struct read_many_answer {
+  static constexpr bool has_type_in_json_only = true;
+
   text served_from{};
   key_outcome type = key_outcome::failed;
   std::vector<Item> items{};
@@ -547,14 +587,15 @@ struct holder_answer {
   }
 };
 
-// --- calls that are not served ------------------------------------------------------------------------------------
+// --- others -------------------------------------------------------------------------------------------------------
 
 struct any_request {
   template <class Visitor>
   void fields(Visitor&) {}
 };
 
-struct refusal {
+// The answer to calls that have no result.
+struct plain_answer {
   key_outcome type = key_outcome::failed;
   std::optional<text> reason{};
 

@@ -1,5 +1,5 @@
-// The door for clients of the original Kahuna: their calls by gRPC, one at a time or in streams, and by POST below /v1/kv/ and
-// /v1/locks/.
+// The door for clients of the original Kahuna: their calls by gRPC, one at a time or in streams, and by POST below /v1/kv/,
+// /v1/locks/ and /v1/sequences/.
 #pragma once
 
 #include <chrono>
@@ -18,7 +18,7 @@ namespace kahuna::web::original {
 
 class original_door final : public door {
  public:
-  explicit original_door(std::shared_ptr<common::front> front) : front_(std::move(front)) {}
+  explicit original_door(std::shared_ptr<common::front> front);
 
   std::string_view name() const override { return "original"; }
   bool takes(const request& head) const override;
@@ -32,6 +32,8 @@ class original_door final : public door {
   void identify(const request& asked, call_record& record, common::logins::found then);
 
   const std::shared_ptr<common::front> front_;
+  const std::shared_ptr<open_transactions> transactions_;
+  std::shared_ptr<common::lasting_requests::ender> end_transactions_;
 };
 
 }  // namespace kahuna::web::original

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "client/internal/answers.hpp"
@@ -43,11 +44,33 @@ inline lock_outcome outcome_of(errc code, lock_outcome) {
   }
 }
 
+inline sequence_outcome outcome_of(errc code, sequence_outcome) {
+  switch (code) {
+    case errc::invalid_argument:
+      return sequence_outcome::invalid;
+    case errc::unavailable:
+    case errc::overloaded:
+    case errc::aborted:
+      return sequence_outcome::must_retry;
+    default:
+      return sequence_outcome::failed;
+  }
+}
+
+// For errors that no answer can carry.
+int grpc_code_of(const error& why);
+
+// Replaces bytes that are not UTF-8, which clients refuse in a string of protocol buffers.
+text as_text(std::string_view bytes);
+
+// Returns the present time with 63 random bits, as an id that no other node chooses.
+stamp draw_stamp();
+
 template <class Answer>
-Answer refused(decltype(Answer::type) type, std::string reason) {
+Answer refused(decltype(Answer::type) type, std::string_view reason) {
   Answer answer;
   answer.type = type;
-  answer.reason = text{std::move(reason)};
+  answer.reason = as_text(reason);
   return answer;
 }
 
@@ -56,25 +79,27 @@ Answer refused(const error& why) {
   return refused<Answer>(outcome_of(why.code, decltype(Answer::type){}), why.message);
 }
 
-// Checks the request's key space and transaction; nullopt: valid.
+// Checks the request's key space; nullopt: valid.
 template <class Answer, class Request>
 std::optional<Answer> refusal_of(const Request& asked) {
-  if constexpr (requires { asked.transaction; })
-    if (asked.transaction != stamp{})
-      return refused<Answer>(decltype(Answer::type)::failed,
-                             "transactions of the original Kahuna are not served here; use POST /v1/transaction");
   if (asked.space != durability::ephemeral && asked.space != durability::persistent)
     return refused<Answer>(decltype(Answer::type)::invalid, "durability: expected 0 (ephemeral) or 1 (persistent)");
   return std::nullopt;
 }
 
+// Returns a callback that gives a `Response` to `then`, and answers errors.
+template <class Response, class Answer, class Then>
+step_done answering_errors(answered<Answer> done, Then then) {
+  return [done = std::move(done), then = std::move(then)](kv::operation_response response) {
+    auto told = client::answer_as<Response>(std::move(response));
+    told ? then(std::move(*told)) : done(refused<Answer>(told.error()));
+  };
+}
+
 // `then` gets the cluster's response; errors are answered.
 template <class Answer, class Operation, class Then>
 void ask(const backend_pointer& cluster, Operation op, const answered<Answer>& done, Then then) {
-  cluster->submit(std::move(op), [done, then = std::move(then)](kv::operation_response response) {
-    auto told = client::answer_as<typename Operation::response_type>(std::move(response));
-    told ? then(std::move(*told)) : done(refused<Answer>(told.error()));
-  });
+  cluster->submit(std::move(op), answering_errors<typename Operation::response_type>(done, std::move(then)));
 }
 
 constexpr kv::durability space_of(durability asked) {

@@ -27,7 +27,8 @@ struct fixture {
   std::string ask(const call* what, form how, std::string message) {
     CAF_REQUIRE(what != nullptr);
     std::vector<std::string> answers;
-    what->serve(cluster, how, std::move(message), [&](std::string answer) { answers.push_back(std::move(answer)); });
+    what->serve(cluster, how, std::move(message),
+                [&](const result<std::string>& answer) { answers.push_back(answer ? *answer : answer.error().message); });
     CAF_REQUIRE_EQUAL(answers.size(), 1u);
     return answers.front();
   }
@@ -77,11 +78,13 @@ CAF_TEST(REST answers have numbers and base64 as in the original) {
   // Without a durability it is an ephemeral key.
   CAF_CHECK(post("kv/try-get", R"({"key":"my-config"})").find("\"type\":103") != std::string::npos);
   CAF_CHECK(post("kv/try-set", R"({"key":"","value":"","durability":1})").find("\"type\":100") != std::string::npos);
-  CAF_CHECK(post("kv/try-set", R"({"key":"a","durability":1})").find("value is missing") != std::string::npos);
+  // The original's null is an empty value.
+  CAF_CHECK(post("kv/try-set", R"({"key":"a","value":null,"durability":1})").find("\"type\":0,") != std::string::npos);
+  CAF_CHECK(post("kv/try-get", R"({"key":"a","durability":1})").find(R"("type":3,"value":"",)") != std::string::npos);
   CAF_CHECK(post("kv/try-set", "{").find("\"type\":100") != std::string::npos);
-  CAF_CHECK(post("kv/start-tx-session", "{}").find(R"("type":99,"reason":)") != std::string::npos);
+  CAF_CHECK(post("kv/snapshot-hold/acquire", "{}").find(R"("type":99,"reason":)") != std::string::npos);
   const auto open = post("kv/try-set", R"({"key":"a","value":"","durability":1,"transactionId":{"n":1,"l":5,"c":0}})");
-  CAF_CHECK(open.find("\"type\":99") != std::string::npos);
+  CAF_CHECK(open.find("\"type\":102") != std::string::npos);
 }
 
 CAF_TEST(gRPC has the fields of the original) {
@@ -98,7 +101,6 @@ CAF_TEST(gRPC has the fields of the original) {
   const auto newest = protobuf::decode<get_answer>(
       ask(get, form::protobuf, bytes({0x22, 1, 'k', 0x28, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1, 0x30, 1})));
   CAF_CHECK_EQUAL(newest->value.value_or(""), "w");
-  CAF_CHECK_EQUAL(ask(find_grpc("/KeyValuer/StartTransaction"), form::protobuf, ""), bytes({0x10, 99}));
   CAF_CHECK(find_grpc("") == nullptr && find_rest("") == nullptr && find_grpc("/KeyValuer/AcquireSnapshotHold") == nullptr);
 }
 
@@ -187,7 +189,7 @@ CAF_TEST(calls about many keys share the operations that are under way) {
   cluster->unanswered = &under_way;
   const auto begin_call = [&] {
     const auto before = under_way.size();
-    find_rest("/v1/kv/try-get-many")->serve(cluster, form::json, body + "]}", [](const std::string&) {});
+    find_rest("/v1/kv/try-get-many")->serve(cluster, form::json, body + "]}", [](const result<std::string>&) {});
     return under_way.size() - before;
   };
   CAF_CHECK_EQUAL(begin_call(), 64u);
@@ -232,12 +234,10 @@ class key_model {
   std::string change(const Request& asked) {
     auto& key = find(asked.space, asked.key.value);
     if (asked.key.value.empty()) return "100";
-    if constexpr (requires { asked.expires_ms; })
-      if (asked.expires_ms <= 0) return "100";
     if (!key.is_live) return "103";
     const auto revision = std::to_string(revision_of(key));
     if constexpr (requires { asked.expires_ms; }) {
-      key.ends_ms = now_ms + static_cast<std::uint64_t>(asked.expires_ms);
+      key.ends_ms = asked.expires_ms != 0 ? now_ms + static_cast<std::uint64_t>(asked.expires_ms) : 0;
       return "2 r" + revision;
     }
     key.is_live = false;
@@ -412,14 +412,35 @@ CAF_TEST(hostile messages get one answer each) {
       R"({"key":"a","value":"MQ==","flags":16,"compareValue":"MQ==","expiresMs":5,"durability":1,"transactionId":{"n":0}})",
       R"({"items":[{"key":"a","value":"MQ==","revision":0},{"key":"b"}],"readTimestamp":{"l":5,"c":70000}})",
       R"({"resource":"l","owner":"bWU=","expiresMs":99999,"durability":0,"prefixKey":"a"})",
+      R"({"prefix":"a","startKey":"a","endKey":"b","limit":1,"cursor":"5.YQ","script":"R0VUIGE=","timeout":9})",
+      R"({"name":"s","initialValue":-9223372036854775807,"increment":4611686018427387904,"count":2,"idempotencyKey":"i"})",
       protobuf::encode(set_request{{}, {"a"}, "1", "1", 0, 16, 5, durability::persistent}),
       protobuf::encode(
           get_many_request{{}, {{{"a"}, 0, durability::persistent}, {{"b"}, -1, durability::ephemeral}}, {0, 5, 7}}),
       protobuf::encode(lock_request{{"l"}, "me", 99'999, durability::persistent})};
-  const std::vector<std::string> paths{"kv/try-set",         "kv/try-get",       "kv/try-delete",         "kv/try-extend",
-                                       "kv/try-exists",      "kv/get-by-bucket", "kv/scan-all-by-prefix", "kv/try-set-many",
-                                       "kv/try-delete-many", "kv/try-get-many",  "kv/try-exists-many",    "locks/try-lock",
-                                       "locks/try-unlock",   "locks/try-extend", "locks/get-info",        "kv/get-by-range"};
+  const std::vector<std::string> paths{"kv/try-set",
+                                       "kv/try-get",
+                                       "kv/try-delete",
+                                       "kv/try-extend",
+                                       "kv/try-exists",
+                                       "kv/get-by-bucket",
+                                       "kv/scan-all-by-prefix",
+                                       "kv/try-set-many",
+                                       "kv/try-delete-many",
+                                       "kv/try-get-many",
+                                       "kv/try-exists-many",
+                                       "locks/try-lock",
+                                       "locks/try-unlock",
+                                       "locks/try-extend",
+                                       "locks/get-info",
+                                       "kv/get-by-range",
+                                       "kv/try-execute-tx-script",
+                                       "kv/start-tx-session",
+                                       "kv/commit-tx-session",
+                                       "kv/try-acquire-exclusive-lock",
+                                       "sequences/create",
+                                       "sequences/get",
+                                       "sequences/reserve"};
   for (int i = 0; i < 8'000; ++i) {
     auto message = seeds[dice.below(seeds.size())];
     for (auto changes = dice.below(5); changes > 0 && !message.empty(); --changes) {
@@ -435,11 +456,22 @@ CAF_TEST(hostile messages get one answer each) {
     const auto answer = ask(find_rest("/v1/" + paths[dice.below(paths.size())]), how, std::move(message));
     if (how == form::json) CAF_REQUIRE(json::value::parse(answer, nullptr, false).is_object());
   }
-  // More keys than one call may have.
+}
+
+CAF_TEST(a call with too many keys is refused in a way that clients raise) {
+  const auto* set_many = find_grpc("/KeyValuer/TrySetManyKeyValue");
+  set_many_request asked;
+  asked.items.assign(call_items_max, {.key = {"k"}, .space = durability::persistent});
+  CAF_CHECK_EQUAL(protobuf::decode<write_many_answer>(ask(set_many, form::protobuf, protobuf::encode(asked)))->items.size(),
+                  20'000u);
+  asked.items.push_back(asked.items.front());
   cluster->asked = 0;
-  std::string many;
-  for (int i = 0; i < 10'001; ++i) many += bytes({0x0a, 0});
-  CAF_CHECK_EQUAL(ask(find_grpc("/KeyValuer/TrySetManyKeyValue"), form::protobuf, many), "");
+  std::optional<error> refusal;
+  set_many->serve(cluster, form::protobuf, protobuf::encode(asked), [&](const result<std::string>& answer) {
+    if (!answer) refusal = answer.error();
+  });
+  CAF_CHECK(refusal && refusal->code == errc::invalid_argument && refusal->message.starts_with("items: 20,000 at most"));
+  CAF_CHECK(post("kv/try-set-many", web::common::json_of(asked)).starts_with(R"({"type":99,)"));
   CAF_CHECK_EQUAL(cluster->asked, 0u);
 }
 

@@ -14,7 +14,7 @@
 #include "core/base/protobuf.hpp"
 #include "tests/support/memory_backend.hpp"
 #include "web/original/item_stream.hpp"
-#include "web/original/messages.hpp"
+#include "web/original/services.hpp"
 
 using namespace kahuna;
 using namespace kahuna::web::original;
@@ -107,12 +107,12 @@ CAF_TEST(items are answered under their numbers) {
   CAF_CHECK(caller.heard[0].starts_with("\x08\x01\x10\x07\x1a"));
   CAF_CHECK(caller.heard[1].starts_with("\x08\x05\x10\x08\x2a"));
   CAF_CHECK(caller.heard[1].find("\x1a\x01v") != std::string::npos);
-  // A transaction, an item of a later release, and one without a call.
-  caller.say(item_of(11, 9, 13, ""));
+  // The commit of an unknown transaction, an item of a later release, and one without a call.
+  caller.say(item_of(12, 9, 14, ""));
   caller.say(item_of(99, 10, 77, "x"));
   caller.say(item_of(1, 11, 0, ""));
   CAF_REQUIRE_EQUAL(caller.heard.size(), 5u);
-  CAF_CHECK_EQUAL(caller.heard[2], item_of(11, 9, 13, "\x10\x63"));
+  CAF_CHECK_EQUAL(caller.heard[2], item_of(12, 9, 14, "\x10\x63"));
   CAF_CHECK_EQUAL(caller.heard[3], item_of(99, 10, 77, "\x10\x63"));
   CAF_CHECK_EQUAL(caller.heard[4], item_of(1, 11, 0, ""));
   caller.say(std::nullopt);
@@ -150,6 +150,50 @@ CAF_TEST(unread answers take bounded memory) {
   CAF_CHECK_EQUAL(caller.heard.size(), item_stream::bytes_max >> 20);
   for (int i = 0; i < 20; ++i) caller.read();
   CAF_CHECK_EQUAL(caller.heard.size(), 20u);
+}
+
+CAF_TEST(no answer is longer than the 4 MiB that clients accept) {
+  open("/KeyValuer/BatchClientKeyValueRequests");
+  const auto list = protobuf::encode(bucket_request{{}, {"b"}, durability::persistent, {}});
+  for (const auto* key : {"b/1", "b/2", "b/3", "b/4"}) {
+    cluster->submit(kv::set_request{.key = key, .value = std::string(1 << 20, 'v')}, [](const kv::operation_response&) {});
+    caller.say(item_of(9, 1, 11, list));
+    caller.read();
+  }
+  CAF_REQUIRE_EQUAL(caller.heard.size(), 4u);
+  CAF_CHECK_GREATER(caller.heard[2].size(), 3u << 20);
+  CAF_CHECK(caller.heard[3] == item_of(9, 1, 11, "\x10\x64"));
+}
+
+CAF_TEST(a refused call about several keys is answered without a message) {
+  open("/KeyValuer/BatchClientKeyValueRequests");
+  caller.say(item_of(2, 5, 4, protobuf::encode(set_many_request{std::vector<set_request>(call_items_max + 1)})));
+  CAF_CHECK(caller.heard == std::vector{item_of(2, 5, 0, "")});
+}
+
+CAF_TEST(a stream of a range reads a page when the caller has taken the last one) {
+  for (const auto* key : {"r/1", "r/2", "r/3", "r/4", "r/5", "r/6", "r/7"})
+    cluster->submit(kv::set_request{.key = key, .value = std::string(key == std::string("r/3") ? 1 << 20 : 1, 'v')},
+                    [](const kv::operation_response&) {});
+  const auto stream_range = [&](const range_request& asked) {
+    caller = {};
+    serve_range_stream(std::make_shared<memory_call>(caller), protobuf::encode(asked), [this] { return cluster; });
+  };
+  stream_range({.prefix = {"r"}, .end = text{"r/7"}, .limit = 2, .space = durability::persistent});
+  CAF_CHECK_EQUAL(caller.heard.size(), 1u);
+  for (int i = 0; i < 10 && !caller.ended; ++i) caller.read();
+  CAF_CHECK(caller.ended == 0);
+  std::string pages;
+  for (const auto& message : caller.heard) {
+    const auto page = protobuf::decode<range_page>(message);
+    for (const auto& item : page->items) pages += item.key.value.back();
+    pages += page->has_more ? '+' : '.';
+  }
+  CAF_CHECK_EQUAL(pages, "12+3+45+6.");
+  // Clients ignore the type of a page.
+  cluster->failure = error{errc::permission_denied, "x"};
+  stream_range({.prefix = {"r"}, .space = durability::persistent});
+  CAF_CHECK(caller.heard.empty() && caller.ended == 7);
 }
 
 CAF_TEST(a burst is served in parts until the size of answers is known) {

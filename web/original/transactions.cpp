@@ -1,0 +1,82 @@
+// The original's calls that begin and end a transaction, and that lock within it.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "web/original/outcomes.hpp"
+#include "web/original/services.hpp"
+
+namespace kahuna::web::original {
+
+namespace {
+
+plain_answer outcome_only(key_outcome type) {
+  plain_answer answer;
+  answer.type = type;
+  return answer;
+}
+
+void take_step(const backend_pointer& cluster, const stamp& id, kv::transaction_step step, key_outcome success,
+               answered<plain_answer> done) {
+  submit_step(cluster, id, std::move(step), {}, [success, done = std::move(done)](const kv::operation_response& response) {
+    const auto* failure = std::get_if<error>(&response);
+    done(failure != nullptr ? refused<plain_answer>(*failure) : outcome_only(success));
+  });
+}
+
+void grant(const backend_pointer& cluster, const stamp& id, key_outcome success, const answered<plain_answer>& done) {
+  const auto why = cluster->transactions().why_not_open({cluster->user_name(), id});
+  done(why ? refused<plain_answer>(*why) : outcome_only(success));
+}
+
+}  // namespace
+
+void submit_step(const backend_pointer& cluster, const stamp& id, kv::transaction_step step, operation_id operation,
+                 step_done done) {
+  cluster->transactions().submit({cluster->user_name(), id}, std::move(step), operation, std::move(done));
+}
+
+// As in the original, a timeout that is too long is shortened.
+void serve_start(const backend_pointer& cluster, start_request asked, answered<start_answer> done) {
+  if (asked.mode != locking::pessimistic && asked.mode != locking::optimistic)
+    return done(refused<start_answer>(key_outcome::invalid, "lockingType: expected 0 (pessimistic) or 1 (optimistic)"));
+  client::transaction_options options;
+  if (asked.mode == locking::optimistic) options.locking = kv::locking_mode::optimistic;
+  if (asked.timeout_ms > 0)
+    options.timeout = std::chrono::milliseconds(std::min<std::int64_t>(asked.timeout_ms, kv::transaction_timeout_ms_max));
+  cluster->begin(options, [cluster, timeout = options.timeout, as_of = moment_of(asked.as_of),
+                           done = std::move(done)](result<step_sender> begun) {
+    if (!begun) return done(refused<start_answer>(begun.error()));
+    start_answer answer;
+    answer.type = key_outcome::set;
+    answer.transaction = draw_stamp();
+    const auto why = cluster->transactions().add({cluster->user_name(), answer.transaction}, std::move(*begun), timeout, as_of);
+    done(why ? refused<start_answer>(*why) : std::move(answer));
+  });
+}
+
+void serve_commit(const backend_pointer& cluster, end_request asked, answered<plain_answer> done) {
+  take_step(cluster, asked.transaction, kv::commit_step{}, key_outcome::committed, std::move(done));
+}
+
+void serve_rollback(const backend_pointer& cluster, end_request asked, answered<plain_answer> done) {
+  take_step(cluster, asked.transaction, kv::rollback_step{}, key_outcome::rolled_back, std::move(done));
+}
+
+void serve_lock_key(const backend_pointer& cluster, key_lock_request asked, answered<plain_answer> done) {
+  if (auto why = refusal_of<plain_answer>(asked)) return done(std::move(*why));
+  kv::lock_step step{{{space_of(asked.space), std::move(asked.key.value), kv::lock_demand::exclusive}}};
+  take_step(cluster, asked.transaction, std::move(step), key_outcome::locked, std::move(done));
+}
+
+// The list that follows locks its bucket, and the commit validates it.
+void serve_lock_keys(const backend_pointer& cluster, within_transaction asked, answered<plain_answer> done) {
+  grant(cluster, asked.transaction, key_outcome::locked, done);
+}
+
+// Locks are held until the transaction ends.
+void serve_release(const backend_pointer& cluster, within_transaction asked, answered<plain_answer> done) {
+  grant(cluster, asked.transaction, key_outcome::unlocked, done);
+}
+
+}  // namespace kahuna::web::original
