@@ -22,6 +22,7 @@
 #include "cli/shell/output/cluster_report.hpp"
 #include "cli/shell/language/command_help.hpp"
 #include "cli/shell/output/conditions.hpp"
+#include "cli/shell/output/script_report.hpp"
 #include "cli/signals.hpp"
 #include "cli/interactive_shell.hpp"
 #include "cli/options.hpp"
@@ -30,6 +31,7 @@
 #include "cli/run/program_guard.hpp"
 #include "cli/shell/command_runner.hpp"
 #include "cli/run/run_program.hpp"
+#include "cli/script_file.hpp"
 #include "cli/session.hpp"
 #include "client/client.hpp"
 #include "client/password_source.hpp"
@@ -63,11 +65,14 @@ bool is_captured(int descriptor) {
 }
 
 // Of an answer that is a no, where a value was wanted.
-std::string why_no_value(const cli::answer& given) {
+std::string why_no_value(const cli::request& asked, const cli::answer& given) {
+  if (const auto* script = std::get_if<cli::script_answer>(&given.what)) return cli::script_line(script->response);
   if (given.lock) return cli::escape_text(*given.lock) + " is not free";
   const auto key = cli::escape_text(given.key.value_or(""));
   const auto* added = std::get_if<kv::add_response>(&given.what);
-  return key + (added != nullptr ? " stays " + std::to_string(added->number) + ", since the sum would be too high" : " is not there");
+  if (added == nullptr) return key + " is not there";
+  const bool has_min = std::get<kv::add_request>(std::get<kv::statement>(asked).what).min.has_value();
+  return key + " stays " + std::to_string(added->number) + ", since the sum would be " + (has_min ? "out of range" : "too high");
 }
 
 int run_one_shot(cli::command_runner& runner, cli::session& session, const cli::options& chosen) {
@@ -82,10 +87,13 @@ int run_one_shot(cli::command_runner& runner, cli::session& session, const cli::
     kv::set_of(statement.what)->value = shared_bytes(std::move(*value));
   }
   if (chosen.is_raw) {
-    const auto given = runner.run(asked);
+    auto unread = cli::read_script_file(asked, &std::cin);
+    const auto given = unread ? cli::to_answer(asked, std::move(*unread), std::chrono::steady_clock::now()) : runner.run(asked);
+    if (const auto* script = std::get_if<cli::script_answer>(&given.what); script != nullptr && script->is_done() && script->response.is_result_omitted)
+      return complain("the script has committed, but its result was too long to be kept for a retry", had_error);
     // An empty output would be an empty value.
     if (cli::is_no(given.what))
-      complain(why_no_value(given), had_error);
+      complain(why_no_value(asked, given), had_error);
     else
       session.print(given);
     session.remark(asked, given);
@@ -358,6 +366,7 @@ int main(int argc, char** argv) {
     return runner.watch(asked, show, [&] { return signals.look(); });
   });
   let_make_logins(session, !is_one_shot && chosen.commands.empty());
+  if (is_one_shot || !chosen.commands.empty()) session.set_script_input(std::cin);
   // A person may be asked where commands are given by options, too.
   if (is_console && can_ask() && (is_one_shot || !chosen.commands.empty())) session.set_confirmation(ask);
   if (chosen.is_checked) session.set_checked();

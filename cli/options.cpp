@@ -48,7 +48,7 @@ po::options_description describe_general() {
   add("format", po::value<std::string>()->value_name("console|json"), "print the answers in this format (default: console)");
   add("timeout", po::value<std::string>()->value_name("TIME"), "timeout of each command, from 1ms to 60s (default: 5s)");
   add("execute,e", po::value<std::vector<std::string>>()->value_name("COMMAND"), "run this command; may be repeated");
-  add("raw", "print only the value, number or token of get, add, count, ttl or lock");
+  add("raw", "print only the value, number, token or result of get, add, count, ttl, lock, eval or run");
   add("check", "exit with status 4 after a negative answer, such as not set, not found, busy or an unhealthy cluster. KAHUNA_CHECK=1 does the same.");
   add("on-error", po::value<std::string>()->value_name("continue|rollback|stop"),
       "choose what follows an error, or a failed condition in a transaction. continue goes on, rollback rolls the open transaction back, "
@@ -258,7 +258,7 @@ class reader {
     chosen.is_paged = !has("no-pager");
     if (chosen.is_raw && chosen.format == output_format::json) throw usage_failure("--raw goes with console output alone");
     if (chosen.is_raw && (!chosen.one_shot || !has_one_value(*chosen.one_shot)))
-      throw usage_failure("--raw goes with a single get, add, count, ttl or lock, whose answer is one value");
+      throw usage_failure("--raw goes with a single get, add, count, ttl, lock, eval or run, whose answer is one value");
     return chosen;
   }
 
@@ -590,7 +590,7 @@ std::string help_text() {
        << "\nCommands:\n"
        << help_overview() << "\nExit status:\n"
           "  0  Every command was answered.\n"
-          "  1  A command failed.\n"
+          "  1  A command failed, or a transaction was not committed.\n"
           "  2  The usage was wrong.\n"
           "  3  No node could be reached.\n"
           "  4  With --check, an answer was negative.\n"

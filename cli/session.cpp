@@ -7,9 +7,11 @@
 #include <utility>
 #include <variant>
 
+#include "cli/script_file.hpp"
 #include "cli/shell/language/command_help.hpp"
 #include "cli/shell/language/command_arguments.hpp"
 #include "cli/shell/output/conditions.hpp"
+#include "cli/shell/output/script_report.hpp"
 #include "cli/shell/language/json_request.hpp"
 #include "cli/shell/lock_command.hpp"
 #include "cli/shell/many_keys.hpp"
@@ -103,6 +105,7 @@ void session::run_request(const request& asked, std::size_t number) {
   const bool is_shown_again = watch_ && style_.is_for_terminal && style_.format == output_format::console && is_refreshed(asked);
   auto given = refused ? to_answer(asked, std::move(*refused), std::chrono::steady_clock::now())
                      : order != nullptr && order->login != new_login::none ? run_with_login(*order)
+                     : needs_script_file(asked) ? run_with_file(asked)
                      : is_watch(asked) || is_shown_again ? watch_(asked, [this](const std::vector<answer>& lines) { return print_lines(lines); })
                                        : run_(asked);
   if (const auto* watched = std::get_if<watched_answer>(&given.what); watched != nullptr && watched->is_output_closed) {
@@ -124,7 +127,7 @@ void session::run_request(const request& asked, std::size_t number) {
   remark_keys_below(asked, given);
   const bool is_to_roll_back = transaction_.take(asked, given.what, number);
   if (is_to_roll_back && !given.is_error() && policy_ != error_policy::go_on && !is_checked_) has_failed_ = true;
-  if (given.is_error() || is_to_roll_back) take_error(is_to_roll_back);
+  if (given.is_error() || is_to_roll_back || is_uncommitted(given.what)) take_error(is_to_roll_back);
 }
 
 answer session::run_with_login(access_order order) {
@@ -136,6 +139,11 @@ answer session::run_with_login(access_order order) {
   auto given = run_(order);
   if (auto* told = std::get_if<access_answer>(&given.what)) told->secret = made->secret;
   return given;
+}
+
+answer session::run_with_file(request asked) {
+  auto wrong = read_script_file(asked, script_input_);
+  return wrong ? to_answer(asked, std::move(*wrong), std::chrono::steady_clock::now()) : run_(asked);
 }
 
 void session::take_error(bool is_to_roll_back) {
@@ -274,7 +282,7 @@ void session::flush(const answer& a) {
 }
 
 void session::judge(const answer& a) {
-  if (!a.is_answered()) has_failed_ = true;
+  if (!a.is_answered() || (is_uncommitted(a.what) && !is_checked_)) has_failed_ = true;
   if (is_no(a.what)) has_no_ = true;
   if (const auto* status = std::get_if<status_answer>(&a.what); status != nullptr && cli::serves_nothing(status->overview))
     serves_nothing_ = true;
@@ -317,6 +325,7 @@ void session::remark_access(const answer& a) {
 void session::remark(const request& asked, const answer& a) {
   if (asides_ == nullptr) return;
   remark_access(a);
+  if (const auto* script = std::get_if<script_answer>(&a.what)) *asides_ << script_caret(*script) << std::flush;
   const auto* statement = std::get_if<kv::statement>(&asked);
   if (statement == nullptr) return;
   const auto tell = [&](std::string_view kind, const std::string& text) {

@@ -48,6 +48,9 @@ class session {
   // Finds or draws what a user is to log in by (password_prompt.hpp); without it such a command is refused.
   void set_login_maker(std::function<result<made_login>(const access_order&)> make) { make_login_ = std::move(make); }
 
+  // Where `run -` reads its script; without it that command is refused. It must outlive this.
+  void set_script_input(std::istream& input) { script_input_ = &input; }
+
   // The program ends with the next command: remarks tell what ends with it. `is_captured`: a program or a file gets the answer.
   void set_alone(bool is_captured = false) {
     is_alone_ = true;
@@ -86,7 +89,7 @@ class session {
   // Tells what was perhaps meant otherwise than it was done.
   void remark(const request& asked, const answer& a);
 
-  // Whether an answer was an error, or was not waited for, or could not be written.
+  // Whether an answer was an error, or was not waited for, or could not be written; or a transaction has not committed as it should.
   bool has_failed() const { return has_failed_; }
 
   // Whether an answer was a no (conditions.hpp).
@@ -112,6 +115,7 @@ class session {
   void run_shell_command(const shell_command& command);
   std::optional<outcome> refuse_deletion(const request& asked);
   answer run_with_login(access_order order);
+  answer run_with_file(request asked);
   bool print_lines(const std::vector<answer>& lines);
   void remark_access(const answer& a);
   void take_error(bool is_to_roll_back);
@@ -127,6 +131,7 @@ class session {
   std::ostream& output_;
   std::ostream& error_output_;
   std::ostream* asides_;
+  std::istream* script_input_ = nullptr;
   error_policy policy_ = error_policy::go_on;
   std::function<bool(const std::string&)> confirm_;
   std::function<bool(const std::string&)> page_;

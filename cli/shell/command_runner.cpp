@@ -22,6 +22,7 @@
 #include "cli/shell/cluster_verification.hpp"
 #include "cli/shell/standby.hpp"
 #include "cli/shell/undo_command.hpp"
+#include "cli/shell/whole_transaction.hpp"
 #include "client/access.hpp"
 #include "client/internal/answers.hpp"
 #include "core/base/check.hpp"
@@ -181,6 +182,25 @@ void command_runner::start_list(kv::list_command what, client::transaction* open
   connection_.submit_list({what.is_scan ? client::list_kind::scan : client::list_kind::bucket, what.prefix_or_bucket, options}, listed);
 }
 
+// Requires that the script's file has been read.
+void command_runner::start_whole(const kv::script_command& command, done_function done) {
+  KAHUNA_CHECK(!command.file);
+  connection_.submit_script(command.script, {}, [script = command.script, meter = context_.meter, done = std::move(done)](result<kv::script_response> response) {
+    if (!response) return done(response.error());
+    if (auto why = meter != nullptr ? count_results(*meter, script, *response) : std::nullopt) return done(std::move(*why));
+    done(script_answer{std::move(*response), script.text});
+  });
+}
+
+void command_runner::start_whole(const kv::atomic_command& command, done_function done) {
+  const auto take = [operations = command.operations, meter = context_.meter, done = std::move(done)](result<kv::run_and_commit_response> response) {
+    if (!response) return done(response.error());
+    if (auto why = meter != nullptr ? count_results(*meter, operations, *response) : std::nullopt) return done(std::move(*why));
+    done(atomic_answer{operations, std::move(*response)});
+  };
+  connection_.submit_run_and_commit(command.operations, {}, {}, take);
+}
+
 void command_runner::start_statement(const kv::statement& statement, done_function done) {
   const auto open = open_->get();
   const auto answered = [done](kv::operation_response response) { done(std::visit(to_outcome{}, response)); };
@@ -211,6 +231,9 @@ void command_runner::start_statement(const kv::statement& statement, done_functi
         } else if constexpr (std::is_same_v<what_type, kv::delete_many_command>) {
           if (open != nullptr) return done(error{errc::invalid_argument, "a transaction can't delete by prefix or bucket; delete single keys in it, or end it first"});
           start_delete_many(connection_, what, done);
+        } else if constexpr (std::is_same_v<what_type, kv::script_command> || std::is_same_v<what_type, kv::atomic_command>) {
+          if (open != nullptr) return done(not_in_transaction(statement.op_name));
+          start_whole(what, done);
         } else if constexpr (std::is_same_v<what_type, kv::watch_command>) {
           KAHUNA_CHECK(false);
         } else if constexpr (std::is_same_v<what_type, kv::require_command>) {
@@ -352,6 +375,10 @@ bool is_write(const request& asked) {
           return what.is_deletion;
         else if constexpr (std::is_same_v<what_type, kv::undo_command>)
           return what.is_confirmed;
+        else if constexpr (std::is_same_v<what_type, kv::script_command>)
+          return has_writes(what.script);
+        else if constexpr (std::is_same_v<what_type, kv::atomic_command>)
+          return has_writes(what.operations);
         else
           return std::is_same_v<what_type, kv::commit_step> || std::is_same_v<what_type, kv::delete_many_command> ||
                  std::is_same_v<what_type, kv::unlock_command> || std::is_same_v<what_type, kv::relock_command> ||

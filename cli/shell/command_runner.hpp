@@ -58,6 +58,8 @@ class command_runner {
 
  private:
   void start_list(kv::list_command what, client::transaction* open, std::function<void(outcome)> done);
+  void start_whole(const kv::script_command& command, std::function<void(outcome)> done);
+  void start_whole(const kv::atomic_command& command, std::function<void(outcome)> done);
   void start_statement(const kv::statement& statement, std::function<void(outcome)> done);
   void start_access(const access_order& order, std::function<void(outcome)> done);
   answer refresh_top(const request& asked, const watch_printer& show, const std::function<watch_wish()>& look);

@@ -15,6 +15,7 @@
 #include "cli/shell/login_maker.hpp"
 #include "cli/shell/many_keys.hpp"
 #include "cli/shell/output/conditions.hpp"
+#include "cli/shell/whole_transaction.hpp"
 #include "client/internal/answers.hpp"
 
 namespace kahuna::cli {
@@ -56,6 +57,9 @@ struct reason_against {
   std::string operator()(const kv::attach_request&) const {
     return "the session would end with this command, which would delete the key; write ex TIME instead of session";
   }
+  std::string operator()(const kv::script_command& command) const {
+    return command.file ? "only kahuna-cli reads files; send the script's text with eval" : "";
+  }
   template <class Command>
   std::string operator()(const Command&) const {
     constexpr bool is_of_shell = std::is_same_v<Command, kv::begin_command> || std::is_same_v<Command, kv::commit_step> ||
@@ -71,6 +75,8 @@ struct only_reads {
   bool operator()(const kv::statement& asked) const { return std::visit(*this, asked.what); }
   bool operator()(const kv::several_keys_command& several) const { return !several.is_deletion; }
   bool operator()(const kv::undo_command& undo) const { return !undo.is_confirmed; }
+  bool operator()(const kv::script_command& command) const { return !has_writes(command.script); }
+  bool operator()(const kv::atomic_command& command) const { return !has_writes(command.operations); }
   bool operator()(const access_order& order) const { return std::holds_alternative<access::show_access>(order.what); }
   bool operator()(const operator_command& order) const {
     using enum inspection;
@@ -125,8 +131,8 @@ answer answer_to_shell_command(const shell_command& command) {
 }  // namespace
 
 std::optional<errc> command_reply::failure() const {
-  const auto* wrong = std::get_if<error>(&given.what);
-  return wrong != nullptr ? std::optional(wrong->code) : std::nullopt;
+  const auto wrong = given.failure();
+  return wrong ? std::optional(wrong->code) : std::nullopt;
 }
 
 bool command_reply::is_no() const { return cli::is_no(given.what); }

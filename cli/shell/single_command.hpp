@@ -9,7 +9,7 @@
 // 3. Answers and errors have the fields of the shell's --format json (docs/reference/json.md).
 // 4. Commands that need an interactive shell are refused with invalid_argument: begin, commit, rollback, require, watch,
 // observe, session, end session, a set with session, a lock without ex, unlock without a token, clear and exit. The same
-// applies to a deletion of many keys without `yes`.
+// applies to a deletion of many keys without `yes`, and to `run`: no file is ever read.
 // 5. Lists are held in memory, so servers should limit their size by `keys_max` and `meter`.
 #pragma once
 

@@ -25,7 +25,7 @@ set(fuzz_target_names
   node_options
   shell_line json_request shell_options shell_output json_elements key_line
   http origin
-  ticket transaction_order conditions
+  ticket transaction_order script_request conditions
   etcd_message etcd_request etcd_json http2
   backup import_file)
 set_property(TARGET fuzz_targets PROPERTY TARGET_NAMES ${fuzz_target_names})

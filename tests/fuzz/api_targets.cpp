@@ -1,4 +1,4 @@
-// Input from callers of the HTTP API besides plain requests: tickets and tokens, transactions, conditions.
+// Input from callers of the HTTP API besides plain requests: tickets and tokens, transactions, scripts, conditions.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -9,6 +9,7 @@
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
 #include "web/api/conditions.hpp"
+#include "web/api/script_request.hpp"
 #include "web/api/tickets.hpp"
 #include "web/api/transaction_request.hpp"
 #include "web/common/tokens.hpp"
@@ -82,6 +83,21 @@ std::vector<std::string> transaction_orders() {
       R"({"operations":[{"op":"delete","key_base64":"/w==","cmprev":3}],"commit":false})"};
 }
 
+// The body of a script.
+void fuzz_script_request(std::string_view input) {
+  constexpr allocation_bound request_bound{256, 64 * 1024};
+  const auto read = read_within(request_bound, input.size(), [&] { return web::api::read_script_request(input); });
+  if (read)
+    KAHUNA_CHECK(read->parameters.size() <= kv::script_parameters_max, read->parameters.size());
+  else
+    KAHUNA_CHECK(read.error().code == errc::invalid_argument && !read.error().message.empty());
+}
+
+std::vector<std::string> script_requests() {
+  return {R"({"script":"GET a"})",
+          R"({"script":"SET @k @v","parameters":{"@k":"a","n":-1.5,"b":true},"parameters_base64":{"v":"/w=="}})"};
+}
+
 // Values of If-Match and If-None-Match, in two lines.
 void fuzz_conditions(std::string_view input) {
   const auto first = input.substr(0, input.find('\n'));
@@ -105,6 +121,7 @@ std::vector<std::string> conditions() { return {"\"3\"\n", "\n*", "*\n\"1\", W/\
 std::vector<fuzz_target> api_targets() {
   return {{"ticket", fuzz_ticket, tickets},
           {"transaction_order", fuzz_transaction_order, transaction_orders},
+          {"script_request", fuzz_script_request, script_requests},
           {"conditions", fuzz_conditions, conditions}};
 }
 

@@ -59,7 +59,8 @@ std::string written(const kv::delete_request& request, const std::string& op_nam
   return op_name + ' ' + as_literal(request.key) + conditions(request);
 }
 std::string written(const kv::add_request& request, const std::string& op_name) {
-  return op_name + ' ' + as_literal(request.key) + ' ' + std::to_string(request.amount) + (request.max ? " max " + std::to_string(*request.max) : "");
+  return op_name + ' ' + as_literal(request.key) + ' ' + std::to_string(request.amount) + (request.min ? " min " + std::to_string(*request.min) : "") +
+         (request.max ? " max " + std::to_string(*request.max) : "");
 }
 std::string written(const kv::list_command& list, const std::string& op_name) {
   auto line = op_name + ' ' + as_literal(list.prefix_or_bucket);
@@ -119,6 +120,23 @@ std::string written(const kv::locks_command& locks, const std::string& op_name) 
 }
 std::string written(const kv::sessions_command& sessions, const std::string& op_name) {
   return op_name + (sessions.prefix.empty() ? "" : ' ' + as_literal(sessions.prefix));
+}
+std::string written(const kv::script_command& command, const std::string& op_name) {
+  auto line = op_name + ' ' + as_literal(command.file.value_or(command.script.text.str()));
+  for (const auto& parameter : command.script.parameters) line += ' ' + as_literal('@' + parameter.name + '=' + parameter.value.str());
+  return line;
+}
+std::string written(const kv::atomic_command& command, const std::string& op_name) {
+  const auto inner = [](const auto& request) -> std::string {
+    if constexpr (requires { request.row; }) {
+      const auto* twin = request.space == kv::durability::ephemeral ? "e" : request.space == kv::durability::etcd ? "etcd " : "";
+      return written(request, twin + std::string(request.row.name));
+    }
+    return {};
+  };
+  auto line = op_name;
+  for (const auto& operation : command.operations) line += ' ' + as_literal(std::visit(inner, operation));
+  return line;
 }
 
 template <class Request>
@@ -187,7 +205,10 @@ std::vector<std::string> command_lines() {
           "extend a -5",
           "extend a 60s cmprev 3",
           "delete a cmprev 3 cmp `old`",
-          "add a -5 max 100",
+          "add a -5 min 0 max 100",
+          R"(atomic "add a -5 min 0" 'eset b "x y" nx' `get c`)",
+          R"(eval "RETURN @n" n=1 '@key=a b' none="")",
+          "run - n=1",
           "eadd a 9223372036854775807",
           "get by bucket services/auth limit 10 after services/auth/b",
           "get by prefix a",

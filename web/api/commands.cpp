@@ -39,11 +39,11 @@ void serve_command(const call_pointer& call) {
   const auto answer = [call, is_text = call->accepts("text/plain")](const cli::command_reply& reply) {
     // Some commands answer on their own thread.
     call->thread().post([call, is_text, reply = std::make_shared<const cli::command_reply>(reply)] {
-      const auto* failure = std::get_if<error>(&reply->given.what);
+      const auto failure = reply->given.failure();
       fields head{{"Content-Type", is_text ? "text/plain; charset=utf-8" : "application/json"}};
-      if (failure != nullptr) common::add_retry_after(head, common::pause_for(*failure));
+      if (failure) common::add_retry_after(head, common::pause_for(*failure));
       const auto write = [reply, is_text] { return is_text ? reply->text() : json::to_line(reply->json()) + '\n'; };
-      const auto send = [call, head, status = failure != nullptr ? status_of(failure->code) : 200](std::string body) {
+      const auto send = [call, head, status = failure ? status_of(failure->code) : 200](std::string body) {
         call->with().answer(status, head, std::move(body));
       };
       call->has_long_result() ? call->thread().work(write, send) : send(write());

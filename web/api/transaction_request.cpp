@@ -1,6 +1,5 @@
 #include "web/api/transaction_request.hpp"
 
-#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -177,12 +176,6 @@ std::optional<std::vector<kv::step_operation>> whole_step_of(const transaction_o
   auto steps = steps_of(order.operations);
   auto* several = steps.size() == 1 ? std::get_if<kv::several_step>(&steps.front()) : nullptr;
   if (several == nullptr) return std::nullopt;
-  // The step refuses such a deletion if the key is absent, whereas is_refused() counts it as done.
-  const auto is_conditional_deletion = [](const kv::step_operation& operation) {
-    const auto* deletion = std::get_if<kv::delete_request>(&operation);
-    return deletion != nullptr && (deletion->if_value || deletion->if_revision);
-  };
-  if (std::ranges::any_of(several->operations, is_conditional_deletion)) return std::nullopt;
   return std::move(several->operations);
 }
 
@@ -211,11 +204,14 @@ json::value result_of(const bucket_reading& asked, const kv::list_response& list
   return object;
 }
 
-bool is_refused(const kv::step_answer& answer) {
+bool is_refused(const kv::step_operation& asked, const kv::step_answer& answer) {
+  const auto* deletion = std::get_if<kv::delete_request>(&asked);
+  const bool must_exist =
+      deletion != nullptr && (deletion->if_value || deletion->if_revision.value_or(kv::no_revision) != kv::no_revision);
   return std::visit(
-      [](const auto& given) {
+      [&](const auto& given) {
         if constexpr (std::is_same_v<std::decay_t<decltype(given)>, kv::delete_response>)
-          return !given.is_done() && given.revision != kv::no_revision;
+          return !given.is_done() && (must_exist || given.revision != kv::no_revision);
         else if constexpr (requires { given.is_done(); })
           return !given.is_done();
         else

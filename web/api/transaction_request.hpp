@@ -50,7 +50,8 @@ std::uint64_t digest_of(const transaction_order& order);
 json::value result_of(const kv::require_request& asked);
 json::value result_of(const bucket_reading& asked, const kv::list_response& list);
 
-// Whether a write was not done, so that the transaction must not commit. Deleting an absent key counts as done.
-bool is_refused(const kv::step_answer& answer);
+// Whether a write was not done, so that the transaction must not commit. Deleting an absent key counts as done, unless a
+// condition requires the key.
+bool is_refused(const kv::step_operation& asked, const kv::step_answer& answer);
 
 }  // namespace kahuna::web::api

@@ -160,8 +160,9 @@ struct transacting : std::enable_shared_from_this<transacting> {
 
   void take_answers(const std::vector<kv::step_answer>& answers) {
     for (const auto& answer : answers) {
-      if (!refused && is_refused(answer)) refused = results.size();
-      results.push_back(json::result_of(std::get<kv::step_operation>(order.operations.at(results.size())), answer));
+      const auto& asked = std::get<kv::step_operation>(order.operations.at(results.size()));
+      if (!refused && is_refused(asked, answer)) refused = results.size();
+      results.push_back(json::result_of(asked, answer));
     }
   }
 

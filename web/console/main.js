@@ -10,6 +10,7 @@ import { Keys } from './keys.js';
 import { Live } from './live.js';
 import { Locks } from './locks.js';
 import { CommandLine, bound, focus, link, problem, submits } from './parts.js';
+import { Script } from './script.js';
 import { isLoggedIn, login, logout, state } from './server.js';
 import { Sessions } from './sessions.js';
 import { Shell } from './shell.js';
@@ -25,6 +26,7 @@ const views = [
   ['/sessions', 'Sessions', Sessions],
   ['/access', 'Access', Access],
   ['/shell', 'Shell', Shell],
+  ['/script', 'Script', Script],
 ];
 
 const Login = {

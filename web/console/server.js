@@ -159,7 +159,7 @@ export const read = (command, options) => ask('v1/command', requestFor(command, 
 /** Runs a command that changes something. */
 export const run = (command, options) => change(command, () => ask('v1/command', requestFor(command, true, options)));
 
-/** Returns the output of kahuna-cli for a command line. */
+/** Returns the output of kahuna-cli. @param {Command | string} line */
 export function print(line) {
   const request = { ...requestFor(line, state.mayChange), accept: 'text/plain', timeout: 10 * 60_000 };
   const send = async () => {

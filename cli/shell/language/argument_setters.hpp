@@ -50,8 +50,8 @@ argument_taker key(std::string Command::* field) {
   };
 }
 
-template <class Command>
-argument_taker text(std::string Command::* field, std::string_view what) {
+template <class Command, class Field>
+argument_taker text(Field Command::* field, std::string_view what) {
   return into(field, [what](argument_reader& in, std::string& place) { return in.take_text(what, place); });
 }
 

@@ -14,9 +14,10 @@ namespace {
 
 using group = command_group;
 
-constexpr std::array<std::pair<group, std::string_view>, 7> group_titles{{{group::keys, "Keys"},
+constexpr std::array<std::pair<group, std::string_view>, 8> group_titles{{{group::keys, "Keys"},
                                                                           {group::lists, "Lists"},
                                                                           {group::transactions, "Transactions"},
+                                                                          {group::scripts, "Transactions in one request"},
                                                                           {group::coordination, "Changes, locks and sessions"},
                                                                           {group::operators, "Operators"},
                                                                           {group::access, "Users and rights"},

@@ -17,6 +17,8 @@
 //           | ( "buckets" | "ebuckets" | "count" | "ecount" ) [ key ] [ "as" "of" moment ]
 //           | "begin" { "locking" "=" ( "optimistic" | "pessimistic" ) | "timeout" "=" time | "as" "of" moment }
 //           | "commit" | "rollback" | "require" key token
+//           | "atomic" quoted { quoted }                 each is a get, exists, set, delete, extend or add of one key
+//           | ( "eval" | "run" ) value { name "=" value | quoted }      a script or its file; `quoted` has NAME=VALUE
 //           | ( "watch" | "ewatch" ) ( key | "by" ( "bucket" | "prefix" ) key ) { "from" moment | "state" | "previous" | "latest" | bound }
 //           | "observe" key { bound }
 //           | "lock" key { "shared" | "of" number | ( "wait" | "ex" | "delay" ) time | "note" value }
@@ -225,12 +227,27 @@ struct end_session_command {
   friend bool operator==(const end_session_command&, const end_session_command&) = default;
 };
 
+// `eval` and `run`.
+struct script_command {
+  script_step script{};
+  std::optional<std::string> file{};  // whose text is still to be read into `script` (cli/script_file.hpp)
+
+  friend bool operator==(const script_command&, const script_command&) = default;
+};
+
+// A transaction in one request.
+struct atomic_command {
+  std::vector<step_operation> operations{};
+
+  friend bool operator==(const atomic_command&, const atomic_command&) = default;
+};
+
 // An attach_request names no session: it is the shell's.
 using command = std::variant<set_request, get_request, exists_request, delete_request, extend_request, list_command, begin_command,
                              commit_step, rollback_step, ttl_command, delete_many_command, add_request, attach_request, watch_command,
                              lock_command, unlock_command, relock_command, holders_command, require_command, session_command,
                              end_session_command, several_keys_command, history_command, undo_command, locks_command,
-                             sessions_command>;
+                             sessions_command, script_command, atomic_command>;
 
 struct statement {
   std::string op_name;             // the command without its arguments, in lower case: "eset", "get by prefix"

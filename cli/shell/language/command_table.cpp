@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "cli/shell/language/argument_setters.hpp"
+#include "cli/shell/language/script_arguments.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::cli {
@@ -108,6 +109,7 @@ std::vector<command_row> make_table() {
   const command_argument role{"NAME", subject("the name of a role")};
   const command_argument prefix{"[PREFIX]", text(&kv::list_command::prefix_or_bucket, "a prefix")};
   const command_argument bucket{"BUCKET", text(&kv::list_command::prefix_or_bucket, "a bucket")};
+  const command_argument parameters{"[NAME=VALUE...]", take_script_parameters};
   const command_argument partition{"N", number(&operator_command::partition, "the number of a partition", 0, u32_max)};
   return {
       {"set", group::keys, blank(kv::set_request{}), {{"KEY", key(&kv::set_request::key)}, {"VALUE", value(&kv::set_request::value)}}, set_options(),
@@ -172,6 +174,14 @@ std::vector<command_row> make_table() {
       {"require", group::transactions, blank(kv::require_command{}),
        {{"NAME", text(&kv::require_command::name, lock_name)}, {"TOKEN", number(&kv::require_command::token, lock_token, 1)}}, {},
        "let the transaction commit only if TOKEN still holds the lock NAME", "require migration 117669005913030658"},
+      {"atomic", group::scripts, blank(kv::atomic_command{}), {{"COMMAND...", take_atomic_commands}}, {},
+       "run get, exists, set, delete, extend and add, each in quotes, as one transaction; if a condition fails, nothing is changed",
+       "atomic \"add ann -5 min 0\" \"add ben 5\""},
+      {"eval", group::scripts, blank(kv::script_command{}), {{"TEXT", take_script_text}, parameters}, {},
+       "run a script as one transaction; in it, @NAME stands for VALUE", "eval \"LET n = GET @key RETURN n * 2\" key=visits"},
+      {"run", group::scripts, blank(kv::script_command{}), {{"FILE", text(&kv::script_command::file, "the name of a file")}, parameters}, {},
+       "run the script in a file, as eval does", "run transfer.txt from=ann to=ben amount=5", false, true,
+       "To read the script from standard input, use kahuna-cli run -."},
       {"watch", group::coordination, blank(watch(kv::watched_kind::key)), {{"KEY", text(&kv::watch_command::name, "a key")}}, watch_options(),
        "print each change of a key, until you press Ctrl-C", "watch `my-config` state", true, true,
        "To run a program for each change, use kahuna-cli watch KEY -- COMMAND."},

@@ -20,6 +20,7 @@ class argument_reader;
 struct command_draft {
   std::optional<std::string> key{};  // of a statement on one key
   std::variant<std::monostate, kv::command, operator_command, access_order, shell_command> what{};
+  std::string doubt{};  // as in kv::statement
 };
 
 // Takes the next argument from the line into the draft (argument_setters.hpp). False: the reader says what is wrong.
@@ -41,7 +42,7 @@ struct command_option {
   bool is_judged_by_nodes = false;                 // they refuse the contradiction, not the shell
 };
 
-enum class command_group { keys, lists, transactions, coordination, operators, access, shell };
+enum class command_group { keys, lists, transactions, scripts, coordination, operators, access, shell };
 
 struct command_row {
   std::string name;  // without arguments, in lower case: "get by bucket"

@@ -128,7 +128,7 @@ class line_parser {
       if (!argument.take || (argument.label.starts_with('[') && is_left_out())) continue;
       is_bare_value_ = argument.label == "VALUE" && in_.here().kind == token_kind::word;
       note_option_as_text(argument.label);
-      if (argument.label == "TIME" && (row_->name.ends_with("extend") || row_->name == "relock")) expiry_doubt_ = doubt_about_expiry(in_.here().text);
+      if (argument.label == "TIME" && (row_->name.ends_with("extend") || row_->name == "relock")) draft_.doubt = doubt_about_expiry(in_.here().text);
       if (!argument.take(in_, draft_)) return false;
     }
     return !row_->takes_more_keys() || take_more_keys();
@@ -189,7 +189,7 @@ class line_parser {
       const auto* option = take_option_words();
       if (option == nullptr || !check_option(*option, column)) return false;
       given_.push_back(option);
-      if (is_expiry) expiry_doubt_ = doubt_about_expiry(in_.here().text);
+      if (is_expiry) draft_.doubt = doubt_about_expiry(in_.here().text);
       if (!option->take(in_, draft_)) return false;
     }
     return true;
@@ -236,8 +236,8 @@ class line_parser {
       const auto& [option, label] = option_as_text_;
       // Given as an option too, the word was meant to be both.
       const bool is_doubtful = option != nullptr && std::find(given_.begin(), given_.end(), option) == given_.end();
-      return request(kv::statement{row_->name, std::move(draft_.key), std::move(*command),
-                                   is_doubtful ? doubt_about_text(option->words, label) : expiry_doubt_});
+      if (is_doubtful) draft_.doubt = doubt_about_text(option->words, label);
+      return request(kv::statement{row_->name, std::move(draft_.key), std::move(*command), std::move(draft_.doubt)});
     }
     if (auto* command = std::get_if<shell_command>(&draft_.what)) return std::move(*command);
     const auto with_name = [this](auto& order) {
@@ -255,7 +255,6 @@ class line_parser {
   bool is_bare_value_ = false;  // the last argument was a value without quotes
   std::pair<const command_option*, std::string_view> option_as_text_{};  // an unquoted word, and the argument that took it
   bool has_more_keys_ = false;
-  std::string expiry_doubt_;
 };
 
 }  // namespace

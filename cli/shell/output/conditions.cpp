@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "cli/shell/output/cluster_report.hpp"
+#include "messages/json/transactions.hpp"
 
 namespace kahuna::cli {
 
@@ -28,11 +29,20 @@ struct no_of {
   bool operator()(const delete_many_answer& d) const { return d.absent != 0; }
   bool operator()(const status_answer& s) const { return judge(s.overview).word != "healthy"; }
   bool operator()(const history_answer& h) const { return h.changes.empty(); }
+  bool operator()(const script_answer& s) const {
+    if (!s.is_done()) return !json::error_of(s.response);
+    return s.response.status == kv::script_status::not_found || s.response.status == kv::script_status::not_set;
+  }
 };
 
 }  // namespace
 
 bool is_no(const outcome& what) { return std::visit(no_of{}, what); }
+
+bool is_uncommitted(const outcome& what) {
+  if (const auto* script = std::get_if<script_answer>(&what)) return !script->is_done() && is_no(what);
+  return std::holds_alternative<atomic_answer>(what) && is_no(what);
+}
 
 bool has_one_value(const request& asked) {
   const auto* statement = std::get_if<kv::statement>(&asked);
@@ -40,7 +50,9 @@ bool has_one_value(const request& asked) {
   const auto* list = std::get_if<kv::list_command>(&statement->what);
   return (list != nullptr && list->content == kv::list_content::count) ||
          std::holds_alternative<kv::get_request>(statement->what) || std::holds_alternative<kv::add_request>(statement->what) ||
-         std::holds_alternative<kv::ttl_command>(statement->what) || std::holds_alternative<kv::lock_command>(statement->what);
+         std::holds_alternative<kv::ttl_command>(statement->what) ||
+         std::holds_alternative<kv::lock_command>(statement->what) ||
+         std::holds_alternative<kv::script_command>(statement->what);
 }
 
 bool is_refused_write(const request& asked, const outcome& what) {

@@ -10,6 +10,9 @@ namespace kahuna::cli {
 // partitions. Errors do not count.
 bool is_no(const outcome& what);
 
+// Whether a script has thrown or rolled back, or `atomic` has not committed. Such an answer is negative too.
+bool is_uncommitted(const outcome& what);
+
 // Whether the answer is one value, which scripts may want alone (output_style::is_raw).
 bool has_one_value(const request& asked);
 

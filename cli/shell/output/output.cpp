@@ -6,12 +6,14 @@
 #include "cli/shell/language/text_lists.hpp"
 #include "cli/shell/output/cluster_report.hpp"
 #include "cli/shell/output/coordination_report.hpp"
+#include "cli/shell/output/script_report.hpp"
 #include "cli/shell/language/moment.hpp"
 #include "cli/shell/undo_command.hpp"
 #include "core/base/text/units.hpp"
 #include "core/base/text/utf8.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/coordination.hpp"
+#include "messages/json/transactions.hpp"
 
 namespace kahuna::cli {
 
@@ -119,6 +121,15 @@ struct console_writer {
   std::string operator()(const begun_answer&) const { return "begun " + elapsed() + "\n"; }
   std::string operator()(const kv::commit_response&) const { return "committed " + elapsed() + "\n"; }
   std::string operator()(const kv::rollback_response&) const { return "rolled back " + elapsed() + "\n"; }
+  std::string operator()(const script_answer& s) const {
+    if (const auto wrong = json::error_of(s.response)) return (*this)(*wrong);
+    if (auto value = style.is_raw ? raw_result(s.response) : std::nullopt) return alone(std::move(*value));
+    return script_line(s.response) + " " + elapsed() + "\n";
+  }
+  std::string operator()(const atomic_answer& t) const {
+    return atomic_lines(t, style.is_coloured) + (t.is_done() ? "committed" : "not committed") +
+           (t.response.are_answers_omitted ? ", results omitted " : " ") + elapsed() + "\n";
+  }
 
   std::string operator()(const client::key_list& list) const {
     // One key of thousands of bytes would push all values out of sight.
@@ -337,6 +348,8 @@ struct json_writer {
     json::put_list(object, names.list.items, names.list.has_more, json::item_values::hidden);
   }
 
+  void operator()(const atomic_answer& t) const { json::put_answer(object, t.operations, t.response); }
+  void operator()(const script_answer& s) const { json::put_answer(object, s.response); }
   void operator()(const begun_answer& b) const {
     object["status"] = "begun";
     object["transaction"] = b.transaction;
@@ -507,6 +520,12 @@ struct json_writer {
 
 std::size_t several_answer::found() const {
   return static_cast<std::size_t>(std::count_if(keys.begin(), keys.end(), [](const auto& key) { return key.second.is_found; }));
+}
+
+std::optional<error> answer::failure() const {
+  if (const auto* wrong = std::get_if<error>(&what)) return *wrong;
+  const auto* script = std::get_if<script_answer>(&what);
+  return script != nullptr ? json::error_of(script->response) : std::nullopt;
 }
 
 json::value json_of(const answer& a, const json::value& id) {

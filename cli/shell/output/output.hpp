@@ -214,6 +214,22 @@ struct sessions_answer {
   std::vector<client::listed_session> sessions;
 };
 
+// --- transactions in one request
+
+struct script_answer {
+  kv::script_response response;
+  shared_bytes text;  // of the script
+
+  bool is_done() const { return response.is_done(); }
+};
+
+struct atomic_answer {
+  std::vector<kv::step_operation> operations;
+  kv::run_and_commit_response response;
+
+  bool is_done() const { return response.is_done(); }
+};
+
 // Text that the shell knows by itself.
 struct help_answer {
   std::string text;  // lines
@@ -231,7 +247,7 @@ using outcome = std::variant<error, kv::set_response, kv::get_response, kv::exis
                              access_answer, kv::attach_response, changed_answer, reset_answer, current_answer, watched_answer,
                              holders_answer, locked_answer, busy_answer, kv::release_response, kv::relock_response, kv::require_response,
                              session_answer, session_end_answer, several_answer, history_answer, drain_answer, undo_answer, mode_answer,
-                             locks_answer, sessions_answer, top_answer, verify_answer, promote_answer>;
+                             locks_answer, sessions_answer, top_answer, verify_answer, promote_answer, script_answer, atomic_answer>;
 
 struct answer {
   std::string op_name;             // as in kv::statement; empty where the line was no statement
@@ -240,7 +256,9 @@ struct answer {
   std::chrono::microseconds elapsed{0};
   std::optional<std::string> lock{};  // the name of the one that it is about
 
-  bool is_error() const { return std::holds_alternative<error>(what); }
+  // The error, also that of a script which is invalid or has failed.
+  std::optional<error> failure() const;
+  bool is_error() const { return failure().has_value(); }
   // Answered, whatever the answer.
   bool is_answered() const { return !is_error() && !std::holds_alternative<abandoned>(what); }
 };

@@ -32,6 +32,8 @@ std::string example_of(std::string_view argument) {
   if (argument == "RATE") return "1/s";
   if (argument == "[RATE]") return "1MiB/s";
   if (argument == "[COMMAND]") return "get";
+  if (argument == "COMMAND...") return "\"get k\"";
+  if (argument == "[NAME=VALUE...]") return "n=1";
   if (argument == "VALUE") return "\"v\"";
   if (argument == "NODE=HOST:PORT") return "n4=h:1";
   if (argument == "HOST:PORT") return "h:1";

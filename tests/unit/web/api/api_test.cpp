@@ -13,6 +13,7 @@
 #include "web/api/conditions.hpp"
 #include "web/api/list_rows.hpp"
 #include "web/api/routes.hpp"
+#include "web/api/script_request.hpp"
 #include "web/api/tickets.hpp"
 #include "web/api/transaction_request.hpp"
 #include "web/common/tokens.hpp"
@@ -111,7 +112,7 @@ CAF_TEST(a list tells keys or folders once each) {
 CAF_TEST(a transaction is read whole or not at all) {
   const auto order = read_transaction_order(
       R"({"operations":[{"op":"set","key":"a","value":"1","cmprev":-1,"ex":"30s"},{"op":"require","lock":"l","token":"300"},)"
-      R"({"op":"add","key_base64":"/w==","value":5,"max":9,"ephemeral":true}],"timeout":"10s","locking":"optimistic"})");
+      R"({"op":"add","key_base64":"/w==","value":5,"min":-1,"max":9,"ephemeral":true}],"timeout":"10s","locking":"optimistic"})");
   CAF_REQUIRE(order.has_value());
   CAF_CHECK_EQUAL(order->operations.size(), 3u);
   CAF_CHECK(order->locking == kv::locking_mode::optimistic);
@@ -121,7 +122,7 @@ CAF_TEST(a transaction is read whole or not at all) {
   CAF_CHECK((set == kv::set_request{.key = "a", .value = "1", .if_revision = -1, .expires_ms = 30'000}));
   CAF_CHECK((std::get<kv::require_request>(steps[1]) == kv::require_request{kv::lock_key("l"), timestamp{300}}));
   const auto& add = std::get<kv::add_request>(std::get<kv::several_step>(steps[2]).operations[0]);
-  CAF_CHECK((add == kv::add_request{.key = "\xFF", .space = kv::durability::ephemeral, .amount = 5, .max = 9}));
+  CAF_CHECK((add == kv::add_request{.key = "\xFF", .space = kv::durability::ephemeral, .amount = 5, .max = 9, .min = -1}));
   for (const auto* wrong :
        {"", "[]", "{}", R"({"operations":[]})", R"({"operations":{}})", R"({"operations":[{"op":"set","key":"a"}]})",
         R"({"operations":[{"op":"set","key":"a","value":"1","cmprv":3}]})", R"({"operations":[{"op":"drop","key":"a"}]})",
@@ -140,9 +141,54 @@ CAF_TEST(a transaction is read whole or not at all) {
   CAF_CHECK(!with_value(R"("value":"1","cmp":null)"));
   for (const auto* written : {R"("value":"null")", R"("value":5)", R"("value":true)", R"("value":null,"value_base64":"MQ==")"})
     CAF_CHECK(with_value(written).has_value());
-  CAF_CHECK(is_refused(kv::set_response{false, 3}));
-  CAF_CHECK(!is_refused(kv::delete_response{}));
-  CAF_CHECK(is_refused(kv::delete_response{false, 3}));
+  CAF_CHECK(is_refused(kv::set_request{}, kv::set_response{false, 3}));
+  CAF_CHECK(!is_refused(kv::delete_request{}, kv::delete_response{}));
+  CAF_CHECK(!is_refused(kv::delete_request{.if_revision = -1}, kv::delete_response{}));
+  CAF_CHECK(is_refused(kv::delete_request{.if_revision = 0}, kv::delete_response{}));
+  CAF_CHECK(is_refused(kv::delete_request{.if_revision = 0}, kv::delete_response{false, 3}));
+}
+
+CAF_TEST(only a whole transaction on keys within the bounds of a step becomes one step) {
+  const auto is_whole = [](const std::string& operations, const std::string& more = "") {
+    return whole_step_of(read_transaction_order(R"({"operations":[)" + operations + ']' + more + '}').value()).has_value();
+  };
+  const std::string get = R"({"op":"get","key":"a"})";
+  CAF_CHECK(is_whole(get, R"(,"locking":"optimistic")"));
+  CAF_CHECK(!is_whole(get, R"(,"commit":false)"));
+  CAF_CHECK(!is_whole(get, R"(,"rollback":true)"));
+  CAF_CHECK(!is_whole(get, R"(,"transaction":")" + to_ticket(open_transaction{}) + '"'));
+  CAF_CHECK(!is_whole(get + R"(,{"op":"require","lock":"l","token":"3"})"));
+  CAF_CHECK(!is_whole(R"({"op":"get by bucket","bucket":"b"})"));
+  std::string many = get;
+  for (int i = 1; i < 512; ++i) many += ',' + get;
+  CAF_CHECK(is_whole(many));
+  CAF_CHECK(!is_whole(many + ',' + get));
+  const auto set = R"({"op":"set","key":"a","value":")" + std::string(1 << 20, 'x') + "\"}";
+  CAF_CHECK(is_whole(set));
+  CAF_CHECK(!is_whole(set + ',' + set));
+}
+
+CAF_TEST(the parameters of a script are text and each is given once) {
+  const auto read =
+      read_script_request(R"({"script":"GET @k","parameters":{"@k":"a","n":1.50,"b":false},"parameters_base64":{"x":"/w=="}})");
+  CAF_CHECK((read.value() == kv::script_step{"GET @k", {{"k", "a"}, {"n", "1.50"}, {"b", "false"}, {"x", "\xff"}}}));
+  const auto mistake_in = [](const std::string& fields) {
+    const auto refused = read_script_request(R"({"script":"",)" + fields + '}');
+    return refused ? "none" : refused.error().message;
+  };
+  CAF_CHECK_EQUAL(mistake_in(R"("parameters":{"n":1},"parameters_base64":{"@n":""})"),
+                  "request: parameters_base64: n is given twice; give each parameter once");
+  for (const std::string value : {"null", "[1]", "{}"})
+    CAF_CHECK_EQUAL(mistake_in(R"("parameters":{"n":)" + value + '}'),
+                    "request: parameters: n: expected a string, a number or a boolean");
+  CAF_CHECK_EQUAL(mistake_in(R"("parameters_base64":{"n":"?"})"), "request: parameters_base64: n: expected base64");
+  CAF_CHECK_EQUAL(mistake_in(R"("parameters":["a"])"), "request: parameters: expected an object");
+  CAF_CHECK_EQUAL(mistake_in(R"("params":{})"), "request: unknown field params");
+  std::string many = R"("parameters":{"p":1)";
+  for (int i = 1; i < 256; ++i) many += ",\"p" + std::to_string(i) + "\":1";
+  CAF_CHECK_EQUAL(mistake_in(many + '}'), "none");
+  CAF_CHECK_EQUAL(mistake_in(many + R"(,"last":1})"), "request: parameters: a script has at most 256 parameters");
+  for (const auto* wrong : {"", "GET a", "{}", R"({"script":1})"}) CAF_CHECK(!read_script_request(wrong));
 }
 
 CAF_TEST(a wrong method is answered by the methods of the path also with a body) {

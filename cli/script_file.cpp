@@ -1,0 +1,64 @@
+#include "cli/script_file.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <streambuf>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <variant>
+
+#include "cli/shell/output/output.hpp"
+#include "cli/text_input.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+result<std::string> script_text_in(std::streambuf& source, const std::string& name) {
+  text_buffer decoded(source);
+  std::string text(kv::script_text_bytes_max + 1, '\0');
+  text.resize(static_cast<std::size_t>(decoded.sgetn(text.data(), static_cast<std::streamsize>(text.size()))));
+  if (text.size() <= kv::script_text_bytes_max) return text;
+  return error{errc::invalid_argument, name + " has more than " + std::to_string(kv::script_text_bytes_max) +
+                                           " bytes; shorten the script, and pass long values as parameters"};
+}
+
+result<std::string> script_text_at(const std::string& path) {
+  const auto unreadable = [&](int number) {
+    return error{errc::invalid_argument, "can't read " + escape_text(path) + ": " + std::generic_category().message(number)};
+  };
+  if (path.find('\0') != std::string::npos) return unreadable(EINVAL);
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return unreadable(errno);
+  polled_input source(descriptor, [] { return true; });
+  auto text = script_text_in(source, escape_text(path));
+  ::close(descriptor);
+  if (source.error_number() != 0) return unreadable(source.error_number());
+  return text;
+}
+
+}  // namespace
+
+bool needs_script_file(const request& asked) {
+  const auto* statement = std::get_if<kv::statement>(&asked);
+  const auto* command = statement != nullptr ? std::get_if<kv::script_command>(&statement->what) : nullptr;
+  return command != nullptr && command->file;
+}
+
+std::optional<error> read_script_file(request& asked, std::istream* input) {
+  if (!needs_script_file(asked)) return std::nullopt;
+  auto& command = std::get<kv::script_command>(std::get<kv::statement>(asked).what);
+  if (*command.file == "-" && input == nullptr)
+    return error{errc::invalid_argument,
+                 "the commands come from standard input, so the script can't; name a file, or use eval"};
+  auto text = *command.file == "-" ? script_text_in(*input->rdbuf(), "standard input") : script_text_at(*command.file);
+  if (!text) return text.error();
+  command.script.text = shared_bytes(std::move(*text));
+  command.file.reset();
+  return std::nullopt;
+}
+
+}  // namespace kahuna::cli
