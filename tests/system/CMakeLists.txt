@@ -119,6 +119,8 @@ system_test(http_api 120 ALONE SOURCES ${CMAKE_SOURCE_DIR}/tests/support/callers
   DEFAULT "of the original Kahuna|conditional requests|a repeated write|lists can be read|a watch continues|history is read")
 system_test(http_retries 120 LIGHT DEFAULT "a transaction in one request is applied once")
 system_test(original 120 LIGHT LINK kahuna_json DEFAULT "a transaction holds its locks")
+system_test(http_scripts 120 LIGHT LINK kahuna_json DEFAULT "each outcome of a script|a transaction that reads too much")
+system_test(shell_scripts 120 LIGHT DEFAULT ALL)
 system_test(etcd 120 LIGHT LINK kahuna_core_etcd kahuna_json DEFAULT "every node answers by JSON")
 system_test(transaction_anomaly 120 LIGHT
   DEFAULT_EXCEPT "a deadlock ends at once|what runs past its deadline|a commit with writes is all")

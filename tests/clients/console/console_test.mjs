@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { browser, closePages, openPages, scriptErrors } from './browser.mjs';
 
 // The last subject kills nodes.
-const subjects = ['views', 'editing', 'allow_changes', 'shell_lines', 'behind_a_proxy', 'lost_node'];
+const subjects = ['views', 'editing', 'allow_changes', 'shell_lines', 'scripts', 'behind_a_proxy', 'lost_node'];
 const wanted = new RegExp(process.env.CONSOLE_TESTS ?? '');
 const outcomes = [];
 

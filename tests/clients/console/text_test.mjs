@@ -8,6 +8,7 @@ import { bytesOf, escaped, fieldOf, readable, textOf } from '../../../web/consol
 import { argumentsOf, wordsOf } from '../../../web/console/command_line.js';
 import { indented } from '../../../web/console/json.js';
 import { editable, withLineEnds } from '../../../web/console/line_ends.js';
+import { parametersIn, placeIn } from '../../../web/console/script_text.js';
 import { quoted } from './quoted.mjs';
 
 let seed = 1;
@@ -98,4 +99,17 @@ test('lines keep their ends when thousands of others are changed', () => {
   const lines = Array.from({ length: 9000 }, (_, i) => `line ${i}${pick(['\n', '\r\n'])}`);
   const changed = lines.map((line, i) => (i % 2 ? `changed ${line}` : line)).slice(2).join('');
   assert.ok(withLineEnds(lines.join(''), editable(changed)) === changed);
+});
+
+test('the parameters of a script are found outside of its strings and comments', () => {
+  assert.deepEqual(parametersIn('SET @key "\\"@no" # it\'s @not\nGET `@nor` RETURN [\'#@\', @n_2, @key]'), ['key', 'n_2']);
+});
+
+test('the place of an error is converted from bytes to characters', () => {
+  const script = "GET 'é'\nLET b = '€😀' END";
+  assert.deepEqual(placeIn(script, 'error: invalid_argument: line 2, column 19: unexpected END'),
+    { line: 2, before: "LET b = '€😀' ", after: 'END', offset: script.indexOf('END') });
+  assert.equal(placeIn(script, 'thrown in line 1, column 1: no').after, "GET 'é'");
+  for (const answer of ['committed "thrown in line 1, column 1: "', 'thrown in line 3, column 1: no'])
+    assert.equal(placeIn(script, answer), null);
 });

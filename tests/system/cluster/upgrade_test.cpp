@@ -13,6 +13,7 @@
 
 #include "client/client.hpp"
 #include "core/base/format_level.hpp"
+#include "tests/support/callers/curl.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
 
@@ -166,6 +167,14 @@ void check_upgrade(int level) {
     const auto asked = nodes.run_cli(2, {"--timeout", "2000"}, command + '\n');
     CAF_CHECK_NOT_EQUAL(asked.status, 0);
     if (asked.output.find("older release") == std::string::npos) CAF_ERROR(command << ": " << asked.output);
+  }
+  // An upgraded node runs a transaction by HTTP in steps, without waiting for the format level of whole ones.
+  if (level >= 5) {
+    const std::string order = R"(-d '{"operations":[{"op":"add","key":"mixed/n","value":1}]}' h/v1/transaction)";
+    CAF_CHECK_EQUAL(curl(nodes.http_port(1), order + "?timeout=60s").status, 200);
+    CAF_CHECK_EQUAL(curl(nodes.http_port(1), "-H 'Kahuna-Request: client=a, number=1' " + order + "?timeout=500ms").status,
+                    503);
+    CAF_CHECK_EQUAL(curl(nodes.http_port(1), "h/v1/keys/mixed/n").body, "1");
   }
   // Members change, and leaders die, in the mixed state.
   const int added = nodes.add_node();

@@ -73,6 +73,7 @@ std::string undescribed_in(const json& answer, const json& schema, const json& s
     const auto path = schema["$ref"].get<std::string>();
     return undescribed_in(answer, schemas.at(path.substr(path.rfind('/') + 1)), schemas);
   }
+  if (!schema.contains("type")) return {};  // any value
   const std::string type = answer.is_number_integer() ? "integer" : answer.type_name();
   if (schema.at("type") != type) return " is " + type;
   if (!answer.is_structured()) return {};
@@ -226,6 +227,8 @@ CAF_TEST(the description has every field of the answers and no token is a number
       "post", "/v1/transaction",
       object(
           R"(-d '{"operations":[{"op":"get by bucket","bucket":"d","limit":1},{"op":"get","key":"d/a"}]}' h/v1/transaction)"));
+  for (const std::string script : {"GET `d/a`", "THROW 1"})
+    check("post", "/v1/script", object(R"(-d '{"script":")" + script + R"("}' h/v1/script)"));
   line_stream stream(nodes.http_port(1), "bucket=d&lock=l&state");
   for (int i = 0; i < 4; ++i) check("get", "/v1/watch", stream.next());
   for (const auto& parameter : description["paths"]["/v1/locks/{name}"]["delete"]["parameters"])

@@ -22,6 +22,9 @@ bool offers(const words& typed, const std::string& word) {
 CAF_TEST(commands are completed as in the shell) {
   CAF_CHECK(offers({""}, "get"));
   CAF_CHECK_EQUAL(argument_completions({"exp"}), words{"export"});
+  CAF_CHECK_EQUAL(argument_completions({"ev"}), words{"eval"});
+  CAF_CHECK_EQUAL(argument_completions({"at"}), words{"atomic"});
+  CAF_CHECK_EQUAL(argument_completions({"add", "k", "1", "m"}), (words{"max", "min"}));
   CAF_CHECK_EQUAL(argument_completions({"ext"}), words{"extend"});
   CAF_CHECK_EQUAL(argument_completions({"cer"}), words{"certs"});
   CAF_CHECK_EQUAL(argument_completions({"ele"}), words{"elect"});

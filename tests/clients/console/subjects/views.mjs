@@ -157,7 +157,8 @@ export default {
     const name = `wide/${'n'.repeat(400)}`;
     await set(name, 'v'.repeat(400));
     const views = [['/cluster', 'Partitions'], ['/keys?prefix=wide%2F', 'vvv'], [keyView(name), 'revision 0'], ['/live', 'Nothing has'],
-      ['/locks', /held/], ['/sessions', /last heard|No session/], ['/access', 'logs in by'], ['/shell', 'Try']];
+      ['/locks', /held/], ['/sessions', /last heard|No session/], ['/access', 'logs in by'], ['/shell', 'Try'],
+      ['/script', 'Ctrl-Enter']];
     for (const [size, width, colorScheme] of [['wide', 1280, 'light'], ['narrow', 390, 'dark']]) {
       const page = await open('/cluster', { width, colorScheme });
       await allow(page).check();
