@@ -51,6 +51,7 @@ void put_script_result(value& object, const kv::script_response& r) {
   object["result"] = take_script_value(rest);
   if (r.status == kv::script_status::value || r.result.empty()) return;
   object["result_status"] = to_string(r.status);
+  if (r.result.front().type == kv::script_type::array) return;  // of a bucket or prefix
   put_bytes(object, "key", r.result.front().key);
   object["revision"] = r.result.front().revision;
 }
