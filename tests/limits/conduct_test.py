@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import messages as m
-from callers import CALLERS, Etcd, EtcdGrpc, Http, Native, Original, answer_of_grpc, succeeds
+from callers import CALLERS, Etcd, EtcdGrpc, Http, Native, Original, OriginalGrpc, OriginalRest, answer_of_grpc, succeeds
 from nodes import MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, program, wait_for
 from wire import Http2, ask_http, connect, framed, http_request, to_protobuf
 
@@ -192,6 +192,30 @@ def show_handshake() -> None:
         finally:
             node.kill()
             node.wait()
+
+
+class OriginalTransactions(WithNodes):
+    def test_a_transaction_belongs_to_its_user(self) -> None:
+        cluster = self.start(is_secured=True)
+        ann, bob = (OriginalRest(cluster, name, cluster.add_user(name)) for name in ("ann", "bob"))
+        ask = ann.begin()
+        succeeds(ask(m.original_set("k", b"v")))
+        ann.user, ann.head, own = bob.user, bob.head, (ann.user, ann.head)
+        self.assertIn("does not know the transaction", ask(m.original_get("k")).text)
+        self.assertIn("does not know the transaction", ask(m.original_rollback()).text)
+        ann.user, ann.head = own
+        self.assertIn('"value":"dg=="', succeeds(ask(m.original_get("k"))).text)
+
+    def test_a_user_has_at_most_4096(self) -> None:
+        caller = OriginalGrpc(self.start())
+        start = m.original_start()
+        with Http2(caller.port) as connection:
+            for _ in range(4095):
+                succeeds(caller.judge(start, connection.call(start.grpc_path, framed(caller.encode(start)))))
+        last = caller.begin()
+        self.assertEqual(caller.ask(start).text, "type 101")
+        succeeds(last(m.original_rollback()))
+        succeeds(caller.ask(start))
 
 
 class Budget(WithNodes):

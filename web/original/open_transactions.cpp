@@ -43,12 +43,12 @@ std::optional<error> open_transactions::add(const transaction_name& name, step_s
   const auto own = open_of_user_.find(name.user);
   if (open_.size() >= open_max || (own != open_of_user_.end() && own->second >= open_of_user_max))
     return error{errc::overloaded, "this node keeps 4,096 open transactions of a user, and 16,384 in all; end some, or retry"};
-  if (!memory_claim(memory_).fits(transaction_bytes)) return no_memory_left();
+  if (!has_room(memory_claim(memory_), transaction_bytes)) return no_memory_left();
   const auto [place, is_new] = open_.try_emplace(name, memory_);
   if (!is_new) return error{errc::unavailable, "the transaction's id is taken; retry"};
   ++open_of_user_[name.user];
   auto& transaction = place->second;
-  transaction.claim.force(transaction_bytes);
+  resize(transaction.claim, transaction_bytes);
   transaction.send = std::move(send);
   transaction.as_of = as_of;
   transaction.expiry = thread_.after(timeout, [weak = weak_from_this(), name] {
@@ -73,7 +73,8 @@ void open_transactions::submit(const transaction_name& name, kv::transaction_ste
   const bool is_commit = kv::is_commit(step);
   // A commit frees memory, so it needs none.
   const auto bytes = is_commit ? 0 : bytes_of_step(step);
-  if (!transaction.claim.resize(transaction.claim.bytes() + bytes)) return done(no_memory_left());
+  if (!has_room(transaction.claim, bytes)) return done(no_memory_left());
+  resize(transaction.claim, transaction.claim.bytes() + bytes);
   read_as_of(step, transaction.as_of);
   const auto write = name_of_write(step, operation);
   transaction.steps.push_back({std::move(step), write, is_commit, bytes, std::move(done)});
@@ -151,7 +152,7 @@ void open_transactions::take_answer(const transaction_name& name, kv::operation_
   const auto answered = std::move(transaction.steps.front());
   transaction.steps.pop_front();
   transaction.is_under_way = false;
-  transaction.claim.force(transaction.claim.bytes() - answered.bytes);
+  resize(transaction.claim, transaction.claim.bytes() - answered.bytes);
   if (answered.write) keep_answer(transaction, *answered.write, response);
   auto* failure = std::get_if<error>(&response);
   if (failure == nullptr) {
@@ -166,6 +167,16 @@ void open_transactions::take_answer(const transaction_name& name, kv::operation_
   send_next(name);
 }
 
+// Transactions last for minutes, so they must leave memory to other calls.
+bool open_transactions::has_room(const memory_claim& claim, std::size_t more_bytes) const {
+  return (memory_ == nullptr || bytes_ + more_bytes <= memory_->bytes_max() / 2) && claim.fits(claim.bytes() + more_bytes);
+}
+
+void open_transactions::resize(memory_claim& claim, std::size_t bytes) {
+  bytes_ = bytes_ - claim.bytes() + bytes;
+  claim.force(bytes);
+}
+
 // The write's step has just given back more memory than its answer takes.
 void open_transactions::keep_answer(kept_transaction& transaction, const write_name& write,
                                     const kv::operation_response& response) {
@@ -176,7 +187,7 @@ void open_transactions::keep_answer(kept_transaction& transaction, const write_n
   if (!answer || !transaction.answers.emplace(write, std::move(*answer)).second) return;
   transaction.answer_order.push_back(write);
   if (transaction.answers.size() <= kept_answers_max)
-    return transaction.claim.force(transaction.claim.bytes() + kept_answer_bytes);
+    return resize(transaction.claim, transaction.claim.bytes() + kept_answer_bytes);
   transaction.answers.erase(transaction.answer_order.front());
   transaction.answer_order.pop_front();
 }
@@ -190,6 +201,7 @@ void open_transactions::roll_back(const transaction_name& name) {
 void open_transactions::finish(const transaction_name& name, ending how) {
   const auto known = open_.find(name);
   const auto unanswered = std::move(known->second.steps);
+  resize(known->second.claim, 0);
   open_.erase(known);
   if (--open_of_user_[name.user] == 0) open_of_user_.erase(name.user);
   endings_[name] = how;

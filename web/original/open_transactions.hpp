@@ -5,7 +5,7 @@
 //   - A transaction is found only by the user that began it.
 //   - Its steps are sent one at a time, in the order of their arrival. A write that is repeated gets its first answer.
 //   - A commit is answered with `aborted` only if the transaction has certainly not committed.
-//   - Transactions are bounded in number, in time, and by the port's memory.
+//   - Transactions are bounded in number, in time, and to half of the port's memory.
 //
 // The HTTP API keeps nothing, since its callers send a ticket back (web/api/tickets.hpp). The original's id has no room for
 // one.
@@ -102,13 +102,16 @@ class open_transactions : public std::enable_shared_from_this<open_transactions>
   ending ending_of(const transaction_name& name) const;
   void send_next(const transaction_name& name);
   void take_answer(const transaction_name& name, kv::operation_response response);
-  static void keep_answer(kept_transaction& transaction, const write_name& write, const kv::operation_response& response);
+  bool has_room(const memory_claim& claim, std::size_t more_bytes) const;
+  void resize(memory_claim& claim, std::size_t bytes);
+  void keep_answer(kept_transaction& transaction, const write_name& write, const kv::operation_response& response);
   void roll_back(const transaction_name& name);
   void finish(const transaction_name& name, ending how);
 
   executor& thread_;
   const std::shared_ptr<memory_budget> memory_;
   std::map<transaction_name, kept_transaction> open_;
+  std::size_t bytes_ = 0;  // of their claims
   std::map<std::string, std::size_t> open_of_user_;
   std::map<transaction_name, ending> endings_;
   std::deque<transaction_name> ending_order_;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/api/script_names.hpp"
 #include "core/base/memory_claim.hpp"
 #include "web/original/outcomes.hpp"
 #include "web/original/services.hpp"
@@ -63,7 +64,7 @@ script_answer result_of(const kv::script_response& told) {
   return answer;
 }
 
-script_answer answer_to_script(backend& cluster, const kv::script_response& told) {
+script_answer answer_to_script(backend& cluster, const kv::script_step& script, const kv::script_response& told) {
   if (told.outcome == kv::script_outcome::rolled_back)
     return refused<script_answer>(key_outcome::aborted, "Transaction aborted");
   if (told.outcome != kv::script_outcome::committed) {
@@ -74,7 +75,9 @@ script_answer answer_to_script(backend& cluster, const kv::script_response& told
   }
   std::size_t bytes = 0;
   for (const auto& value : told.result) bytes += sizeof(result_item) + kv::bytes_of(value);
-  if (told.is_result_omitted || (bytes > small_bytes_max && cluster.count_answer(bytes)))
+  const auto no_room = bytes > small_bytes_max ? cluster.count_answer(bytes) : std::nullopt;
+  if (no_room && !kv::names_in(script).has_writes()) return refused<script_answer>(*no_room);
+  if (no_room || told.is_result_omitted)
     return refused<script_answer>(key_outcome::failed,
                                   "the script has committed, but its result was too long to be kept; read its keys");
   return result_of(told);
@@ -87,8 +90,8 @@ void serve_script(const backend_pointer& cluster, script_request asked, answered
   kv::script_step script{.text = std::move(asked.script)};
   for (auto& [name, value] : asked.parameters)
     if (value) script.parameters.push_back({name.value.substr(name.value.starts_with('@') ? 1 : 0), std::move(value->value)});
-  cluster->run_script(std::move(script), [cluster, done = std::move(done)](const result<kv::script_response>& told) {
-    done(told ? answer_to_script(*cluster, *told) : refused<script_answer>(told.error()));
+  cluster->run_script(script, [cluster, script, done = std::move(done)](const result<kv::script_response>& told) {
+    done(told ? answer_to_script(*cluster, script, *told) : refused<script_answer>(told.error()));
   });
 }
 

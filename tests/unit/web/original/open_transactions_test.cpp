@@ -25,7 +25,7 @@ struct sent_step {
 
 struct fixture {
   testing::manual_executor thread;
-  std::shared_ptr<memory_budget> memory = std::make_shared<local_memory_budget>(64 << 20, 1);
+  std::shared_ptr<memory_budget> memory = std::make_shared<local_memory_budget>(80 << 20, 1);
   std::shared_ptr<open_transactions> all = std::make_shared<open_transactions>(thread, memory);
   std::deque<sent_step> sent;
   std::string heard;                                    // the answers, in words
@@ -201,13 +201,27 @@ CAF_TEST(waiting steps and kept answers are bounded and count toward the memory)
   CAF_CHECK_EQUAL(memory->used(), used_at_bound);
   answers();
   memory_claim others(memory);
-  others.force(80 << 20);
+  others.force(100 << 20);
   submit(set_k);
   CAF_CHECK_EQUAL(add({"bob", {1, 1, 1}}), "overloaded");
   submit(kv::commit_step{});
   answer(kv::commit_response{});
   CAF_CHECK_EQUAL(answers(), "overloaded ok ");
   CAF_CHECK_EQUAL(memory->used(), others.bytes());
+}
+
+CAF_TEST(transactions leave half of the memory to other calls) {
+  const kv::set_request large{.key = "k", .value = std::string(1 << 20, 'v')};
+  for (int round = 0; round < 2; ++round) {
+    ++name.id.ms;
+    add(name);
+    for (int i = 0; i < 39; ++i) submit(large);
+    CAF_CHECK_EQUAL(answers(), "");
+    submit(large);
+    CAF_CHECK_EQUAL(answers(), "overloaded ");
+    submit(kv::rollback_step{});
+    answers();
+  }
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
