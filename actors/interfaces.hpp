@@ -509,6 +509,7 @@ using transaction_manager_handle = caf::typed_actor<
     caf::reacts_to<manager_update>,   // coordinates, and finds out for its partition what became of other transactions
     caf::reacts_to<manager_answers>,  // goes on with what waited for them
     caf::reacts_to<node_tick>,        // looks at deadlines, and asks again
+    caf::reacts_to<backlog_due>,      // lets long scripts continue
     caf::reacts_to<drain>>;
 
 using log_writer_handle = caf::typed_actor<

@@ -237,6 +237,7 @@ class client {
  private:
   struct implementation;
   struct running_transaction;
+  struct whole_attempts;
   struct transfer;
   struct member_change;
   struct node_drain;

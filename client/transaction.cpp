@@ -103,6 +103,8 @@ struct transaction::state {
 std::optional<kv::operation_response> transaction::state::answer_here(const kv::transaction_step& step) {
   const bool is_commit = kv::is_commit(step);
   const bool is_rollback = std::holds_alternative<kv::rollback_step>(step);
+  if (kv::is_whole(step))
+    return error{errc::invalid_argument, "this step is a transaction of its own; give it to the client's run_script or run_and_commit"};
   // One that waits for a lock can be given up; what is being committed can't.
   if (is_under_way && (!is_rollback || is_commit_under_way)) return error{errc::invalid_argument, "the step before is still under way"};
   if (in == phase::ended) return error{errc::invalid_argument, "the transaction has ended"};

@@ -62,8 +62,9 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.options.ephemeral_budget = ephemeral_budget;
   settings.manager.options = {id, routing::slices_of(member.newest)};
   settings.manager.options.may_commit_jointly = true;
-  settings.manager.options.written_bytes_max = options.max_value_size + (1 << 20);
-  settings.manager.options.answered_bytes_max = options.max_value_size + (1 << 20);
+  settings.manager.options.bounds = settings.options.bounds;
+  settings.manager.options.written_bytes_max = settings.options.bounds.transaction_bytes_max();
+  settings.manager.options.answered_bytes_max = settings.options.bounds.transaction_bytes_max();
   settings.manager.options.budget = transaction_budget;
   settings.manager.seed = random_number();
   settings.manager.clock = &clock;

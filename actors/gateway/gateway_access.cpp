@@ -213,15 +213,13 @@ std::optional<error> why_denied(gateway_pointer self, const gateway_connection& 
                                 const kv::operation& op) {
   auto why = client.refusal(op);
   if (!why) return std::nullopt;
-  access::need missing;
   access::for_each_need(op, [&](const access::need& wanted) {
     if (client.rights().may(wanted)) return true;
-    missing = wanted;
+    auto event = event_of(self, connection, audit_kind::denial, std::string(access::text_of(wanted.what)), why->message);
+    event.key = std::string(wanted.name);
+    self->state.settings.audited->note(std::move(event));
     return false;
   });
-  auto event = event_of(self, connection, audit_kind::denial, std::string(access::text_of(missing.what)), why->message);
-  event.key = std::string(missing.name);
-  self->state.settings.audited->note(std::move(event));
   return why;
 }
 

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "core/api/etcd_ranges.hpp"
+#include "core/api/script_names.hpp"
 
 namespace kahuna::actors {
 
@@ -121,6 +122,49 @@ void add_all_of(const kv::write_and_commit_step& step, const kv::operation_respo
         write);
 }
 
+// The answer to a repetition may lack the revisions.
+void add_all_of(const kv::run_and_commit_step& step, const kv::operation_response& response, std::vector<audit_event>& events) {
+  const auto* all = std::get_if<kv::run_and_commit_response>(&response);
+  if (all == nullptr || !all->is_done()) return;
+  for (std::size_t i = 0; i < step.operations.size(); ++i)
+    std::visit(
+        [&]<class Request>(const Request& request) {
+          if (i < all->answers.size()) return add_write(request, all->answers[i], events);
+          if constexpr (requires { requires Request::row.is_write; }) {
+            audit_event event{audit_kind::write};
+            event.what = Request::row.name;
+            event.key = request.key;
+            events.push_back(std::move(event));
+          }
+        },
+        step.operations[i]);
+}
+
+// Notes the keys that a script names for writing, in any branch.
+void add_script_writes(const kv::script_step& step, std::string_view detail, std::vector<audit_event>& events) {
+  for (auto& named : kv::names_in(step).names) {
+    if (!named.is_written) continue;
+    audit_event event{audit_kind::write};
+    event.what = "script";
+    event.key = std::move(named.name);
+    event.detail = detail;
+    events.push_back(std::move(event));
+  }
+}
+
+void add_all_of(const kv::script_step& step, const kv::operation_response& response, std::vector<audit_event>& events) {
+  const auto* ran = std::get_if<kv::script_response>(&response);
+  if (ran != nullptr && ran->is_done()) add_script_writes(step, "if its statement was reached and done", events);
+}
+
+// A whole transaction without writes leaves no event.
+std::optional<timestamp> commit_stamp_in(const kv::operation_response& response, bool has_writes) {
+  if (const auto* committed = std::get_if<kv::commit_response>(&response)) return committed->modified;
+  if (const auto* all = std::get_if<kv::run_and_commit_response>(&response); all != nullptr && has_writes) return all->modified;
+  if (const auto* ran = std::get_if<kv::script_response>(&response); ran != nullptr && has_writes) return ran->modified;
+  return std::nullopt;
+}
+
 // --- unknown outcomes
 
 void add_unknown(std::string_view what, std::optional<std::string> key, std::vector<audit_event>& events) {
@@ -164,6 +208,10 @@ std::vector<audit_event> attempts_of(const kv::operation& op) {
     add_attempts(several->operations, events);
   else if (const auto* last = std::get_if<kv::write_and_commit_step>(&asked->step))
     add_attempts(last->writes, events);
+  else if (const auto* whole = std::get_if<kv::run_and_commit_step>(&asked->step))
+    add_attempts(whole->operations, events);
+  else if (const auto* script = std::get_if<kv::script_step>(&asked->step))
+    add_script_writes(*script, unknown_words, events);
   else
     std::visit([&](const auto& step) { add_attempt(step, events); }, asked->step);
   if (kv::is_commit(asked->step)) add_unknown("commit", std::nullopt, events);
@@ -199,10 +247,10 @@ std::vector<audit_event> writes_of(const kv::operation& op, const kv::operation_
           add_write(step, response, events);
       },
       asked->step);
-  if (const auto* committed = std::get_if<kv::commit_response>(&response)) {
+  if (const auto committed = commit_stamp_in(response, !events.empty())) {
     audit_event event{audit_kind::write};
     event.what = "commit";
-    event.stamp = committed->modified;
+    event.stamp = committed;
     events.push_back(std::move(event));
   }
   name_transaction(*asked, events);

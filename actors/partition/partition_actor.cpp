@@ -118,6 +118,8 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
   }
   state.moves->take_outputs(outputs, now_of(*self));
   deliver_moves(self);
+  if (const auto& ended = outputs.transactions; ended.committed != 0 || ended.given_up != 0)
+    state.settings.metrics->transactions_ended(ended.committed, ended.given_up);
   if (!outputs.leaders.empty()) self->send(state.cluster, leaders_changed{std::move(outputs.leaders)});
   report_fault(self);
 }
@@ -131,8 +133,7 @@ partition_status status_of(const partition_state& state, partition_id partition)
 // Judges transactions by the present time: a lease may have ended since they came.
 void finish_turn(self_pointer self) {
   auto& state = self->state;
-  if (state.joint_commits.empty()) return honour(self, state.driver->take_ready());
-  honour(self, state.driver->commit_jointly(std::exchange(state.joint_commits, {}), state.settings.clock->now(), now_of(*self)));
+  honour(self, state.driver->finish_turn(std::exchange(state.joint_commits, {}), state.settings.clock->now(), now_of(*self)));
 }
 
 // Ends every input: at once where nothing else waits, else after what does, so that it all goes together.
@@ -150,6 +151,7 @@ replica::carried_partition carried_of(const partition_settings& settings) {
   carried.store = settings.store;
   carried.continue_after = settings.continue_after;
   auto options = settings.options;
+  options.slices = settings.manager.options.slices;
   // Partition 0 says from where its log is replayed, for all that it carries: the driver writes that down.
   if (carried.partition == replica::shared_log) options.checkpoint_entries = std::numeric_limits<std::uint32_t>::max();
   carried.make_core = [id = carried.partition, options, store = settings.store] {
@@ -448,7 +450,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         self->send(current.transaction_manager, node_tick{});
         current.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
         sweep(self, due);
-        honour(self, current.driver->take_ready());
+        finish_turn(self);
         if (!current.deferred.empty()) settle(self);
       },
       [=](const get_status&) -> caf::result<partition_status> {

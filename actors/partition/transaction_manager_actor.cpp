@@ -25,6 +25,9 @@ void honour(self_pointer self) {
 void step(self_pointer self, kv::manager_input input) {
   auto& state = self->state;
   state.core->step(std::move(input), state.settings.clock->now(), now_of(*self));
+  // After a pause, so that the other actors of this thread come first.
+  if (state.core->has_running_scripts() && !std::exchange(state.is_turn_sent, true))
+    self->delayed_send(self, std::chrono::microseconds(100), backlog_due{});
   if (state.is_drain_sent) return;
   if (self->mailbox().size() == 0) return honour(self);
   state.is_drain_sent = true;
@@ -53,6 +56,10 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
       [=](const node_tick&) {
         step(self, kv::manager_tick{});
         report(self->state);
+      },
+      [=](const backlog_due&) {
+        self->state.is_turn_sent = false;
+        step(self, kv::manager_turn{});
       },
       [=](const drain&) {
         self->state.is_drain_sent = false;

@@ -30,6 +30,7 @@ struct transaction_manager_state {
   partition_handle partition;
   gateway_handle gateway;
   bool is_drain_sent = false;
+  bool is_turn_sent = false;
   std::uint64_t committed_reported = 0;
   std::uint64_t aborted_reported = 0;
 };

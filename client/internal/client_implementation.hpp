@@ -97,6 +97,7 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
                    list_submission{std::move(query), options.timeout, surely_called(std::move(done))});
   }
 
+  static std::optional<error> wrong_in(const transaction_options& options);
   transaction_attempts attempts(const transaction_options& wanted);
   void begin(transaction_options options, std::function<void(result<transaction>)> done);
 

@@ -17,7 +17,9 @@ timestamp wall_clock() { return timestamp_at(wall_clock_ms()); }
 // A partition waits for a moment at most this far ahead of its clock.
 constexpr std::uint64_t moment_ahead_ms_max = 500;
 
-std::optional<error> wrong_in(const transaction_options& options) {
+}  // namespace
+
+std::optional<error> client::implementation::wrong_in(const transaction_options& options) {
   if (options.timeout < std::chrono::milliseconds(1) ||
       options.timeout > std::chrono::milliseconds(kv::transaction_timeout_ms_max))
     return error{errc::invalid_argument,
@@ -25,15 +27,13 @@ std::optional<error> wrong_in(const transaction_options& options) {
   return std::nullopt;
 }
 
-}  // namespace
-
 transaction_attempts client::implementation::attempts(const transaction_options& wanted) {
   const auto now = wall_clock();
   return transaction_attempts(wanted, now, prng(now.value ^ next_transaction.load()));
 }
 
 void client::submit_begin(transaction_options options, std::function<void(result<transaction>)> done) {
-  if (auto wrong = wrong_in(options)) return done(std::move(*wrong));
+  if (auto wrong = implementation::wrong_in(options)) return done(std::move(*wrong));
   implementation_->begin(options, std::move(done));
 }
 
@@ -71,7 +71,7 @@ result<timestamp> client::read_clock() {
 // Each new attempt first locks the keys that earlier ones touched.
 result<kv::commit_response> client::run_transaction(const std::function<std::optional<error>(transaction&)>& body,
                                                     transaction_options options) {
-  if (auto wrong = wrong_in(options)) return *wrong;
+  if (auto wrong = implementation::wrong_in(options)) return *wrong;
   const auto deadline = std::chrono::steady_clock::now() + implementation_->options.timeout;
   auto attempts = implementation_->attempts(options);
   for (;;) {
@@ -157,7 +157,7 @@ struct client::running_transaction : std::enable_shared_from_this<running_transa
 
 void client::submit_transaction(std::function<void(transaction&, attempt_ended)> body, transaction_options options,
                                 std::function<void(result<kv::commit_response>)> done) {
-  if (auto wrong = wrong_in(options)) return done(std::move(*wrong));
+  if (auto wrong = implementation::wrong_in(options)) return done(std::move(*wrong));
   auto running = std::make_shared<running_transaction>(implementation_, options);
   running->deadline = std::chrono::steady_clock::now() + implementation_->options.timeout;
   running->body = std::move(body);

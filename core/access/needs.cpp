@@ -92,6 +92,12 @@ few_needs needs_of_one(const kv::etcd_watch_request& request) {
 few_needs needs_of_one(const kv::wanted_lock& lock) {
   return on_key(lock.lock == kv::lock_demand::exclusive ? right::write : right::read, lock.key);
 }
+few_needs needs_of_one(const kv::script_name& named) {
+  if (named.kind == kv::script_name_kind::prefix) return reading_prefix(named.name);
+  if (named.kind == kv::script_name_kind::bucket) return need{right::read, range_kind::bucket, named.name};
+  if (named.is_read && named.is_written) return {on_key(right::write, named.name), on_key(right::read, named.name)};
+  return on_key(named.is_written ? right::write : right::read, named.name);
+}
 few_needs needs_of_one(const kv::commit_step&) { return {}; }
 few_needs needs_of_one(const kv::commit_with_receipt&) { return {}; }
 few_needs needs_of_one(const kv::rollback_step&) { return {}; }
@@ -105,15 +111,6 @@ needs needs_of_message(kv::etcd_method method, std::string_view message) {
     if (named.is_written) all.push_back(on_range(right::write, named.first, named.range_end));
     if (named.is_read) all.push_back(on_range(right::read, named.first, named.range_end));
   }
-  return all;
-}
-
-needs needs_of(const kv::operation& op) {
-  needs all;
-  for_each_need(op, [&](const need& wanted) {
-    all.push_back(wanted);
-    return true;
-  });
   return all;
 }
 

@@ -12,6 +12,7 @@
 #include "core/access/access_command.hpp"
 #include "core/access/access_record.hpp"
 #include "core/api/operation.hpp"
+#include "core/api/script_names.hpp"
 #include "core/base/errc.hpp"
 #include "core/routing/membership_command.hpp"
 #include "core/routing/partition_map.hpp"
@@ -76,6 +77,7 @@ few_needs needs_of_one(const kv::sessions_request& request);
 few_needs needs_of_one(const kv::participant_request& request);
 few_needs needs_of_one(const kv::etcd_watch_request& request);
 few_needs needs_of_one(const kv::wanted_lock& lock);
+few_needs needs_of_one(const kv::script_name& named);
 few_needs needs_of_one(const kv::commit_step& step);
 few_needs needs_of_one(const kv::commit_with_receipt& step);
 few_needs needs_of_one(const kv::rollback_step& step);
@@ -103,6 +105,12 @@ struct need_visitor {
   }
   bool operator()(const kv::several_step& step) const { return of_all(step.operations); }
   bool operator()(const kv::write_and_commit_step& step) const { return of_all(step.writes); }
+  bool operator()(const kv::run_and_commit_step& step) const { return of_all(step.operations); }
+  bool operator()(const kv::script_step& step) const {
+    for (const auto& named : kv::names_in(step).names)
+      if (!(*this)(named)) return false;
+    return true;
+  }
   bool operator()(const kv::transaction_request& request) const { return std::visit(*this, request.step); }
   bool operator()(const kv::etcd_write_request& request) const { return of_message(request); }
   bool operator()(const kv::etcd_read_request& request) const { return of_message(request); }
@@ -124,13 +132,13 @@ struct need_visitor {
 
 }  // namespace detail
 
-// Calls visit(const need&) until it returns false. Returns true if all were visited. Does not allocate.
+// Calls visit(const need&) until it returns false. Returns true if all were visited. The name in a need of a script
+// lasts only during its visit.
 template <class Visit>
 bool for_each_need(const kv::operation& op, Visit visit) {
   return std::visit(detail::need_visitor<Visit>{visit}, op);
 }
 
-needs needs_of(const kv::operation& op);
 needs needs_of(const routing::membership_command& command);
 needs needs_of(const access_command& command, std::string_view asker);
 

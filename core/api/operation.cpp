@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "core/api/etcd_ranges.hpp"
+#include "core/api/script_names.hpp"
 #include "core/routing/hash_slices.hpp"
 
 namespace kahuna::kv {
@@ -69,13 +70,26 @@ std::size_t bytes_of_all(const Operations& operations) {
 std::size_t bytes_of(const several_step& r) { return bytes_of_all(r.operations); }
 std::size_t bytes_of(const write_and_commit_step& r) { return bytes_of_all(r.writes); }
 
+std::size_t bytes_of(const run_and_commit_step& r) { return bytes_of_all(r.operations); }
+std::size_t bytes_of(const script_step& r) {
+  auto bytes = r.text.size();
+  for (const auto& parameter : r.parameters) bytes += sizeof parameter + parameter.name.size() + parameter.value.size();
+  return bytes;
+}
+
 std::size_t bytes_of(const transaction_request& r) {
   return std::visit([](const auto& step) { return bytes_of(step); }, r.step);
 }
 
-std::size_t bytes_of(const several_response& r) {
+std::size_t bytes_of(const script_response& r) {
+  auto bytes = r.message.size();
+  for (const auto& value : r.result) bytes += sizeof value + value.key.size() + value.text.size();
+  return bytes;
+}
+
+std::size_t bytes_of(const std::vector<step_answer>& answers) {
   std::size_t bytes = 0;
-  for (const auto& answer : r.answers) {
+  for (const auto& answer : answers) {
     const auto* found = std::get_if<get_response>(&answer);
     bytes += sizeof answer + (found != nullptr ? found->value.size() : 0);
   }
@@ -162,7 +176,9 @@ std::size_t payload_bytes(const operation& op) {
 std::size_t payload_bytes(const operation_response& response) {
   if (const auto* found = std::get_if<get_response>(&response)) return found->value.size();
   if (const auto* page = std::get_if<list_response>(&response)) return bytes_of(*page);
-  if (const auto* several = std::get_if<several_response>(&response)) return bytes_of(*several);
+  if (const auto* several = std::get_if<several_response>(&response)) return bytes_of(several->answers);
+  if (const auto* whole = std::get_if<run_and_commit_response>(&response)) return bytes_of(whole->answers);
+  if (const auto* script = std::get_if<script_response>(&response)) return bytes_of(*script);
   if (const auto* changes = std::get_if<changes_response>(&response)) return bytes_of(*changes);
   if (const auto* busy = std::get_if<claim_response>(&response)) return bytes_of(busy->holders);
   if (const auto* held = std::get_if<holders_response>(&response)) return bytes_of(held->holders);
@@ -197,6 +213,11 @@ durability space_of(const operation& op) {
 bool is_write(const operation& op) {
   if (const auto* step = std::get_if<transaction_request>(&op)) return is_commit(step->step);
   return operation_rows[op.index()].is_write;
+}
+
+bool is_whole(const operation& op) {
+  const auto* asked = std::get_if<transaction_request>(&op);
+  return asked != nullptr && is_whole(asked->step);
 }
 
 bool adds_data(const std::vector<intended_write>& writes) {
@@ -259,10 +280,24 @@ request_subject subject_named(std::string_view name) {
   return {name, routing::bucket_of(name)};
 }
 
+// A name that the text has only with escapes is left out, since the subject is a view.
+request_subject subject_of_script(const script_step& script) {
+  const auto named = names_in(script);
+  if (named.names.empty()) return {};
+  const auto& first = named.names.front();
+  const auto text = script.text.view();
+  const auto at = text.find(first.name);
+  auto name = at == std::string_view::npos ? std::string_view() : text.substr(at, first.name.size());
+  for (const auto& parameter : script.parameters)
+    if (parameter.value.view() == first.name) name = parameter.value.view();
+  return first.kind == script_name_kind::bucket ? request_subject{name, name} : subject_named(name);
+}
+
 template <class Request>
 request_subject subject_in(const Request& request) {
   if constexpr (std::is_same_v<Request, transaction_request>) {
     if (const auto* list = std::get_if<get_by_bucket_request>(&request.step)) return subject_in(*list);
+    if (const auto* script = std::get_if<script_step>(&request.step)) return subject_of_script(*script);
     request_subject first;
     for_each_keyed(request.step, [&](const auto& keyed) {
       if (first.name.empty()) first = subject_named(keyed.key);

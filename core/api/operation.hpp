@@ -64,6 +64,9 @@ durability space_of(const operation& op);
 // Whether it can change a key. Of a transaction's steps only a commit can.
 bool is_write(const operation& op);
 
+// Whether it is a transaction in one request.
+bool is_whole(const operation& op);
+
 // Whether it can make stored data grow: it writes a persistent value. Deletions and ephemeral writes do not.
 bool adds_data(const operation& op);
 bool adds_data(const std::vector<intended_write>& writes);

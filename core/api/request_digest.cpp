@@ -22,7 +22,10 @@ request_digest digest_of(const operation& op) {
   answer_digest digest(op.index(), is_first_form ? 0 : digested_class_version, routing::stable_hash);
   if (const auto* asked = std::get_if<transaction_request>(&op)) {
     // The rest of the header is left out, since a node may change the locking mode.
-    if (!std::holds_alternative<commit_with_receipt>(asked->step))
+    // The tries of a whole transaction may have different ids.
+    if (is_whole(asked->step))
+      digest & asked->step;
+    else if (!std::holds_alternative<commit_with_receipt>(asked->step))
       digest & asked->transaction.id & asked->number & asked->heard & asked->step;
   } else if (has_kept_answer(op)) {
     digest & op;

@@ -104,7 +104,10 @@ struct validator {
     if (auto e = validate_name(r.key, "key")) return e;
     return validate_conditions(r, bounds);
   }
-  std::optional<error> operator()(const add_request& r) const { return validate_name(r.key, "key"); }
+  std::optional<error> operator()(const add_request& r) const {
+    if (r.min && r.max && *r.min > *r.max) return invalid("min is above max, so nothing could be added; correct one of them");
+    return validate_name(r.key, "key");
+  }
 
   std::optional<error> operator()(const extend_request& r) const {
     if (auto e = validate_name(r.key, "key")) return e;
@@ -234,15 +237,34 @@ struct validator {
     if (payload_bytes(operations) <= bytes_max) return std::nullopt;
     return invalid("the operations of a step have at most " + std::to_string(bytes_max) + " bytes together; make it several steps");
   }
-  std::optional<error> operator()(const several_step& r) const {
-    for (const auto& operation : r.operations) {
+  std::optional<error> validate_present(const std::vector<step_operation>& operations) const {
+    for (const auto& operation : operations) {
       const auto* get = std::get_if<get_request>(&operation);
       const auto* exists = std::get_if<exists_request>(&operation);
       const bool is_of_history = (get != nullptr && (get->at_revision || get->as_of != timestamp{})) ||
                                  (exists != nullptr && exists->as_of != timestamp{});
       if (is_of_history) return invalid("history is read in steps of its own, not in one of several operations");
     }
-    return validate_several(r.operations);
+    return validate_several(operations);
+  }
+  std::optional<error> operator()(const several_step& r) const { return validate_present(r.operations); }
+  std::optional<error> operator()(const run_and_commit_step& r) const { return validate_present(r.operations); }
+  // What is wrong within the text shows when it is compiled.
+  std::optional<error> operator()(const script_step& r) const {
+    if (r.text.size() > script_text_bytes_max)
+      return invalid("the script has " + std::to_string(r.text.size()) + " bytes; at most " + std::to_string(script_text_bytes_max) +
+                     " are allowed, so pass long values as parameters");
+    if (r.parameters.size() > script_parameters_max)
+      return invalid("the script has " + std::to_string(r.parameters.size()) + " parameters; at most " +
+                     std::to_string(script_parameters_max) + " are allowed");
+    std::size_t bytes = 0;
+    for (const auto& parameter : r.parameters) {
+      if (auto e = validate_value(parameter.value, "a parameter", bounds)) return e;
+      bytes += parameter.name.size() + parameter.value.size();
+    }
+    if (bytes <= bounds.transaction_bytes_max()) return std::nullopt;
+    return invalid("the parameters of a script have at most " + std::to_string(bounds.transaction_bytes_max()) +
+                   " bytes together; split the script");
   }
   std::optional<error> operator()(const write_and_commit_step& r) const { return validate_several(r.writes); }
   std::optional<error> operator()(const transaction_request& r) const {
@@ -251,6 +273,8 @@ struct validator {
                      " ms is out of range; it must be 1 to " + std::to_string(transaction_timeout_ms_max));
     if ((r.transaction.id.number >> 63) != 0) return invalid("a transaction's number must be below 2^63");
     if (r.number == 0) return invalid("steps of a transaction are numbered from 1");
+    if (r.number != 1 && is_whole(r.step))
+      return invalid("a script, or a list of operations that commits, is a transaction of its own; run it outside this one");
     return std::visit(*this, r.step);
   }
   std::optional<error> operator()(const participant_request&) const { return std::nullopt; }

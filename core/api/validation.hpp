@@ -16,6 +16,9 @@ inline constexpr std::size_t step_bytes_above_values = 2 << 20;
 
 struct limits {
   std::size_t value_bytes_max = 1 << 20;
+
+  // What a transaction may write, and what one of its steps may read.
+  std::size_t transaction_bytes_max() const { return value_bytes_max + (1 << 20); }
 };
 
 // `what` names the argument in the message: "key", "bucket", "prefix".

@@ -124,6 +124,8 @@ class partition_core final : private etcd::host {
   std::string describe() const;
 
  private:
+  friend class one_turn;
+
   struct pending_reply {
     partition_reply reply;
     std::size_t bytes = 0;  // what it holds while it waits
@@ -164,6 +166,7 @@ class partition_core final : private etcd::host {
   void take_operations(operations input, instant now);
   // `holder`: the name under which it has waited for a transaction (participant::pass).
   void evaluate(partition_request request, instant now, std::optional<txn::transaction_id> holder = std::nullopt);
+  void hand_to_manager(partition_request request);
   void evaluate_single(partition_request request, instant now);
   operation_response evaluate_read(const operation& op);
   template <class Request>

@@ -11,6 +11,7 @@
 #include "core/kv/mvcc/key_without_history.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/kv/partition/partition_core.hpp"
+#include "core/kv/txn/kept_answer.hpp"
 
 namespace kahuna::kv {
 
@@ -144,10 +145,11 @@ void partition_core::evaluate(partition_request request, instant now, std::optio
   }
   if (std::holds_alternative<mode_request>(request.op)) return evaluate_mode(request, now);
   if (std::holds_alternative<restore_request>(request.op)) return evaluate_restore(request, now);
-  if (is_for_manager(request.op)) {
-    allow_for_paused_clock(request.op, request.issued_at, stamp_);
-    return ready_.manager.requests.push_back(std::move(request));
+  if (options_.slices && is_whole(request.op)) {
+    if (holder) participant_.release(*holder);
+    return ready_.whole.push_back(std::move(request));
   }
+  if (is_for_manager(request.op)) return hand_to_manager(std::move(request));
   if (std::holds_alternative<participant_request>(request.op)) return evaluate_participant(request, now);
   if (space_of(request.op) == durability::etcd) return etcd_->evaluate(request, now);
   if (std::holds_alternative<changes_request>(request.op)) return feed_.evaluate(request, now);
@@ -157,6 +159,14 @@ void partition_core::evaluate(partition_request request, instant now, std::optio
   evaluate_single(std::move(request), now);
   // It was in the lock table only to wait.
   if (holder) participant_.release(*holder);
+}
+
+void partition_core::hand_to_manager(partition_request request) {
+  if (is_whole(request.op))
+    request.clock_lag_ms = clock_lag_ms(request.issued_at, stamp_);
+  else
+    allow_for_paused_clock(request.op, request.issued_at, stamp_);
+  ready_.manager.requests.push_back(std::move(request));
 }
 
 void partition_core::evaluate_single(partition_request request, instant now) {
@@ -307,6 +317,9 @@ bool partition_core::answer_repeated(const partition_request& request) {
 operation_response partition_core::answer_again(const partition_request& request, const write_result& result) const {
   if (std::holds_alternative<mode_request>(request.op) || std::holds_alternative<restore_request>(request.op))
     return answer_of_mode();
+  if (is_whole(request.op))
+    return result.is_accepted ? answer_in_receipt(result.receipt, result.modified)
+                              : error{errc::aborted, "the transaction was aborted: an earlier attempt was given up"};
   auto answer = repeated_answer(request.op, result);
   if (auto* attached = std::get_if<attach_response>(&answer); attached != nullptr && result.is_accepted)
     attached->opened = session_manager_.opened(std::get<attach_request>(request.op).session.number, {});

@@ -55,8 +55,12 @@ struct partition_ready {
   // May be sent at once.
   std::vector<partition_reply> replies;
   manager_news manager;
+  // Transactions in one request, for one_turn. One that has waited here may be anchored at another partition of the log.
+  std::vector<partition_request> whole;
 
-  bool is_empty() const { return proposals.empty() && reads.empty() && !applied && replies.empty() && manager.is_empty(); }
+  bool is_empty() const {
+    return proposals.empty() && reads.empty() && !applied && replies.empty() && manager.is_empty() && whole.empty();
+  }
 };
 
 }  // namespace kahuna::kv

@@ -4,11 +4,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "core/api/validation.hpp"
 #include "core/base/memory_budget.hpp"
 #include "core/kv/mvcc/history_hold.hpp"
 #include "core/kv/mvcc/history_sweep.hpp"
+#include "core/routing/hash_slices.hpp"
 
 namespace kahuna::kv {
 
@@ -35,6 +37,8 @@ struct partition_options {
   duration history_held_for = history_hold::held_for_default;  // for reads as of a moment
   // What ephemeral keys may take, shared with the node's other partitions.
   std::shared_ptr<memory_budget> ephemeral_budget = std::make_shared<local_memory_budget>(std::size_t{256} << 20, 1);
+  // Of the cluster, if the driver runs partition_ready::whole (one_turn.hpp). Otherwise the manager gets all transactions.
+  std::optional<routing::hash_slices> slices{};
 };
 
 }  // namespace kahuna::kv

@@ -177,6 +177,12 @@ bool participant::acquire_for_write(const partition_request& request, const txn:
          acquire(request, owner, resource_of_key(space, key), txn::lock_mode::exclusive, now);
 }
 
+txn::transaction_id participant::single_holder(const partition_request& request) const {
+  txn::transaction_id holder{host_.stamp(), request.client, request.sequence | single_operation};
+  while (waiting_for_lock_.contains(holder)) holder.began_at = holder.began_at + 1;
+  return holder;
+}
+
 bool participant::pass(const partition_request& request, std::optional<txn::transaction_id>& holder, instant now) {
   if (locks_.is_empty()) return true;
   if (!is_write(request.op) && !is_claim(request.op)) {
@@ -186,14 +192,27 @@ bool participant::pass(const partition_request& request, std::optional<txn::tran
     await_outcome(*promised, request, now);
     return false;
   }
-  if (!holder) {
-    holder = txn::transaction_id{host_.stamp(), request.client, request.sequence | single_operation};
-    while (waiting_for_lock_.contains(*holder)) holder->began_at = holder->began_at + 1;
-  }
+  if (!holder) holder = single_holder(request);
   if (acquire_for_write(request, *holder, space_of(request.op), *key_of(request.op), now)) return true;
   // A single operation holds nothing while it waits.
   locks_.release_held(*holder);
   return false;
+}
+
+bool participant::pass_key(const partition_request& request, const std::string& key, bool is_written, instant now) {
+  if (locks_.is_empty()) return true;
+  if (!is_written) {
+    auto promised = locks_.promised_writer(resource_of_key(durability::persistent, key));
+    if (!promised) promised = reader_past_expiry(key, {});
+    if (!promised || KAHUNA_PLANTED("transaction.one_turn_reads_past_promise")) return true;
+    await_outcome(*promised, request, now);
+    return false;
+  }
+  if (KAHUNA_PLANTED("transaction.one_turn_ignores_locks")) return true;
+  const auto holder = single_holder(request);
+  const bool is_free = acquire_for_write(request, holder, durability::persistent, key, now);
+  is_free ? locks_.release(holder) : locks_.release_held(holder);
+  return is_free;
 }
 
 bool participant::is_free(const std::vector<std::string>& keys) {
@@ -381,6 +400,16 @@ void participant::sweep(std::uint64_t now_ms, instant now) {
       refuse_parked(parked, late);
       // A single operation may have been granted what another gave up just now.
       is_single_operation(owner) ? locks_.release(owner) : locks_.stop_waiting(owner);
+      waiting = waiting_for_lock_.erase(waiting);
+      continue;
+    }
+    // A whole transaction has waited for its timeout. Only its manager can tell that it is aborted.
+    if (auto* whole = std::get_if<transaction_request>(&parked.request.op);
+        whole != nullptr && now - parked.since >= std::chrono::milliseconds(whole->transaction.timeout_ms)) {
+      whole->transaction.timeout_ms = 1;
+      parked.request.waits = std::numeric_limits<std::uint32_t>::max();
+      locks_.release(owner);
+      due_.push_back(std::move(parked));
       waiting = waiting_for_lock_.erase(waiting);
       continue;
     }

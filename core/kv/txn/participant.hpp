@@ -79,6 +79,8 @@ class participant {
   // until release(). `holder` is given for a request that has waited before.
   bool pass(const partition_request& request, std::optional<txn::transaction_id>& holder, instant now);
   void release(const txn::transaction_id& holder) { locks_.release(holder); }
+  // Likewise for one persistent key of a whole transaction, which holds nothing afterwards.
+  bool pass_key(const partition_request& request, const std::string& key, bool is_written, instant now);
   // Whether no transaction blocks these persistent keys now.
   bool is_free(const std::vector<std::string>& keys);
   void await_outcome(const txn::transaction_id& of, const partition_request& request, instant now);
@@ -176,6 +178,7 @@ class participant {
   // Returns false if the request has to wait.
   bool acquire(const partition_request& request, const txn::transaction_id& owner, const std::string& resource,
                txn::lock_mode mode, instant now);
+  txn::transaction_id single_holder(const partition_request& request) const;
   bool acquire_for_write(const partition_request& request, const txn::transaction_id& owner, durability space,
                          const std::string& key, instant now);
   std::optional<txn::transaction_id> writer_of(const operation& op) const;

@@ -11,6 +11,7 @@
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/kv/txn/participant.hpp"
 #include "core/kv/txn/transaction_resources.hpp"
+#include "core/kv/txn/working_set.hpp"
 
 namespace kahuna::kv {
 
@@ -33,15 +34,6 @@ std::vector<intended_write> of_space(const std::vector<intended_write>& writes, 
   for (const auto& write : writes)
     if (write.space == space) some.push_back(write);
   return some;
-}
-
-version stamped(const intended_write& write, timestamp committed) {
-  auto v = write.version;
-  if (!write.keeps_created) v.created = committed;
-  // Extending changes a version that reads as of moments before this see too, and have seen live: it ends after them.
-  if (write.keeps_created && v.expires_at_ms != 0) v.expires_at_ms = std::max(v.expires_at_ms, unix_ms(committed) + 1);
-  v.modified = committed;
-  return v;
 }
 
 // A part of a joint commit that is not the anchor's.

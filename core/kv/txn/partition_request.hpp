@@ -18,7 +18,8 @@ struct request_identity {
   std::uint64_t floor = 0;    // below it the client waits for no answer that the partition keeps (has_kept_answer)
   timestamp issued_at;        // when the client first sent it, by its estimate of the cluster's clock
   request_digest digest = 0;  // set by the partition when the request arrives
-  shared_bytes receipt{};     // of a commit_with_receipt: kept with the answer
+  shared_bytes receipt{};     // of a commit_with_receipt or a whole transaction: kept with the answer
+  bool is_whole = false;      // set by the manager: the receipt is the answer (kept_answer.hpp)
 };
 
 // A client's operation as it reaches the replica that should lead its partition.
@@ -29,6 +30,9 @@ struct partition_request : request_identity {
   bool is_internal = false;  // the system's own: may touch reserved names
   instant deadline{};        // whoever asked does not wait any longer then; instant{}: nobody has said
   std::uint64_t lost_at_ms = 0;  // Unix time at which the user last lost a right: a transaction whose first step came before is aborted
+  // Of a whole transaction, set by the partition.
+  std::int64_t clock_lag_ms = 0;  // see paused_clock.hpp
+  std::uint32_t waits = 0;        // how often it was tried in one turn, and met another transaction
 };
 
 // Whether a repetition of the request is to get the answer that is kept of it. Clients of level 4 count only writes among what

@@ -11,6 +11,7 @@
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
+#include "core/kv/txn/kept_answer.hpp"
 #include "core/kv/txn/transaction_manager_core.hpp"
 
 namespace kahuna::kv {
@@ -48,18 +49,6 @@ observation transaction_manager_core::observed_at(const transaction& t, partitio
   return seen;
 }
 
-std::vector<intended_write> transaction_manager_core::written_at(const transaction& t, partition_id partition) const {
-  std::vector<intended_write> writes;
-  for (const auto& [name, entry] : t.keys) {
-    if (entry.partition != partition || !entry.own) continue;
-    // One that was set and then deleted has had its revision: the tombstone stands before it, as always.
-    if (entry.own->is_tombstone && entry.last_set) writes.push_back({name.first, name.second, *entry.last_set, false, false});
-    const bool is_extended_only = !entry.own->is_tombstone && !entry.last_set;
-    writes.push_back({name.first, name.second, *entry.own, is_extended_only, entry.keeps_session});
-  }
-  return writes;
-}
-
 std::set<partition_id> transaction_manager_core::participants_of(const transaction& t) const {
   std::set<partition_id> all;
   for (const auto& [name, entry] : t.keys) all.insert(entry.partition);
@@ -70,7 +59,7 @@ std::set<partition_id> transaction_manager_core::participants_of(const transacti
 void transaction_manager_core::start_commit(transaction& t) {
   const auto all = participants_of(t);
   // What was refused is told if what it was judged by proves to be so, as where nothing was to be written.
-  const bool has_writes = !t.refusal && std::any_of(t.keys.begin(), t.keys.end(), [](const auto& entry) { return entry.second.own.has_value(); });
+  const bool has_writes = !t.refusal && t.has_writes();
   const bool is_writing = has_writes || !t.commit_identity.receipt.empty();
   if (all.empty() && !is_writing) return finish_committed(t, stamp_, {});
 
@@ -86,7 +75,7 @@ void transaction_manager_core::commit_jointly(transaction& t) {
   t.in = phase::committing;
   t.is_joint = true;
   const auto part_of = [&](partition_id partition) {
-    return about(t, partition, participant_commit{observed_at(t, partition), written_at(t, partition), {}, 0, {}});
+    return about(t, partition, participant_commit{observed_at(t, partition), t.written_at(partition), {}, 0, {}});
   };
   call c;
   c.what = purpose::commit;
@@ -116,7 +105,7 @@ void transaction_manager_core::ask_for_votes(transaction& t) {
     c.ends = t.deadline;
     auto seen = observed_at(t, partition);
     if (is_writing)
-      c.op = about(t, partition, participant_prepare{std::move(seen), written_at(t, partition)});
+      c.op = about(t, partition, participant_prepare{std::move(seen), t.written_at(partition)});
     else
       c.op = about(t, partition, participant_validate{std::move(seen)});
     if (is_writing) t.touched.insert(partition);
@@ -153,7 +142,7 @@ void transaction_manager_core::send_commit(transaction& t) {
   c.id = t.header.id;
   c.partition = options_.self;
   c.op = about(t, options_.self,
-               participant_commit{observed_at(t, options_.self), written_at(t, options_.self), t.voted, t.valid_until_ms,
+               participant_commit{observed_at(t, options_.self), t.written_at(options_.self), t.voted, t.valid_until_ms,
                                   {others.begin(), others.end()}});
   c.identity = t.commit_identity;
   c.ends = std::max(t.deadline, now_ + release_patience);
@@ -174,7 +163,7 @@ void transaction_manager_core::took_decision(transaction& t, const transaction_s
   if (status.is_repeated) {
     // Another leader has coordinated and committed it: steps that came late have begun it again here, and what this one had
     // promised to it must not be written a second time.
-    answer(t, commit_response{status.committed, status.receipt});
+    answer(t, repeated_commit(t.commit_identity, status));
     t.in = phase::active;
     return abort(t, "it was committed before");
   }
@@ -188,10 +177,15 @@ void transaction_manager_core::took_decision(transaction& t, const transaction_s
   finish_committed(t, status.committed, {others.begin(), others.end()});
 }
 
+operation_response transaction_manager_core::repeated_commit(const request_identity& asked, const transaction_status& status) {
+  return asked.is_whole ? answer_in_receipt(status.receipt, status.committed) : commit_response{status.committed, status.receipt};
+}
+
 void transaction_manager_core::finish_committed(transaction& t, timestamp committed, const std::vector<partition_id>& to_tell) {
-  ++committed_;
+  const bool is_given_up = t.outcome && (std::holds_alternative<error>(*t.outcome) || is_refusal(*t.outcome));
+  ++(is_given_up ? aborted_ : committed_);
   KAHUNA_FAULT_POINT("transaction.decided");
-  answer(t, commit_response{committed});
+  answer(t, t.outcome ? with_commit_stamp(std::move(*t.outcome), committed) : commit_response{committed});
   if (!to_tell.empty()) telling_[t.header.id] = {*term_, to_tell.size()};
   for (const auto partition : to_tell) resolve(t.header.id, *term_, partition, committed, telling_patience);
   // Where it only locked there is nothing to be told but that it is over. The anchor's own locks went with the commit's entry.

@@ -46,7 +46,8 @@ void transaction_manager_core::step(manager_input input, timestamp stamp, instan
     for (auto& reply : answers->replies) take_answer(reply.origin, std::move(reply.response));
     return;
   }
-  on_tick();
+  if (std::holds_alternative<manager_tick>(input)) on_tick();
+  continue_scripts();
 }
 
 manager_ready transaction_manager_core::take_ready() {
@@ -225,7 +226,7 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
     case purpose::lookup:
       if (status == nullptr) return reply(asked.asked_by, std::move(response));
       if (!asked.identity) return reply(asked.asked_by, std::move(response));
-      if (status->state == transaction_state::committed) return reply(asked.asked_by, commit_response{status->committed, status->receipt});
+      if (status->state == transaction_state::committed) return reply(asked.asked_by, repeated_commit(*asked.identity, *status));
       if (asked.told) return reply(asked.asked_by, *asked.told);
       return reply(asked.asked_by, error{errc::aborted, "the transaction was aborted: " + (asked.why.empty() ? status->why : asked.why)});
     default:
@@ -255,6 +256,8 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
     if (failure->code == errc::read_only) return abort(t, failure->message, false, response);
     if (asked.what == purpose::vote || failure->code == errc::aborted || failure->code == errc::view_lost)
       return abort(t, failure->message);
+    if (t.whole && asked.what == purpose::history && (failure->code == errc::invalid_argument || failure->code == errc::history_collected))
+      return take_read_of_whole(t, std::move(response));
     if (is_commit(t.step)) {
       // Its writes can't be made, and the next attempt of it must not find that they can.
       const bool is_damaged = failure->code == errc::data_corrupted;
@@ -265,7 +268,7 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
     if (is_worth_repeating(why.code)) why = {errc::unavailable, "partition " + std::to_string(asked.partition.value) + " can't be asked: " + why.message};
     return answer(t, std::move(why));
   }
-  if (asked.what == purpose::history) return answer(t, std::move(response));
+  if (asked.what == purpose::history) return answer_read(t, std::move(response));
   if (said == nullptr) return answer(t, error{errc::internal, "a participant answered with another operation's answer"});
   if (const auto* read = std::get_if<read_answer>(said); read != nullptr && asked.what == purpose::read) return took_read(t, asked, *read);
   if (auto* list = std::get_if<list_answer>(std::get_if<participant_response>(&response)); list != nullptr && asked.what == purpose::list)

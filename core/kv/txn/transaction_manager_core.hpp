@@ -27,6 +27,7 @@
 #include "core/base/memory_claim.hpp"
 #include "core/base/prng.hpp"
 #include "core/kv/txn/partition_request.hpp"
+#include "core/kv/txn/whole_transaction.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::kv {
@@ -43,6 +44,7 @@ struct manager_options {
   std::size_t named_bytes_max = 1 << 20;               // the names of the keys that it touches: they travel with its commit
   std::shared_ptr<memory_budget> budget{};             // for what is kept, shared with the node's other managers; nullptr: none
   bool may_commit_jointly = false;                     // whoever drives it takes joint_commits
+  limits bounds{};                                     // for the values that scripts compute
 };
 
 // --- inputs: manager_news of the partition (partition_request.hpp), and
@@ -55,7 +57,10 @@ struct remote_answers {
 // Time has passed. Comes about every 50 ms.
 struct manager_tick {};
 
-using manager_input = std::variant<manager_news, remote_answers, manager_tick>;
+// Scripts may continue for a moment. Comes soon after has_running_scripts(), but after others have had their turn.
+struct manager_turn {};
+
+using manager_input = std::variant<manager_news, remote_answers, manager_tick, manager_turn>;
 
 // --- outputs
 
@@ -82,6 +87,7 @@ class transaction_manager_core {
   void step(manager_input input, timestamp stamp, instant now);
   manager_ready take_ready();
 
+  bool has_running_scripts() const { return !running_.empty(); }
   std::size_t open_transactions() const { return transactions_.size(); }
   std::uint64_t committed() const { return committed_; }
   std::uint64_t aborted() const { return aborted_; }
@@ -89,24 +95,11 @@ class transaction_manager_core {
   std::string describe() const;
 
  private:
-  using key_name = std::pair<durability, std::string>;
-
   // A decision is told until it is confirmed: the participant's group may be without a quorum for long.
   static constexpr duration telling_patience = std::chrono::hours(24 * 365);
   // What became of a transaction is known here for so long at least.
   static constexpr duration finished_kept = std::chrono::seconds(10);
 
-  // A key as the transaction sees it: what was read, and what is to be written over it.
-  struct working_key {
-    partition_id partition;
-    std::optional<version> base;
-    bool was_live = false;
-    lock_demand lock = lock_demand::none;
-    std::optional<version> own;       // of this transaction; a tombstone where it deletes
-    std::optional<version> last_set;  // what it set last, for which it takes one revision however often it sets
-    bool keeps_session = false;       // of `last_set`: as of write_decision, for all that it did to the key
-    std::vector<timestamp> required;  // of a lock's record: the tokens by which the transaction requires the lock
-  };
   struct working_bucket {
     partition_id partition;
     timestamp seen;
@@ -116,7 +109,7 @@ class transaction_manager_core {
 
   enum class phase : std::uint8_t { active, validating, preparing, committing };
 
-  struct transaction {
+  struct transaction : working_set {
     transaction_header header;
     std::uint64_t begun_ms = 0;     // Unix time by the cluster's clock, when its first step came
     std::uint64_t deadline_ms = 0;  // likewise
@@ -137,7 +130,12 @@ class transaction_manager_core {
     std::optional<commit_refusal> refusal;  // what the step's commit is to be answered, if what was read proves to be so
     std::set<std::uint64_t> calls;          // under way for it, by token; of those that end with it
 
-    std::map<key_name, working_key> keys;
+    // Of a transaction in one request: while it runs, and then its answer, to be given if it commits.
+    std::unique_ptr<whole_transaction> whole;
+    bool is_runnable = false;  // it is in running_
+    std::optional<operation_response> outcome;
+    std::size_t whole_bytes = 0;  // of either
+
     std::map<key_name, working_bucket> buckets;
     std::set<partition_id> touched;  // that may hold something of it
     std::optional<key_name> last_locked;  // the last of the keys that it holds, in their order
@@ -147,11 +145,10 @@ class transaction_manager_core {
     bool must_not_wait = false;            // an older one does, for it
     std::optional<instant> wounded_at;     // when an older one wanted what it holds, for the first time
     instant answered_at;                   // its last step was
-    std::size_t written_bytes = 0;
     std::size_t read_bytes = 0;
     std::size_t named_bytes = 0;
     std::size_t listed_bytes = 0;  // of the page that its last step was answered with, kept for those who ask again
-    std::size_t kept_bytes() const { return written_bytes + read_bytes + listed_bytes; }
+    std::size_t kept_bytes() const { return written_bytes + read_bytes + listed_bytes + whole_bytes; }
     std::set<partition_id> awaited;  // whose vote is not there yet
     timestamp voted;                 // the highest stamp of the votes
     std::uint64_t valid_until_ms = 0;
@@ -212,12 +209,16 @@ class transaction_manager_core {
   void run_list(transaction& t, const get_by_bucket_request& request);
   template <class Request>
   void run_read(transaction& t, const Request& request);
+  void read_history(transaction& t, const get_request& request);
+  void ask_history(transaction& t, const std::string& key, operation read);
+  // Answers the step, or the script that has asked.
+  void answer_read(transaction& t, operation_response response);
+  // The step is invalid. A transaction in one request is over then.
+  void reject(transaction& t, error why);
   void run_require(transaction& t, const require_request& request);
   // Of one operation, whose key is there.
   template <class Request>
   result<step_answer> evaluate_in(transaction& t, const Request& request);
-  template <class Request>
-  result<step_answer> write_in(transaction& t, const Request& request);
   // Whether so many more keys and buckets may be touched; where not, the step was answered.
   bool has_room(transaction& t, std::size_t more, std::size_t more_named_bytes);
   // What a step has written is taken back where the step can't be done.
@@ -228,13 +229,20 @@ class transaction_manager_core {
   template <class Operations>
   written_before remember(transaction& t, const Operations& operations);
   void take_back(transaction& t, written_before before);
-  std::optional<version> current(const working_key& entry) const;
   void took_read(transaction& t, const call& asked, read_answer answer);
   void took_list(transaction& t, const call& asked, list_answer answer);
   bool may_keep(transaction& t, std::size_t bytes);
   bool keep_read(transaction& t, std::size_t bytes);
   const std::string* find_contradiction(const transaction& t, const get_by_bucket_request& request, const list_response& page) const;
   void lay_over(const transaction& t, const get_by_bucket_request& request, list_response& page) const;
+
+  // --- transaction_whole.cpp. False: the transaction is over.
+  bool begin_whole(transaction& t, std::int64_t clock_lag_ms);
+  bool count_whole(transaction& t);
+  void run_whole(transaction& t, std::uint64_t& steps);
+  void take_read_of_whole(transaction& t, operation_response response);
+  void continue_scripts();
+  void commit_whole(transaction& t);
 
   void start_commit(transaction& t);
   void ask_for_votes(transaction& t);
@@ -249,9 +257,10 @@ class transaction_manager_core {
   void abort_for(transaction& t, const std::string& why, bool is_lock_lost);
   void forget_transaction(const transaction& t, finished outcome);
   observation observed_at(const transaction& t, partition_id partition) const;
-  std::vector<intended_write> written_at(const transaction& t, partition_id partition) const;
   std::set<partition_id> participants_of(const transaction& t) const;
 
+  // The answer to a commit that an earlier request has made.
+  static operation_response repeated_commit(const request_identity& asked, const transaction_status& status);
   void answer(transaction& t, operation_response response);
   void reply(std::uint64_t origin, operation_response response);
   participant_request about(const transaction& t, partition_id partition, participant_body body) const;
@@ -270,6 +279,7 @@ class transaction_manager_core {
   instant now_;
 
   std::map<txn::transaction_id, transaction> transactions_;
+  std::deque<txn::transaction_id> running_;  // scripts that wait for a turn; some may be over
   std::map<txn::transaction_id, finished> finished_;
   std::deque<std::pair<instant, txn::transaction_id>> finished_until_;
   std::unordered_map<std::uint64_t, call> calls_;  // by token

@@ -17,28 +17,9 @@ namespace {
 
 error over(const std::string& why) { return {errc::aborted, "the transaction is over: " + why}; }
 
-// What the step reads and writes, each key once, with the strongest lock.
-std::map<std::pair<durability, std::string>, lock_demand> wanted_by(const transaction_step& step) {
-  std::map<std::pair<durability, std::string>, lock_demand> wanted;
-  for_each_keyed(step, [&](const auto& request) {
-    if (is_of_history(request)) return;
-    auto& known = wanted[{request.space, request.key}];
-    known = std::max(known, demand_of(request));
-  });
-  return wanted;
-}
-
 operation_response unwrap(result<step_answer> done) {
   if (!done) return done.error();
   return std::visit([](auto& answer) { return operation_response(std::move(answer)); }, *done);
-}
-
-// Whether a write of the commit was not done. To delete what is not there is as good as done, unless it was to be there.
-bool is_refused(const write_request& write, const operation_response& answer) {
-  if (!is_refusal(answer)) return false;
-  const auto* deletion = std::get_if<delete_request>(&write);
-  const bool is_absent = deletion != nullptr && std::get<delete_response>(answer).revision == no_revision;
-  return !is_absent || !conditions_hold(*deletion, nullptr);
 }
 
 error committed_already() {
@@ -61,6 +42,7 @@ void transaction_manager_core::take_step(partition_request request) {
   const auto& id = asked.transaction.id;
   const bool is_last = is_commit(asked.step);
   const bool is_rollback = std::holds_alternative<rollback_step>(asked.step);
+  request.is_whole = is_whole(asked.step);
   // Transactions are their clients' own.
   if (id.client != request.client)
     return reply(request.origin, error{errc::invalid_argument, "the transaction is another client's"});
@@ -70,7 +52,7 @@ void transaction_manager_core::take_step(partition_request request) {
   if (known != finished_.end() && known->second.state == transaction_state::committed) {
     if (!is_last || is_other_step(known->second.last_step, request.digest)) return reply(request.origin, committed_already());
     // Only the receipt shows whether this is the request that has committed it.
-    if (std::holds_alternative<commit_with_receipt>(asked.step)) return look_up(id, *term_, request.origin, request);
+    if (std::holds_alternative<commit_with_receipt>(asked.step) || request.is_whole) return look_up(id, *term_, request.origin, request);
     return reply(request.origin, commit_response{known->second.committed});
   }
   if (is_rollback && known != finished_.end() && known->second.state == transaction_state::pending)
@@ -148,6 +130,7 @@ void transaction_manager_core::begin_step(transaction& t, partition_request& req
   t.commit_identity = request;
   if (const auto* last = std::get_if<commit_with_receipt>(&t.step)) t.commit_identity.receipt = last->receipt;
   KAHUNA_FAULT_POINT("transaction.step_begun");
+  if (request.is_whole && !begin_whole(t, request.clock_lag_ms)) return;
   if (!line_up(t)) return;
   if (t.missing == 0) return run(t);
   for (std::size_t line = 0; line < t.lines.size(); ++line) ask_next(t, line);
@@ -157,7 +140,7 @@ void transaction_manager_core::answer(transaction& t, operation_response respons
   if (t.missing != 0) drop_reads(t);
   // What is no valid step has not been taken: the next one has its number, as where it is refused before it gets here.
   const auto* failure = std::get_if<error>(&response);
-  const bool is_taken = failure == nullptr || failure->code != errc::invalid_argument;
+  const bool is_taken = failure == nullptr || failure->code != errc::invalid_argument || t.commit_identity.is_whole;
   for (const auto origin : std::exchange(t.origins, {})) {
     // An earlier attempt of a commit may come late, here or at another leader, and must not be found valid then.
     if (!is_taken && is_commit(t.step))
@@ -165,12 +148,20 @@ void transaction_manager_core::answer(transaction& t, operation_response respons
     else
       reply(origin, response);
   }
-  if (is_taken)
-    t.told = digest_of(t.told, response);
-  else
+  if (!is_taken)
     --t.step_number;
+  else if (!t.commit_identity.is_whole)
+    t.told = digest_of(t.told, response);
   t.answer = std::move(response);
   t.answered_at = now_;
+}
+
+void transaction_manager_core::answer_read(transaction& t, operation_response response) {
+  t.whole ? take_read_of_whole(t, std::move(response)) : answer(t, std::move(response));
+}
+
+void transaction_manager_core::reject(transaction& t, error why) {
+  t.commit_identity.is_whole ? abort(t, why.message, false, why) : answer(t, std::move(why));
 }
 
 // --- the keys of a step -------------------------------------------------------------------------------------------
@@ -180,12 +171,13 @@ void transaction_manager_core::answer(transaction& t, operation_response respons
 // each key is a line. False: there are too many, and the step was answered.
 bool transaction_manager_core::line_up(transaction& t) {
   const bool is_locking = t.header.locking == locking_mode::pessimistic;
-  const bool is_ahead = std::holds_alternative<lock_step>(t.step);
+  const auto wanted = t.whole ? t.whole->wanted() : wanted_by(t.step);
+  const bool is_ahead = std::holds_alternative<lock_step>(t.step) || (t.whole && is_locking && wanted.size() <= locks_max);
   std::map<partition_id, std::size_t> line_of;
   std::size_t more = 0;
   std::size_t more_named_bytes = 0;
   t.lines.clear();
-  for (const auto& [name, lock] : wanted_by(t.step)) {
+  for (const auto& [name, lock] : wanted) {
     const auto demand = is_locking ? lock : lock_demand::none;
     const auto known = t.keys.find(name);
     if (known != t.keys.end() && known->second.lock >= demand) continue;
@@ -209,11 +201,11 @@ bool transaction_manager_core::line_up(transaction& t) {
 
 bool transaction_manager_core::has_room(transaction& t, std::size_t more, std::size_t more_named_bytes) {
   if (more != 0 && t.keys.size() + t.buckets.size() + more > options_.keys_max) {
-    answer(t, error{errc::invalid_argument, "a transaction may touch at most " + std::to_string(options_.keys_max) + " keys; split it"});
+    reject(t, error{errc::invalid_argument, "a transaction may touch at most " + std::to_string(options_.keys_max) + " keys; split it"});
     return false;
   }
   if (more_named_bytes == 0 || t.named_bytes + more_named_bytes <= options_.named_bytes_max) return true;
-  answer(t, error{errc::invalid_argument, "the names of a transaction's keys have at most " + std::to_string(options_.named_bytes_max) +
+  reject(t, error{errc::invalid_argument, "the names of a transaction's keys have at most " + std::to_string(options_.named_bytes_max) +
                                               " bytes together; split it"});
   return false;
 }
@@ -316,8 +308,8 @@ void transaction_manager_core::run_step(transaction& t, const Step& step) {
     run_read(t, step);
   } else if constexpr (std::is_same_v<Step, require_request>) {
     run_require(t, step);
-  } else {
-    answer(t, unwrap(write_in(t, step)));
+  } else if constexpr (requires { step.key; }) {
+    answer(t, unwrap(evaluate_in(t, step)));
   }
 }
 
@@ -329,6 +321,7 @@ void transaction_manager_core::run(transaction& t) {
   });
   if (value_bytes != 0 && options_.budget != nullptr && !may_keep(t, value_bytes)) return;
   const auto step = std::move(t.step);
+  if (auto steps = script_steps_at_once; t.whole) return run_whole(t, steps);
   std::visit([&](const auto& s) { run_step(t, s); }, step);
 }
 
@@ -340,7 +333,7 @@ bool transaction_manager_core::may_keep(transaction& t, std::size_t bytes) {
   const bool fits = budget == nullptr || budget->used() - claim_.bytes() + kept_bytes_ + bytes <= most;
   if (fits && kept_bytes_ + bytes <= 2 * options_.kept_bytes_max) return true;
   if (!fits && t.kept_bytes() + bytes > most)
-    answer(t, error{errc::invalid_argument,
+    reject(t, error{errc::invalid_argument,
                     "the transaction is too large for this node's memory (--memory); split it, or read as of a moment"});
   else
     abort(t, "the transactions of its partition have read and written more than is kept for them; begin it again later");
@@ -350,7 +343,7 @@ bool transaction_manager_core::may_keep(transaction& t, std::size_t bytes) {
 // Whether so much more may be kept of what it has read; where not, the step was answered, or the transaction is over.
 bool transaction_manager_core::keep_read(transaction& t, std::size_t bytes) {
   if (t.read_bytes + bytes > options_.read_bytes_max) {
-    answer(t, error{errc::invalid_argument, "what a transaction reads has at most " + std::to_string(options_.read_bytes_max) +
+    reject(t, error{errc::invalid_argument, "what a transaction reads has at most " + std::to_string(options_.read_bytes_max) +
                                                 " bytes; split it, or read as of a moment"});
     return false;
   }
@@ -360,29 +353,30 @@ bool transaction_manager_core::keep_read(transaction& t, std::size_t bytes) {
   return true;
 }
 
-// What the transaction sees of a key now. One that had expired when it was read stays absent.
-std::optional<version> transaction_manager_core::current(const working_key& entry) const {
-  if (entry.own) return entry.own;
-  auto seen = entry.base;
-  if (seen && !entry.was_live) seen->is_tombstone = true;
-  return seen;
-}
-
 template <class Request>
 void transaction_manager_core::run_read(transaction& t, const Request& request) {
   if (!is_of_history(request)) return answer(t, unwrap(evaluate_in(t, request)));
-  if constexpr (std::is_same_v<Request, get_request>) {
-    const auto known = t.keys.find({request.space, request.key});
-    if (request.at_revision && known != t.keys.end()) {
-      const auto& own = known->second.last_set;
-      if (own && own->revision == *request.at_revision) return answer(t, answer_from_history(own));
-    }
+  if constexpr (std::is_same_v<Request, get_request>)
+    read_history(t, request);
+  else
+    ask_history(t, request.key, request);
+}
+
+void transaction_manager_core::read_history(transaction& t, const get_request& request) {
+  const auto known = t.keys.find({request.space, request.key});
+  if (request.at_revision && known != t.keys.end()) {
+    const auto& own = known->second.last_set;
+    if (own && own->revision == *request.at_revision) return answer_read(t, answer_from_history(own));
   }
+  ask_history(t, request.key, request);
+}
+
+void transaction_manager_core::ask_history(transaction& t, const std::string& key, operation read) {
   call history;
   history.what = purpose::history;
   history.id = t.header.id;
-  history.partition = routing::partition_of_key(options_.slices, request.key);
-  history.op = request;
+  history.partition = routing::partition_of_key(options_.slices, key);
+  history.op = std::move(read);
   history.ends = t.deadline;
   send(std::move(history));
 }
@@ -390,7 +384,7 @@ void transaction_manager_core::run_read(transaction& t, const Request& request) 
 // The commit finds the holder with this token in the lock's record again, or says `lost`.
 void transaction_manager_core::run_require(transaction& t, const require_request& request) {
   auto& entry = t.keys.at({request.space, request.key});
-  const auto record = lock_record_of(current(entry));
+  const auto record = lock_record_of(entry.current());
   if (!record) return answer(t, record.error());
   if (holder_at(*record, request.token, unix_ms(stamp_)) != nullptr) {
     if (std::find(entry.required.begin(), entry.required.end(), request.token) == entry.required.end()) entry.required.push_back(request.token);
@@ -404,44 +398,10 @@ void transaction_manager_core::run_require(transaction& t, const require_request
 
 template <class Request>
 result<step_answer> transaction_manager_core::evaluate_in(transaction& t, const Request& request) {
-  if constexpr (std::is_same_v<Request, wanted_lock>)
-    return step_answer(lock_response{});
-  else if constexpr (std::is_same_v<Request, get_request> || std::is_same_v<Request, exists_request>)
-    return step_answer(kv::evaluate(request, current(t.keys.at({request.space, request.key})), unix_ms(stamp_)));
-  else
-    return write_in(t, request);
-}
-
-// Evaluated as the partition would, on what the transaction sees. A key moves by one revision however often it is set.
-template <class Request>
-result<step_answer> transaction_manager_core::write_in(transaction& t, const Request& request) {
-  auto& entry = t.keys.at({request.space, request.key});
-  stamp_ = stamp_ + 1;
-  const auto seen = current(entry);
-  auto decision = kv::evaluate(request, seen, stamp_);
-  if (decision.failure) return *decision.failure;
-  if (!decision.effect) return step_answer(decision.response);
-  // One that is set and then deleted is written as both.
-  const auto weight = [&](const std::optional<version>& own) {
-    if (!own) return std::size_t{0};
-    return request.key.size() + own->value.size() + (own->is_tombstone && entry.last_set ? entry.last_set->value.size() : 0);
-  };
-  const auto bytes = weight(decision.effect);
-  const auto before = weight(entry.own);
-  if (t.written_bytes - before + bytes > options_.written_bytes_max)
-    return error{errc::invalid_argument, "what a transaction writes has at most " + std::to_string(options_.written_bytes_max) +
-                                             " bytes; split it"};
-  t.written_bytes = t.written_bytes - before + bytes;
-  kept_bytes_ = kept_bytes_ - before + bytes;
-  if (!decision.effect->is_tombstone) {
-    const bool is_new = !seen || decision.effect->revision != seen->revision;  // else it is extended
-    if (is_new) entry.keeps_session = decision.keeps_session && (!entry.last_set || entry.keeps_session);
-    if (is_new && entry.last_set) decision.effect->revision = entry.last_set->revision;
-    decision.response.revision = decision.effect->revision;
-    if (is_new || entry.last_set) entry.last_set = decision.effect;
-  }
-  entry.own = std::move(decision.effect);
-  return step_answer(decision.response);
+  const auto before = t.written_bytes;
+  auto done = t.evaluate(request, stamp_, options_.written_bytes_max);
+  kept_bytes_ = kept_bytes_ - before + t.written_bytes;
+  return done;
 }
 
 // --- several at once ----------------------------------------------------------------------------------------------
@@ -485,12 +445,12 @@ void transaction_manager_core::run_several(transaction& t, const several_step& s
 void transaction_manager_core::run_last_writes(transaction& t, const write_and_commit_step& step) {
   auto before = remember(t, step.writes);
   for (std::size_t i = 0; i < step.writes.size(); ++i) {
-    auto done = std::visit([&](const auto& request) { return write_in(t, request); }, step.writes[i]);
+    auto done = std::visit([&](const auto& request) { return evaluate_in(t, request); }, step.writes[i]);
     if (!done) {
       take_back(t, std::move(before));
       return answer(t, done.error());
     }
-    if (!is_refused(step.writes[i], unwrap(*done)) || KAHUNA_PLANTED("transaction.refused_write_passed_over")) continue;
+    if (!prevents_commit(*done, std::get_if<delete_request>(&step.writes[i])) || KAHUNA_PLANTED("transaction.refused_write_passed_over")) continue;
     t.refusal = commit_refusal{static_cast<std::uint32_t>(i), std::move(*done)};
     break;
   }
@@ -544,6 +504,7 @@ void transaction_manager_core::took_list(transaction& t, const call& asked, list
   operation_response response = std::move(found.page);
   const auto bytes = payload_bytes(response);
   if (!may_keep(t, bytes)) return;
+  if (t.whole) return take_read_of_whole(t, std::move(response));
   answer(t, std::move(response));
   t.listed_bytes = bytes;
   kept_bytes_ += bytes;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
 #include <limits>
 #include <ranges>
 
@@ -18,8 +19,6 @@ namespace {
 constexpr log_index never{std::numeric_limits<std::uint64_t>::max()};
 // Limits an entry with parts of several partitions, unless one part alone is larger.
 constexpr std::size_t joint_bytes_max = 1 << 20;
-// Limits the transactions that are committed by one entry, unless one alone is larger. So each partition has one part in it.
-constexpr std::size_t joint_commits_bytes_max = 256 << 10;
 // Reads of other partitions in the shared log have the partition's number above this bit. Below it they have the last bits of
 // the epoch, since each epoch's core counts its reads anew.
 constexpr int read_shift = 48;
@@ -480,82 +479,7 @@ void log_driver::collect(partition_id partition, kv::partition_ready& ready) {
   pending_.replies.insert(pending_.replies.end(), std::make_move_iterator(ready.replies.begin()),
                           std::make_move_iterator(ready.replies.end()));
   if (!ready.manager.is_empty()) pending_.managers.emplace_back(partition, std::move(ready.manager));
-}
-
-// --- joint commits ------------------------------------------------------------------------------------------------
-
-driver_outputs log_driver::commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now) {
-  // Earlier proposals get entries of their own.
-  gather();
-  const auto bytes_of = [](const kv::joint_commit& wanted) {
-    std::size_t bytes = 0;
-    for (const auto& part : wanted.parts)
-      bytes += kv::bytes_of(std::get<kv::participant_commit>(std::get<kv::participant_request>(part.op).body).writes);
-    return bytes;
-  };
-  std::set<partition_id> all;
-  std::set<partition_id> together;  // have parts in the next entry
-  std::size_t bytes = 0;
-  for (auto& wanted : transactions) {
-    const auto more = bytes_of(wanted);
-    if (!together.empty() && bytes + more > joint_commits_bytes_max) {
-      propose_as_one(std::exchange(together, {}));
-      bytes = 0;
-    }
-    if (auto refusal = commit(wanted, stamp, now, together)) {
-      const auto& anchor = wanted.parts.front();
-      kv::manager_news news;
-      news.replies.push_back({anchor.origin, kv::participant_response(kv::transaction_status{
-                                                 kv::transaction_state::pending, {}, std::move(*refusal)})});
-      pending_.managers.emplace_back(std::get<kv::participant_request>(anchor.op).partition, std::move(news));
-      continue;
-    }
-    KAHUNA_SOMETIMES("logs.joint_commit");
-    bytes += more;
-    all.insert(together.begin(), together.end());
-  }
-  if (!together.empty()) propose_as_one(together);
-  // Others may have waited for their locks.
-  for (const auto partition : all) find(partition)->step(kv::operations{}, now);
-  return take_ready();
-}
-
-// The parts are judged and written in one turn, at one stamp above all that their partitions have given out, so that nothing
-// comes between them. Returns why they can't be one entry; nothing is written then.
-std::optional<std::string> log_driver::commit(kv::joint_commit& wanted, timestamp stamp, instant now,
-                                              std::set<partition_id>& partitions) {
-  const auto partition_of = [](const kv::partition_request& part) {
-    return std::get<kv::participant_request>(part.op).partition;
-  };
-  for (const auto& part : wanted.parts) {
-    const auto found = carried_.find(partition_of(part));
-    if (found == carried_.end() || !found->second.core->is_serving()) return "its partitions have logs of their own";
-    stamp = std::max(stamp, found->second.core->last_stamp());
-  }
-  ++stamp;
-  for (const auto& part : wanted.parts)
-    if (!find(partition_of(part))->can_commit(part, stamp, now)) return "";
-  for (auto& part : wanted.parts) {
-    auto& asked = std::get<kv::participant_request>(part.op);
-    std::get<kv::participant_commit>(asked.body).prepared = stamp - 1;
-    partitions.insert(asked.partition);
-    find(asked.partition)->commit(part, now);
-  }
-  return std::nullopt;
-}
-
-void log_driver::propose_as_one(const std::set<partition_id>& partitions) {
-  std::string entry;
-  for (const auto partition : partitions) {
-    auto& c = carried_.at(partition);
-    auto ready = c.core->take_ready();
-    collect(partition, ready);
-    KAHUNA_CHECK(ready.proposals.size() == 1, partition, ready.proposals.size());
-    const auto index = partition == settings_.log ? log_index{} : next_index(c);
-    append_part(entry, {partition, index, settings_.encode(*ready.proposals.front())});
-  }
-  pending_.raft.proposal_term = role_.term;
-  pending_.raft.proposals.emplace_back(std::move(entry));
+  std::ranges::move(ready.whole, std::back_inserter(whole_));
 }
 
 // --- moving -------------------------------------------------------------------------------------------------------

@@ -33,6 +33,7 @@
 #include <vector>
 
 #include "core/kv/mvcc/partition_store.hpp"
+#include "core/kv/partition/one_turn.hpp"
 #include "core/kv/partition/partition_core.hpp"
 #include "core/raft/leadership_rounds.hpp"
 #include "core/raft/raft_log.hpp"
@@ -83,6 +84,7 @@ struct driver_outputs {
   std::vector<std::pair<partition_id, log_index>> installed;
   std::vector<moving_partition> moving;            // for log_moves
   std::vector<routing::partition_leader> leaders;  // as this log's replica knows them now
+  kv::one_turn::tally transactions;                // that were run in one turn, for metrics
 
   bool is_empty() const {
     return raft.is_empty() && replies.empty() && managers.empty() && inputs.empty() && installed.empty() && moving.empty() &&
@@ -125,8 +127,9 @@ class log_driver {
   void take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now);
   driver_outputs take_ready();
 
-  // All parts of a transaction in one entry, or none. Transactions share entries.
-  driver_outputs commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
+  // Ends a turn, in place of take_ready(). It commits these transactions, and runs those that have come in one request
+  // (core/kv/partition/one_turn.hpp). All parts of a transaction are in one entry, or none is. Transactions share entries.
+  driver_outputs finish_turn(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
 
   // --- moving. Each does nothing unless this replica leads and no other change is under way.
   // The own partition goes to the shared log, once it has no open transactions; not if that would end its ephemeral keys.
@@ -231,10 +234,14 @@ class log_driver {
   void go_on_leaving(instant now);
   // Whether to wait for transactions. `since`: the beginning of the wait.
   bool is_busy(std::optional<instant>& since, instant now) const;
-  std::optional<std::string> commit(kv::joint_commit& wanted, timestamp stamp, instant now, std::set<partition_id>& partitions);
-  void propose_as_one(const std::set<partition_id>& partitions);
   void collect(partition_id partition, kv::partition_ready& ready);
   static log_index next_index(carried& c);
+
+  // --- log_driver_transactions.cpp
+  void commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
+  void run_whole(timestamp stamp, instant now);
+  std::optional<std::string> commit(kv::joint_commit& wanted, timestamp stamp, instant now, std::set<partition_id>& partitions);
+  void propose_as_one(const std::set<partition_id>& partitions);
 
   // --- log_driver_snapshots.cpp
   void take_order(const raft::snapshot_order& order, driver_outputs& outputs);
@@ -270,6 +277,7 @@ class log_driver {
   bool is_stopped_by_damage_ = false;      // they stay so, also if the damaged partition is released
   std::optional<log_index> left_at_;       // the last entry by which the own partition has gone to the shared log
   driver_outputs pending_;
+  std::vector<kv::partition_request> whole_;  // for the end of the turn
 
   std::map<node_id, open_view> views_;
   std::deque<raft::snapshot_piece> pieces_;               // of the incoming snapshot, not stored yet

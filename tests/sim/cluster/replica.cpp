@@ -331,8 +331,7 @@ void replica::settle_partition() {
 }
 
 void replica::honour_partition() {
-  if (joint_commits_.empty()) return honour(driver_->take_ready());
-  honour(driver_->commit_jointly(std::exchange(joint_commits_, {}), host_.stamp(), host_.steady_now()));
+  honour(driver_->finish_turn(std::exchange(joint_commits_, {}), host_.stamp(), host_.steady_now()));
 }
 
 void replica::honour(kahuna::replica::driver_outputs outputs) {

@@ -349,7 +349,7 @@ CAF_TEST(transactions that commit at the same time share an entry) {
   join();
   auto& log = *leader.logs[p0];
   const auto stamp = timestamp_at(1'700'000'000'000);
-  auto outputs = log.commit_jointly({transaction(1, "small"), transaction(2, "small"), transaction(3, "small")}, stamp, now);
+  auto outputs = log.finish_turn({transaction(1, "small"), transaction(2, "small"), transaction(3, "small")}, stamp, now);
   CAF_CHECK_EQUAL(outputs.raft.proposals.size(), 1u);
   commit(p0, std::move(outputs));
   for (const auto* key : {"a1", "a2", "a3"}) CAF_CHECK_EQUAL(leader.value(p0, key), "small");
@@ -357,7 +357,7 @@ CAF_TEST(transactions that commit at the same time share an entry) {
 
   // Both parts of each are in one entry, however large they are.
   const std::string large(700 << 10, 'x');
-  outputs = log.commit_jointly({transaction(4, large), transaction(5, large)}, stamp, now);
+  outputs = log.finish_turn({transaction(4, large), transaction(5, large)}, stamp, now);
   CAF_REQUIRE_EQUAL(outputs.raft.proposals.size(), 2u);
   for (const auto& entry : outputs.raft.proposals) CAF_CHECK_EQUAL(replica::parts_of(entry.view())->size(), 2u);
 }

@@ -1,0 +1,166 @@
+#include "core/kv/partition/one_turn.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/test_hooks/planted_bug.hpp"
+#include "core/base/test_hooks/sometimes.hpp"
+#include "core/kv/coordination/paused_clock.hpp"
+#include "core/kv/partition/partition_core.hpp"
+#include "core/kv/txn/kept_answer.hpp"
+#include "core/kv/txn/whole_transaction.hpp"
+
+namespace kahuna::kv {
+
+namespace {
+
+// These keep a turn short, and its entries small.
+constexpr std::size_t one_turn_keys_max = 64;
+constexpr std::size_t one_turn_text_bytes_max = 4 << 10;
+constexpr std::size_t one_turn_bytes_max = 256 << 10;  // each of the request, what it reads, what it writes, and its answer
+// A transaction that meets others this often takes locks, by which it is sure to get its turn.
+constexpr std::uint32_t one_turn_waits_max = 4;
+
+}  // namespace
+
+one_turn::one_turn(finder find, timestamp stamp, instant now)
+    : find_(std::move(find)), stamp_(stamp), now_(now), spare_steps_(script_slice_steps) {}
+
+std::set<partition_id> one_turn::take_written() {
+  written_bytes_ = 0;
+  return std::exchange(written_, {});
+}
+
+bool one_turn::run(partition_request request) {
+  auto* anchor = find_(std::get<transaction_request>(request.op).transaction.anchor);
+  if (anchor == nullptr) return false;
+  // The anchor refuses it, or keeps it until it serves.
+  if (!anchor->is_serving()) {
+    operations again{{}, stamp_};
+    again.requests.push_back(std::move(request));
+    anchor->step(std::move(again), now_);
+    return true;
+  }
+  anchor->now_ = now_;
+  anchor->expired_ms_ = 0;
+  anchor->stamp_ = anchor->last_stamp();
+  if (try_to_run(*anchor, request)) return true;
+  KAHUNA_SOMETIMES("transaction.whole_takes_locks");
+  anchor->hand_to_manager(std::move(request));
+  return true;
+}
+
+bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
+  const auto& step = std::get<transaction_request>(request.op).step;
+  const auto* text = std::get_if<script_step>(&step);
+  if (request.waits >= one_turn_waits_max || payload_bytes(request.op) > one_turn_bytes_max ||
+      (text != nullptr && text->text.size() > one_turn_text_bytes_max))
+    return false;
+  whole_transaction whole(step, {anchor.options_.bounds}, clock_lag_ms(request.issued_at, anchor.last_stamp()));
+  working_set keys;
+  parts all;
+  if (whole.has_ended() || !find_parts(anchor, whole, keys, all)) return false;
+  all.emplace(anchor.id_, &anchor);
+  // The manager knows what each mode and a full disk refuse.
+  const auto is_plain = [](const auto& part) {
+    return part.second->is_serving() && part.second->mode_.mode == partition_mode::open && part.second->room_.takes_data;
+  };
+  if (!std::ranges::all_of(all, is_plain)) return false;
+  if (whole.may_write()) {
+    if (anchor.window_.recall(request.client, anchor.store_)) return false;
+    if (!KAHUNA_PLANTED("transaction.whole_applied_twice") && !anchor.pass_persistent_write(request)) return true;
+  }
+  if (!pass_others(request, keys, all)) return true;
+
+  auto stamp = stamp_;
+  for (const auto& [partition, core] : all) stamp = std::max(stamp, core->last_stamp());
+  ++stamp;
+  const auto found = read(keys, all, stamp);
+  if (found == reading::unfit) return false;
+  auto provisional = stamp;
+  auto steps = script_steps_at_once + spare_steps_;
+  whole.run(keys, provisional, steps);
+  spare_steps_ = std::min(spare_steps_, steps);
+  if (!whole.has_ended() || keys.written_bytes > one_turn_bytes_max) return false;
+  auto answer = whole.take_answer();
+  if (payload_bytes(answer) > one_turn_bytes_max) return false;
+
+  KAHUNA_SOMETIMES("transaction.run_in_one_turn");
+  ++(std::holds_alternative<error>(answer) || is_refusal(answer) ? ended_.given_up : ended_.committed);
+  for (const auto& [partition, core] : all) core->next_stamp(stamp - 1);
+  if (!whole.may_write() && (found == reading::applied || KAHUNA_PLANTED("transaction.one_turn_answers_early"))) {
+    anchor.answer_when_certain(0, request.origin, with_commit_stamp(std::move(answer), stamp), now_);
+    return true;
+  }
+  write(keys, all, stamp);
+  const auto entry = anchor.open_entry(0);
+  if (whole.may_write() && (!KAHUNA_PLANTED("transaction.whole_applied_twice") || request.attempt == 1)) {
+    request.receipt = receipt_of(answer);
+    written_bytes_ += request.receipt.size();
+    anchor.remember(request, {request.sequence, true, no_revision, stamp});
+  }
+  anchor.answer_when_applied(entry.number, request.origin, with_commit_stamp(std::move(answer), stamp), whole.may_write());
+  return true;
+}
+
+// Ephemeral writes are done only when their entry is applied, and need locks until then.
+bool one_turn::find_parts(const partition_core& anchor, const whole_transaction& whole, working_set& keys, parts& all) const {
+  const auto& slices = anchor.options_.slices;
+  if (!slices || whole.reads_beyond_keys() || whole.wanted().size() > one_turn_keys_max) return false;
+  for (const auto& [name, lock] : whole.wanted()) {
+    const auto partition = routing::partition_of_key(*slices, name.second);
+    auto* core = find_(partition);
+    if (name.first != durability::persistent || core == nullptr) return false;
+    all.emplace(partition, core);
+    keys.keys.emplace_hint(keys.keys.end(), name, working_key{.partition = partition, .lock = lock});
+  }
+  return true;
+}
+
+// False: it waits at one of the partitions, as a single operation does. If it took locks instead, each later transaction on a
+// busy key would meet those, and take locks too.
+bool one_turn::pass_others(partition_request& request, const working_set& keys, const parts& all) const {
+  ++request.waits;
+  return std::ranges::all_of(keys.keys, [&](const auto& named) {
+    const auto& [name, entry] = named;
+    auto& core = *all.at(entry.partition);
+    core.stamp_ = core.last_stamp();
+    if (core.participant_.pass_key(request, name.second, entry.lock == lock_demand::exclusive, now_)) return true;
+    KAHUNA_SOMETIMES("transaction.whole_waits");
+    return false;
+  });
+}
+
+// An answer that reveals an expiry needs an entry with a later stamp (partition_core.hpp, invariant 6).
+one_turn::reading one_turn::read(working_set& keys, const parts& all, timestamp stamp) {
+  const auto now_ms = unix_ms(stamp);
+  auto found = reading::applied;
+  std::size_t bytes = 0;
+  for (auto& [name, entry] : keys.keys) {
+    auto& core = *all.at(entry.partition);
+    auto current = core.persistent_.written(name.second);
+    if (!current) return reading::unfit;
+    entry.base = std::move(current->newest);
+    entry.was_live = entry.base && entry.base->is_live(now_ms);
+    bytes += entry.base ? entry.base->value.size() : 0;
+    if (bytes > one_turn_bytes_max) return reading::unfit;
+    if (current->rests_on != 0 || passed_expiry_ms(entry.base, now_ms) > unix_ms(core.store_.applied_stamp()))
+      found = reading::needs_entry;
+  }
+  return found;
+}
+
+// A partition that was only read gets the stamp too, so that no later leader writes there with a lower one.
+void one_turn::write(const working_set& keys, const parts& all, timestamp stamp) {
+  constexpr std::size_t part_bytes = 64;
+  for (const auto& [partition, core] : all) {
+    core->now_ = now_;
+    core->open_entry(part_bytes);
+    written_.insert(partition);
+    for (const auto& intended : keys.written_at(partition))
+      core->write(intended.key, stamped(intended, stamp), intended.keeps_session);
+  }
+  written_bytes_ += keys.written_bytes + part_bytes * (all.size() + keys.keys.size());
+}
+
+}  // namespace kahuna::kv

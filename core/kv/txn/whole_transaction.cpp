@@ -1,0 +1,154 @@
+#include "core/kv/txn/whole_transaction.hpp"
+
+#include <type_traits>
+#include <utility>
+
+#include "core/api/script_names.hpp"
+#include "core/base/check.hpp"
+#include "core/base/test_hooks/planted_bug.hpp"
+
+namespace kahuna::kv {
+
+namespace {
+
+template <class Request>
+constexpr bool is_write_request = requires { requires Request::row.is_write; };
+
+template <class Answers>
+script::answer answer_for_machine(Answers answers) {
+  return std::visit(
+      []<class Answer>(Answer& one) -> script::answer {
+        if constexpr (detail::is_alternative<Answer, script::answer>)
+          return std::move(one);
+        else
+          return error{errc::internal, "a partition answered with another operation's answer"};
+      },
+      answers);
+}
+
+}  // namespace
+
+whole_transaction::whole_transaction(const transaction_step& step, whole_limits limits, std::int64_t clock_lag_ms)
+    : limits_(limits), clock_lag_ms_(clock_lag_ms) {
+  if (const auto* list = std::get_if<run_and_commit_step>(&step)) {
+    operations_ = list->operations;
+    wanted_ = wanted_by(step);
+    for_each_keyed(step, [&]<class Request>(const Request&) { may_write_ = may_write_ || is_write_request<Request>; });
+    return;
+  }
+  const auto& text = std::get<script_step>(step);
+  auto& machine = machine_.emplace(text);
+  if (machine.has_ended()) {
+    answer_ = machine.take_response();
+    return;
+  }
+  for (auto& named : names_in(text).names) {
+    may_write_ = may_write_ || named.is_written;
+    const bool is_key = named.kind == script_name_kind::key;
+    reads_beyond_keys_ = reads_beyond_keys_ || !is_key || !named.is_current;
+    if (is_key && named.is_current)
+      wanted_[{named.space, std::move(named.name)}] = named.is_written ? lock_demand::exclusive : lock_demand::shared;
+  }
+}
+
+template <class Request>
+result<step_answer> whole_transaction::evaluate(working_set& keys, const Request& request, timestamp& stamp) const {
+  if constexpr (requires { request.lifetime_ms(); })
+    if (clock_lag_ms_ != 0 && request.lifetime_ms() > 0) {
+      auto longer = request;
+      longer.expires_ms = request.lifetime_ms() + clock_lag_ms_;
+      longer.expires = {};
+      return keys.evaluate(longer, stamp, limits_.written_bytes_max);
+    }
+  return keys.evaluate(request, stamp, limits_.written_bytes_max);
+}
+
+const script::request* whole_transaction::run(working_set& keys, timestamp& stamp, std::uint64_t& steps) {
+  KAHUNA_CHECK(!answer_);
+  const script::request* needed = nullptr;
+  if (machine_)
+    needed = run_script(keys, stamp, steps);
+  else
+    answer_ = run_operations(keys, stamp);
+  if (answer_ && (std::holds_alternative<error>(*answer_) || is_refusal(*answer_)) &&
+      !KAHUNA_PLANTED("transaction.refused_whole_keeps_writes"))
+    keys.drop_writes();
+  return needed;
+}
+
+operation_response whole_transaction::take_answer() {
+  KAHUNA_CHECK(answer_.has_value());
+  return std::move(*answer_);  // NOLINT(bugprone-unchecked-optional-access): checked above
+}
+
+// --- a list of operations -----------------------------------------------------------------------------------------
+
+operation_response whole_transaction::run_operations(working_set& keys, timestamp& stamp) const {
+  run_and_commit_response all;
+  all.answers.reserve(operations_.size());
+  std::vector<bool> is_provisional;  // for each answer: its stamp is that of one of these writes
+  for (const auto& operation : operations_) {
+    auto done = std::visit(
+        [&](const auto& request) {
+          auto answer = evaluate(keys, request, stamp);
+          is_provisional.push_back(keys.keys.at({request.space, request.key}).own.has_value());
+          return answer;
+        },
+        operation);
+    if (!done) return done.error();
+    if (!all.refused && prevents_commit(*done, std::get_if<delete_request>(&operation)))
+      all.refused = static_cast<std::uint32_t>(all.answers.size());
+    all.answers.push_back(std::move(*done));
+  }
+  for (std::size_t i = 0; i < all.answers.size() && !all.refused; ++i)
+    std::visit(
+        [&](auto& answer) {
+          if constexpr (requires { answer.modified; })
+            if (is_provisional[i]) answer.modified = {};
+        },
+        all.answers[i]);
+  operation_response response = std::move(all);
+  if (payload_bytes(response) <= limits_.answered_bytes_max) return response;
+  return error{errc::invalid_argument, std::string(step_reads_too_much) + std::to_string(limits_.answered_bytes_max) +
+                                           " bytes; read it in several steps"};
+}
+
+// --- a script -----------------------------------------------------------------------------------------------------
+
+template <class Request>
+script::answer whole_transaction::evaluate_for_script(working_set& keys, const Request& request, timestamp& stamp) const {
+  // The caller's rights were checked for these names alone.
+  const auto named = wanted_.find({request.space, request.key});
+  if (named == wanted_.end() || named->second < demand_of(request))
+    return error{errc::internal, "key " + request.key + " was not found in the script beforehand"};
+  if constexpr (std::is_same_v<Request, set_request>)
+    if (auto wrong = validate(request, limits_.bounds)) return std::move(*wrong);
+  auto done = evaluate(keys, request, stamp);
+  return done ? answer_for_machine(std::move(*done)) : done.error();
+}
+
+const script::request* whole_transaction::run_script(working_set& keys, timestamp& stamp, std::uint64_t& steps) {
+  auto& machine = *machine_;  // NOLINT(bugprone-unchecked-optional-access): run() has checked it
+  if (!std::exchange(has_begun_, true)) machine.set_clock(stamp);
+  while (const auto* needed = machine.run(steps)) {
+    const bool is_answered = std::visit(
+        [&](const auto& request) {
+          if constexpr (requires { request.key; })
+            if (!is_of_history(request)) {
+              machine.take(evaluate_for_script(keys, request, stamp));
+              return true;
+            }
+          return false;
+        },
+        *needed);
+    if (!is_answered) return needed;
+  }
+  if (machine.has_ended()) answer_ = machine.take_response();
+  return nullptr;
+}
+
+void whole_transaction::take(operation_response answered) {
+  if (machine_) machine_->take(answer_for_machine(std::move(answered)));
+}
+
+}  // namespace kahuna::kv

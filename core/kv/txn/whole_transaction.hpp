@@ -1,0 +1,73 @@
+// Runs a transaction that came in one request, a list of operations or a script, on a working set.
+//
+// Pure. The transaction manager drives it under locks. The leader of a log drives it in one turn
+// (core/kv/partition/one_turn.hpp).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "core/api/validation.hpp"
+#include "core/kv/txn/working_set.hpp"
+#include "core/script/machine.hpp"
+
+namespace kahuna::kv {
+
+struct whole_limits {
+  limits bounds{};
+  std::size_t written_bytes_max = bounds.transaction_bytes_max();
+  std::size_t answered_bytes_max = bounds.transaction_bytes_max();
+};
+
+// A script may take this many steps as soon as its keys are there, however many others are running.
+inline constexpr std::uint64_t script_steps_at_once = 500;
+// A longer one continues in slices of this many steps.
+inline constexpr std::uint64_t script_slice_steps = 10'000;
+
+class whole_transaction {
+ public:
+  // Requires is_whole(step). `clock_lag_ms` is added to each lifetime (core/kv/coordination/paused_clock.hpp). A script that is
+  // invalid has ended at once.
+  whole_transaction(const transaction_step& step, whole_limits limits, std::int64_t clock_lag_ms);
+
+  // The keys that the working set must have, each with the lock that it needs.
+  const std::map<key_name, lock_demand>& wanted() const { return wanted_; }
+  // Whether it has a write among its statements. Its answer is kept then, whether or not that write is reached or done.
+  bool may_write() const { return may_write_; }
+  // Whether it may read buckets or history, which no working set has.
+  bool reads_beyond_keys() const { return reads_beyond_keys_; }
+
+  // Runs until it has ended, or has used up `steps`, which it lowers. Returns a read of a bucket or of history, if it needs
+  // one; take() gets the answer. If it ends without committing, `keys` has no writes.
+  const script::request* run(working_set& keys, timestamp& stamp, std::uint64_t& steps);
+  void take(operation_response answered);
+
+  bool has_ended() const { return answer_.has_value(); }
+  // Requires has_ended(). Returns the answer without its commit timestamp (kept_answer.hpp).
+  operation_response take_answer();
+
+  std::size_t kept_bytes() const { return machine_ ? machine_->kept_bytes() : 0; }
+
+ private:
+  template <class Request>
+  result<step_answer> evaluate(working_set& keys, const Request& request, timestamp& stamp) const;
+  operation_response run_operations(working_set& keys, timestamp& stamp) const;
+  const script::request* run_script(working_set& keys, timestamp& stamp, std::uint64_t& steps);
+  template <class Request>
+  script::answer evaluate_for_script(working_set& keys, const Request& request, timestamp& stamp) const;
+
+  whole_limits limits_;
+  std::int64_t clock_lag_ms_ = 0;
+  std::vector<step_operation> operations_;
+  std::optional<script::machine> machine_;
+  std::map<key_name, lock_demand> wanted_;
+  bool may_write_ = false;
+  bool reads_beyond_keys_ = false;
+  bool has_begun_ = false;
+  std::optional<operation_response> answer_;
+};
+
+}  // namespace kahuna::kv

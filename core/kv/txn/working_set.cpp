@@ -1,0 +1,92 @@
+#include "core/kv/txn/working_set.hpp"
+
+#include <algorithm>
+
+namespace kahuna::kv {
+
+std::optional<version> working_key::current() const {
+  if (own) return own;
+  auto seen = base;
+  if (seen && !was_live) seen->is_tombstone = true;
+  return seen;
+}
+
+result<std::int64_t> working_set::write(const std::string& key, working_key& entry, version effect, bool keeps_session,
+                                        std::size_t written_bytes_max) {
+  // A key that is set and then deleted is written as both.
+  const auto weight = [&](const version& own) {
+    return key.size() + own.value.size() + (own.is_tombstone && entry.last_set ? entry.last_set->value.size() : 0);
+  };
+  const auto bytes = written_bytes - (entry.own ? weight(*entry.own) : 0) + weight(effect);
+  if (bytes > written_bytes_max)
+    return error{errc::invalid_argument,
+                 "what a transaction writes has at most " + std::to_string(written_bytes_max) + " bytes; split it"};
+  written_bytes = bytes;
+  if (!effect.is_tombstone) {
+    const auto& seen = entry.own ? entry.own : entry.base;
+    const bool is_new = !seen || effect.revision != seen->revision;  // otherwise it is extended
+    if (is_new) entry.keeps_session = keeps_session && (!entry.last_set || entry.keeps_session);
+    if (is_new && entry.last_set) effect.revision = entry.last_set->revision;
+    if (is_new || entry.last_set) entry.last_set = effect;
+  }
+  const auto revision = effect.revision;
+  entry.own = std::move(effect);
+  return revision;
+}
+
+bool working_set::has_writes() const {
+  return std::ranges::any_of(keys, [](const auto& entry) { return entry.second.own.has_value(); });
+}
+
+void working_set::drop_writes() {
+  for (auto& [name, entry] : keys) {
+    entry.own.reset();
+    entry.last_set.reset();
+  }
+  written_bytes = 0;
+}
+
+std::vector<intended_write> working_set::written_at(partition_id partition) const {
+  std::vector<intended_write> writes;
+  for (const auto& [name, entry] : keys) {
+    if (entry.partition != partition || !entry.own) continue;
+    // A key that was set and then deleted has had its revision: the tombstone stands before it, as always.
+    if (entry.own->is_tombstone && entry.last_set) writes.push_back({name.first, name.second, *entry.last_set, false, false});
+    const bool is_extended_only = !entry.own->is_tombstone && !entry.last_set;
+    writes.push_back({name.first, name.second, *entry.own, is_extended_only, entry.keeps_session});
+  }
+  return writes;
+}
+
+std::map<key_name, lock_demand> wanted_by(const transaction_step& step) {
+  std::map<key_name, lock_demand> wanted;
+  for_each_keyed(step, [&](const auto& request) {
+    if (is_of_history(request)) return;
+    auto& known = wanted[{request.space, request.key}];
+    known = std::max(known, demand_of(request));
+  });
+  return wanted;
+}
+
+bool prevents_commit(const step_answer& answer, const delete_request* deletion) {
+  const auto is_done = [](const auto& one) {
+    if constexpr (requires { one.is_done(); })
+      return one.is_done();
+    else
+      return true;
+  };
+  if (std::visit(is_done, answer)) return false;
+  const bool is_absent = deletion != nullptr && std::get<delete_response>(answer).revision == no_revision;
+  return !is_absent || !conditions_hold(*deletion, nullptr);
+}
+
+version stamped(const intended_write& write, timestamp committed) {
+  auto v = write.version;
+  if (!write.keeps_created) v.created = committed;
+  // Extending changes a version that reads as of moments before this see too, and have seen live: it ends after them.
+  if (write.keeps_created && v.expires_at_ms != 0) v.expires_at_ms = std::max(v.expires_at_ms, unix_ms(committed) + 1);
+  v.modified = committed;
+  return v;
+}
+
+}  // namespace kahuna::kv
