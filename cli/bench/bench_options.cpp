@@ -42,7 +42,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
       ("connect,c", text(), "nodes to connect to, as HOST:PORT,... (default: 127.0.0.1:4870)")
       ("certs", text(), "use TLS with ca.crt, tls.crt and tls.key from this folder (default: KAHUNA_CERTS)")
       ("user", text(), "log in as this user (default: KAHUNA_USER). The password comes from KAHUNA_PASSWORD_FILE, KAHUNA_PASSWORD or a prompt. --certs then needs only ca.crt.")
-      ("workload", text(), "set, get, mixed, bucket, cas, eset, eget, add, rmw, transfer, lock, told or sessions (default: mixed)")
+      ("workload", text(), "set, get, mixed, bucket, cas, eset, eget, add, rmw, transfer, transfer-once, limiter, lock, told or sessions (default: mixed)")
       ("concurrency", text(), "number of workers, each of which runs one operation at a time (default: 16)")
       ("duration", text(), "seconds to measure (default: 10)")
       ("warmup", text(), "seconds to run before measuring (default: 1)")
@@ -125,6 +125,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
                      {"bucket"s, {workload::bucket, {}}}, {"cas"s, {workload::cas, {}}},
                      {"add"s, {workload::add, {}}}, {"lock"s, {workload::lock, {}}}, {"told"s, {workload::told, {}}}, {"sessions"s, {workload::sessions, {}}},
                      {"rmw"s, {workload::rmw, {}}}, {"transfer"s, {workload::transfer, {}}},
+                     {"transfer-once"s, {workload::transfer_once, {}}}, {"limiter"s, {workload::limiter, {}}},
                      {"eset"s, {workload::set, kv::durability::ephemeral}}, {"eget"s, {workload::get, kv::durability::ephemeral}}});
   options.workload = chosen.first;
   choice("locking", options.locking,
@@ -155,7 +156,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
       options.pids.push_back(static_cast<int>(*pid));
     }
   if (failure) return *failure;
-  if (options.workload == workload::transfer && options.key_space < 2) return wrong("--key-space: a transfer needs two accounts");
+  if ((options.workload == workload::transfer || options.workload == workload::transfer_once) && options.key_space < 2) return wrong("--key-space: a transfer needs two accounts");
   const bool is_ttl = options.expires_ms == 0 || (options.expires_ms >= kv::session_ttl_ms_min && options.expires_ms <= kv::session_ttl_ms_max);
   if (options.workload == workload::sessions && !is_ttl)
     return wrong("--expires: a session's TTL is " + std::to_string(kv::session_ttl_ms_min) + " to " + std::to_string(kv::session_ttl_ms_max) + " ms");

@@ -30,7 +30,7 @@ constexpr std::uint64_t keys_of_a_bucket = 100;
 // 12 bytes; with the bucket workload 100 of them share a bucket.
 std::string key_of(const bench_options& options, std::uint64_t number) {
   char text[32];
-  const bool is_of_bucket = options.workload == workload::bucket || (options.workload == workload::transfer && options.is_same_bucket);
+  const bool is_of_bucket = options.workload == workload::bucket || ((options.workload == workload::transfer || options.workload == workload::transfer_once) && options.is_same_bucket);
   if (is_of_bucket)
     std::snprintf(text, sizeof text, "b%06llu/k%02llu", static_cast<unsigned long long>(number / keys_of_a_bucket),
                   static_cast<unsigned long long>(number % keys_of_a_bucket));
@@ -191,6 +191,8 @@ class load {
       choose_accounts(w);
       return transact(w, started);
     }
+    if (options_.workload == workload::transfer_once) return transfer_once(w, started);
+    if (options_.workload == workload::limiter) return count_to_limit(w, started);
     auto planned = plan(options_, w);
     if (history_ != nullptr) w.asked = planned.op;
     client_.submit(std::move(planned.op), [this, &w, started, name = planned.name](const kv::operation_response& response) {
@@ -237,7 +239,9 @@ class load {
           ++w.attempts;
           move_amounts(w, t, std::move(ended));
         },
-        options, [this, &w, started](const result<kv::commit_response>& committed) { end_transaction(w, started, committed); });
+        options, [this, &w, started](const result<kv::commit_response>& committed) {
+          end_transaction(w, started, options_.workload == workload::rmw ? "rmw" : "transfer", committed ? std::nullopt : std::optional(committed.error().code));
+        });
   }
 
   void move_amounts(worker& w, client::transaction& t, client::client::attempt_ended ended) {
@@ -254,16 +258,48 @@ class load {
     });
   }
 
-  void end_transaction(worker& w, clock::time_point started, const result<kv::commit_response>& committed) {
+  // The keys of the other workloads hold no numbers. An account may be overdrawn so far that no transfer is refused.
+  void transfer_once(worker& w, clock::time_point started) {
+    choose_accounts(w);
+    w.attempts = 1;
+    std::vector<kv::step_operation> both;
+    both.emplace_back(kv::add_request{.key = "sum-" + w.accounts[0], .space = options_.durability, .amount = -1, .min = -1'000'000'000});
+    both.emplace_back(kv::add_request{.key = "sum-" + w.accounts[1], .space = options_.durability, .amount = 1});
+    client_.submit_run_and_commit(std::move(both), {.locking = options_.locking}, {}, [this, &w, started](const result<kv::run_and_commit_response>& done) {
+      end_transaction(w, started, "transfer-once", failure_in(done));
+    });
+  }
+
+  // The limit is never reached, so that each call writes.
+  void count_to_limit(worker& w, clock::time_point started) {
+    static const shared_bytes text("LET used = GET @key\n"
+                                   "IF NOT FOUND THEN LET used = 0 END\n"
+                                   "IF used >= @limit THEN RETURN false END\n"
+                                   "SET @key used + 1 EX 60000\n"
+                                   "RETURN true");
+    w.attempts = 1;
+    kv::script_step script{text, {{"key", "limit-" + std::to_string(w.dice.below(options_.key_space))}, {"limit", "1000000000000"}}};
+    client_.submit_script(std::move(script), {}, [this, &w, started](const result<kv::script_response>& done) {
+      end_transaction(w, started, "limiter", failure_in(done));
+    });
+  }
+
+  template <class Response>
+  static std::optional<errc> failure_in(const result<Response>& done) {
+    if (!done) return done.error().code;
+    return done->is_done() ? std::nullopt : std::optional(errc::aborted);
+  }
+
+  void end_transaction(worker& w, clock::time_point started, const char* name, std::optional<errc> failure) {
     const auto now = clock::now();
     answered_.fetch_add(1, std::memory_order_relaxed);
     if (started >= measures_from_ && now <= ends_at_) {
-      auto& part = w.operations[options_.workload == workload::rmw ? "rmw" : "transfer"];
+      auto& part = w.operations[name];
       part.retries += w.attempts - 1;
-      if (committed)
+      if (!failure)
         part.latency.record(std::chrono::duration_cast<microseconds>(now - started));
       else
-        ++part.errors[committed.error().code];
+        ++part.errors[*failure];
     }
     next(w);
   }

@@ -69,8 +69,10 @@ std::string append_history::find_cycle(const std::map<std::string, std::vector<s
     return found == final_lists.end() ? std::vector<std::uint64_t>() : found->second;
   };
   std::set<std::size_t> observed;  // whose appends are there
+  std::set<std::uint64_t> present;
   for (const auto& [key, list] : final_lists)
     for (const auto value : list) {
+      if (!present.insert(value).second) return "applied twice: key " + key + " holds " + std::to_string(value) + " twice";
       const auto writer = writer_of.find(value);
       if (writer == writer_of.end()) return "key " + key + " holds " + std::to_string(value) + ", which nobody wrote";
       if (transactions_[writer->second].ended_as == append_transaction::outcome::aborted)

@@ -33,6 +33,9 @@ class Server:
         answer = json.loads(response.read())
         for field in OWN_FIELDS:
             answer.get("header", {}).pop(field, None)
+        # Whether an error repeats its message in this field depends on the gateway that etcd was built with.
+        if "message" in answer and answer.get("error") == answer["message"]:
+            del answer["error"]
         return response.status, answer
 
 
@@ -153,7 +156,7 @@ def main():
         path, request = requests.next()
         expected, found = (server.ask(path, request) for server in servers)
         requests.revision = int(expected[1].get("header", {}).get("revision", requests.revision))
-        outcome = expected[1].get("error", "answered")
+        outcome = expected[1].get("message", "answered")
         outcomes[outcome] = outcomes.get(outcome, 0) + 1
         if expected == found:
             continue

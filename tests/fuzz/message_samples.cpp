@@ -45,7 +45,9 @@ std::vector<kv::operation> transaction_operations() {
                                          kv::several_step{{kv::wanted_lock{.key = "k"}, kv::get_request{.key = "k"}, kv::set_request{.key = "k", .value = "v"}}},
                                          kv::write_and_commit_step{{kv::delete_request{.key = "k"}, kv::extend_request{.key = "l", .expires_ms = 300}}},
                                          kv::write_and_commit_step{{kv::delete_request{.key = "k", .if_value = "v"}, kv::add_request{.key = "l", .max = 3}}},
-                                         kv::add_request{.key = "k", .amount = -5}})
+                                         kv::add_request{.key = "k", .amount = -5},
+                                         kv::run_and_commit_step{{kv::add_request{.key = "k", .amount = -5, .min = 0}, kv::get_request{.key = "l"}}},
+                                         kv::script_step{"SET @k 1", {{"k", "l"}}}})
     all.push_back(kv::transaction_request{header, 3, 77, step});
   for (const kv::participant_body& body : std::vector<kv::participant_body>{
            kv::participant_read{kv::durability::persistent, "k", kv::lock_demand::exclusive},
@@ -65,6 +67,10 @@ std::vector<kv::operation_response> transaction_responses() {
           kv::commit_response{timestamp{9}},
           kv::rollback_response{}, kv::lock_response{},
           kv::several_response{{kv::lock_response{}, kv::get_response{true, 3, "v", 0, timestamp{9}}, kv::set_response{true, 4, timestamp{9}}}},
+          kv::run_and_commit_response{timestamp{9}, 1, {kv::add_response{true, 4, timestamp{9}, -300}, kv::set_response{}}},
+          kv::script_response{.status = kv::script_status::found,
+                              .result = {{.type = kv::script_type::array, .number = 1}, {.type = kv::script_type::string, .text = "v", .key = "k"}}},
+          kv::script_response{.outcome = kv::script_outcome::thrown, .message = "no", .line = 2, .column = 3},
           kv::commit_refusal{1, kv::extend_response{}}, kv::add_response{true, 4, timestamp{9}, -300},
           kv::participant_response{kv::read_answer{v, 7}},
           kv::participant_response{kv::list_answer{{}, timestamp{9}}},

@@ -42,6 +42,7 @@ inline bool has_locks(const cluster_options& o) { return o.claim_clients != 0; }
 inline bool has_lock_programs(const cluster_options& o) { return o.lock_programs != 0; }
 inline bool has_ephemeral_programs(const cluster_options& o) { return o.ephemeral_programs != 0; }
 
+inline bool has_whole_clients(const cluster_options& o) { return o.whole_clients != 0; }
 inline bool has_etcd_clients(const cluster_options& o) { return o.etcd_writers != 0; }
 inline bool has_etcd_leases(const cluster_options& o) { return o.etcd_lease_holders != 0; }
 inline bool has_etcd_watches(const cluster_options& o) { return o.etcd_watchers != 0; }
@@ -142,6 +143,12 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"etcd.leases_end_with_their_leader", "a new leader ends the leases at once", 4, has_etcd_leases},
     {"etcd.lease_leaves_its_keys", "a lease ends, and its keys stay", 4, has_etcd_leases},
     {"locks.require_not_validated", "a transaction commits though the lock that it requires has gone", 65, has_locks},
+    {"transaction.one_turn_answers_early", "an answer leaves before the writes that it was computed from are committed", 1000000, has_whole_clients},
+    {"transaction.one_turn_ignores_locks", "a transaction in one request writes what another has locked or promised", 1000000, has_whole_clients},
+    {"transaction.one_turn_reads_past_promise", "a transaction in one request reads what another has promised to write", 1000000, has_whole_clients},
+    {"transaction.whole_applied_twice", "a repeated script is run again", 1000000, has_whole_clients},
+    {"transaction.refused_whole_keeps_writes", "a script that rolls back commits its writes", 1000000, has_whole_clients},
+    {"transaction.refused_whole_not_kept", "a rollback is forgotten, and another attempt of the script commits", 1000000, has_whole_clients},
 };
 
 }  // namespace kahuna::testing

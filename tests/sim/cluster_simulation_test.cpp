@@ -24,6 +24,8 @@ using namespace kahuna::testing;
 namespace {
 
 constexpr std::uint64_t fixed_seeds = 800;
+// These follow, from first_seed_of_whole_transactions on.
+constexpr std::uint64_t seeds_of_whole_transactions = 120;
 
 // Seconds of fresh seeds. None by default, so that the result depends on the code alone.
 std::chrono::seconds fresh_for() {
@@ -106,6 +108,10 @@ const char* const rare_cases[] = {
     "sessions.ended_by_silence",
     "sessions.used_after_its_end",
     "time.steady_clock_stood_still",
+    "transaction.run_in_one_turn",
+    "transaction.script_yields",
+    "transaction.whole_takes_locks",
+    "transaction.whole_waits",
     "watch.expiry_told",
     "watch.held_back_by_a_promise",
     "watch.history_collected",
@@ -149,10 +155,11 @@ void tell(const totals& sums) {
 // empty line what is wrong.
 totals run_fixed_seeds(std::set<std::string>& cases) {
   constexpr std::uint64_t seeds_of_job = 20;
-  const auto outcomes = run_on_all_cores(fixed_seeds / seeds_of_job, [](std::size_t job) {
+  const auto outcomes = run_on_all_cores((fixed_seeds + seeds_of_whole_transactions) / seeds_of_job, [](std::size_t job) {
     totals sums;
     std::string wrong;
-    for (std::uint64_t i = 1; i <= seeds_of_job; ++i) wrong += run(job * seeds_of_job + i, sums);
+    const auto before = job * seeds_of_job + (job * seeds_of_job < fixed_seeds ? 0 : first_seed_of_whole_transactions - fixed_seeds);
+    for (std::uint64_t i = 1; i <= seeds_of_job; ++i) wrong += run(before + i, sums);
     std::string report;
     for (const auto& [name, count] : sums) report += std::to_string(count) + ' ' + name + '\n';
     for (const auto& [name, count] : cases_reached()) report += "case " + name + '\n';
@@ -206,7 +213,7 @@ CAF_TEST(no violation whatever fails and every rare case is reached) {
   auto sums = run_fixed_seeds(cases);
   tell(sums);
   const auto seeds = sums["seeds"];
-  CAF_CHECK_EQUAL(seeds, fixed_seeds);
+  CAF_CHECK_EQUAL(seeds, fixed_seeds + seeds_of_whole_transactions);
   // The faults must leave room for what they are to disturb.
   CAF_CHECK(sums["operations"] > 100 * seeds);
   CAF_CHECK(sums["transactions"] > 20 * seeds);

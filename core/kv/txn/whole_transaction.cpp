@@ -18,7 +18,7 @@ template <class Answers>
 script::answer answer_for_machine(Answers answers) {
   return std::visit(
       []<class Answer>(Answer& one) -> script::answer {
-        if constexpr (detail::is_alternative<Answer, script::answer>)
+        if constexpr (kahuna::detail::is_alternative<Answer, script::answer>)
           return std::move(one);
         else
           return error{errc::internal, "a partition answered with another operation's answer"};

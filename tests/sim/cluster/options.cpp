@@ -96,6 +96,15 @@ cluster_options cluster_options::drawn_from(std::uint64_t seed) {
   if (prng own(seed ^ die_of_etcd); own.chance(1, 12)) o.draw_etcd(own);
   prng log_dice(seed ^ 0x6c6f6773);
   if (o.partitions > 1 && log_dice.chance(1, 3)) o.draw_logs(log_dice);
+  prng whole_dice(seed ^ 0x77686f6c65);
+  const auto million = seed / first_seed_of_whole_transactions;
+  if (million == 0 || (million > 1 && !whole_dice.chance(1, 3))) return o;
+  o.whole_clients = static_cast<int>(whole_dice.between(1, 4));
+  o.append_clients = std::max(o.append_clients, 1);
+  if (million == 1 && o.log_interval_ms == 0 && whole_dice.chance(4, 5)) {
+    o.partitions = std::max(o.partitions, 2);
+    o.draw_logs(whole_dice);
+  }
   return o;
 }
 
@@ -172,7 +181,7 @@ std::string cluster_options::describe() const {
   std::ostringstream out;
   out << "seed " << seed << ": " << nodes << " nodes, " << partitions << " partitions, reads by "
       << (reads == raft::read_mode::lease ? "lease" : "read-index") << ", tick " << tick_ms << " ms, small bounds " << has_small_bounds
-      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes; clients " << register_clients << '+' << append_clients << " keys " << keys
+      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes; clients " << register_clients << '+' << append_clients << '+' << whole_clients << " keys " << keys
       << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms forget "
       << forget_percent << "%; delay "
       << delay_ms_max << " ms loss " << loss_percent << "% doubled " << double_percent << "% late " << late_percent << "% slow links "

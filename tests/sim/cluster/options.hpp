@@ -15,6 +15,10 @@ inline constexpr std::int64_t wrong_by_ms_max = 3 * 3'600'000;
 // For how long a machine stands still at most.
 inline constexpr std::int64_t machine_pause_us_max = 1'500'000;
 
+// The million seeds from here on all have transactions in one request, and most have partitions that change logs. Those before have
+// none, and of those after a third have.
+inline constexpr std::uint64_t first_seed_of_whole_transactions = 1'000'000;
+
 struct cluster_options {
   std::uint64_t seed = 1;
   int nodes = 3;
@@ -28,6 +32,7 @@ struct cluster_options {
   // --- clients
   int register_clients = 4;
   int append_clients = 2;
+  int whole_clients = 0;  // their transactions come in one request
   int keys = 4;
   int ephemeral_percent = 15;  // of the operations on single keys
   int optimistic_percent = 50;

@@ -331,6 +331,8 @@ void replica::settle_partition() {
 }
 
 void replica::honour_partition() {
+  // A stamp advances the node's clock, and other runs are to stay as they are.
+  if (joint_commits_.empty() && world_.options.whole_clients == 0) return honour(driver_->take_ready());
   honour(driver_->finish_turn(std::exchange(joint_commits_, {}), host_.stamp(), host_.steady_now()));
 }
 
@@ -399,6 +401,7 @@ void replica::step_manager(kv::manager_input input) {
   manager_->step(std::move(input), host_.stamp(), host_.steady_now());
   manager_->check_invariants();
   auto ready = manager_->take_ready();
+  if (manager_->has_running_scripts()) send(to_manager_, [this] { step_manager(kv::manager_turn{}); });
   if (!ready.own.empty())
     send(to_partition_, [this, own = std::move(ready.own)] {
       auto* there = holder();

@@ -32,6 +32,7 @@ kahuna::replica::carried_partition replica::carried_settings() {
     // In half of the runs each checkpoint drops the request window's answers from memory.
     if (world_.options.checkpoint_entries % 2 != 0) options.window_bytes_max = 0;
     options.history.revisions_max = static_cast<std::uint64_t>(world_.options.revisions_max);
+    options.slices = routing::hash_slices{static_cast<std::uint32_t>(world_.options.partitions)};
     options.history_held_for = moment_reader::held_for;
     auto made = std::make_unique<kv::partition_core>(
         id_, options, *store_, [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });

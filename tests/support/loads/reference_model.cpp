@@ -92,7 +92,7 @@ std::string reference_model::add(const kv::add_request& request) {
   const auto held = k.is_live ? k.history.at(k.last) : "0";
   if (held.find_first_not_of("-0123456789") != std::string::npos) return "error invalid_argument";
   const auto sum = std::stoll(held) + request.amount;
-  if (request.max && sum > *request.max) return "not added " + r(k.is_live ? k.last : -1) + " " + held;
+  if ((request.max && sum > *request.max) || (request.min && sum < *request.min)) return "not added " + r(k.is_live ? k.last : -1) + " " + held;
   if (!k.is_live) k.expires_ms = 0;
   k.is_live = true;
   k.history[++k.last] = std::to_string(sum);

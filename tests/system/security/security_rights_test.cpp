@@ -105,6 +105,10 @@ step-commit-delete         no     no     yes    no       no       yes   no  no
 step-commit-extend         no     no     yes    no       no       yes   no  no
 step-commit-add            no     no     no     no       no       yes   no  no
 step-add                   no     no     no     no       no       yes   no  no
+step-whole-set             no     no     yes    no       no       yes   no  no
+step-whole-get             no     yes    no     no       no       yes   no  no
+step-script-set            no     no     yes    no       no       yes   no  no
+step-script-get            no     yes    no     no       no       yes   no  no
 step-require               no     yes    no     no       no       yes   no  no
 
 member-add                 no     no     no     no       yes      yes   no  no
@@ -317,6 +321,10 @@ std::vector<std::pair<std::string, make_step>> steps() {
       {"step-commit-extend", committed(extend)},
       {"step-commit-add", committed(add)},
       {"step-add", add},
+      {"step-whole-set", [=](const asking& a) { return kv::run_and_commit_step{{set(a)}}; }},
+      {"step-whole-get", [=](const asking& a) { return kv::run_and_commit_step{{get(a)}}; }},
+      {"step-script-set", [](const asking& a) { return kv::script_step{"IF false THEN SET @k 1 END", {{"k", a.key}}}; }},
+      {"step-script-get", [](const asking& a) { return kv::script_step{"GET @k", {{"k", a.key}}}; }},
       {"step-require", [](const asking& a) { return kv::require_request{kv::lock_key(a.key), kahuna::timestamp{1}}; }},
   };
 }

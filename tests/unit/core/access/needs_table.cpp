@@ -1,5 +1,6 @@
 #include "tests/unit/core/access/needs_table.hpp"
 
+#include <deque>
 #include <memory>
 #include <set>
 #include <utility>
@@ -106,6 +107,13 @@ const std::vector<row<kv::transaction_step>> step_rows{
      "writer editor admin"},
     {kv::add_request{.key = "k"}, "write on key k, read on key k", "editor admin"},
     {kv::require_request{.key = kv::lock_key("l")}, "read on key l", "reader editor admin"},
+    {kv::run_and_commit_step{{kv::get_request{.key = "k"}, kv::set_request{.key = "l"}}}, "read on key k, write on key l",
+     "editor admin"},
+    {kv::script_step{"RETURN 1"}, "", everybody},
+    {kv::script_step{"SET @k 1", {{"k", "l"}}}, "write on key l", "writer editor admin"},
+    {kv::script_step{"SET k 1 CMP 2"}, "write on key k, read on key k", "editor admin"},
+    {kv::script_step{"IF false THEN DELETE k ELSE GET l AT 0 END"}, "write on key k, read on key l", "editor admin"},
+    {kv::script_step{"GET BY BUCKET b"}, "read on bucket b", "reader editor admin"},
 };
 
 const std::vector<row<kv::step_operation>> several_rows{
@@ -213,11 +221,17 @@ void check(const std::vector<row<Asked>>& rows, const std::string& table, const 
 
 std::vector<std::string> wrong_needs() {
   std::vector<std::string> wrong;
-  // Needs point into the request, which must outlive them.
-  const auto of_operation = [](const auto& to_operation) {
-    return [&to_operation](const auto& asked) {
-      auto op = std::make_shared<const kv::operation>(to_operation(asked));
-      return std::pair(op, needs_of(*op));
+  // The name in a need of a script lasts only during its visit.
+  std::deque<std::string> names;
+  const auto of_operation = [&names](const auto& to_operation) {
+    return [&names, &to_operation](const auto& asked) {
+      needs all;
+      for_each_need(to_operation(asked), [&](need wanted) {
+        wanted.name = names.emplace_back(wanted.name);
+        all.push_back(wanted);
+        return true;
+      });
+      return std::pair(0, all);
     };
   };
   const auto as_several = [](const kv::step_operation& one) { return as_step(kv::several_step{{one}}); };

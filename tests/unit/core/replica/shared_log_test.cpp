@@ -71,6 +71,7 @@ struct node {
       kv::partition_options options;
       if (p == p0) options.checkpoint_entries = 1'000'000;
       options.ephemeral_budget = budget;
+      options.slices = routing::hash_slices{2};
       return std::make_unique<kv::partition_core>(
           p, options, *stores[p], [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });
     };
@@ -153,6 +154,26 @@ struct fixture {
       wanted.parts.emplace_back().op = std::move(asked);
     }
     return wanted;
+  }
+  // Each transaction adds 1 to a key of each of these partitions. All come in one turn.
+  replica::driver_outputs add_in_one_request(partition_id log, int transactions, const std::vector<partition_id>& partitions) {
+    kv::run_and_commit_step step;
+    for (const auto p : partitions) {
+      std::string key = "n";
+      while (routing::partition_of_key(routing::hash_slices{2}, key) != p) key += '+';
+      step.operations.emplace_back(kv::add_request{.key = key});
+    }
+    const auto stamp = timestamp_at(1'700'000'000'000);
+    kv::operations work{{}, stamp};
+    for (int i = 0; i < transactions; ++i) {
+      auto& request = work.requests.emplace_back();
+      request.origin = request.sequence = ++asked;
+      request.client = 1;
+      request.issued_at = stamp;
+      request.op = kv::transaction_request{{{stamp, 1, asked}, p1}, 1, 0, step};
+    }
+    leader.logs[log]->find(p1)->step(std::move(work), now);
+    return leader.logs[log]->finish_turn({}, stamp, now);
   }
   // `led`: the term in which this node leads the shared log.
   void begin_to_join(term_id led) {
@@ -360,6 +381,37 @@ CAF_TEST(transactions that commit at the same time share an entry) {
   outputs = log.finish_turn({transaction(4, large), transaction(5, large)}, stamp, now);
   CAF_REQUIRE_EQUAL(outputs.raft.proposals.size(), 2u);
   for (const auto& entry : outputs.raft.proposals) CAF_CHECK_EQUAL(replica::parts_of(entry.view())->size(), 2u);
+}
+
+CAF_TEST(transactions in one request follow each other at once on the same keys) {
+  join();
+  leader.replies.clear();
+  auto first = add_in_one_request(p0, 3, {p0, p1});
+  auto second = add_in_one_request(p0, 2, {p0, p1});
+  for (const auto* outputs : {&first, &second}) {
+    CAF_REQUIRE_EQUAL(outputs->raft.proposals.size(), 1u);
+    CAF_CHECK_EQUAL(replica::parts_of(outputs->raft.proposals.front().view())->size(), 2u);
+    CAF_CHECK(outputs->replies.empty() && outputs->managers.empty());
+  }
+  CAF_CHECK(!leader.logs[p0]->find(p0)->holds_transactions() && !leader.logs[p0]->find(p1)->holds_transactions());
+  commit(p0, std::move(first));
+  CAF_CHECK_EQUAL(leader.replies.size(), 3u);
+  commit(p0, std::move(second));
+  std::string sums;
+  for (const auto& reply : leader.replies)
+    for (const auto& answer : std::get<kv::run_and_commit_response>(reply.response).answers)
+      sums += std::to_string(std::get<kv::add_response>(answer).number);
+  CAF_CHECK_EQUAL(sums, "1122334455");
+}
+
+CAF_TEST(a transaction in one request goes to the manager if its keys are in several logs) {
+  const auto alone = add_in_one_request(p1, 1, {p1});
+  CAF_REQUIRE_EQUAL(alone.raft.proposals.size(), 1u);
+  CAF_CHECK(!replica::is_joint(alone.raft.proposals.front().view()) && alone.managers.empty());
+  const auto across = add_in_one_request(p1, 1, {p0, p1});
+  CAF_CHECK(across.raft.proposals.empty());
+  CAF_REQUIRE_EQUAL(across.managers.size(), 1u);
+  CAF_CHECK_EQUAL(across.managers.front().second.requests.size(), 1u);
 }
 
 CAF_TEST(an entry waits for a partition that has not left its own log yet) {
