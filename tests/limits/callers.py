@@ -105,6 +105,11 @@ class Native(Caller):
     def lock(self, name: str, **options: object) -> Answer:
         return self.ask("lock", name, "ex", "10m", *(word for option in options.items() for word in option))
 
+    def script(self, text: str, **parameters: str) -> Answer:
+        answer = self.ask("eval", text, *(f"{name}={value}" for name, value in parameters.items()))
+        answer.is_ok = answer.fields["status"] == "committed"
+        return answer
+
     def log_in(self, user: str, password: str) -> Answer:
         public = self.cluster.folder / "certs/public"
         public.mkdir(exist_ok=True)
@@ -140,6 +145,9 @@ class Http(Caller):
     def transaction(self, operations: list[dict], **fields: object) -> Answer:
         body = {"operations": operations, **({} if "transaction" in fields else {"timeout": "5m"}), **fields}
         return self.ask("POST", "/v1/transaction", json.dumps(body).encode(), timeout="60s")
+
+    def script(self, text: str, **parameters: str) -> Answer:
+        return self.ask("POST", "/v1/script", json.dumps({"script": text, "parameters": parameters}).encode())
 
     def log_in(self, user: str, password: str) -> Answer:
         return self.ask("POST", "/v1/login", json.dumps({"user": user, "password": password}).encode())
