@@ -134,6 +134,7 @@ partition_status status_of(const partition_state& state, partition_id partition)
 void finish_turn(self_pointer self) {
   auto& state = self->state;
   honour(self, state.driver->finish_turn(std::exchange(state.joint_commits, {}), state.settings.clock->now(), now_of(*self)));
+  if (state.driver->needs_turn() && !std::exchange(state.is_drain_sent, true)) self->send(self, drain{});
 }
 
 // Ends every input: at once where nothing else waits, else after what does, so that it all goes together.

@@ -20,6 +20,12 @@ constexpr std::size_t one_turn_text_bytes_max = 4 << 10;
 constexpr std::size_t one_turn_bytes_max = 256 << 10;  // each of the request, what it reads, what it writes, and its answer
 // A transaction that meets others this often takes locks, by which it is sure to get its turn.
 constexpr std::uint32_t one_turn_waits_max = 4;
+// Work is counted in units of about a microsecond.
+constexpr std::size_t one_turn_work_max = 5'000;
+constexpr std::size_t work_of_request = 5;
+constexpr std::size_t work_of_key = 4;
+constexpr std::size_t bytes_for_work = 64;
+constexpr std::size_t steps_for_work = 20;
 
 }  // namespace
 
@@ -31,7 +37,11 @@ std::set<partition_id> one_turn::take_written() {
   return std::exchange(written_, {});
 }
 
+bool one_turn::is_spent() const { return work_ >= one_turn_work_max; }
+
 bool one_turn::run(partition_request request) {
+  // A request for the manager counts too, so that no message keeps the manager busy for long.
+  work_ += work_of_request + payload_bytes(request.op) / bytes_for_work;
   auto* anchor = find_(std::get<transaction_request>(request.op).transaction.anchor);
   if (anchor == nullptr) return false;
   // The anchor refuses it, or keeps it until it serves.
@@ -61,6 +71,7 @@ bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
   parts all;
   if (whole.has_ended() || !find_parts(anchor, whole, keys, all)) return false;
   all.emplace(anchor.id_, &anchor);
+  work_ += work_of_key * keys.keys.size();
   // The manager knows what each mode and a full disk refuse.
   const auto is_plain = [](const auto& part) {
     return part.second->is_serving() && part.second->mode_.mode == partition_mode::open && part.second->room_.takes_data;
@@ -70,6 +81,12 @@ bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
     if (anchor.window_.recall(request.client, anchor.store_)) return false;
     if (!KAHUNA_PLANTED("transaction.whole_applied_twice") && !anchor.pass_persistent_write(request)) return true;
   }
+  // It was admitted before the earlier transactions of this turn had run, and only by its anchor.
+  for (const auto& [partition, core] : all)
+    if (core->is_overfull()) {
+      anchor.reply_now(request.origin, core->overloaded_here());
+      return true;
+    }
   if (!pass_others(request, keys, all)) return true;
 
   auto stamp = stamp_;
@@ -78,8 +95,10 @@ bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
   const auto found = read(keys, all, stamp);
   if (found == reading::unfit) return false;
   auto provisional = stamp;
-  auto steps = script_steps_at_once + spare_steps_;
+  const auto allowed = script_steps_at_once + spare_steps_;
+  auto steps = allowed;
   whole.run(keys, provisional, steps);
+  work_ += (allowed - steps) / steps_for_work;
   spare_steps_ = std::min(spare_steps_, steps);
   if (!whole.has_ended() || keys.written_bytes > one_turn_bytes_max) return false;
   auto answer = whole.take_answer();

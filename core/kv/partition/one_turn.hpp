@@ -38,6 +38,9 @@ class one_turn {
   // Takes a request of partition_ready::whole. False: its anchor is not in this log, and the driver has to refuse it.
   bool run(partition_request request);
 
+  // Whether the turn has taken a few milliseconds. Further requests are for the next one.
+  bool is_spent() const;
+
   // About how much was added to open batches since take_written().
   std::size_t written_bytes() const { return written_bytes_; }
   // Returns the partitions whose open batches have to be proposed as one entry.
@@ -64,6 +67,7 @@ class one_turn {
   timestamp stamp_;
   instant now_;
   std::uint64_t spare_steps_;  // for scripts that take more than a few
+  std::size_t work_ = 0;
   std::set<partition_id> written_;
   std::size_t written_bytes_ = 0;
   tally ended_;

@@ -187,6 +187,7 @@ class partition_core final : private etcd::host {
   bool answer_gone(const partition_request& request, const write_result& result);
 
   std::optional<error> admit(const partition_request& request) const;
+  bool is_overfull() const;
   std::optional<error> admit_to_window(const request_window& window, const partition_request& request) const;
   // What adds data where no majority has room for it, and what the mode refuses. To be asked only of what was not done before.
   std::optional<error> admit_to_disk(const partition_request& request) const override;

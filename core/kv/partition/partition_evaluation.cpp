@@ -92,20 +92,23 @@ std::optional<error> partition_core::admit(const partition_request& request) con
   const auto bytes = payload_bytes(request.op);
   const auto small_bytes = pending_bytes() - large_pending_bytes_;
   const bool fits = bytes > small_bytes_max ? has_room(bytes, bytes_max) : small_bytes == 0 || small_bytes + bytes <= bytes_max;
-  if (pending_requests() >= options_.pending_requests_max || !fits) return overloaded_here();
-  // A small request may have a large effect or answer, which shows only when it is evaluated. An extension writes the value
-  // again.
-  const auto& budget = options_.request_budget;
-  const auto own = large_bytes();
-  if (own > small_bytes_max && (own > 5 * options_.pending_bytes_max ||
-                                (budget != nullptr && budget->used() - claim_.bytes() + own > budget->bytes_max() / 2 * 3)))
-    return overloaded_here();
+  if (!fits || is_overfull()) return overloaded_here();
   if (dropped_bytes_ > dropped_bytes_max && !is_write(request.op)) return overloaded_here();
   if (!is_write(request.op) && !is_claim(request.op)) return std::nullopt;
   if (unix_ms(request.issued_at) + request_age_ms_max < unix_ms(clock_.last()))
     return error{errc::timeout, "the request was first sent more than " + std::to_string(request_age_ms_max / 1000) +
                                     " s ago; whether it was applied then is not remembered"};
   return std::nullopt;
+}
+
+// A small request may have a large effect or answer, which shows only when it is evaluated. An extension writes the value
+// again.
+bool partition_core::is_overfull() const {
+  if (pending_requests() >= options_.pending_requests_max) return true;
+  const auto& budget = options_.request_budget;
+  const auto own = large_bytes();
+  return own > small_bytes_max && (own > 5 * options_.pending_bytes_max ||
+                                   (budget != nullptr && budget->used() - claim_.bytes() + own > budget->bytes_max() / 2 * 3));
 }
 
 // Bounds the request window. Always admits a client's oldest open write: its answer raises the floor, below which everything is

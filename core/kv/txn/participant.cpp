@@ -178,7 +178,9 @@ bool participant::acquire_for_write(const partition_request& request, const txn:
 }
 
 txn::transaction_id participant::single_holder(const partition_request& request) const {
-  txn::transaction_id holder{host_.stamp(), request.client, request.sequence | single_operation};
+  // A whole transaction keeps its age, and so its place in line, however often it has to wait.
+  const auto* whole = std::get_if<transaction_request>(&request.op);
+  txn::transaction_id holder{whole != nullptr ? whole->transaction.id.began_at : host_.stamp(), request.client, request.sequence | single_operation};
   while (waiting_for_lock_.contains(holder)) holder.began_at = holder.began_at + 1;
   return holder;
 }
@@ -405,7 +407,7 @@ void participant::sweep(std::uint64_t now_ms, instant now) {
     }
     // A whole transaction has waited for its timeout. Only its manager can tell that it is aborted.
     if (auto* whole = std::get_if<transaction_request>(&parked.request.op);
-        whole != nullptr && now - parked.since >= std::chrono::milliseconds(whole->transaction.timeout_ms)) {
+        whole != nullptr && unix_ms(parked.request.issued_at) + whole->transaction.timeout_ms <= now_ms) {
       whole->transaction.timeout_ms = 1;
       parked.request.waits = std::numeric_limits<std::uint32_t>::max();
       locks_.release(owner);

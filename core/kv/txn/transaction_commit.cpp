@@ -231,8 +231,11 @@ void transaction_manager_core::forget_transaction(const transaction& t, finished
   for (const auto token : t.calls) calls_.erase(token);
   kept_bytes_ -= t.kept_bytes();
   outcome.last_step = t.commit_identity.digest;
-  finished_until_.emplace_back(outcome.until, id);
-  finished_[id] = std::move(outcome);
+  // A whole transaction without writes is run again if it is repeated.
+  if (!t.outcome || !t.commit_identity.receipt.empty()) {
+    finished_until_.emplace_back(outcome.until, id);
+    finished_[id] = std::move(outcome);
+  }
   transactions_.erase(id);
 }
 

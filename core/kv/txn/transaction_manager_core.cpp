@@ -131,7 +131,7 @@ void transaction_manager_core::keep(std::uint64_t token, call c) {
 void transaction_manager_core::hand_out(std::uint64_t token, const call& c) {
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(c.ends - now_).count();
   const auto budget_ms = static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 1, budget_ms_max));
-  if (c.partition != options_.self) {
+  if (c.partition != options_.self || c.is_of_script) {
     ready_.remote.push_back({token, c.op, budget_ms});
     return;
   }

@@ -171,6 +171,8 @@ class transaction_manager_core {
     std::optional<instant> repeat_at;  // it failed, and is to be asked again then
     instant ends;                      // given up then
     std::uint32_t failures = 0;
+    // It passes the gateway even if it is for this partition: only the gateway can refuse a moment that a script has put in the future.
+    bool is_of_script = false;
   };
 
   // What has become of a transaction that is no longer open.

@@ -377,6 +377,7 @@ void transaction_manager_core::ask_history(transaction& t, const std::string& ke
   history.id = t.header.id;
   history.partition = routing::partition_of_key(options_.slices, key);
   history.op = std::move(read);
+  history.is_of_script = t.whole != nullptr;
   history.ends = t.deadline;
   send(std::move(history));
 }
@@ -468,6 +469,7 @@ void transaction_manager_core::run_list(transaction& t, const get_by_bucket_requ
   if (request.as_of != timestamp{}) {
     c.what = purpose::history;
     c.op = request;
+    c.is_of_script = t.whole != nullptr;
   } else {
     c.what = purpose::list;
     const auto lock = t.header.locking == locking_mode::pessimistic ? lock_demand::shared : lock_demand::none;

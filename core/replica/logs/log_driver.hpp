@@ -130,6 +130,8 @@ class log_driver {
   // Ends a turn, in place of take_ready(). It commits these transactions, and runs those that have come in one request
   // (core/kv/partition/one_turn.hpp). All parts of a transaction are in one entry, or none is. Transactions share entries.
   driver_outputs finish_turn(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
+  // Whether transactions were left for another turn.
+  bool needs_turn() const { return !whole_.empty(); }
 
   // --- moving. Each does nothing unless this replica leads and no other change is under way.
   // The own partition goes to the shared log, once it has no open transactions; not if that would end its ephemeral keys.
@@ -277,7 +279,7 @@ class log_driver {
   bool is_stopped_by_damage_ = false;      // they stay so, also if the damaged partition is released
   std::optional<log_index> left_at_;       // the last entry by which the own partition has gone to the shared log
   driver_outputs pending_;
-  std::vector<kv::partition_request> whole_;  // for the end of the turn
+  std::deque<kv::partition_request> whole_;  // for the end of the turn
 
   std::map<node_id, open_view> views_;
   std::deque<raft::snapshot_piece> pieces_;               // of the incoming snapshot, not stored yet

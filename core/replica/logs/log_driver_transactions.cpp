@@ -23,8 +23,7 @@ driver_outputs log_driver::finish_turn(std::vector<kv::joint_commit> transaction
     commit_jointly(std::move(transactions), stamp, now);
     gather();
   }
-  // A request comes back at once if its partition has begun to serve since.
-  while (!whole_.empty()) {
+  if (!whole_.empty()) {
     run_whole(stamp, now);
     gather();
   }
@@ -38,7 +37,9 @@ void log_driver::run_whole(timestamp stamp, instant now) {
     const auto partitions = turn.take_written();
     if (!partitions.empty()) is_shared() ? propose_as_one(partitions) : gather();
   };
-  for (auto& request : std::exchange(whole_, {})) {
+  for (auto left = whole_.size(); left != 0 && !turn.is_spent(); --left) {
+    auto request = std::move(whole_.front());
+    whole_.pop_front();
     const auto origin = request.origin;
     if (!turn.run(std::move(request)))
       pending_.replies.push_back({origin, error{errc::not_leader, "the partition is changing its log; retry"}});

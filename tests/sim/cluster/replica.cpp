@@ -334,6 +334,7 @@ void replica::honour_partition() {
   // A stamp advances the node's clock, and other runs are to stay as they are.
   if (joint_commits_.empty() && world_.options.whole_clients == 0) return honour(driver_->take_ready());
   honour(driver_->finish_turn(std::exchange(joint_commits_, {}), host_.stamp(), host_.steady_now()));
+  if (driver_->needs_turn()) send(to_partition_, [this] { honour_partition(); });
 }
 
 void replica::honour(kahuna::replica::driver_outputs outputs) {

@@ -120,6 +120,12 @@ CAF_TEST(a script sees buckets and history and ephemeral keys) {
   });
 }
 
+CAF_TEST(a script cannot move the clock ahead) {
+  auto db = connect_to(one_log());
+  const auto words = run(db, "LET now = current_time() FOR i IN 1..1000 DO GET moved AS OF now + i * 400 END");
+  CAF_CHECK(words.starts_with("failed: ") && words.find("future") != std::string::npos);
+}
+
 CAF_TEST(a repeated script gets its first answer) {
   on_both([](client::client& db) {
     std::uint64_t number = 0;

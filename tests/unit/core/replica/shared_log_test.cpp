@@ -404,6 +404,17 @@ CAF_TEST(transactions in one request follow each other at once on the same keys)
   CAF_CHECK_EQUAL(sums, "1122334455");
 }
 
+CAF_TEST(a turn leaves a burst of transactions to the next ones) {
+  join();
+  leader.replies.clear();
+  commit(p0, add_in_one_request(p0, 2'000, {p0, p1}));
+  CAF_CHECK(!leader.replies.empty() && leader.replies.size() < 1'000);
+  while (leader.logs[p0]->needs_turn()) commit(p0, leader.logs[p0]->finish_turn({}, timestamp_at(1'700'000'000'000), now));
+  CAF_REQUIRE_EQUAL(leader.replies.size(), 2'000u);
+  const auto& last = std::get<kv::run_and_commit_response>(leader.replies.back().response);
+  CAF_CHECK_EQUAL(std::get<kv::add_response>(last.answers.front()).number, 2'000);
+}
+
 CAF_TEST(a transaction in one request goes to the manager if its keys are in several logs) {
   const auto alone = add_in_one_request(p1, 1, {p1});
   CAF_REQUIRE_EQUAL(alone.raft.proposals.size(), 1u);
