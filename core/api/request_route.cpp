@@ -9,7 +9,7 @@ namespace kahuna::kv {
 namespace {
 
 template <class Operation>
-timestamp moment_of(const Operation& op) {
+timestamp moment_in(const Operation& op) {
   return std::visit(
       [](const auto& request) -> timestamp {
         if constexpr (requires { request.as_of; })
@@ -17,7 +17,7 @@ timestamp moment_of(const Operation& op) {
         else if constexpr (std::is_same_v<std::decay_t<decltype(request)>, changes_request>)
           return request.until;
         else if constexpr (requires { request.step; })
-          return moment_of(request.step);
+          return moment_in(request.step);
         else
           return {};
       },
@@ -26,7 +26,7 @@ timestamp moment_of(const Operation& op) {
 
 }  // namespace
 
-timestamp moment_read(const operation& op) { return moment_of(op); }
+timestamp moment_read(const operation& op) { return moment_in(op); }
 
 error no_way_to(partition_id partition, node_id leader) {
   const auto name = "partition " + std::to_string(partition.value);
