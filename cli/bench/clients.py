@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from compare import Kahuna, resident_mb
+from clusters import Kahuna, resident_mb
 
 HERE = Path(__file__).resolve().parent
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(HERE.parents[1] / "client/python")}
@@ -67,7 +67,8 @@ def soak(options: argparse.Namespace, cluster: Any) -> bool:
         print(f"{interface}, {work}: {done:,} done, {done / options.seconds:,.0f} a second, errors: {errors or 'none'}")
         is_good = is_good and done > 0 and not errors
     # Memtables fill and are written out, so single samples differ.
-    growth = statistics.mean(map(sum, memory[25:])) / statistics.mean(map(sum, memory[15:20]))
+    totals = [sum(sample, 0.0) for sample in memory]
+    growth = statistics.mean(totals[25:]) / statistics.mean(totals[15:20])
     print(f"the memory of the last sixth of the time is {growth:.2f} times that of the fourth sixth")
     return is_good and growth <= GROWTH_MAX
 

@@ -12,7 +12,7 @@ import tempfile
 import threading
 import time
 
-from compare import Kahuna, run
+from clusters import Kahuna, run
 
 
 def row(*cells):

@@ -10,7 +10,7 @@ import re
 import statistics
 import subprocess
 
-from compare import Kahuna
+from clusters import Kahuna
 
 CALLS = ("sendto", "recvfrom", "fdatasync")
 EVENT = re.compile(r"^\s*(?P<name>.+?)\s+(?P<pid>\d+)/\d+\s+(?P<at>[\d.]+):\s+syscalls:sys_(?P<edge>enter|exit)_(?P<call>\w+):\s*(?P<rest>.*)$")

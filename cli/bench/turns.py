@@ -1,0 +1,69 @@
+"""Lets loads take turns, and sums up their results (docs/operate/performance.md, "How the systems are compared").
+
+All clusters stay up, but only the one whose turn it is runs. The others are suspended, so a compaction goes on in the next turn of its
+own cluster, and in no other. A load is never suspended, since the pause would count as latency: each turn starts a new one.
+"""
+
+from __future__ import annotations
+
+import statistics
+import sys
+from typing import Callable, Dict, List, Mapping, NamedTuple, Sequence
+
+from clusters import Cluster, Result
+
+Results = Dict[str, List[Result]]  # for each contender, one result of each round
+
+
+class Contender(NamedTuple):
+    cluster: Cluster  # it is suspended between turns
+    load: Callable[[], Result]
+
+
+def take_turns(figure: str, contenders: Mapping[str, Contender], rounds: int) -> Results:
+    results: Results = {name: [] for name in contenders}
+    order = [*contenders]
+    for _ in range(rounds):
+        for name in order:
+            cluster, load = contenders[name]
+            cluster.resume()
+            try:
+                result = load()
+            finally:
+                cluster.suspend()
+            results[name].append(result)
+            print(f"{name:12} {figure:26} {result['per_second']:10.0f} /s  p50 {result['p50']:8.2f}  p99 {result['p99']:8.2f} ms"
+                  + (f"  {result['cores']:.2f} cores of the nodes" if result.get("cores") else "")
+                  + (f"  {result['errors']} errors" if result["errors"] else ""), file=sys.stderr, flush=True)
+        # Otherwise a machine that gets steadily faster would favor the last one.
+        order.reverse()
+    return results
+
+
+def median(results: Sequence[Result], what: str = "per_second") -> float:
+    return statistics.median(result[what] for result in results)
+
+
+def ratios(mine: Sequence[Result], theirs: Sequence[Result], what: str = "per_second") -> list[float]:
+    """One for each round."""
+    return [one[what] / other[what] if other[what] else float("inf") for one, other in zip(mine, theirs)]
+
+
+def spread(values: Sequence[float]) -> str:
+    return f"{min(values):.2f} … {max(values):.2f}"
+
+
+def ratio_cell(mine: Sequence[Result], theirs: Sequence[Result], what: str = "per_second") -> str:
+    found = ratios(mine, theirs, what)
+    return f"{statistics.median(found):.2f} ({spread(found)})" if found else ""
+
+
+def rate_cell(results: Sequence[Result]) -> str:
+    if not results:
+        return ""
+    errors = sum(result["errors"] for result in results)
+    return f"{median(results):,.0f} ({median(results, 'p50'):.2f}, {median(results, 'p99'):.2f})" + (f" {errors} errors" if errors else "")
+
+
+def table(heads: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    return "\n".join("| " + " | ".join(cells) + " |" for cells in (heads, ["---"] * len(heads), *rows))
