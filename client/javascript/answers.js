@@ -53,7 +53,7 @@ export function bytesIn(object, name) {
 }
 
 /** @param {Answer} object @param {string} name @returns {string} */
-const textIn = (object, name) => object[name] ?? lenientUtf8.decode(bytesIn(object, name) ?? new Uint8Array());
+export const textIn = (object, name) => object[name] ?? lenientUtf8.decode(bytesIn(object, name) ?? new Uint8Array());
 
 /** @param {Answer} object @param {string} name */
 const bigintIn = (object, name) => (object[name] === undefined ? null : BigInt(object[name]));

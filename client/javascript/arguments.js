@@ -9,7 +9,10 @@ const timeLeftMax = 1e12;
 const loneSurrogate = /\p{Surrogate}/u;
 
 /** @param {unknown} value */
-const kindOf = value => (value === null ? 'null' : typeof value === 'object' ? value.constructor?.name ?? 'object' : typeof value);
+export const kindOf = value => (value === null ? 'null' : typeof value === 'object' ? value.constructor?.name ?? 'object' : typeof value);
+
+/** @param {unknown} value */
+export const isPlainObject = value => Object.prototype.toString.call(value) === '[object Object]';
 
 /**
  * Returns the options of a call, after checking those that all calls have.
@@ -19,7 +22,7 @@ const kindOf = value => (value === null ? 'null' : typeof value === 'object' ? v
 export function optionsOf(options, surplus = []) {
   refuseSurplus(surplus);
   if (options === undefined) return /** @type {T} */ ({});
-  if (Object.prototype.toString.call(options) !== '[object Object]')
+  if (!isPlainObject(options))
     throw new InvalidArgument(`the options are of type ${kindOf(options)}; give an object with named options, as in { name: value }`);
   if ('timeout' in options && options.timeout !== undefined) checkTime('timeout', options.timeout);
   const signal = 'signal' in options ? /** @type {AbortSignal | undefined} */ (options.signal) : undefined;
@@ -83,7 +86,7 @@ export function checkName(name) {
 }
 
 /** @param {string} what @param {string} text */
-function checkText(what, text) {
+export function checkText(what, text) {
   if (loneSurrogate.test(text)) throw new InvalidArgument(`${what} has half of a surrogate pair; give well-formed Unicode`);
   return text;
 }

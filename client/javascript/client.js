@@ -8,9 +8,10 @@ import { Core, json, nodeTimeout } from './core.js';
 import { Election } from './election.js';
 import { InvalidArgument, isLostAtNode, mayBeApplied } from './errors.js';
 import { KeptKeys } from './kept.js';
-import { conditionsIn, listKeys, writeKey } from './keys.js';
+import { boundsOf, conditionsIn, listKeys, writeKey } from './keys.js';
 import { takeLock } from './locks.js';
 import { Mirror } from './mirror.js';
+import { runAndCommit, runScript } from './one_request.js';
 import { asyncDispose } from './platform.js';
 import { Lease, OwnSession, Session, leaseOf, usualTtl } from './sessions.js';
 import { ignore, instant } from './timing.js';
@@ -101,9 +102,9 @@ export class Client {
 
   /** @param {string} key @param {number | bigint} [by] @param {Api.AddOptions} [options] @param {never[]} surplus */
   async add(key, by = 1, options, ...surplus) {
-    const { max = null, ephemeral, timeout, signal, ...others } = optionsOf(options, surplus);
+    const { min, max, ephemeral, timeout, signal, ...others } = optionsOf(options, surplus);
     refuseUnknown(others);
-    const query = { add: digitsOf('the amount', by), max: max === null ? undefined : digitsOf('max', max), ephemeral };
+    const query = { add: digitsOf('the amount', by), ...boundsOf(min, max), ephemeral };
     const answer = await writeKey(this.#core, { op: 'add', key, query, timeout, signal });
     return answer.status === 'added' ? numberOf(answer.value) : null;
   }
@@ -138,6 +139,19 @@ export class Client {
    */
   async transaction(body, options, ...surplus) {
     return runTransaction(this.#core, body, optionsOf(options, surplus));
+  }
+
+  /**
+   * @param {readonly Api.Operation<unknown>[]} operations @param {Api.RequestOptions} [options] @param {never[]} surplus
+   * @returns {Promise<any>}
+   */
+  async runAndCommit(operations, options, ...surplus) {
+    return runAndCommit(this.#core, operations, optionsOf(options, surplus));
+  }
+
+  /** @param {string} text @param {Api.ScriptParameters} [parameters] @param {Api.RequestOptions} [options] @param {never[]} surplus */
+  async script(text, parameters, options, ...surplus) {
+    return runScript(this.#core, text, parameters, optionsOf(options, surplus));
   }
 
   // --- locks and sessions

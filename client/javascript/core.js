@@ -35,6 +35,7 @@ export const json = { 'Content-Type': 'application/json' };
  * @property {'value' | 'lines'} [form] What a successful answer consists of, if it is not an object.
  * @property {'write' | 'once'} [effect] The request changes something. With "once", an unknown outcome ends it.
  * @property {Numbers} [numbers] The series from which the request gets its identity, when it has its turn.
+ * @property {number} [since] The Unix time at which its transaction began, if that was before this request.
  * @property {Identity} [identity] An identity that lasts longer than this request.
  * @property {string[]} [notRetried] Codes of errors that end the request, unless a try has had an unknown outcome.
  * @property {LaneKind | null} [lane] With null, the caller bounds the number of such requests.
@@ -142,7 +143,7 @@ export class Core {
       timeout -= now() - calledAt;
     }
     const turn = lane && await this.queue.take(lane, { name: lane === 'calls' ? depthOf(here) : 0, timeout, signal });
-    const numbered = request.numbers?.begin();
+    const numbered = request.numbers?.begin(request.since ? { at: now(), wall: request.since } : undefined);
     try {
       return await this.#retry(here, request, numbered ?? request.identity, turn?.deadline ?? now() + timeout);
     } finally {

@@ -11,6 +11,7 @@ import type * as Errors from './errors.js';
 import type { Kept } from './kept.js';
 import type { Held } from './locks.js';
 import type { Mirror } from './mirror.js';
+import type { op } from './operations.js';
 import type { Session } from './sessions.js';
 import type { Transaction } from './transaction.js';
 import type { Watch } from './watch.js';
@@ -34,6 +35,7 @@ type Functions = 'connect' | 'errorOf' | 'isPassing' | 'unanswered';
 export type Checks = [
   None<Differences<Clients.Client, Declared.Client>>,
   None<Differences<Transaction, Declared.Transaction>>,
+  None<Differences<typeof op, typeof Declared.op>>,
   None<Differences<Answers.Entry, Declared.Entry>>,
   None<Differences<Answers.Change, Declared.Change>>,
   None<Differences<Watch<Declared.Change>, Declared.Watch>>,

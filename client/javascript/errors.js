@@ -27,7 +27,14 @@ export class PermissionDenied extends KahunaError { static code = 'permission_de
 /** The transaction lost a conflict with another one: run it again from the beginning. */
 export class Aborted extends KahunaError { static code = 'aborted'; }
 /** A condition of a write in a transaction does not hold: `answer` has the key's present revision. */
-export class ConditionFailed extends KahunaError { static code = 'condition_failed'; }
+export class ConditionFailed extends KahunaError {
+  static code = 'condition_failed';
+
+  /** @returns {number | null} */
+  get index() {
+    return this.answer.refused ?? null;
+  }
+}
 /** The lock or session has ended, or may have: stop what it protects. */
 export class Lost extends KahunaError { static code = 'lost'; }
 /** The changes since that moment are no longer kept: read the state first. */
@@ -48,6 +55,36 @@ export class Busy extends KahunaError {
   }
 }
 
+/** A script has ended without a change. */
+export class ScriptError extends KahunaError {
+  /** @returns {number} */
+  get line() {
+    return this.answer.line ?? 0;
+  }
+
+  /** @returns {number} */
+  get column() {
+    return this.answer.column ?? 0;
+  }
+
+  get reason() {
+    return this.message.replace(/^line \d+, column \d+: /, '');
+  }
+}
+export class InvalidScript extends ScriptError { static code = 'invalid_argument'; }
+export class ScriptFailed extends ScriptError { static code = 'invalid_argument'; }
+export class ScriptThrown extends ScriptError { static code = 'thrown'; }
+export class RolledBack extends KahunaError {
+  static code = 'rolled_back';
+
+  /** @returns {import('./kahuna.js').ScriptValue} */
+  get result() {
+    return this.answer.result ?? null;
+  }
+}
+export class ResultOmitted extends KahunaError { static code = 'result_omitted'; }
+
+const kindsOfScript = new Map([['invalid', InvalidScript], ['failed', ScriptFailed]]);
 const kinds = [InvalidArgument, Unauthenticated, PermissionDenied, Aborted, Lost, HistoryCollected, Overloaded, Unavailable,
   RequestTimeout, ReadOnly, DataCorrupted];
 
@@ -56,7 +93,7 @@ const kinds = [InvalidArgument, Unauthenticated, PermissionDenied, Aborted, Lost
  * @param {Answer} answer @param {number} status @returns {KahunaError}
  */
 export function errorOf(answer, status) {
-  const Kind = kinds.find(kind => kind.code === answer.code) ?? KahunaError;
+  const Kind = kindsOfScript.get(answer.script) ?? kinds.find(kind => kind.code === answer.code) ?? KahunaError;
   return new Kind(answer.message ?? `the server answered with status ${status}`, answer.applied, answer);
 }
 
@@ -67,6 +104,15 @@ export function errorOf(answer, status) {
 export function unanswered(message, applied) {
   if (applied === 'no') return new Unavailable(message);
   return new RequestTimeout(`${message}; the write may have been applied: read before you repeat it`, applied);
+}
+
+/**
+ * Its `applied` is "unknown", so that a program that handles all errors alike does not repeat the transaction.
+ * @param {string} what @param {Answer} answer
+ */
+export function resultOmitted(what, answer) {
+  const message = `the ${what} was committed, but its result was lost; do not repeat it, and read the keys that you need`;
+  return new ResultOmitted(message, 'unknown', answer);
 }
 
 /** @type {WeakSet<KahunaError>} */

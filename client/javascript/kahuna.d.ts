@@ -73,9 +73,14 @@ export interface SetOptions extends DeleteOptions {
 
 export interface ExtendOptions extends RequestOptions, Ephemeral, Omit<Conditions, 'ifAbsent'> {}
 
-export interface AddOptions extends RequestOptions, Ephemeral {
+interface Bounds {
+  /** Adds only if the sum is not below this. */
+  min?: number | bigint;
+  /** Adds only if the sum is not above this. */
   max?: number | bigint;
 }
+
+export interface AddOptions extends RequestOptions, Ephemeral, Bounds {}
 
 export interface ListOptions extends ExistsOptions {
   prefix?: string;
@@ -174,15 +179,38 @@ export interface StepSetOptions extends StepOptions, Conditions {
   expires?: number;
 }
 
-export interface StepAddOptions extends StepOptions {
-  max?: number | bigint;
-}
+export interface StepAddOptions extends StepOptions, Bounds {}
 
 export interface StepListOptions extends StepOptions {
   bucket: string;
   after?: string;
   limit?: number;
 }
+
+export interface OperationOptions extends Ephemeral {}
+export interface OperationSetOptions extends Omit<StepSetOptions, 'signal'> {}
+export interface OperationAddOptions extends Omit<StepAddOptions, 'signal'> {}
+
+/** An operation for `runAndCommit`, whose result is a `T`. It can be used any number of times. */
+export interface Operation<T> {
+  /** Only the client calls this. */
+  readonly resultOf: (answer: Record<string, unknown>) => T;
+}
+
+/** Makes operations for `runAndCommit`. They give the same results as the methods of a transaction. */
+export const op: {
+  get(key: string, options?: OperationOptions): Operation<Entry | null>;
+  exists(key: string, options?: OperationOptions): Operation<boolean>;
+  set(key: string, value: Value, options?: OperationSetOptions): Operation<Written>;
+  extend(key: string, expires: number, options?: OperationOptions & Conditions): Operation<Written>;
+  delete(key: string, options?: OperationOptions & Conditions): Operation<Written>;
+  add(key: string, by?: number | bigint, options?: OperationAddOptions): Operation<number | bigint>;
+};
+
+/** The script gets each value as a string. */
+export type ScriptParameters = Record<string, Value | number | bigint | boolean>;
+/** An integer is a BigInt only if a number would round it. A string of the script is bytes only if it is not UTF-8. */
+export type ScriptValue = null | boolean | number | bigint | string | Uint8Array | ScriptValue[];
 
 export class Entry {
   readonly key: string;
@@ -364,7 +392,7 @@ export class Client {
   /** Makes the key expire after this time, or with 0 never. */
   extend(key: string, expires: number, options?: ExtendOptions): Promise<Written>;
   delete(key: string, options?: DeleteOptions): Promise<Written>;
-  /** Returns the sum, or null if it would exceed `max`. An absent key counts as 0. */
+  /** Returns the sum, or null if it would be below `min` or above `max`. An absent key counts as 0. */
   add(key: string, by?: number | bigint, options?: AddOptions): Promise<number | bigint | null>;
   /** Returns the last changes of a key, latest first. */
   history(key: string, options?: HistoryOptions): Promise<Change[]>;
@@ -376,6 +404,14 @@ export class Client {
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
   /** Runs `body` in a transaction and commits it. Runs it again if it is certain that nothing was committed, as after a conflict. */
   transaction<T>(body: (transaction: Transaction) => T | Promise<T>, options?: TransactionOptions): Promise<T>;
+  /**
+   * Runs the operations as one transaction, in one request, and returns their results. If the condition of a write does not hold,
+   * nothing is written, and the call throws `ConditionFailed`.
+   */
+  runAndCommit<T extends readonly Operation<unknown>[]>(operations: readonly [...T], options?: RequestOptions):
+    Promise<{ -readonly [Index in keyof T]: T[Index] extends Operation<infer Result> ? Result : never }>;
+  /** Runs a script as one transaction, and returns its result. Throws a `ScriptError` or `RolledBack` if it does not commit. */
+  script<T extends ScriptValue = ScriptValue>(text: string, parameters?: ScriptParameters, options?: RequestOptions): Promise<T>;
   /** Takes a lock. With a function, it releases the lock after that function, and returns its result. */
   lock(name: string, options?: LockOptions): Promise<Held>;
   lock<T>(name: string, body: LockBody<T>): Promise<T>;
@@ -420,7 +456,10 @@ export class Unauthenticated extends KahunaError {}
 export class PermissionDenied extends KahunaError {}
 export class Aborted extends KahunaError {}
 /** A condition of a write in a transaction does not hold: `answer` has the key's present revision. */
-export class ConditionFailed extends KahunaError {}
+export class ConditionFailed extends KahunaError {
+  /** Of the operation that `runAndCommit` has refused. */
+  readonly index: number | null;
+}
 export class Lost extends KahunaError {}
 export class HistoryCollected extends KahunaError {}
 export class Overloaded extends KahunaError {}
@@ -431,6 +470,25 @@ export class DataCorrupted extends KahunaError {}
 export class Busy extends KahunaError {
   readonly holders: Holder[];
 }
+/** A script has ended without a change. The place counts from 1, and the column counts bytes. */
+export class ScriptError extends KahunaError {
+  readonly line: number;
+  readonly column: number;
+  /** The message without the place. For `ScriptThrown` it is what the script has thrown. */
+  readonly reason: string;
+}
+/** The script was not run: its text is wrong, or a parameter is missing. */
+export class InvalidScript extends ScriptError {}
+/** The script has met an error, such as a division by zero, or has exceeded a limit. */
+export class ScriptFailed extends ScriptError {}
+/** The script has run THROW. */
+export class ScriptThrown extends ScriptError {}
+/** The script has run ROLLBACK, or has left BEGIN without COMMIT. */
+export class RolledBack extends KahunaError {
+  readonly result: ScriptValue;
+}
+/** The transaction was committed, but its first answer was lost, and was too long to be kept for the retry. Do not repeat it. */
+export class ResultOmitted extends KahunaError {}
 
 /** Converts a node's answer with an error code to an exception. */
 export function errorOf(answer: Record<string, unknown>, status: number): KahunaError;

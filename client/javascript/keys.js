@@ -1,14 +1,14 @@
-// Writes of one key, and lists of many.
+// Writes of one key, the requests of whole transactions, and lists of many keys.
 
 /** @import { Answer } from './answers.js' */
 /** @import { Query } from './arguments.js' */
-/** @import { Core } from './core.js' */
+/** @import { Core, Request } from './core.js' */
 /** @import * as Api from './kahuna.js' */
 
 import { Entry, bytesIn, fieldOf, toBytes } from './answers.js';
 import { digitsOf, encoded, optionsOf, pathOf, refuseUnknown } from './arguments.js';
 import { json, nodeTimeout } from './core.js';
-import { Aborted, InvalidArgument, errorOf, isPassing, withApplied } from './errors.js';
+import { Aborted, InvalidArgument, ScriptError, errorOf, isPassing, withApplied } from './errors.js';
 import { writeNumbers } from './numbers.js';
 import { Pauses, now, onAbort } from './timing.js';
 
@@ -45,6 +45,12 @@ export function conditionsIn(options) {
  */
 export const fieldsFor = (op, conditions) => (op === 'set' ? conditions : { ...conditions, xx: undefined });
 
+/** Returns the fields of an `add`. @param {number | bigint | null} min @param {number | bigint | null} max */
+export const boundsOf = (min = null, max = null) => ({
+  min: min === null ? undefined : digitsOf('min', min),
+  max: max === null ? undefined : digitsOf('max', max),
+});
+
 const methods = { set: 'PUT', extend: 'PATCH', add: 'PATCH', delete: 'DELETE' };
 const statuses = {
   set: ['set', 'not set'],
@@ -59,14 +65,14 @@ const statuses = {
  * @property {string} key
  * @property {Uint8Array<ArrayBuffer>} [value]
  * @property {Conditions} [conditions]
- * @property {{ ex?: number, add?: string, max?: string, session?: string, ephemeral?: boolean, etcd?: boolean }} query
+ * @property {{ ex?: number, add?: string, min?: string, max?: string, session?: string, ephemeral?: boolean, etcd?: boolean }} query
  * @property {number} [timeout]
  * @property {AbortSignal} [signal]
  */
 
 /**
  * Makes a write that is applied once, even if it is sent repeatedly.
- * @param {Core} core @param {Write} write @param {Partial<import('./core.js').Request>} [how] @returns {Promise<Answer>}
+ * @param {Core} core @param {Write} write @param {Partial<Request>} [how] @returns {Promise<Answer>}
  */
 export async function writeKey(core, { op, key, value, conditions = {}, query, timeout = core.timeout, signal }, how) {
   const path = pathOf('keys', key);
@@ -87,27 +93,37 @@ export async function writeKey(core, { op, key, value, conditions = {}, query, t
   const operation = {
     op, key, ...(value && fieldOf('value', value)), ...fieldsFor(op, conditions), ex: query.ex, ephemeral: query.ephemeral || undefined,
   };
-  return writeAsTransaction(core, operation, request, timeout);
+  const { results: [result], modified } = await sendOperations(core, [operation], request, timeout);
+  return result.status.startsWith('not ') ? result : { ...result, modified };
 }
 
 /**
- * @param {Core} core @param {object} operation @param {Partial<import('./core.js').Request>} request @param {number} timeout
- * @returns {Promise<Answer>}
+ * Runs the operations as a transaction in one request.
+ * @param {Core} core @param {object[]} operations @param {Partial<Request>} request @param {number} timeout
  */
-async function writeAsTransaction(core, operation, request, timeout) {
-  const body = JSON.stringify({ operations: [operation], timeout: nodeTimeout(timeout) });
-  const query = { timeout: nodeTimeout(timeout) };
+export async function sendOperations(core, operations, request, timeout) {
+  const body = JSON.stringify({ operations, timeout: nodeTimeout(timeout) });
   const expected = ['committed', 'not committed'];
+  return (await untilNotAborted(core, { ...request, path: '/v1/transaction', body, expected }, timeout)).answer;
+}
+
+/**
+ * Sends a whole transaction. Each attempt has a number of its own, under which the cluster keeps its answer.
+ * @param {Core} core @param {Request} request @param {number} timeout
+ */
+export async function untilNotAborted(core, request, timeout) {
   const pauses = new Pauses(request.signal);
   const deadline = now() + timeout;
+  // Older transactions win conflicts. All attempts have the age of the first, so none starves.
+  const whole = { numbers: writeNumbers, ...request, method: 'POST', headers: json, since: Date.now() };
   for (let left = timeout; ; left = deadline - now()) {
     try {
-      const whole = { ...request, method: 'POST', path: '/v1/transaction', query, headers: json, body, expected, timeout: left };
-      const { results: [result], modified } = await core.ask(whole);
-      return result.status.startsWith('not ') ? result : { ...result, modified };
+      return await core.send({ ...whole, query: { timeout: nodeTimeout(left) }, timeout: left });
     } catch (error) {
-      // A retry gets the answer of the first try, so "aborted" is certain.
-      if (!(error instanceof Aborted) || request.signal?.aborted) throw error;
+      if (request.signal?.aborted) throw error;
+      // A node gives these answers only if no try has committed the transaction.
+      if (error instanceof ScriptError) throw withApplied(error, 'no');
+      if (!(error instanceof Aborted)) throw error;
       await pauses.take(deadline - now());
       if (deadline - now() < timeout / 10) throw withApplied(error, 'no');
     }

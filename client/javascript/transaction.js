@@ -3,11 +3,12 @@
 /** @import { Answer } from './answers.js' */
 /** @import { Core } from './core.js' */
 /** @import * as Api from './kahuna.js' */
+/** @import { Operation } from './operations.js' */
 
-import { Entry, fieldOf, numberOf, toBytes, written } from './answers.js';
-import { checkFunction, checkName, digitsOf, optionsOf, refuseSurplus, refuseUnknown, timeLeft, timeLeftOrNever } from './arguments.js';
+import { Entry } from './answers.js';
+import { checkFunction, digitsOf, optionsOf, refuseSurplus, refuseUnknown } from './arguments.js';
 import { Aborted, ConditionFailed, InvalidArgument, isPassing, mayBeApplied } from './errors.js';
-import { conditionsIn, fieldsFor } from './keys.js';
+import { op } from './operations.js';
 import { platform } from './platform.js';
 import { depthOf, runNested } from './queue.js';
 import { Steps } from './steps.js';
@@ -28,53 +29,32 @@ export class Transaction {
 
   /** @param {string} key @param {Api.StepOptions} [options] @param {never[]} surplus @returns {Promise<Api.Entry | null>} */
   get(key, options, ...surplus) {
-    return this.#steps.call(() => this.#keyed('get', key, optionsOf(options, surplus), {},
-      answer => (answer.status === 'found' ? Entry.of(answer) : null)));
+    return this.#call(options, surplus, others => op.get(key, others));
   }
 
   /** @param {string} key @param {Api.StepOptions} [options] @param {never[]} surplus @returns {Promise<boolean>} */
   exists(key, options, ...surplus) {
-    return this.#steps.call(() => this.#keyed('exists', key, optionsOf(options, surplus), {}, answer => answer.status === 'exists'));
+    return this.#call(options, surplus, others => op.exists(key, others));
   }
 
   /** @param {string} key @param {Api.Value} value @param {Api.StepSetOptions} [options] @param {never[]} surplus */
   set(key, value, options, ...surplus) {
-    return this.#steps.call(() => {
-      const { conditions, rest: { expires, ephemeral, signal, ...others } } = conditionsIn(optionsOf(options, surplus));
-      refuseUnknown(others);
-      const fields = { ...conditions, ex: timeLeft(expires), ...fieldOf('value', toBytes(value)) };
-      return this.#write('set', key, { ephemeral, signal }, fields, ['set']);
-    });
+    return this.#call(options, surplus, others => op.set(key, value, others));
   }
 
   /** @param {string} key @param {number} expires @param {Api.StepOptions & Api.Conditions} [options] @param {never[]} surplus */
   extend(key, expires, options, ...surplus) {
-    return this.#steps.call(() => {
-      const { conditions, rest } = conditionsIn(optionsOf(options, surplus));
-      return this.#write('extend', key, rest, { ...fieldsFor('extend', conditions), ex: timeLeftOrNever(expires) }, ['extended']);
-    });
+    return this.#call(options, surplus, others => op.extend(key, expires, others));
   }
 
   /** @param {string} key @param {Api.StepOptions & Api.Conditions} [options] @param {never[]} surplus */
   delete(key, options, ...surplus) {
-    return this.#steps.call(() => {
-      const { conditions, rest } = conditionsIn(optionsOf(options, surplus));
-      const accepted = Object.keys(conditions).length > 0 ? ['deleted'] : ['deleted', 'not found'];
-      return this.#write('delete', key, rest, fieldsFor('delete', conditions), accepted);
-    });
+    return this.#call(options, surplus, others => op.delete(key, others));
   }
 
   /** @param {string} key @param {number | bigint} [by] @param {Api.StepAddOptions} [options] @param {never[]} surplus */
   add(key, by = 1, options, ...surplus) {
-    return this.#steps.call(() => {
-      const { max = null, ephemeral, signal, ...others } = optionsOf(options, surplus);
-      refuseUnknown(others);
-      const fields = { value: digitsOf('the amount', by), max: max === null ? undefined : digitsOf('max', max) };
-      return this.#keyed('add', key, { ephemeral, signal }, fields, answer => {
-        if (answer.status === 'added') return numberOf(answer.value);
-        throw new ConditionFailed(`${key} has ${answer.value}, and ${by} more is above ${max}`, 'no', answer);
-      });
-    });
+    return this.#call(options, surplus, others => op.add(key, by, others));
   }
 
   /** @param {Api.StepListOptions} options @param {never[]} surplus @returns {Promise<Api.Entry[]>} */
@@ -112,23 +92,22 @@ export class Transaction {
     });
   }
 
-  /** @param {string} op @param {string} key @param {Api.StepOptions} options @param {object} fields @param {string[]} accepted */
-  #write(op, key, options, fields, accepted) {
-    return this.#keyed(op, key, options, fields, answer => {
-      if (accepted.includes(answer.status)) return written(answer, accepted[0]);
-      const what = answer.revision >= 0 ? `it is at revision ${answer.revision}` : 'there is no such key';
-      throw new ConditionFailed(`${key}: ${answer.status}, ${what}`, 'no', answer);
-    });
-  }
-
   /**
-   * @template T
-   * @param {string} op @param {string} key @param {Api.StepOptions} options @param {object} fields @param {(answer: Answer) => T} resultOf
+   * @template T @template {Api.Cancellable} O
+   * @param {O | undefined} options @param {unknown[]} surplus @param {(others: Omit<O, 'signal'>) => Operation<T>} make
    */
-  #keyed(op, key, { ephemeral, signal, ...others }, fields, resultOf) {
-    refuseUnknown(others);
-    const operation = { op, key: checkName(key), ephemeral: ephemeral || undefined, ...fields };
-    return { run: async () => resultOf(await this.#steps.ask(operation)), signal };
+  #call(options, surplus, make) {
+    return this.#steps.call(() => {
+      const { signal, ...others } = optionsOf(options, surplus);
+      const { fields, resultOf, refusalOf } = make(others);
+      const run = async () => {
+        const answer = await this.#steps.ask(fields);
+        const why = refusalOf(answer);
+        if (why) throw new ConditionFailed(why, 'no', answer);
+        return resultOf(answer);
+      };
+      return { run, signal };
+    });
   }
 }
 

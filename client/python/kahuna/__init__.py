@@ -6,6 +6,7 @@
 `kahuna.aio` has the same for asyncio.
 """
 
+from . import op
 from ._blocking import Client, connect
 from ._blocking_parts import BlockingElection as Election
 from ._blocking_parts import BlockingHeld as Held
@@ -22,12 +23,18 @@ from .errors import (
     DataCorrupted,
     HistoryCollected,
     InvalidArgument,
+    InvalidScript,
     KahunaError,
     Lost,
     Overloaded,
     PermissionDenied,
     ReadOnly,
     RequestTimeout,
+    ResultOmitted,
+    RolledBack,
+    ScriptError,
+    ScriptFailed,
+    ScriptThrown,
     Unauthenticated,
     Unavailable,
 )
@@ -44,6 +51,7 @@ __all__ = [
     "Held",
     "HistoryCollected",
     "InvalidArgument",
+    "InvalidScript",
     "KahunaError",
     "Kept",
     "Leader",
@@ -54,6 +62,11 @@ __all__ = [
     "PermissionDenied",
     "ReadOnly",
     "RequestTimeout",
+    "ResultOmitted",
+    "RolledBack",
+    "ScriptError",
+    "ScriptFailed",
+    "ScriptThrown",
     "Session",
     "SessionState",
     "Transaction",
@@ -62,4 +75,5 @@ __all__ = [
     "Watch",
     "Written",
     "connect",
+    "op",
 ]

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import inspect
 from types import TracebackType
-from typing import Callable, Iterable, Iterator, TypeVar
+from typing import Any, Callable, Iterable, Iterator, TypeVar
 
 from ._arguments import NOT_GIVEN, NotGiven, Value
 from ._blocking_parts import BlockingElection, BlockingHeld, BlockingKept, BlockingSession, BlockingWatch, Transaction, iterate, unwrap
 from ._client import AsyncClient, Changes, Locks, Names, Sessions, Words
 from ._mirror import BlockingMirror, OnChange
 from ._nodes import make_options
+from ._one_request import Operations, Results, ScriptParameters
 from ._requests import Answer
 from ._sessions import DEFAULT_TTL
 from ._sockets import SocketTransport, run
@@ -107,10 +108,17 @@ class Client:
         return run(self._work.delete(key, if_revision=if_revision, if_value=if_value, ephemeral=ephemeral, etcd=etcd, timeout=timeout))
 
     def add(
-        self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False, timeout: float | None = None
+        self,
+        key: str,
+        by: int = 1,
+        *,
+        minimum: int | None = None,
+        maximum: int | None = None,
+        ephemeral: bool = False,
+        timeout: float | None = None,
     ) -> int | None:
-        """The sum, or None if it would exceed `maximum`. An absent key counts as 0."""
-        return run(self._work.add(key, by, maximum=maximum, ephemeral=ephemeral, timeout=timeout))
+        """The sum, or None if it would be below `minimum` or above `maximum`. An absent key counts as 0."""
+        return run(self._work.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral, timeout=timeout))
 
     # --- many keys
 
@@ -255,6 +263,17 @@ class Client:
             return result
 
         return run(self._work.transaction(step, timeout=timeout, locking=locking))
+
+    def run_and_commit(self, operations: Operations, *, timeout: float | None = None) -> Results:
+        """Runs operations of `kahuna.op` as one transaction, in one request, and returns their results.
+
+        If the condition of a write does not hold, nothing is written, and the call raises `ConditionFailed`.
+        """
+        return run(self._work.run_and_commit(operations, timeout=timeout))
+
+    def script(self, text: str, parameters: ScriptParameters | None = None, *, timeout: float | None = None) -> Any:
+        """Runs a script as one transaction, and returns its result. Raises a `ScriptError` or `RolledBack` if it does not commit."""
+        return run(self._work.script(text, parameters, timeout=timeout))
 
     def command(self, command: str | Words, *, password: str | None = None, timeout: float | None = None) -> Answer:
         """Runs a command of kahuna-cli, given as a line or as words. Sends it only once, since it may change something."""

@@ -221,8 +221,8 @@ class Transaction:
     ) -> Written:
         return run(self._work.delete(key, if_revision=if_revision, if_value=if_value, ephemeral=ephemeral))
 
-    def add(self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False) -> int:
-        return run(self._work.add(key, by, maximum=maximum, ephemeral=ephemeral))
+    def add(self, key: str, by: int = 1, *, minimum: int | None = None, maximum: int | None = None, ephemeral: bool = False) -> int:
+        return run(self._work.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral))
 
     def list(self, *, bucket: str, after: str | None = None, limit: int | None = None, ephemeral: bool = False) -> Entries:
         """The keys of a bucket, in the order of their names."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from typing import AsyncIterator, Awaitable, Callable, Iterable, List, Sequence, TypeVar, Union
+from typing import Any, AsyncIterator, Awaitable, Callable, Iterable, List, Sequence, TypeVar, Union
 
 from . import errors
 from ._arguments import (
@@ -26,10 +26,11 @@ from ._lists import list_keys
 from ._locks import Claimant, Held
 from ._mirror import M, Mirror, OnChange
 from ._nodes import Options
+from ._one_request import Operations, Results, ScriptParameters, run_and_commit, run_script, write_in_transaction
 from ._own_session import Kept, OwnSession
 from ._requests import Answer, Effect, Parameters, Request
 from ._sessions import DEFAULT_TTL, Pending, Session, open_session
-from ._transaction import AsyncTransaction, run_transaction, write_in_transaction
+from ._transaction import AsyncTransaction, run_transaction
 from ._transport import Event, Transport, now
 from ._watch import Watch, start_watch
 from .answers import Change, Entry, LockState, SessionState, Written
@@ -161,10 +162,18 @@ class AsyncClient:
         return Written.of(answer, answer["status"] == "deleted")
 
     async def add(
-        self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False, timeout: float | None = None
+        self,
+        key: str,
+        by: int = 1,
+        *,
+        minimum: int | None = None,
+        maximum: int | None = None,
+        ephemeral: bool = False,
+        timeout: float | None = None,
     ) -> int | None:
-        """The sum, or None if it would exceed `maximum`. An absent key counts as 0."""
-        request = self._about("PATCH", key, ("added", "not added"), {"add": by, "max": maximum}, ephemeral, False, timeout)
+        """The sum, or None if it would be below `minimum` or above `maximum`. An absent key counts as 0."""
+        query: Parameters = {"add": by, "min": minimum, "max": maximum}
+        request = self._about("PATCH", key, ("added", "not added"), query, ephemeral, False, timeout)
         reply = await self._core.write(request, timeout, is_ephemeral=ephemeral)
         return int(reply.answer["value"]) if reply.status == "added" else None
 
@@ -306,6 +315,17 @@ class AsyncClient:
         `locking`: "pessimistic" or "optimistic".
         """
         return await run_transaction(self._core, body, self._core.seconds(timeout), locking)
+
+    async def run_and_commit(self, operations: Operations, *, timeout: float | None = None) -> Results:
+        """Runs operations of `kahuna.op` as one transaction, in one request, and returns their results.
+
+        If the condition of a write does not hold, nothing is written, and the call raises `ConditionFailed`.
+        """
+        return await run_and_commit(self._core, operations, timeout)
+
+    async def script(self, text: str, parameters: ScriptParameters | None = None, *, timeout: float | None = None) -> Any:
+        """Runs a script as one transaction, and returns its result. Raises a `ScriptError` or `RolledBack` if it does not commit."""
+        return await run_script(self._core, text, parameters, timeout)
 
     async def command(self, command: str | Words, *, password: str | None = None, timeout: float | None = None) -> Answer:
         """Runs a command of kahuna-cli, given as a line or as words. Sends it only once, since it may change something."""

@@ -194,8 +194,9 @@ class Tries:
         return not isinstance(error, TRANSIENT)
 
     def _final(self, error: errors.KahunaError) -> errors.KahunaError:
-        # A node says "aborted" only if no try has committed the transaction.
-        return error if isinstance(error, errors.Aborted) and self._is_sent else errors.with_applied(error, self._applied)
+        # A node gives these answers only if no try has committed the transaction.
+        is_certain = isinstance(error, (errors.Aborted, errors.ScriptError)) and self._is_sent
+        return error if is_certain else errors.with_applied(error, self._applied)
 
     # --- one try
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import contextlib
 from typing import Any, Awaitable, Callable, Coroutine, List, TypeVar
 
-from . import errors
-from ._arguments import NOT_GIVEN, Condition, NotGiven, Value, check_texts, milliseconds, operation, put_bytes, time_left_or_never
-from ._attempt import Attempt, transaction_request
+from . import errors, op
+from ._arguments import NOT_GIVEN, NotGiven, Value, check_texts, milliseconds, operation, put_bytes
+from ._attempt import Attempt
 from ._core import TRANSIENT, Core
 from ._local import Home, Lane, depth
 from ._locks import Held
-from ._requests import Answer, Effect, Identity, unix_ms
+from ._requests import Answer, unix_ms
 from ._transport import Gate, Pauses, now
 from .answers import Entry, Written, text_in
 
@@ -36,10 +36,10 @@ class AsyncTransaction:
         self._attempt = attempt
 
     def get(self, key: str, *, ephemeral: bool = False) -> Coroutine[Any, Any, Entry | None]:
-        return self._call(lambda: operation("get", key, ephemeral), lambda got: Entry.of(got) if got["status"] == "found" else None)
+        return self._call(lambda: op.get(key, ephemeral=ephemeral))
 
     def exists(self, key: str, *, ephemeral: bool = False) -> Coroutine[Any, Any, bool]:
-        return self._call(lambda: operation("exists", key, ephemeral), lambda answer: answer["status"] in ("exists", "found"))
+        return self._call(lambda: op.exists(key, ephemeral=ephemeral))
 
     def set(
         self,
@@ -53,15 +53,21 @@ class AsyncTransaction:
         if_value: Value | NotGiven = NOT_GIVEN,
         ephemeral: bool = False,
     ) -> Coroutine[Any, Any, Written]:
-        def make() -> Answer:
-            return operation("set", key, ephemeral, Condition(if_absent, if_present, if_revision, if_value).fields_of_set(value, expires))
-
-        return self._call(make, lambda answer: written(key, answer, "set"))
+        return self._call(
+            lambda: op.set(
+                key,
+                value,
+                expires=expires,
+                if_absent=if_absent,
+                if_present=if_present,
+                if_revision=if_revision,
+                if_value=if_value,
+                ephemeral=ephemeral,
+            )
+        )
 
     def extend(self, key: str, expires: float, *, ephemeral: bool = False) -> Coroutine[Any, Any, Written]:
-        return self._call(
-            lambda: operation("extend", key, ephemeral, {"ex": time_left_or_never(expires)}), lambda got: written(key, got, "extended")
-        )
+        return self._call(lambda: op.extend(key, expires, ephemeral=ephemeral))
 
     def delete(
         self,
@@ -72,20 +78,12 @@ class AsyncTransaction:
         ephemeral: bool = False,
     ) -> Coroutine[Any, Any, Written]:
         """False if the key does not exist, unless a condition was given."""
-        others = ("not found",) if if_revision is NOT_GIVEN and if_value is NOT_GIVEN else ()
-        return self._call(
-            lambda: operation("delete", key, ephemeral, Condition(if_revision=if_revision, if_value=if_value).fields()),
-            lambda answer: written(key, answer, "deleted", *others),
-        )
+        return self._call(lambda: op.delete(key, if_revision=if_revision, if_value=if_value, ephemeral=ephemeral))
 
-    def add(self, key: str, by: int = 1, *, maximum: int | None = None, ephemeral: bool = False) -> Coroutine[Any, Any, int]:
-        def total(answer: Answer) -> int:
-            if answer["status"] != "added":
-                raise errors.ConditionFailed(f"{key} has {answer['value']}, and {by} more is above {maximum}", answer=answer)
-            return int(answer["value"])
-
-        fields: Answer = {"value": str(by)} if maximum is None else {"value": str(by), "max": maximum}
-        return self._call(lambda: operation("add", key, ephemeral, fields), total)
+    def add(
+        self, key: str, by: int = 1, *, minimum: int | None = None, maximum: int | None = None, ephemeral: bool = False
+    ) -> Coroutine[Any, Any, int]:
+        return self._call(lambda: op.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral))
 
     def list(
         self, *, bucket: str, after: str | None = None, limit: int | None = None, ephemeral: bool = False
@@ -104,19 +102,22 @@ class AsyncTransaction:
     def require(self, held: Held) -> Coroutine[Any, Any, None]:
         """Lets the transaction commit only if the lock is still held."""
 
-        def make() -> Answer:
+        def make() -> op.Operation[None]:
             if not isinstance(held, Held):
                 raise TypeError(f"require() takes a lock that is held, not {type(held).__name__}; give what lock() has returned")
-            return operation("require", held.name, False, {"token": str(held.token)}, name="lock")
+            return op.Operation(operation("require", held.name, False, {"token": str(held.token)}, name="lock"), lambda answer: None)
 
-        return self._call(make, lambda answer: None)
+        return self._call(make)
 
-    def _call(self, make: Callable[[], Answer], convert: Callable[[Answer], T]) -> Coroutine[Any, Any, T]:
+    def _call(self, make: Callable[[], op.Operation[T]]) -> Coroutine[Any, Any, T]:
         def prepare() -> Callable[[], Awaitable[T]]:
             one = make()
 
             async def work() -> T:
-                return convert(await self._attempt.step(one))
+                answer = await self._attempt.step(one._fields)
+                if why := one._refusal(answer):
+                    raise errors.ConditionFailed(why, answer=answer)
+                return one._result(answer)
 
             return work
 
@@ -133,13 +134,6 @@ class AsyncTransaction:
             if not page.get("more") or len(entries) == limit:
                 return entries
             after = text_in(page, "continue_after") or entries[-1].key
-
-
-def written(key: str, answer: Answer, done: str, *others: str) -> Written:
-    if answer["status"] not in (done, *others):
-        what = "there is no such key" if answer["revision"] < 0 else f"it is at revision {answer['revision']}"
-        raise errors.ConditionFailed(f"{key}: {answer['status']}, {what}", answer=answer)
-    return Written.of(answer, answer["status"] == done)
 
 
 async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitable[T]], timeout: float, locking: str | None) -> T:
@@ -198,24 +192,3 @@ async def take_turn(core: Core, home: Home, gate: Gate, timeout: float) -> float
                 core.local.spawn(guard)
 
     return await home.take_turn(gate, timeout, now(), queued=queued)
-
-
-async def write_in_transaction(core: Core, one: Answer, timeout: float | None) -> Answer:
-    """Makes a write whose condition does not fit into a query. Returns its result."""
-    seconds, since = core.seconds(timeout), unix_ms()
-    pauses, deadline = Pauses(core.transport), None
-    while True:
-        request = transaction_request(core, {"operations": [one], "timeout": f"{core.node_timeout(seconds)}ms"}, seconds)
-        request.expects = ("committed", "not committed")
-        request.effect = Effect.ONCE if one.get("ephemeral") else Effect.REPEATABLE
-        identity = Identity(core.local.writes, since)
-        try:
-            answer = (await core.ask(request, seconds, identity=identity)).answer
-            return {**answer["results"][0], "modified": answer.get("modified") if answer["status"] == "committed" else None}
-        except errors.Aborted as conflict:
-            deadline = deadline or (identity.began or now()) + seconds
-            if (seconds := deadline - now()) <= 0:
-                raise errors.Unavailable(f"the key was in use by transactions until the timeout: {conflict}") from conflict
-        finally:
-            identity.end()
-        await pauses.take()

@@ -42,6 +42,65 @@ class ConditionFailed(KahunaError):
 
     code = "condition_failed"
 
+    @property
+    def index(self) -> int | None:
+        """Of the operation that run_and_commit() has refused."""
+        return self.answer.get("refused")
+
+
+class ScriptError(KahunaError):
+    """A script has ended without a change. The place counts from 1, and the column counts bytes."""
+
+    @property
+    def line(self) -> int:
+        return int(self.answer.get("line", 0))
+
+    @property
+    def column(self) -> int:
+        return int(self.answer.get("column", 0))
+
+    @property
+    def reason(self) -> str:
+        """The message without the place. For `ScriptThrown` it is what the script has thrown."""
+        return str(self).removeprefix(f"line {self.line}, column {self.column}: ")
+
+
+class InvalidScript(ScriptError):
+    """The script was not run: its text is wrong, or a parameter is missing."""
+
+    code = "invalid_argument"
+
+
+class ScriptFailed(ScriptError):
+    """The script has met an error, such as a division by zero, or has exceeded a limit."""
+
+    code = "invalid_argument"
+
+
+class ScriptThrown(ScriptError):
+    """The script has run THROW."""
+
+    code = "thrown"
+
+
+class RolledBack(KahunaError):
+    """The script has run ROLLBACK, or has left BEGIN without COMMIT."""
+
+    code = "rolled_back"
+
+    @property
+    def result(self) -> Any:
+        return self.answer.get("result")
+
+
+class ResultOmitted(KahunaError):
+    """The transaction was committed, but its first answer was lost, and was too long to be kept for the retry.
+
+    `applied` is "unknown", so that a program that handles all errors alike does not repeat the transaction.
+    """
+
+    code = "result_omitted"
+
 
 class Lost(KahunaError):
     """The lock or session has ended, or may have: stop what it protects."""
@@ -103,7 +162,7 @@ _by_code = {
         DataCorrupted,
     )
 }
-
+_by_script: dict[str, type[KahunaError]] = {"invalid": InvalidScript, "failed": ScriptFailed}
 
 _MAY_BE_APPLIED = "; the write may have been applied: read before you repeat it"
 
@@ -113,6 +172,11 @@ def unanswered(message: str, applied: str) -> KahunaError:
     if applied == "no":
         return Unavailable(message)
     return RequestTimeout(message + _MAY_BE_APPLIED, applied)
+
+
+def result_omitted(what: str, answer: Mapping[str, Any]) -> KahunaError:
+    message = f"the {what} was committed, but its result was lost; do not repeat it, and read the keys that you need"
+    return ResultOmitted(message, "unknown", answer)
 
 
 def with_applied(error: KahunaError, applied: str) -> KahunaError:
@@ -132,6 +196,6 @@ def with_applied(error: KahunaError, applied: str) -> KahunaError:
 
 def error_of(answer: Mapping[str, Any], status: int) -> KahunaError:
     """Converts an answer with an error code to an exception."""
-    kind = _by_code.get(str(answer.get("code")), KahunaError)
+    kind = _by_script.get(str(answer.get("script")), _by_code.get(str(answer.get("code")), KahunaError))
     message = str(answer.get("message") or f"the server answered with status {status}")
     return kind(message, str(answer.get("applied", "no")), answer)

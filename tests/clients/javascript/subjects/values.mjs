@@ -133,7 +133,7 @@ export async function slowListOutlastsItsTimeout(f) {
 }
 
 export function declarationsNameTheExports() {
-  const declared = readFileSync(modulePath.replace(/js$/, 'd.ts'), 'utf8').matchAll(/^export (?:class|function) (\w+)/gm);
+  const declared = readFileSync(modulePath.replace(/js$/, 'd.ts'), 'utf8').matchAll(/^export (?:class|const|function) (\w+)/gm);
   assert.deepEqual([...declared].map(([, name]) => name).sort(), Object.keys(kahuna).sort());
 }
 
