@@ -37,8 +37,9 @@ def may_be_doubled(request: Message) -> bool:
 
 def is_decisive(request: Message) -> bool:
     """Whether it is a commit or ends a lock. These are few, and most can go wrong with them."""
+    is_whole = request.words[1].startswith("/v1/script") or re.search(rb'"op": ?"add"', request.body) is not None
     is_release = request.words[0] == "DELETE" and request.words[1].startswith("/v1/locks")
-    return is_release or re.search(rb'"operations": ?\[\]', request.body) is not None
+    return is_whole or is_release or re.search(rb'"operations": ?\[\]', request.body) is not None
 
 
 class HttpProxy(Proxy):

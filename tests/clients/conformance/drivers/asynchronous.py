@@ -16,7 +16,7 @@ sys.path.insert(0, sys.argv[1])
 kahuna = importlib.import_module("kahuna")
 aio = importlib.import_module("kahuna.aio")
 
-CANCELS = ["get", "set", "delete", "add", "transaction", "lock", "campaign", "unlock"]
+CANCELS = ["get", "set", "delete", "add", "transaction", "run_and_commit", "script", "lock", "campaign", "unlock"]
 
 clients: dict[int, Any] = {}
 held: dict[int, Any] = {}
@@ -84,6 +84,11 @@ async def perform(call: Json) -> Any:
         return await db.add(call["key"])
     if op == "transaction":
         return await transact(db, call)
+    if op == "run_and_commit":
+        operations = [lines.step_in(kahuna.op, step, held) for step in call["steps"]]
+        return lines.results_of(call["steps"], await db.run_and_commit(operations))
+    if op == "script":
+        return await db.script(call["text"], call["parameters"])
     if op == "watch":
         return await follow(call, db.watch(**lines.picked(call, "bucket", "prefix", "state", "current")), "change", lines.change_of)
     if op == "mirror":

@@ -92,6 +92,11 @@ def perform(call: Json) -> Any:
         return db.add(call["key"])
     if op == "transaction":
         return transact(db, call)
+    if op == "run_and_commit":
+        operations = [lines.step_in(kahuna.op, step, held) for step in call["steps"]]
+        return lines.results_of(call["steps"], db.run_and_commit(operations))
+    if op == "script":
+        return db.script(call["text"], call["parameters"])
     if op == "watch":
         changes = db.watch(**lines.picked(call, "bucket", "prefix", "state", "current"))
         if call["ready"]:

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 
-const { connect, KahunaError } = await import(pathToFileURL(process.argv[2]));
+const { connect, KahunaError, op: operation } = await import(pathToFileURL(process.argv[2]));
 
 const clients = new Map();
 const held = new Map();
@@ -46,13 +46,18 @@ class Running {
   }
 }
 
+const conditionsOf = call =>
+  given({ ifAbsent: call.if_absent, ifPresent: call.if_present, ifValue: call.if_value, ifRevision: call.if_revision });
+
+// The package's `op` may stand in for the transaction.
 const steps = {
   get: (t, { key }) => t.get(key),
-  set: (t, { key, value }) => t.set(key, value),
+  set: (t, step) => t.set(step.key, step.value, conditionsOf(step)),
+  add: (t, { key, by, min }) => t.add(key, by, { min }),
   list: (t, { bucket }) => t.list({ bucket }),
   require: (t, step) => t.require(held.get(step.held)),
 };
-const resultOf = ({ op }, result) => (op === 'get' ? entryOf(result) : op === 'list' ? result.map(entryOf) : null);
+const resultOf = ({ op }, result) => (op === 'get' ? entryOf(result) : op === 'list' ? result.map(entryOf) : op === 'add' ? result : null);
 
 async function transact(db, { locking, timeout_ms: timeout }, own) {
   const raised = new Error('the body failed on purpose');
@@ -90,13 +95,15 @@ const operations = {
   connect: (_, call) => void clients.set(call.id, connect(call.addresses, { timeout: call.timeout_ms })),
   close: db => db.close(),
   get: async (db, { key }) => entryOf(await db.get(key)),
-  async set(db, call) {
-    const conditions = { ifAbsent: call.if_absent, ifPresent: call.if_present, ifValue: call.if_value, ifRevision: call.if_revision };
-    return writtenOf(await db.set(call.key, call.value, given(conditions)));
-  },
+  set: async (db, call) => writtenOf(await db.set(call.key, call.value, conditionsOf(call))),
   delete: async (db, { key }) => writtenOf(await db.delete(key)),
   add: (db, { key }) => db.add(key),
   transaction: transact,
+  async run_and_commit(db, call, { signal }) {
+    const results = await db.runAndCommit(call.steps.map(step => steps[step.op](operation, step)), { signal });
+    return call.steps.map((step, place) => resultOf(step, results[place]));
+  },
+  script: (db, { text, parameters }, { signal }) => db.script(text, parameters, { signal }),
   async watch(db, { bucket, prefix, state, current, ready }, own) {
     const changes = db.watch(given({ bucket, prefix, state, current, signal: own.signal }));
     if (ready) await changes.ready();
@@ -134,7 +141,7 @@ async function answer(call) {
   }
 }
 
-say({ protocol: 'http', cancels: ['lock', 'campaign'], has_mirror: true, retries_after_close: true });
+say({ protocol: 'http', cancels: ['run_and_commit', 'script', 'lock', 'campaign'], has_mirror: true, retries_after_close: true });
 createInterface({ input: process.stdin }).on('line', text => {
   const line = JSON.parse(text);
   if ('to' in line) running.get(line.to).put(line);

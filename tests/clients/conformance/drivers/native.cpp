@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <nlohmann/json.hpp>
@@ -44,6 +45,12 @@ json describe(const error& failure) {
           {"message", failure.message}};
 }
 
+// The library returns these ends as answers. The other clients raise errors with these codes.
+struct not_committed {
+  std::string code;
+  std::string message;
+};
+
 std::string text_of(timestamp stamp) { return std::to_string(stamp.value); }
 
 template <class Entry>
@@ -69,6 +76,55 @@ kv::set_request set_of(const json& call) {
   if (call.contains("if_value")) request.if_value = call.at("if_value").get<std::string>();
   if (call.contains("if_revision")) request.if_revision = call.at("if_revision").get<std::int64_t>();
   return request;
+}
+
+kv::step_operation operation_of(const json& step) {
+  if (step.at("op") == "get") return kv::get_request{.key = step.at("key")};
+  if (step.at("op") == "set") return set_of(step);
+  return kv::add_request{.key = step.at("key"), .amount = step.at("by"), .min = step.at("min").get<std::int64_t>()};
+}
+
+json result_of(const json& step, const kv::step_answer& answer) {
+  if (const auto* got = std::get_if<kv::get_response>(&answer)) return found(step.at("key"), *got);
+  const auto* added = std::get_if<kv::add_response>(&answer);
+  return added != nullptr ? json(added->number) : json();
+}
+
+json run_and_commit(client::client& db, const json& steps) {
+  std::vector<kv::step_operation> operations;
+  for (const auto& step : steps) operations.push_back(operation_of(step));
+  const auto response = value_of(db.run_and_commit(std::move(operations)));
+  if (response.refused) throw not_committed{"condition_failed", "operation " + std::to_string(*response.refused)};
+  auto results = json::array();
+  for (const auto& answer : response.answers) results.push_back(result_of(steps.at(results.size()), answer));
+  return results;
+}
+
+// Takes the value at `next` from a script's result, and the elements after it if it is an array.
+json take_value(const std::vector<kv::script_value>& result, std::size_t& next) {
+  const auto& value = result.at(next++);
+  switch (value.type) {
+    case kv::script_type::null: return {};
+    case kv::script_type::boolean: return value.number != 0;
+    case kv::script_type::integer: return value.number;
+    case kv::script_type::floating: return value.floating();
+    case kv::script_type::string: return value.text.str();
+    case kv::script_type::array: break;
+  }
+  auto elements = json::array();
+  for (std::int64_t i = 0; i < value.number; ++i) elements.push_back(take_value(result, next));
+  return elements;
+}
+
+json run_script(client::client& db, const json& call) {
+  kv::script_step script{.text = call.at("text").get<std::string>()};
+  for (const auto& [name, value] : call.at("parameters").items()) script.parameters.push_back({name, value.get<std::string>()});
+  const auto response = value_of(db.run_script(std::move(script)));
+  if (response.outcome == kv::script_outcome::thrown) throw not_committed{"thrown", response.message};
+  if (response.outcome == kv::script_outcome::rolled_back) throw not_committed{"rolled_back", ""};
+  if (!response.is_done()) throw not_committed{"invalid_argument", response.message};
+  std::size_t next = 0;
+  return take_value(response.result, next);
 }
 
 milliseconds time_in(const json& call, const char* field) { return milliseconds(call.value(field, 0)); }
@@ -133,6 +189,8 @@ class driver {
       say({{"id", call.at("id")}, {"result", perform(call)}});
     } catch (const error& failure) {
       say({{"id", call.at("id")}, {"error", describe(failure)}});
+    } catch (const not_committed& end) {
+      say({{"id", call.at("id")}, {"error", {{"code", end.code}, {"applied", "no"}, {"message", end.message}}}});
     }
   }
 
@@ -158,6 +216,8 @@ class driver {
     if (op == "delete") return written(value_of(db.erase({.key = call.at("key")})));
     if (op == "add") return value_of(db.add({.key = call.at("key")})).number;
     if (op == "transaction") return transact(db, call);
+    if (op == "run_and_commit") return run_and_commit(db, call.at("steps"));
+    if (op == "script") return run_script(db, call);
     if (op == "watch") return watch(db, call);
     if (op == "lock") return hold(call, db.lock(call.at("name"), lock_options_of(call)));
     client::election election(db, {.name = call.at("name"), .value = call.value("value", "")});
@@ -217,17 +277,13 @@ class driver {
     std::vector<kv::step_operation> together;
     const auto flush = [&] {
       if (together.empty()) return;
-      for (const auto& one : value_of(t.run(std::exchange(together, {})))) {
-        const auto* got = std::get_if<kv::get_response>(&one);
-        results.push_back(got != nullptr ? found(steps.at(results.size()).at("key"), *got) : json());
-      }
+      for (const auto& one : value_of(t.run(std::exchange(together, {}))))
+        results.push_back(result_of(steps.at(results.size()), one));
     };
     for (const auto& step : steps) {
       const std::string op = step.at("op");
-      if (op == "get") {
-        together.emplace_back(kv::get_request{.key = step.at("key")});
-      } else if (op == "set") {
-        together.emplace_back(set_of(step));
+      if (op == "get" || op == "set") {
+        together.push_back(operation_of(step));
       } else {
         flush();
         results.push_back(op == "list" ? list(t, step) : require(t, step));

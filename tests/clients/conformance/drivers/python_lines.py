@@ -56,15 +56,18 @@ def leader_of(leader: Any) -> Json | None:
 
 
 def results_of(steps: list[Json], results: list[Any]) -> list[Any]:
-    forms: dict[str, Callable[[Any], Any]] = {"get": entry_of, "list": lambda entries: [entry_of(entry) for entry in entries]}
+    forms: dict[str, Callable[[Any], Any]] = {"get": entry_of, "add": int, "list": lambda entries: [*map(entry_of, entries)]}
     return [forms[step["op"]](result) if step["op"] in forms else None for step, result in zip(steps, results)]
 
 
 def step_in(transaction: Any, step: Json, held: dict[int, Any]) -> Any:
+    """The module `kahuna.op` may stand in for the transaction."""
     if step["op"] == "get":
         return transaction.get(step["key"])
     if step["op"] == "set":
-        return transaction.set(step["key"], step["value"])
+        return transaction.set(step["key"], step["value"], **picked(step, *CONDITIONS))
+    if step["op"] == "add":
+        return transaction.add(step["key"], step["by"], minimum=step["min"])
     if step["op"] == "list":
         return transaction.list(bucket=step["bucket"])
     return transaction.require(held[step["held"]])

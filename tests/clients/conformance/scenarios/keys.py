@@ -63,7 +63,7 @@ class Keys(Scenario):
         self.bucket = f"{seed.prefix}watched/registers"
         self.keys = [f"{self.bucket}/{name}" for name in "abc"]
         self.writes: list[Write] = []
-        self._counter = f"{seed.prefix}counter"
+        self.counter = f"{seed.prefix}counter"
         self._seen: dict[str, Json] = {key: {"value": "0", "revision": 0} for key in self.keys}
         seed.quota.update({"writes": 15, "gets": 5, "adds": 5})
 
@@ -71,7 +71,7 @@ class Keys(Scenario):
         await together(*(self._work(self._seed.dice(f"keys {worker}")) for worker in range(6)))
 
     async def settle(self) -> None:
-        await together(record_final_counter(self._seed, self._counter), *(record_final_register(self._seed, key) for key in self.keys))
+        await together(record_final_counter(self._seed, self.counter), *(record_final_register(self._seed, key) for key in self.keys))
 
     async def set(self, client: Client, dice: random.Random) -> None:
         await self._use_register(client, dice, "set", key=dice.choice(self.keys), value=str(self._seed.new_value()))
@@ -115,9 +115,9 @@ class Keys(Scenario):
                 self._seen[arguments["key"]] = {"value": arguments["value"], "revision": call.result["revision"]}
 
     async def _add(self, client: Client, dice: random.Random) -> None:
-        call = self._clients.start(client, "add", key=self._counter)
+        call = self._clients.start(client, "add", key=self.counter)
         self._clients.maybe_cancel(call, dice)
         await self._clients.finish(call)
         if not call.is_not_applied:
-            self._seed.record("add", key=self._counter, began=call.began, ended=call.ended, number=call.result)
+            self._seed.record("add", key=self.counter, began=call.began, ended=call.ended, number=call.result)
         self._seed.successes["adds"] += not call.error

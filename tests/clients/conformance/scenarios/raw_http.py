@@ -11,6 +11,7 @@ from http_messages import Json, Message
 from nodes import NODES
 from scenarios import Scenario
 from scenarios.keys import record_final_counter, record_final_register, record_register
+from scenarios.one_request import COUNT
 from scenarios.transactions import record_final_lists
 from seed import Seed, together
 
@@ -64,7 +65,7 @@ class RawHttp(Scenario):
 
     async def _post(self, dice: random.Random, body: Json, fields: dict[str, str] = {}) -> Message | None:
         self._seed.log(f"> {body} {fields}")
-        answer = await self._seed.nodes.post(self._node(dice), "/v1/transaction", body, fields)
+        answer = await self._seed.nodes.post(self._node(dice), "/v1/script" if "script" in body else "/v1/transaction", body, fields)
         self._seed.log(f"< {answer and answer.json()}")
         return answer
 
@@ -125,12 +126,15 @@ class RawHttp(Scenario):
         await record_final_register(self._seed, request["key"])
 
     async def _repeat_transaction(self, dice: random.Random) -> None:
-        """Sends a transaction in one request several times, and then another under its number."""
+        """Sends a list of operations or a script several times, and then another under its number."""
         identity = Identity()
         for tries in (3, 1):
             began = self._seed.clock()
             write = self._fresh_set(dice)
-            body = {"operations": [{"op": "add", "key": self._counter, "value": "1"}, write]}
+            body: Json = {"operations": [{"op": "add", "key": self._counter, "value": "1"}, write]}
+            if is_script := dice.random() < 0.5:
+                parameters = {"counter": self._counter, "key": write["key"], "value": write["value"]}
+                body = {"script": f"{COUNT} SET @key @value RETURN n", "parameters": parameters}
             sendings = [self._post(random.Random(dice.random()), body, identity.fields()) for _ in range(tries)]
             answers = await together(*sendings) if dice.random() < 0.5 else [await sending for sending in sendings]
             final = [answer.json() for answer in answers if answer and answer.status in (200, 409)]
@@ -140,6 +144,6 @@ class RawHttp(Scenario):
             outcome = "committed" if commits else "aborted" if final or all(map(is_not_applied, answers)) else "unknown"
             self._record(began, outcome, write)
             if outcome != "aborted":
-                number = int(commits[0]["results"][0]["value"]) if commits else None
+                number = int(commits[0]["result"] if is_script else commits[0]["results"][0]["value"]) if commits else None
                 self._seed.record("add", key=self._counter, began=began, ended=self._seed.clock(), number=number)
             self._seed.successes["repeated transactions"] += len(commits) > 1

@@ -78,7 +78,10 @@ async def record_final_lists(seed: Seed, *prefixes: str) -> None:
     """One consistent read, since a commit with an unknown outcome may still be under way."""
     for entry in (await seed.nodes.ask("GET", f"/v1/keys?prefix={seed.prefix}&as_of=now"))["items"]:
         if entry["key"].startswith(prefixes) and not entry["key"].endswith("/end"):
-            seed.record("list", key=entry["key"], values=list_in(entry))
+            values = list_in(entry)
+            seed.record("list", key=entry["key"], values=values)
+            if len(set(values)) < len(values):
+                seed.violations.append(f"a transaction was applied twice: {entry['key']} holds {values}")
 
 
 class Transactions(Scenario):
