@@ -58,8 +58,9 @@ static void yyerror(compiler&, const char* message) { KAHUNA_CHECK(false, messag
 
 %%
 
+// Closing tokens stand in the rule of what they close. Otherwise an error would expect only them, and not a further statement or element.
 script:
-  block                                { static_cast<void>(yynerrs); }
+  block YYEOF                          { static_cast<void>(yynerrs); }
 | begin block END
 | begin "(" options ")" block END
 ;
@@ -150,8 +151,8 @@ literal: STRING | PARAMETER | INTEGER | FLOAT | TRUE | FALSE | NULL;
 expression:
   literal                              { out.emit_literal($1.first); }
 | NAME                                 { out.emit_variable(opcode::load, $1.first); }
-| NAME "(" list ")"                    { out.emit_call($1.first, $3.number); }
-| "[" list "]"                         { out.emit(opcode::make_array, $1.first, $2.number); }
+| NAME "(" arguments                   { out.emit_call($1.first, $3.number); }
+| "[" elements                         { out.emit(opcode::make_array, $1.first, $2.number); }
 | "(" expression ")"
 | expression "[" expression "]"        { out.emit(opcode::index, $2.first); }
 | NOT FOUND                            { out.emit_question($1.first, question::found); }
@@ -180,8 +181,9 @@ expression:
 not: NOT                               { out.enter($1.first); };
 minus: "-"                             { out.enter($1.first); };
 
-// The number is the count of expressions.
-list: %empty                           { $$.number = 0; } | expressions;
+// The number is the count of expressions; that of a token is 0.
+arguments: ")" | expressions ")";
+elements: "]" | expressions "]";
 expressions:
   expression                           { $$.number = 1; }
 | expressions "," expression           { $$.number = $1.number + 1; }
