@@ -263,6 +263,38 @@ simple_case("Operations in one request", "10,000", 10_000,
             lambda caller, count: caller.transaction([{"op": "exists", "key": "k"}] * count))
 
 
+def doubled(times: int) -> str:
+    return f"LET s = 'x' FOR i IN 1..{times} DO LET s = concat(s, s) END "
+
+
+simple_case("Text of a script", "64 KiB", 64 * KIB, lambda caller, size: caller.script("RETURN 1".ljust(size)))
+simple_case("Parameters of a script", "256", 256,
+            lambda caller, count: caller.script("RETURN 1", **{f"p{number}": "v" for number in range(count)}))
+simple_case("Keys and buckets of a script", "256", 256,
+            lambda caller, count: caller.script(" ".join(f"GET k{number}" for number in range(count))))
+simple_case("Elements of an array in a script", "100,000", 100_000, lambda caller, count: caller.script(f"RETURN count(1..{count})"))
+simple_case("Result of a script", "1 MiB", MIB, lambda caller, size: caller.script(f"{doubled(20)} RETURN substring(s, 0, {size - 8})"))
+simple_case("Blocks and expressions in a script", "256 levels", 256,
+            lambda caller, depth: caller.script(f"RETURN {'(' * depth}1{')' * depth}"))
+
+
+@case("Steps of a script", "1,000,000")
+def script_steps(trial: Trial, caller: Caller) -> None:
+    # A round of the inner loop takes 6 steps.
+    def ask(rounds: int) -> Answer:
+        return caller.script(f"LET all = 1..1000 FOR i IN 1..{rounds} DO FOR j IN all DO LET x = j END END")
+
+    trial.refused(ask(167), succeeds(ask(165)).seconds)
+
+
+@case("Memory of a script", "16 MiB")
+def script_memory(trial: Trial, caller: Caller) -> None:
+    def ask(count: int) -> Answer:
+        return caller.script(doubled(20) + " ".join(f"LET copy{number} = concat(s, 'x')" for number in range(count - 1)) + " RETURN 1")
+
+    trial.check(ask, 15)
+
+
 @case("Timeout of a transaction", "10 min")
 def transaction_timeout(trial: Trial, caller: Caller) -> None:
     def ask(ms: int) -> Answer:

@@ -12,7 +12,6 @@ namespace {
 
 namespace messages = kahuna::etcd;
 
-constexpr std::size_t joined_bytes_max = 16 << 20;
 // Protocol buffers cannot be longer.
 constexpr std::size_t message_bytes_max = INT32_MAX;
 // Keys that are sorted are held as they came, decoded, and encoded again.
@@ -57,7 +56,7 @@ class plain_range final : public range_pages {
 
   void join(std::string_view keys) {
     if (!meter_) meter_ = call_->new_meter();
-    if (bytes_ > joined_bytes_max || meter_->add(keys.size())) return release_memory();
+    if (meter_->add(keys.size())) return release_memory();
     if (answer_.empty()) answer_ = head_;
     answer_ += keys;
   }
