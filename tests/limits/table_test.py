@@ -280,11 +280,8 @@ simple_case("Blocks and expressions in a script", "256 levels", 256,
 
 @case("Steps of a script", "1,000,000")
 def script_steps(trial: Trial, caller: Caller) -> None:
-    # A round of the inner loop takes 6 steps.
-    def ask(rounds: int) -> Answer:
-        return caller.script(f"LET all = 1..1000 FOR i IN 1..{rounds} DO FOR j IN all DO LET x = j END END")
-
-    trial.refused(ask(167), succeeds(ask(165)).seconds)
+    # Copying 1 MiB takes 16,384 steps, and making it takes twice as many.
+    trial.check(lambda copies: caller.script(f"{doubled(20)} FOR i IN 1..{copies} DO LET copy = concat(s, 'x') END RETURN 1"), 58)
 
 
 @case("Memory of a script", "16 MiB")
