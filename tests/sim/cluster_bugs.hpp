@@ -143,12 +143,12 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"etcd.leases_end_with_their_leader", "a new leader ends the leases at once", 4, has_etcd_leases},
     {"etcd.lease_leaves_its_keys", "a lease ends, and its keys stay", 4, has_etcd_leases},
     {"locks.require_not_validated", "a transaction commits though the lock that it requires has gone", 65, has_locks},
-    {"transaction.one_turn_answers_early", "an answer leaves before the writes that it was computed from are committed", 1000000, has_whole_clients},
-    {"transaction.one_turn_ignores_locks", "a transaction in one request writes what another has locked or promised", 1000000, has_whole_clients},
-    {"transaction.one_turn_reads_past_promise", "a transaction in one request reads what another has promised to write", 1000000, has_whole_clients},
-    {"transaction.whole_applied_twice", "a repeated script is run again", 1000000, has_whole_clients},
+    {"transaction.one_turn_answers_early", "an answer leaves before the writes that it was computed from are committed", 1000102, has_whole_clients},
+    {"transaction.one_turn_ignores_locks", "a transaction in one request writes what another has locked or promised", 1000007, has_whole_clients},
+    {"transaction.one_turn_reads_past_promise", "a transaction in one request reads what another has promised to write", 1000021, has_whole_clients},
+    {"transaction.whole_applied_twice", "a repeated script is run again", 1000001, has_whole_clients},
     {"transaction.refused_whole_keeps_writes", "a script that rolls back commits its writes", 1000000, has_whole_clients},
-    {"transaction.refused_whole_not_kept", "a rollback is forgotten, and another attempt of the script commits", 1000000, has_whole_clients},
+    {"transaction.refused_whole_not_kept", "a rollback is forgotten, and another attempt of the script commits", 1000008, has_whole_clients},
 };
 
 }  // namespace kahuna::testing

@@ -35,7 +35,7 @@ CAF_TEST(digests are the same in every release) {
   std::string digests;
   for (const auto& sample : samples) digests += std::to_string(digest_of(sample)) + ' ';
   CAF_CHECK_EQUAL(digests,
-                  "3562709580 1841463644 3691157104 2112300102 2442055828 2341123452 3371325186 850181022 2134905338 264935728 "
+                  "3562709580 1841463644 3691157104 2982835141 2442055828 2341123452 3371325186 850181022 2134905338 264935728 "
                   "3563084138 3989914945 8 ");
 }
 

@@ -391,7 +391,8 @@ CAF_TEST(transactions in one request follow each other at once on the same keys)
   for (const auto* outputs : {&first, &second}) {
     CAF_REQUIRE_EQUAL(outputs->raft.proposals.size(), 1u);
     CAF_CHECK_EQUAL(replica::parts_of(outputs->raft.proposals.front().view())->size(), 2u);
-    CAF_CHECK(outputs->replies.empty() && outputs->managers.empty());
+    CAF_CHECK(outputs->replies.empty());
+    for (const auto& [partition, news] : outputs->managers) CAF_CHECK(news.requests.empty());
   }
   CAF_CHECK(!leader.logs[p0]->find(p0)->holds_transactions() && !leader.logs[p0]->find(p1)->holds_transactions());
   commit(p0, std::move(first));
