@@ -280,8 +280,8 @@ simple_case("Blocks and expressions in a script", "256 levels", 256,
 
 @case("Steps of a script", "1,000,000")
 def script_steps(trial: Trial, caller: Caller) -> None:
-    # Copying 1 MiB takes 16,384 steps, and making it takes twice as many.
-    trial.check(lambda copies: caller.script(f"{doubled(20)} FOR i IN 1..{copies} DO LET copy = concat(s, 'x') END RETURN 1"), 58)
+    # Copying 1 MiB takes 17 steps for each KiB, and making it takes twice as many.
+    trial.check(lambda copies: caller.script(f"{doubled(20)} FOR i IN 1..{copies} DO LET copy = concat(s, 'x') END RETURN 1"), 55)
 
 
 @case("Memory of a script", "16 MiB")

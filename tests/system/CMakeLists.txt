@@ -124,7 +124,8 @@ system_test(shell_scripts 120 LIGHT DEFAULT ALL)
 system_test(etcd 120 LIGHT LINK kahuna_core_etcd kahuna_json DEFAULT "every node answers by JSON")
 system_test(transaction_anomaly 120 LIGHT
   DEFAULT_EXCEPT "a deadlock ends at once|what runs past its deadline|a commit with writes is all")
-system_test(one_request 240 ALONE DEFAULT_EXCEPT "long scripts change no leader|while leaders are killed")
+system_test(one_request 240 ALONE DEFAULT_EXCEPT "long scripts change no leader|while leaders are killed"
+  SOURCES ${CMAKE_SOURCE_DIR}/tests/support/scripts/random_script.cpp ${CMAKE_SOURCE_DIR}/tests/support/scripts/script_model.cpp)
 system_test(security_rights 120 LIGHT LINK kahuna_json DEFAULT "each client can do exactly")
 
 # These are for the long run only.

@@ -10,8 +10,10 @@
 #include "client/client.hpp"
 #include "client/internal/answers.hpp"
 #include "core/base/prng.hpp"
+#include "tests/support/chosen_seed.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/scripts/script_model.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -117,6 +119,29 @@ CAF_TEST(a script sees buckets and history and ephemeral keys) {
     CAF_CHECK(run(db, "SET lasting 0 GET old AS OF 99999999999999").starts_with("failed: "));
     CAF_CHECK(run(db, "SET lasting 0 IF").starts_with("invalid: "));
     CAF_CHECK_EQUAL(stored(db, "lasting"), "9");
+  });
+}
+
+CAF_TEST(random scripts do what a model does) {
+  on_both([](client::client& db) {
+    prng dice(chosen_seed(53));
+    script_store model;
+    const random_script_options any{{"ra", "rb", "rq/1", "rq/2", "rq/3", "rr/1"}, {"rq", "rr"}};
+    // In one log, these run in one turn.
+    const random_script_options plain{any.keys, {}, false};
+    for (int round = 0; round < 400; ++round) {
+      const auto script = draw_script(dice, round % 2 == 0 ? any : plain);
+      const auto expected = summary_of(run_model(script, model));
+      const auto ran = db.run_script(script.step);
+      const auto found = ran ? summary_of(*ran) : words_of(ran);
+      if (found != expected) CAF_FAIL(script.step.text.str() << "\ngives " << found << "\nand not " << expected);
+    }
+    for (const auto& [name, expected] : model) {
+      const auto found = db.get({.key = name.second, .space = name.first});
+      CAF_REQUIRE(found.has_value());
+      CAF_CHECK_EQUAL(found->is_found ? found->value.str() : "absent", expected.value.value_or("absent"));
+      if (found->is_found) CAF_CHECK(found->revision == expected.revision && (found->expires_at_ms != 0) == expected.expires);
+    }
   });
 }
 
