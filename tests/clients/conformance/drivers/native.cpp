@@ -104,12 +104,18 @@ json run_and_commit(client::client& db, const json& steps) {
 json take_value(const std::vector<kv::script_value>& result, std::size_t& next) {
   const auto& value = result.at(next++);
   switch (value.type) {
-    case kv::script_type::null: return {};
-    case kv::script_type::boolean: return value.number != 0;
-    case kv::script_type::integer: return value.number;
-    case kv::script_type::floating: return value.floating();
-    case kv::script_type::string: return value.text.str();
-    case kv::script_type::array: break;
+    case kv::script_type::null:
+      return {};
+    case kv::script_type::boolean:
+      return value.number != 0;
+    case kv::script_type::integer:
+      return value.number;
+    case kv::script_type::floating:
+      return value.floating();
+    case kv::script_type::string:
+      return value.text.str();
+    case kv::script_type::array:
+      break;
   }
   auto elements = json::array();
   for (std::int64_t i = 0; i < value.number; ++i) elements.push_back(take_value(result, next));
