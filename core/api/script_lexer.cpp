@@ -12,6 +12,12 @@ constexpr bool is_script_digit(char c) { return c >= '0' && c <= '9'; }
 constexpr bool is_script_hex_digit(char c) { return is_script_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'f'); }
 constexpr bool is_script_letter(char c) { return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_'; }
 
+constexpr auto is_script_name_byte = [] {
+  std::array<bool, 256> table{};
+  for (char c = 0; c < 0x7F; ++c) table[c] = is_script_letter(c) || is_script_digit(c);
+  return table;
+}();
+
 // A word of at most eight letters as one number, whatever their case.
 constexpr std::uint64_t packed_word(std::string_view word) {
   std::uint64_t packed = 0;
@@ -20,19 +26,30 @@ constexpr std::uint64_t packed_word(std::string_view word) {
 }
 
 struct script_keyword {
+  constexpr script_keyword() = default;
   constexpr script_keyword(std::string_view word, script_token_kind its_kind, durability its_space = durability::persistent)
       : packed(packed_word(word)), kind(its_kind), space(its_space) {}
 
-  std::uint64_t packed;
-  script_token_kind kind;
-  durability space;
+  std::uint64_t packed = 0;  // 0: an empty slot
+  script_token_kind kind = script_token_kind::name;
+  durability space = durability::persistent;
 };
+
+// A hash table with linear probing.
+using script_keyword_table = std::array<script_keyword, 256>;
+
+// The slot of this word, or else an empty one.
+constexpr std::uint8_t slot_of_word(const script_keyword_table& table, std::uint64_t packed) {
+  auto slot = static_cast<std::uint8_t>(packed * 0x9E3779B97F4A7C15 >> 56);
+  while (table[slot].packed != packed && table[slot].packed != 0) ++slot;
+  return slot;
+}
 
 constexpr auto script_keywords = [] {
   using enum script_token_kind;
   constexpr auto ephemeral = durability::ephemeral;
   // clang-format off
-  auto all = std::to_array<script_keyword>({
+  const auto all = std::to_array<script_keyword>({
       {"get", get}, {"eget", get, ephemeral}, {"exists", exists}, {"eexists", exists, ephemeral},
       {"scan", scan}, {"escan", scan, ephemeral}, {"set", set}, {"eset", set, ephemeral},
       {"delete", delete_word}, {"edelete", delete_word, ephemeral}, {"del", delete_word}, {"edel", delete_word, ephemeral},
@@ -44,8 +61,9 @@ constexpr auto script_keywords = [] {
       {"by", by}, {"bucket", bucket}, {"prefix", prefix}, {"found", found}, {"deleted", deleted}, {"extended", extended},
       {"sleep", sleep}, {"not", not_word}});
   // clang-format on
-  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.packed < b.packed; });
-  return all;
+  script_keyword_table table{};
+  for (const auto& keyword : all) table[slot_of_word(table, keyword.packed)] = keyword;
+  return table;
 }();
 
 struct script_escape {
@@ -158,20 +176,15 @@ void script_lexer::skip_blanks_and_comments() {
 }
 
 std::size_t script_lexer::end_of_name(std::size_t offset) const {
-  while (is_script_letter(at(offset)) || is_script_digit(at(offset))) ++offset;
+  while (is_script_name_byte[static_cast<unsigned char>(at(offset))]) ++offset;
   return offset;
 }
 
 script_token script_lexer::take_word() {
   const auto end = end_of_name(offset_);
-  if (end - offset_ <= sizeof(std::uint64_t)) {
-    const auto packed = packed_word(text_.substr(offset_, end - offset_));
-    const auto found =
-        std::lower_bound(script_keywords.begin(), script_keywords.end(), packed,
-                         [](const script_keyword& keyword, std::uint64_t word) { return keyword.packed < word; });
-    if (found != script_keywords.end() && found->packed == packed) return take(found->kind, end, found->space);
-  }
-  return take(script_token_kind::name, end);
+  if (end - offset_ > sizeof(std::uint64_t)) return take(script_token_kind::name, end);
+  const auto& found = script_keywords[slot_of_word(script_keywords, packed_word(text_.substr(offset_, end - offset_)))];
+  return take(found.kind, end, found.space);
 }
 
 script_token script_lexer::take_number() {
