@@ -28,6 +28,8 @@ void limit_wait(kv::operation& op, duration left) {
 // Where others refuse a user: how long a node has to be reached, and to let them in, for which a password may have to be stretched first.
 constexpr std::chrono::seconds reached_within{1}, let_in_within{3};
 
+constexpr std::chrono::milliseconds former_leader_answers_within{50};
+
 // Whether it matters to whoever asked that it may have been done.
 bool leaves_traces(const kv::operation& op) { return kv::is_write(op) || kv::is_claim(op); }
 
@@ -371,13 +373,25 @@ void client_core::node_lost(node_slot number, const error& reason, bool is_final
 void client_core::leaders_came(node_slot, const messages::leaders& news, instant now) {
   now_ = std::max(now_, now);
   if (!map_) return;
+  bool is_any_replaced = false;
   for (const auto& entry : news.partitions) {
     if (entry.partition.value >= leaders_.size()) continue;
     auto& known = leaders_[entry.partition.value];
     // A node that has lost its leader says so under the term that it knows; the last leader is as good a guess.
     if (entry.leader == no_node || entry.term < known.term) continue;
+    is_any_replaced = is_any_replaced || entry.term > known.term;
     known = entry;
   }
+  // A former leader that runs refuses its requests at once. One whose machine has died closes no connection, and says nothing.
+  // An ephemeral write is not repeated at another leader, so only its answer can help.
+  if (const auto ends = now + former_leader_answers_within; is_any_replaced)
+    for (auto& [sequence, request] : requests_) {
+      if (!request.at || request.attempt_ends <= ends || request.term != term_id{} || request.sent_in == term_id{}) continue;
+      const auto& known = leaders_[request.partition->value];
+      if (known.term <= request.sent_in || slots_[*request.at].node == known.leader || request.waits_until != instant{}) continue;
+      request.attempt_ends = ends;
+      due_.add(sequence, ends);
+    }
   hurry_waits_elsewhere(now);
   retry_waiting(now);
 }

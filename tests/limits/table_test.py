@@ -112,7 +112,8 @@ class Trial(unittest.TestCase):
     def refused(self, answer: Answer, further_seconds: float = 0) -> None:
         self.assertFalse(answer.is_ok, f"the request above the limit has succeeded: {answer.text}")
         # The original's messages for gRPC have no field for a reason.
-        is_mute = isinstance(self.caller, OriginalGrpc) and answer.text in (["type 101"] if self.row.section == "Rate" else ["type 100", "type 3"])
+        types = ["type 101"] if self.row.section == "Rate" else ["type 100", "type 3"]
+        is_mute = isinstance(self.caller, OriginalGrpc) and answer.text in types
         self.assertTrue(is_mute or any(text in answer.text for text in self.row.refusals),
                         f"the refusal has none of {self.row.refusals}: {answer.text}")
         self.assertLess(answer.seconds, REFUSAL_SECONDS + further_seconds, f"the refusal came late: {answer.text}")

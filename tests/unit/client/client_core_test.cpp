@@ -261,6 +261,20 @@ CAF_TEST(an attempt that is not answered within a second is tried at another nod
   CAF_CHECK_EQUAL(answer(t), "none");
 }
 
+CAF_TEST(news of a new leader ends the attempts at the silent one) {
+  open_all();
+  static_cast<void>(submit(set("k")));
+  const auto ephemeral = submit(kv::set_request{.key = "e", .space = kv::durability::ephemeral});
+  lead(1, 1);
+  pass(milliseconds(300));
+  CAF_CHECK_EQUAL(requests.size(), 2u);
+  lead(2, 2);
+  pass(milliseconds(100));
+  CAF_REQUIRE_EQUAL(requests.size(), 3u);
+  CAF_CHECK(requests.back().slot == 1u && requests.back().request.sequence == requests.front().request.sequence);
+  CAF_CHECK_EQUAL(answer(ephemeral), "none");
+}
+
 CAF_TEST(a late answer of an earlier attempt is an answer and a late refusal is none) {
   open_all();
   const auto t = submit(set("k"));
