@@ -68,8 +68,9 @@ script_answer answer_to_script(backend& cluster, const kv::script_step& script, 
   if (told.outcome == kv::script_outcome::rolled_back)
     return refused<script_answer>(key_outcome::aborted, "Transaction aborted");
   if (told.outcome != kv::script_outcome::committed) {
-    // Programs may compare the reason for a THROW, so it has the original's form.
+    // Programs may compare the reason for a THROW, or look for the words of a syntax error. Both have the original's form.
     auto reason = told.message + " at line " + std::to_string(told.line);
+    if (told.outcome == kv::script_outcome::invalid && reason.starts_with("expected ")) reason.insert(0, "Syntax error: ");
     if (told.outcome != kv::script_outcome::thrown) reason += ", column " + std::to_string(told.column);
     return refused<script_answer>(key_outcome::failed, told.line != 0 ? reason : told.message);
   }

@@ -94,7 +94,7 @@ CAF_TEST(a script that does not commit has a reason) {
   CAF_CHECK_EQUAL(run("SET a 1\nTHROW 'no'"), "99 no at line 2");
   CAF_CHECK_EQUAL(run("THROW '\\xFF'"), "99 ? at line 1");
   CAF_CHECK_EQUAL(run("BEGIN SET a 1 ROLLBACK END"), "102 Transaction aborted");
-  CAF_CHECK(run("SET a").starts_with("99 ") && run("SET a").ends_with(" at line 1, column 6"));
+  CAF_CHECK(run("SET a").starts_with("99 Syntax error: ") && run("SET a").ends_with(" at line 1, column 6"));
   CAF_CHECK(run("SET a @v", {{{"key", "@v"}, {"value", nullptr}}}).starts_with("99 "));
   // Script 2; Type 2, Reason 3.
   CAF_CHECK_EQUAL(rpc("/KeyValuer/TryExecuteTransactionScript", "\x12\x09THROW 'x'"), "\x10\x63\x1a\x0bx at line 1");
