@@ -196,7 +196,7 @@ def original_refusal(call: Call, reply: Reply, is_grpc: bool) -> str:
     """The first refusal in an answer of the original's protocol, be it of the call or of an item. Empty if there is none."""
     refusals = (3, 5, 99) if call.grpc_path.startswith("/Sequencer/") else (99, 100, 101, 102)
     if not is_grpc:
-        found = re.search(rb'"type":(%s)\b(?:.{0,300}?"reason":"([^"]*))?' % "|".join(map(str, refusals)).encode(), reply.body)
+        found = re.search(rb'"type":(%s)\b(?:.{0,5000}?"reason":"([^"]*))?' % "|".join(map(str, refusals)).encode(), reply.body)
         return f"type {found[1].decode()} {(found[2] or b'').decode()}" if found else ""
     fields = fields_of(next(reply.messages()))
     if call.grpc_path.endswith("Requests"):
