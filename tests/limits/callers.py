@@ -205,7 +205,8 @@ def original_refusal(call: Call, reply: Reply, is_grpc: bool) -> str:
         types = [fields_of(item).get(1, [0])[0] for item in fields[2]]
     else:
         types = fields.get(1 if call.grpc_path.endswith("ByPrefix") else 2, [])
-    return next((f"type {number}" for number in types if number in refusals), "")
+    reason = f" {fields[3][0].decode()}" if call.grpc_path.endswith("Script") and 3 in fields else ""
+    return next((f"type {number}{reason}" for number in types if number in refusals), "")
 
 
 class Original(Foreign):
@@ -236,6 +237,9 @@ class Original(Foreign):
 
     def lock(self, name: str, note: str = "owner") -> Answer:
         return self.ask(messages.original_lock(name, note.encode()))
+
+    def script(self, text: str, **parameters: str) -> Answer:
+        return self.ask(messages.original_script(text, parameters))
 
     def log_in(self, user: str, password: str) -> Answer:
         return self.ask(self.small_call, head=basic(user, password))

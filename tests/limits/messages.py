@@ -93,6 +93,12 @@ def original_exists_many(keys: Sequence[str]) -> Call:
     return Call("/v1/kv/try-exists-many", "/KeyValuer/TryExistsManyValues", original_get_many(keys).message)
 
 
+def original_script(text: str, parameters: dict[str, str]) -> Call:
+    named = [{(1, "key"): f"@{name}", (2, "value"): value} for name, value in parameters.items()]
+    return Call("/v1/kv/try-execute-tx-script", "/KeyValuer/TryExecuteTransactionScript",
+                {(2, "script"): text.encode(), (3, "parameters"): named})
+
+
 def original_start() -> Call:
     """An optimistic transaction of five minutes."""
     return Call("/v1/kv/start-tx-session", "/KeyValuer/StartTransaction", {(2, "lockingType"): 1, (3, "timeout"): 300_000})

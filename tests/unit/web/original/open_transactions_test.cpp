@@ -85,11 +85,12 @@ CAF_TEST(steps are sent one at a time and a repeated write gets its first answer
 }
 
 CAF_TEST(a repeated commit is told what became of the first) {
+  // The commit and the rollback that have waited are answered before the first commit.
   const std::pair<kv::operation_response, std::string> cases[] = {
-      {kv::commit_response{}, "ok ok invalid_argument ok invalid_argument invalid_argument "},
+      {kv::commit_response{}, "ok invalid_argument ok ok invalid_argument invalid_argument "},
       {error{errc::timeout, ""}, "timeout timeout timeout timeout timeout timeout "},
-      {error{errc::aborted, ""}, "aborted aborted ok aborted ok aborted "},
-      {error{errc::unavailable, ""}, "aborted aborted ok aborted ok aborted "}};
+      {error{errc::aborted, ""}, "aborted ok aborted aborted ok aborted "},
+      {error{errc::unavailable, ""}, "aborted ok aborted aborted ok aborted "}};
   for (const auto& [outcome, wanted] : cases) {
     ++name.id.ms;
     add(name);

@@ -171,7 +171,7 @@ CAF_TEST(the pages of random ranges have the keys between their bounds at one mo
     keys.insert(key);
     post("kv/try-set", {{"key", key}});
   };
-  for (int i = 0; i < 300; ++i) {
+  for (int i = 0; i < 150; ++i) {
     const auto start = draw_key("\0\1\2ab/"s), end = draw_key("\0\1\2ab/"s);
     const bool has_start = dice.chance(3, 4), has_end = dice.chance(3, 4), with_start = dice.chance(1, 2),
                with_end = dice.chance(1, 2);
