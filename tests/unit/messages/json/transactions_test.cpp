@@ -72,7 +72,7 @@ CAF_TEST(only the committed writes of a transaction get its timestamp) {
   const std::vector<kv::step_operation> asked{kv::get_request{.key = "a"}, kv::set_request{.key = "b"},
                                               kv::delete_request{.key = "c"}};
   kv::run_and_commit_response response{.modified = timestamp{7}};
-  response.answers = {kv::get_response{.is_found = true, .value = "v", .revision = 1, .modified = timestamp{2}},
+  response.answers = {kv::get_response{.is_found = true, .revision = 1, .value = "v", .modified = timestamp{2}},
                       kv::set_response{true, 0, timestamp{5}}, kv::delete_response{}};
   CAF_CHECK_EQUAL(line_of(asked, response),
                   R"({"status":"committed","modified":"7","results":[{"key":"a","status":"found","value":"v","revision":1,)"
