@@ -208,8 +208,11 @@ script_token script_lexer::take_number() {
       skip_digits(exponent);
     }
   }
-  if (is_script_letter(at(end))) return refuse(end, "a letter follows a number; expected a blank or an operator");
-  return take(kind, end);
+  if (!is_script_letter(at(end))) return take(kind, end);
+  constexpr auto units = std::to_array<std::string_view>({"ms", "s", "sec", "m", "min", "h", "d"});
+  if (std::ranges::count(units, text_.substr(end, end_of_name(end) - end)) != 0)
+    return refuse(end, "a number takes no unit; times are milliseconds, so write 60000 for a minute");
+  return refuse(end, "a letter follows a number; expected a blank or an operator");
 }
 
 script_token script_lexer::take_quoted() {

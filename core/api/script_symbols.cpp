@@ -44,8 +44,17 @@ result<std::size_t> script_symbols::parameter_of(script_token token) const {
   const auto found = std::partition_point(sorted.begin(), sorted.end(),
                                           [&](std::uint8_t index) { return step_.parameters[index].name < name; });
   if (found != sorted.end() && step_.parameters[*found].name == name) return std::size_t{*found};
-  return error{errc::invalid_argument,
-               "there is no parameter @" + std::string(name.substr(0, 64)) + "; pass it with the script"};
+  auto message = "there is no parameter @" + std::string(name.substr(0, 64));
+  constexpr std::size_t shown_max = 8;
+  for (std::size_t i = 0; i < std::min(sorted.size(), shown_max); ++i) {
+    message += i == 0 ? ", only @" : ", @";
+    for (const char c : std::string_view(step_.parameters[sorted[i]].name).substr(0, 32))
+      message += c >= ' ' && c < 0x7F ? c : '?';
+  }
+  if (sorted.size() > shown_max) message += " and " + std::to_string(sorted.size() - shown_max) + " more";
+  message += "; pass it with the script";
+  if (!sorted.empty()) message += ", under a name of letters, digits and _ in the same case";
+  return error{errc::invalid_argument, std::move(message)};
 }
 
 result<std::string_view> script_symbols::text_of(script_token token) {

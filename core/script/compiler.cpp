@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
+#include <cstdio>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -66,6 +68,38 @@ std::string summary_of(std::span<const expected_token> expected) {
   return alternatives(words);
 }
 
+constexpr std::string_view advice_to_quote = "; put a key in quotes if it has other characters than letters, digits and _";
+
+// Names the first character of `text`: "the character '%'", "the character U+2018", or "the byte '\xff'" if it is not UTF-8.
+std::string character_at(std::string_view text) {
+  const auto lead = static_cast<unsigned char>(text[0]);
+  if (lead > ' ' && lead < 0x7F) return "the character " + script::quoted(text.substr(0, 1));
+  const auto size = static_cast<std::size_t>(std::countl_one(lead));  // 0 for ASCII
+  unsigned code = lead & (0x7FU >> size);
+  std::size_t read = 1;
+  for (; read < std::min(size, text.size()) && (text[read] & 0xC0) == 0x80; ++read) code = code << 6 | (text[read] & 0x3FU);
+  if (size == 1 || size > 4 || read < size) return "the byte " + script::quoted(text.substr(0, 1));
+  std::array<char, 32> name{};
+  static_cast<void>(std::snprintf(name.data(), name.size(), "the character U+%04X", code));
+  return name.data();
+}
+
+const function* function_named(std::string_view name) {
+  const auto all = functions();
+  const auto found = std::partition_point(all.begin(), all.end(), [&](const function& one) { return one.name < name; });
+  return found != all.end() && found->name == name ? &*found : nullptr;
+}
+
+// Empty if none is near.
+std::string_view function_near(std::string_view name) {
+  std::string lower(name.substr(0, 32));
+  for (auto& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
+  if (lower == "now" || lower == "time") return "current_time";
+  std::vector<std::string_view> known;
+  for (const auto& one : functions()) known.push_back(one.name);
+  return nearest_word(lower, known);
+}
+
 constexpr std::uint64_t bit_of(opcode code) { return std::uint64_t{1} << static_cast<int>(code); }
 static_assert(static_cast<int>(opcode::throw_text) < 64);
 
@@ -92,11 +126,18 @@ program compiler::finish() && {
   program_.names = std::move(symbols_.names());
   program_.variables.resize(variables_.size());
   for (const auto& [name, index] : variables_) program_.variables[index] = name;
+  for (const auto& parameter : step_.parameters)
+    if (const auto found = variables_.find(parameter.name); found != variables_.end())
+      program_.variables_like_parameters.push_back(found->second);
   return std::move(program_);
 }
 
 token compiler::next_token() {
-  token_ = lexer_.next();
+  const auto previous = std::exchange(token_, lexer_.next());
+  // The grammar would take `RETURN GET a` for two statements, of which the second never runs.
+  if (previous.kind == token_kind::return_word && is_between(token_.kind, token_kind::let, token_kind::rollback) &&
+      step_.text.view().substr(previous.offset, token_.offset - previous.offset).find('\n') == std::string_view::npos)
+    fail_at(token_, "RETURN takes an expression, not a statement; run the statement first, as in LET x = GET a RETURN x");
   switch (token_.kind) {
     case token_kind::open_parenthesis:
     case token_kind::open_bracket:
@@ -121,7 +162,14 @@ void compiler::refuse_token(std::span<const expected_token> expected) const {
   const auto has = [&](token_kind kind) {
     return std::ranges::any_of(expected, [&](const auto& one) { return one.kind == kind; });
   };
-  if (token_.kind == token_kind::wrong) fail_at(token_, std::string(lexer_.complaint()) + hint_for_key());
+  if (token_.kind == token_kind::wrong) {
+    // The lexer allocates nothing, so its complaints are constant.
+    constexpr std::string_view unnamed = "this character";
+    std::string complaint(lexer_.complaint());
+    if (complaint.starts_with(unnamed))
+      complaint.replace(0, unnamed.size(), character_at(step_.text.view().substr(token_.offset)));
+    fail_at(token_, complaint + hint_for_key());
+  }
   if (token_.kind == token_kind::sleep && has(token_kind::let))
     fail_at(token_, "SLEEP is not supported, because it would hold locks while nothing happens; wait in the client");
   const auto spelling = lexer_.spelling_of(token_);
@@ -131,13 +179,15 @@ void compiler::refuse_token(std::span<const expected_token> expected) const {
   const bool is_keyword = is_between(token_.kind, token_kind::true_word, token_kind::not_word) && spelling != "!";
   if (is_keyword && has(token_kind::name) && !has(token_kind::integer))
     message += "; put a reserved word in back quotes to use it as a name";
+  if ((token_.kind == token_kind::get || token_.kind == token_kind::exists) && has(token_kind::not_word))
+    message += "; a read is a statement, so run it first, as in LET x = GET a, and then use x or NOT FOUND";
   fail_at(token_, message + hint_for_key());
 }
 
 // For `GET jobs/1` and `GET user:1`.
 std::string compiler::hint_for_key() const {
   if (end_of_bare_key_ != token_.offset || lexer_.spelling_of(token_) == ";") return "";
-  return "; put a key in quotes if it has other characters than letters, digits and _";
+  return std::string(advice_to_quote);
 }
 
 void compiler::enter(token opening) {
@@ -215,12 +265,9 @@ void compiler::emit_variable(opcode code, token name) {
 
 void compiler::emit_call(token name, std::uint32_t arguments) {
   const auto wanted = text_of(name);
-  const auto all = functions();
-  const auto found = std::partition_point(all.begin(), all.end(), [&](const function& one) { return one.name < wanted; });
-  if (found == all.end() || found->name != wanted) {
-    std::vector<std::string_view> known;
-    for (const auto& one : all) known.push_back(one.name);
-    const auto nearest = nearest_word(wanted.substr(0, 32), known);
+  const auto* found = function_named(wanted);
+  if (found == nullptr) {
+    const auto nearest = function_near(wanted);
     fail_at(name, "there is no function " + script::quoted(wanted) +
                       (nearest.empty() ? "; expected one such as to_int, concat or count"
                                        : "; did you mean " + std::string(nearest) + "?"));
@@ -231,7 +278,7 @@ void compiler::emit_call(token name, std::uint32_t arguments) {
     fail_at(name, std::string(wanted) + " expects " + count + (count == "1" ? " argument" : " arguments") + ", not " +
                       std::to_string(arguments));
   }
-  emit(opcode::call_function, name, static_cast<std::uint32_t>(found - all.begin()));
+  emit(opcode::call_function, name, static_cast<std::uint32_t>(found - functions().data()));
   program_.instructions.back().count = static_cast<std::uint8_t>(arguments);
 }
 
@@ -245,7 +292,15 @@ void compiler::emit_return(token place) {
 }
 
 std::uint32_t compiler::resolve(kv::script_name_kind kind, token word, token name) {
-  if (name.kind == token_kind::name) end_of_bare_key_ = name.offset + name.size;
+  if (const auto spelling = lexer_.spelling_of(name); name.kind == token_kind::name && !spelling.starts_with('`')) {
+    end_of_bare_key_ = name.offset + name.size;
+    // The grammar would take the rest of `SET stock-1` or `SET lower(x)` for the value.
+    const auto rest = step_.text.view().substr(*end_of_bare_key_);
+    if (rest.starts_with('-'))
+      fail_at(name, "'-' follows the key " + script::quoted(spelling) + " without a blank" + std::string(advice_to_quote));
+    if (rest.starts_with('(') && function_named(spelling) != nullptr)
+      fail_at(name, "a key can't be computed; compute it in the caller, and pass it as a parameter such as @key");
+  }
   return static_cast<std::uint32_t>(or_fail_at(name, symbols_.add(kind, word.space, name)));
 }
 

@@ -55,10 +55,11 @@ std::string described(const value& given) {
   return "an array";
 }
 
-void refuse(std::string_view user, std::string_view wanted, const value& given) {
+void refuse(std::string_view user, std::string_view wanted, const value& given, std::string_view advice) {
   auto message = std::string(user) + " expects " + std::string(wanted) + ", not " + described(given);
   if (given.is(script_type::null) && given.source() != nullptr)
     message += "; the key " + script::quoted(given.source()->item.key) + " is absent, so compare its value with null first";
+  if (!advice.empty()) message.append("; ").append(advice);
   fail(std::move(message));
 }
 
@@ -76,14 +77,15 @@ std::optional<value> parse_number(std::string_view text) {
 }
 
 bool boolean_for(std::string_view user, const value& given) {
-  if (!given.is(script_type::boolean)) refuse(user, "a boolean", given);
+  if (!given.is(script_type::boolean))
+    refuse(user, "a boolean", given, given.is(script_type::string) ? "compare it, or convert it with to_bool" : "");
   return given.as_boolean();
 }
 
-value number_for(meter& counted, std::string_view user, const value& given) {
+value number_for(meter& counted, std::string_view user, const value& given, std::string_view advice) {
   if (given.is(script_type::integer) || given.is(script_type::floating)) return given;
   auto number = given.is(script_type::string) ? parse_number(given.as_string()) : std::nullopt;
-  if (!number) refuse(user, "a number", given);
+  if (!number) refuse(user, "a number", given, advice);
   // Digits take longer than other bytes.
   counted.count_work_on(8 * given.as_string().size());
   return *std::move(number);
@@ -98,8 +100,9 @@ std::int64_t integer_for(meter& counted, std::string_view user, const value& giv
 }
 
 std::string_view string_for(std::string_view user, const value& given) {
-  if (!given.is(script_type::string)) refuse(user, "a string", given);
-  return given.as_string();
+  if (given.is(script_type::string)) return given.as_string();
+  const bool needs_to_str = !given.is(script_type::null) && !given.is(script_type::array);
+  refuse(user, "a string", given, needs_to_str ? "convert it with to_str" : "");
 }
 
 long double exactly(const value& number) {
@@ -108,7 +111,7 @@ long double exactly(const value& number) {
 }
 
 std::optional<std::int64_t> truncated(double number) {
-  return number >= -0x1p63 && number < 0x1p63 ? std::optional(static_cast<std::int64_t>(number)) : std::nullopt;
+  return number > -0x1p63 && number < 0x1p63 ? std::optional(static_cast<std::int64_t>(number)) : std::nullopt;
 }
 
 std::string_view text_for(meter& counted, std::string_view user, const value& given, number_buffer& buffer) {

@@ -16,8 +16,8 @@ namespace kahuna::script {
 std::string quoted(std::string_view text);
 // For messages: "null", "the integer 5", "an array".
 std::string described(const value& given);
-// `user` is what needs the value, here and below: "+", "IF", "to_int".
-[[noreturn]] void refuse(std::string_view user, std::string_view wanted, const value& given);
+// `user` is what needs the value, here and below: "+", "IF", "to_int". `advice` says what to do instead.
+[[noreturn]] void refuse(std::string_view user, std::string_view wanted, const value& given, std::string_view advice = {});
 
 // Reads a decimal number with an optional sign, fraction and exponent. It is an integer if it has neither of the last two, and
 // fits.
@@ -25,14 +25,14 @@ std::optional<value> parse_number(std::string_view text);
 
 bool boolean_for(std::string_view user, const value& given);
 // An integer or a float; a numeric string is converted.
-value number_for(meter& counted, std::string_view user, const value& given);
+value number_for(meter& counted, std::string_view user, const value& given, std::string_view advice = {});
 // A number without a fraction.
 std::int64_t integer_for(meter& counted, std::string_view user, const value& given);
 std::string_view string_for(std::string_view user, const value& given);
 
 // Holds every integer and every float exactly. Requires a number.
 long double exactly(const value& number);
-// Drops the fraction; nullopt if the rest has more than 64 bits.
+// Drops the fraction; nullopt if the rest has more than 64 bits, or is -2^63, to which lower integers are rounded too.
 std::optional<std::int64_t> truncated(double number);
 
 // The text of anything but an array. The view points into `given` or into `buffer`.

@@ -136,7 +136,10 @@ call_result in_case(const call& c) {
   return start_copy(c.counted, c.arguments[0], value::literal(""), Wanted);
 }
 
-call_result length(const call& c) { return integer_of(string_at(c, 0).size()); }
+call_result length(const call& c) {
+  if (c.arguments[0].is(script_type::array)) refuse(c.name, "a string", c.arguments[0], "use count for its elements");
+  return integer_of(string_at(c, 0).size());
+}
 
 call_result trim(const call& c) {
   require_strings(c);

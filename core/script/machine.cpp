@@ -29,6 +29,14 @@ std::size_t memory_of(const program& compiled) {
   return bytes;
 }
 
+[[noreturn]] void refuse_variable(const program& compiled, std::uint32_t index) {
+  const std::string name(compiled.variables[index]);
+  fail("the variable " + script::quoted(name) + " has no value; " +
+       (std::ranges::count(compiled.variables_like_parameters, index) != 0
+            ? "write " + script::quoted('@' + name) + " for the parameter"
+            : "give it one with LET, or quote a string"));
+}
+
 // Without the elements of an array.
 kv::script_value exported(meter& counted, const value& given) {
   kv::script_value made{.type = given.type()};
@@ -155,9 +163,7 @@ void machine::state::execute(const instruction& now) {
     case opcode::push:
       return stack.push_back(compiled.constants[now.operand]);
     case opcode::load:
-      if (!variables[now.operand])
-        fail("the variable " + script::quoted(compiled.variables[now.operand]) +
-             " has no value; give it one with LET, or quote a string");
+      if (!variables[now.operand]) refuse_variable(compiled, now.operand);
       return stack.push_back(*variables[now.operand]);
     case opcode::pop:
       return stack.pop_back();

@@ -27,8 +27,10 @@ bool is_number(const value& given) { return given.is(script_type::integer) || gi
 }  // namespace
 
 value calculate(meter& counted, std::string_view sign, const value& left, const value& right) {
-  const auto a = number_for(counted, sign, left);
-  const auto b = number_for(counted, sign, right);
+  const bool may_mean_concat = sign[0] == '+' && left.is(script_type::string) && right.is(script_type::string);
+  const std::string_view advice = may_mean_concat ? "use concat to join strings" : "";
+  const auto a = number_for(counted, sign, left, advice);
+  const auto b = number_for(counted, sign, right, advice);
   if (sign[0] == '/' && exactly(b) == 0) fail("division by zero; check the divisor first");
   if (a.is(script_type::integer) && b.is(script_type::integer))
     return value::integer(calculate_integers(sign, a.as_integer(), b.as_integer()));
@@ -53,7 +55,10 @@ bool are_equal(meter& counted, const value& left, const value& right) {
     return left.as_string() == right.as_string();
   }
   if (is_number(left) || is_number(right)) return std::is_eq(order_of(counted, "a comparison with a number", left, right));
-  fail(described(left) + " can't be compared with " + described(right) + "; convert them first, with to_str or to_json");
+  // What remains is an array, or a string and a boolean.
+  const bool has_array = left.is(script_type::array) || right.is(script_type::array);
+  fail(described(left) + " can't be compared with " + described(right) +
+       (has_array ? "; convert them first, with to_str or to_json" : "; convert the string with to_bool"));
 }
 
 std::partial_ordering order_of(meter& counted, std::string_view user, const value& left, const value& right) {

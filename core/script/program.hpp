@@ -86,7 +86,8 @@ struct program {
   std::vector<value> constants;           // their strings point into the script's text or into `texts`
   std::vector<shared_bytes> texts;
   std::vector<std::string_view> variables;
-  std::vector<kv::script_name> names;  // without their flags
+  std::vector<std::uint32_t> variables_like_parameters;  // those with the name of a parameter
+  std::vector<kv::script_name> names;                    // without their flags
   timestamp snapshot{};
 };
 

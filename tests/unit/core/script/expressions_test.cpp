@@ -90,6 +90,9 @@ CAF_TEST(conversions) {
   check_expressions({
       {"[to_int(-2.9), to_integer('3.7'), to_long(''), to_number(true), to_int(5)]", "[-2, 3, 0, 1, 5]"},
       {"to_int(null)", "failed 2:1: to_int expects a number, not null"},
+      {"to_int('-9223372036854775808')", "-9223372036854775808"},
+      {"to_int('-9223372036854775809')", "failed 2:1: to_int expects a number that fits into 64 bits…"},
+      {"'-9223372036854775809'..min_int()", "failed 2:23: .. expects an integer…"},
       {"to_int(1e19)", "failed 2:1: to_int expects a number that fits into 64 bits, not the float 1e+19"},
       {"[to_float(1), to_double('2.5'), to_float(''), to_float(true)]", "[1.0, 2.5, 0.0, 1.0]"},
       {"[to_str(null), to_string(true), to_str(-5), to_str(2.0), to_str(100000.0), to_str(0.1), to_str(1e15), to_str(1e-7), "
@@ -148,7 +151,8 @@ CAF_TEST(functions on strings) {
       {"count('a')", "failed 2:1: count expects an array, not the string 'a'"},
   });
   for (const std::string name : {"len", "upper", "lower", "trim"})
-    check_outcome("RETURN " + name + "(1)", "failed 1:8: " + name + " expects a string, not the integer 1");
+    check_outcome("RETURN " + name + "(1)",
+                  "failed 1:8: " + name + " expects a string, not the integer 1; convert it with to_str");
   for (const std::string name : {"concat", "split", "index_of", "starts_with", "ends_with"}) {
     check_outcome("RETURN " + name + "(null, 'a')", "failed 1:8: " + name + " expects a string, not null");
     check_outcome("RETURN " + name + "('a', null)", "failed 1:8: " + name + " expects a string, not null");

@@ -221,8 +221,55 @@ CAF_TEST(an error of syntax says where it is and what was expected) {
       {"RETURN @", "invalid 1:8: expected a parameter's name after @"},
       {"GET a;", "invalid 1:6: statements end without a semicolon; expected white space"},
       {"RETURN 1 & 2", "invalid 1:10: & is not an operator; expected &&"},
-      {"RETURN 1 % 2", "invalid 1:10: this character is allowed only within quotes…"},
+      {"RETURN 1 % 2", "invalid 1:10: the character '%' is allowed only within quotes…"},
+      {"RETURN \u2018a", "invalid 1:8: the character U+2018 is allowed only within quotes…"},
+      {"RETURN \x01", "invalid 1:8: the character U+0001 is allowed only within quotes…"},
+      {"RETURN \xe2\x80", "invalid 1:8: the byte '\\xe2' is allowed only within quotes…"},
   });
+}
+
+CAF_TEST(a text that the grammar would misread is refused) {
+  check_scripts({
+      {"RETURN GET a",
+       "invalid 1:8: RETURN takes an expression, not a statement; run the statement first, as in LET x = GET a RETURN x"},
+      {"RETURN EXISTS a", "invalid 1:8: RETURN takes an expression…"},
+      {"RETURN SET k 1 NX", "invalid 1:8: RETURN takes an expression…"},
+      {"RETURN\nGET a", "null"},
+      {"IF true THEN RETURN END GET a", "null"},
+      {"SET stock-1 -5", "invalid 1:5: '-' follows the key 'stock' without a blank; put a key in quotes…"},
+      {"SET seat-12 NX", "invalid 1:5: '-' follows the key 'seat'…"},
+      {"SET my-key 5", "invalid 1:5: '-' follows the key 'my'…"},
+      {"EXTEND a-0", "invalid 1:8: '-' follows the key 'a'…"},
+      {"SET a -1 SET `b`-2 LET x = GET a LET y = GET b RETURN x-y", "1"},
+      {"SET concat('a', 'b') 1", "invalid 1:5: a key can't be computed; compute it in the caller, and pass it as a parameter…"},
+      {"GET concat('a', 'b')", "invalid 1:5: a key can't be computed…"},
+      {"SET lower('A') NX", "invalid 1:5: a key can't be computed…"},
+      {"SET count (1) SET b(2) RETURN NOT SET", "false"},
+  });
+}
+
+CAF_TEST(the message of a common mistake says what to do) {
+  check_scripts({
+      {"IF EXISTS a THEN COMMIT END",
+       "invalid 1:4: expected an expression, found 'EXISTS'; a read is a statement, so run it first, as in LET…"},
+      {"IF GET a == 1 THEN COMMIT END", "invalid 1:4: expected an expression, found 'GET'; a read is a statement…"},
+      {"IF 'true' THEN COMMIT END",
+       "failed 1:1: IF expects a boolean, not the string 'true'; compare it, or convert it with to_bool"},
+      {"RETURN 'a' == true", "failed 1:12: the string 'a' can't be compared with true; convert the string with to_bool"},
+      {"RETURN 'a' + 'b'", "failed 1:12: + expects a number, not the string 'a'; use concat to join strings"},
+      {"RETURN concat('a', 1)", "failed 1:8: concat expects a string, not the integer 1; convert it with to_str"},
+      {"RETURN len([1])", "failed 1:8: len expects a string, not an array; use count for its elements"},
+      {"RETURN now()", "invalid 1:8: there is no function 'now'; did you mean current_time?"},
+      {"RETURN LEN('a')", "invalid 1:8: there is no function 'LEN'; did you mean len?"},
+      {"SET a 1 EX 60s", "invalid 1:14: a number takes no unit; times are milliseconds…"},
+  });
+  check_outcome("RETURN n", "failed 1:8: the variable 'n' has no value; write '@n' for the parameter", {{"n", "1"}});
+  check_outcome("GET @user-id", "invalid 1:5: there is no parameter @user, only @a?, @user-id; pass it with the script, under…",
+                {{"user-id", "1"}, {"a\n", "2"}});
+  std::vector<kv::script_parameter> many;
+  for (char c = 'a'; c <= 'z'; ++c) many.push_back({std::string(100, c), "1"});
+  const auto message = outcome_of("RETURN @" + std::string(100, 'A'), many);
+  CAF_CHECK(message.size() < 512 && message.find("hh and 18 more; ") != std::string::npos);
 }
 
 CAF_TEST(a script is checked as a whole before it runs) {
