@@ -90,9 +90,9 @@ CAF_TEST(a transaction holds its locks until it commits or its time is up) {
   CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return outside.run("SET 'b/k' 1")["type"] == 0; }));
   auto first = outside, second = outside, third = outside;
   CAF_REQUIRE(first.begin(60'000) && second.begin(60'000) && first.add("b/k", 1));
+  CAF_CHECK_EQUAL(original_caller::number_in(first.post("kv/get-by-range", {{"prefix", "b"}})["items"].at(0)), 2);
   auto waiting = std::async(std::launch::async, [&] { return second.add("b/k", 10); });
   CAF_CHECK(waiting.wait_for(milliseconds(200)) == std::future_status::timeout);
-  CAF_CHECK_EQUAL(original_caller::number_in(first.post("kv/get-by-range", {{"prefix", "b"}})["items"].at(0)), 2);
   CAF_CHECK_EQUAL(original_caller::number_in(outside.post("kv/get-by-range", {{"prefix", "b"}})["items"].at(0)), 1);
   CAF_CHECK_EQUAL(first.type_of("kv/commit-tx-session"), committed);
   CAF_CHECK(waiting.get());
