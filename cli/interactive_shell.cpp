@@ -14,6 +14,7 @@
 #include "cli/shell/language/completion.hpp"
 #include "cli/pager.hpp"
 #include "cli/password_prompt.hpp"
+#include "cli/script_lines.hpp"
 #include "cli/shell/command_runner.hpp"
 #include "cli/session.hpp"
 #include "cli/shell/language/command_lexer.hpp"
@@ -58,10 +59,11 @@ std::optional<int> interactive_shell::run(session& lines) {
     // The end stays as it is: programs at a terminal wait for it.
     auto text = read_text(look_.place + (has_transaction_() ? transaction_prompt : usual_prompt));
     if (!text) break;
+    text = with_scripts_joined(*text);
     // An open quote goes on in the next line.
     while (text && has_open_quote(std::string_view(*text).substr(text->rfind('\n') + 1))) {
       const auto more = read_more(std::string(look_.place.size(), ' ') + quote_prompt);
-      text = more ? std::optional(*text + "\\n" + *more) : std::nullopt;
+      text = more ? std::optional(with_scripts_joined(*text + "\\n" + *more)) : std::nullopt;
     }
     if (text) run_text(lines, *text);
     is_interrupted_ = false;
@@ -162,7 +164,7 @@ void interactive_shell::run_text(session& lines, const std::string& text) {
   }
   is_interrupted_ = false;
   for (std::size_t i = 0; i < commands.size() && !lines.has_ended() && !ended_by_; ++i) {
-    if (is_interrupted_) {
+    if (is_interrupted_ || (i > 0 && is_broken_script(commands[i - 1]))) {
       editor_.print("-- " + std::to_string(commands.size() - i) + (commands.size() - i == 1 ? " line" : " lines") +
                     " not run\n");
       break;

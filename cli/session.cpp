@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "cli/script_file.hpp"
+#include "cli/script_lines.hpp"
 #include "cli/shell/language/command_help.hpp"
 #include "cli/shell/language/command_arguments.hpp"
 #include "cli/shell/output/conditions.hpp"
@@ -204,12 +205,15 @@ void session::run_lines(std::istream& input, std::size_t line_bytes_max) {
     const auto state = lines.next(line);
     if (state == line_state::none) break;
     if (number == 1 && !begin_input(line)) break;
+    const auto continued = state == line_state::complete ? continue_script(lines, line) : 0;
     if (state == line_state::complete && !is_utf8(line)) remark_encoding(number);
     if (state == line_state::complete) {
       run_line(line, number);
     } else {
       run_parsed({too_long(line_bytes_max), id_of(line)}, {}, number);
     }
+    end_after_broken_script(line);
+    number += continued;
   }
   remark_emptiness();
 }
@@ -235,6 +239,7 @@ void session::run_lines_at_once(std::istream& input, const command_pipeline::sta
     const auto state = lines.next(line);
     if (state == line_state::none) break;
     if (number == 1 && !begin_input(line)) break;
+    const auto continued = state == line_state::complete ? continue_script(lines, line) : 0;
     if (!is_encoding_told && state == line_state::complete && !is_utf8(line)) {
       is_encoding_told = true;
       pipeline.drain();
@@ -251,10 +256,18 @@ void session::run_lines_at_once(std::istream& input, const command_pipeline::sta
     if (std::holds_alternative<std::monostate>(what.parsed)) continue;
     pipeline.drain();
     run_parsed(what, is_whole ? std::string_view(line) : std::string_view(), number);
+    end_after_broken_script(line);
+    number += continued;
     is_output_gone = is_output_gone || !output_;
   }
   pipeline.drain();
   remark_emptiness();
+}
+
+void session::end_after_broken_script(std::string_view line) {
+  if (!is_broken_script(line)) return;
+  has_ended_ = true;
+  if (asides_ != nullptr) *asides_ << "-- the rest of the input was not run, since it may belong to this script" << std::endl;
 }
 
 // The wrong file, or one that was not written.
@@ -344,6 +357,11 @@ void session::remark(const request& asked, const answer& a) {
   const auto* extend = std::get_if<kv::extend_request>(&statement->what);
   const auto* is_extended = std::get_if<kv::extend_response>(&a.what);
   if (extend != nullptr && is_extended != nullptr && is_extended->is_extended) tell_expiry(*statement->key, extend->expires_ms);
+  if (const auto* whole = std::get_if<atomic_answer>(&a.what); whole != nullptr && whole->is_done())
+    for (const auto& operation : whole->operations) {
+      if (const auto* one = std::get_if<kv::set_request>(&operation)) tell_expiry(one->key, one->expires_ms);
+      if (const auto* one = std::get_if<kv::extend_request>(&operation)) tell_expiry(one->key, one->expires_ms);
+    }
   const auto* lock = std::get_if<kv::lock_command>(&statement->what);
   if (lock != nullptr && std::holds_alternative<locked_answer>(a.what)) tell_expiry(lock->name, lock->expires_ms);
   const auto* relock = std::get_if<kv::relock_command>(&statement->what);

@@ -109,6 +109,7 @@ class session {
 
   input_line read(std::string_view line) const;
   bool begin_input(const std::string& line);
+  void end_after_broken_script(std::string_view line);
   void remark_encoding(std::size_t number);
   void remark_emptiness();
   void run_parsed(const input_line& what, std::string_view line, std::size_t number);

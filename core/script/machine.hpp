@@ -8,6 +8,7 @@
 
 #include "core/api/key_operation.hpp"
 #include "core/api/script_operation.hpp"
+#include "core/base/errc.hpp"
 
 namespace kahuna::script {
 

@@ -90,8 +90,12 @@ std::vector<json::element> json_fields::members(const std::string& name) {
 }
 
 void json_fields::allow(std::initializer_list<std::string_view> names) {
-  for (const auto& field : fields_.items)
-    if (std::find(names.begin(), names.end(), field.name) == names.end()) wrong("unknown field " + field.name);
+  for (const auto& field : fields_.items) {
+    if (std::find(names.begin(), names.end(), field.name) != names.end()) continue;
+    std::string known;
+    for (const auto name : names) known += (known.empty() ? "" : ", ") + std::string(name);
+    return wrong("unknown field " + field.name + "; it takes " + known);
+  }
 }
 
 void json_fields::wrong(std::string message) {

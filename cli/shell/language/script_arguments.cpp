@@ -17,6 +17,10 @@ namespace {
 constexpr std::string_view parameter_form = "a parameter as NAME=VALUE";
 constexpr std::string_view atomic_commands = "atomic takes only get, exists, set, delete, extend and add, each on one key";
 
+bool is_of_parameter_name(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+}
+
 bool take_name_and_value(argument_reader& in, std::string& name, std::string& bytes) {
   const auto equals = in.here().kind == token_kind::quoted ? in.here().text.find('=') : std::string::npos;
   if (equals != std::string::npos) {
@@ -34,9 +38,7 @@ bool take_name_and_value(argument_reader& in, std::string& name, std::string& by
 std::optional<kv::step_operation> step_operation_of(kv::command& command) {
   return std::visit(
       [](auto& what) -> std::optional<kv::step_operation> {
-        using what_type = std::decay_t<decltype(what)>;
-        // A set with `session` is derived from a set.
-        if constexpr (std::is_constructible_v<kv::step_operation, what_type> && !std::is_same_v<what_type, kv::attach_request>)
+        if constexpr (std::is_constructible_v<kv::step_operation, std::decay_t<decltype(what)>>)
           return std::move(what);
         else
           return std::nullopt;
@@ -60,6 +62,8 @@ bool take_atomic_command(argument_reader& in, command_draft& draft) {
   if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) return fail(wrong->message);
   auto* asked = std::get_if<request>(&parsed);
   auto* statement = asked != nullptr ? std::get_if<kv::statement>(asked) : nullptr;
+  if (statement != nullptr && std::holds_alternative<kv::attach_request>(statement->what))
+    return fail("a transaction can't attach a key to a session; write ex TIME instead of session");
   auto operation = statement != nullptr ? step_operation_of(statement->what) : std::nullopt;
   if (!operation) return fail(atomic_commands);
   if (std::visit([](const auto& one) { return kv::is_of_history(one); }, *operation))
@@ -88,7 +92,8 @@ bool take_script_parameters(argument_reader& in, command_draft& draft) {
     std::string name, bytes;
     if (!take_name_and_value(in, name, bytes)) return false;
     if (name.starts_with('@')) name.erase(0, 1);
-    if (!is_bare_word(name)) return in.fail(column, "expected the name of a parameter before =");
+    if (name.empty() || !std::ranges::all_of(name, is_of_parameter_name))
+      return in.fail(column, "expected the name of a parameter before =, of letters, digits and _");
     if (std::ranges::find(parameters, name, &kv::script_parameter::name) != parameters.end())
       return in.fail(column, "the parameter " + shown(name) + " is given twice");
     parameters.push_back({std::move(name), shared_bytes(std::move(bytes))});

@@ -65,11 +65,13 @@ std::string step_line(const kv::step_operation& asked, const kv::step_answer& gi
 }  // namespace
 
 std::string script_line(const kv::script_response& response) {
-  const std::string word(to_string(response.outcome));
+  std::string word(to_string(response.outcome));
   if (response.outcome == kv::script_outcome::thrown)
     return word + " in line " + std::to_string(response.line) + ", column " + std::to_string(response.column) + ": " +
            escape_text(response.message);
   if (response.is_result_omitted) return word + ", result omitted";
+  // The answer of a statement, such as "set", would contradict the rollback.
+  if (!response.is_done() && response.status != kv::script_status::value) return word;
   const auto& result = response.result;
   const bool is_of_key =
       response.status != kv::script_status::value && !result.empty() && result.front().type != kv::script_type::array;

@@ -47,6 +47,7 @@ CAF_TEST(the exit status is 0 only after a commit) {
   CAF_CHECK_EQUAL(said({"--check", "eval", "GET none"}), "4|committed r-1 not found\n|");
   CAF_CHECK_EQUAL(said({"eval", "SET k 1 THROW 'no'"}), "1|thrown in line 1, column 9: no\n|");
   CAF_CHECK_EQUAL(said({"--check", "eval", "BEGIN SET k 1 RETURN 2 END"}), "4|rolled back 2\n|");
+  CAF_CHECK_EQUAL(said({"eval", "BEGIN SET k 1 END"}), "1|rolled back\n|");
   CAF_CHECK_EQUAL(said({"--raw", "eval", "THROW 'no'"}), "1||kahuna-cli: thrown in line 1, column 1: no\n");
   CAF_CHECK(
       said({"--format", "json", "eval", "THROW 'no'"}).starts_with(R"(1|{"op":"eval","status":"thrown","message":"no",)"));
@@ -74,7 +75,19 @@ CAF_TEST(run reads a file or standard input) {
             std::string::npos);
 }
 
+CAF_TEST(the lines of a script never run as commands) {
+  for (const std::string at_once : {"1", "256"}) {
+    const auto continued =
+        said({"--at-once", at_once}, "eval \"IF @on == 1 THEN\r\nSET k 0\r\nEND RETURN 2\" on=0\nnonsense\n");
+    CAF_CHECK(continued.starts_with("1|committed 2\nerror: invalid_argument: line 4, column 1: "));
+    for (const std::string broken : {"eval \"IF false THEN\nSET k 0\n", "eval \"IF @on == \"yes\" THEN\nSET k 0\nEND\"\n"})
+      CAF_CHECK(said({"--at-once", at_once}, broken).ends_with("was not run, since it may belong to this script\n"));
+  }
+  CAF_CHECK_EQUAL(said({"exists", "k"}), "0|r-1 not found\n|");
+}
+
 CAF_TEST(atomic changes all keys or none) {
+  CAF_CHECK(said({"atomic", "set brief 1 ex 60"}).find("-- brief expires in 60 ms") != std::string::npos);
   said({"set", "ann", "7"});
   const std::vector<std::string> transfer{"atomic", "add ben 5", "add ann -5 min 0"};
   CAF_CHECK_EQUAL(said(transfer), "0|r0 ben added 5\nr1 ann added 2\ncommitted\n|");

@@ -38,7 +38,7 @@ struct three_nodes {
   three_nodes() : nodes({3, {"--partitions", "4", "--election-timeout", "3000"}}) {
     nodes.start_all_and_wait();
     // Waits for the format level.
-    for (int node = 1; node <= 3; ++node) CAF_REQUIRE_EQUAL(run("RETURN 1", {}, node)["http"], 200);
+    for (int node = 1; node <= 3; ++node) CAF_REQUIRE_EQUAL(run("RETURN 1", {}, node).value("http", 0), 200);
   }
 
   json post(const std::string& path, const json& body, head_fields head = {}, int node = 1) const {
@@ -133,7 +133,7 @@ CAF_TEST(a transaction gets the same answer in one step as in several) {
     const auto open = post("/v1/transaction", {{"operations", json::parse(operations)}, {"commit", false}});
     post("/v1/transaction", {{"transaction", open.at("transaction")}, {"rollback", true}});
     const auto whole = transact(operations);
-    CAF_CHECK_EQUAL(without_stamps(whole)["results"], without_stamps(open)["results"]);
+    CAF_CHECK_EQUAL(without_stamps(whole).at("results").dump(), without_stamps(open).at("results").dump());
     const bool is_refused = operations.find("\"set\"") != std::string::npos;
     CAF_CHECK_EQUAL(whole.value("http", 0), is_refused ? 412 : 200);
     if (!is_refused) continue;

@@ -491,7 +491,7 @@ CAF_TEST(what is missing or too much is pointed at) {
       {"delete a cmp", 13, "expected a value, found end of line"},
       {"add a", 6, "expected a whole number, found end of line"},
       {"add a 1.5", 7, "expected a whole number, found 1.5"},
-      {"add a 1 min 2", 9, "expected max or end of line, found min"},
+      {"add a 1 least 2", 9, "expected min, max or end of line, found least"},
       {"add a 1 max 2 max 3", 15, "max is given twice"},
       {"extend a", 9, "expected an expiry, such as 60s, 5m or 60000 (milliseconds), found end of line"},
       {"extend a 1 2", 12, "expected cmp, cmprev or end of line, found 2"},

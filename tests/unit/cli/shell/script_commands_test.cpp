@@ -54,7 +54,8 @@ CAF_TEST(wrong arguments of a script are refused with their place) {
                   "10: expected a parameter as NAME=VALUE, found a; put a script or a value of several words in quotes");
   CAF_CHECK_EQUAL(mistake_in("run f n="), "9: expected a value, or \"\" for an empty one, found end of line");
   CAF_CHECK_EQUAL(mistake_in("run f n=1 @n=2"), "11: the parameter n is given twice");
-  CAF_CHECK_EQUAL(mistake_in("run f '=1'"), "7: expected the name of a parameter before =");
+  for (const std::string wrong : {"'=1'", "--key=a"})
+    CAF_CHECK_EQUAL(mistake_in("run f " + wrong), "7: expected the name of a parameter before =, of letters, digits and _");
   std::string line = "run f";
   for (int i = 0; i < 256; ++i) line += " p" + std::to_string(i) + "=1";
   CAF_CHECK_EQUAL(mistake_in(line), "none");
@@ -69,9 +70,9 @@ CAF_TEST(atomic takes operations on single keys) {
   CAF_CHECK_EQUAL(mistake_in("atomic get a"), "8: expected a command in quotes, such as \"add a 1\", found get");
   CAF_CHECK_EQUAL(mistake_in("atomic 'get a' 'set b'"), "16: command 2: expected a value, found end of line");
   CAF_CHECK_EQUAL(mistake_in("atomic 'get a at 1'"), "8: command 1: atomic can't read the history; leave out at and as of");
-  for (const std::string other :
-       {"", "get a b", "set a 1 session", "keys", "commit", "status", "exit", "ATOMIC `get a`", "eval x"})
+  for (const std::string other : {"", "get a b", "keys", "commit", "status", "exit", "ATOMIC `get a`", "eval x"})
     CAF_CHECK(mistake_in("atomic '" + other + "'").starts_with("8: command 1: atomic takes only get, "));
+  CAF_CHECK(mistake_in("atomic 'set a 1 session'").ends_with("write ex TIME instead of session"));
   std::string line = "atomic";
   for (int i = 0; i < 512; ++i) line += " 'get a'";
   CAF_CHECK_EQUAL(mistake_in(line), "none");

@@ -183,7 +183,8 @@ CAF_TEST(the parameters of a script are text and each is given once) {
                     "request: parameters: n: expected a string, a number or a boolean");
   CAF_CHECK_EQUAL(mistake_in(R"("parameters_base64":{"n":"?"})"), "request: parameters_base64: n: expected base64");
   CAF_CHECK_EQUAL(mistake_in(R"("parameters":["a"])"), "request: parameters: expected an object");
-  CAF_CHECK_EQUAL(mistake_in(R"("params":{})"), "request: unknown field params");
+  CAF_CHECK_EQUAL(mistake_in(R"("params":{})"),
+                  "request: unknown field params; it takes script, parameters, parameters_base64");
   std::string many = R"("parameters":{"p":1)";
   for (int i = 1; i < 256; ++i) many += ",\"p" + std::to_string(i) + "\":1";
   CAF_CHECK_EQUAL(mistake_in(many + '}'), "none");
