@@ -50,6 +50,18 @@ class Store:
         assert reply.status == 0, (reply.status, reply.head, reply.reset)
         return [fields_of(one) for one in reply.messages()]
 
+    def call_until_admitted(self, path: str, message: dict) -> list[dict]:
+        """Repeats a call that is refused as a whole because other calls hold the node's memory."""
+        def once():
+            with Http2(self.port) as connection:
+                reply = connection.call(path, framed(to_protobuf(message)))
+            if "grpc-retry-pushback-ms" in reply.head and not list(reply.messages()):
+                return None
+            assert reply.status == 0, (reply.status, reply.head, reply.reset)
+            return [fields_of(one) for one in reply.messages()]
+
+        return wait_for(path, once)
+
     def put_many(self, keys: list[str], value: bytes = b"v", lease: str = "0") -> None:
         def put(at: int) -> None:
             puts = [{"request_put": {"key": b64(key), "value": b64(value), "lease": lease}} for key in keys[at:at + 125]]
@@ -121,7 +133,8 @@ class LargeRanges(unittest.TestCase):
 
     def test_long_answers_show_one_revision_while_keys_change(self) -> None:
         with ThreadPoolExecutor(6) as pool:
-            answers = [pool.submit(self.store.call, KV + "Range", {(1, ""): "big/", (2, ""): "big1"}) for _ in range(6)]
+            answers = [pool.submit(self.store.call_until_admitted, KV + "Range", {(1, ""): "big/", (2, ""): "big1"})
+                       for _ in range(6)]
             revisions = {}
             while not all(one.done() for one in answers):
                 value = b"x" * len(revisions)
