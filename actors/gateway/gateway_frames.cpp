@@ -235,7 +235,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
   for (auto& request : body.requests) {
     const bool is_waiting = kv::wait_ms_of(request.op) != 0;
     const bool has_too_much_unread =
-        connection.unread_bytes > settings.connection_unread_bytes_max ||
+        connection.unread_bytes + connection.reply_bytes > settings.connection_unread_bytes_max ||
         (connection.unread_bytes != 0 && state.connections->unread_bytes() > settings.unread_bytes_max);
     if (state.is_stopping) {
       refuse(request, {errc::unavailable, "this node is stopping; ask another"});
