@@ -69,7 +69,7 @@ void cluster_leaders::hand_over(const replica::chosen_handover& chosen, bool is_
   // Partitions that share a log have one leader.
   const bool is_sharing = replica::is_shared_epoch(replica::epoch_of(of(chosen.partition).term));
   const auto peer = peers.find(is_sharing ? replica::shared_log : chosen.partition);
-  if (peer != peers.end()) tell_raft(self_, peer->second, raft::transfer_leadership{chosen.to, is_optional});
+  if (peer != peers.end()) tell_raft(self_, peer->second, raft::transfer_leadership{chosen.to, is_optional, true});
 }
 
 void cluster_leaders::hand_over_all() {
@@ -113,7 +113,7 @@ bool cluster_leaders::is_drained() const {
   return routing::is_drained_since(state.members->map(), state.settings.self, state.settings.start_number);
 }
 
-// Ephemeral keys are lost, as when the node stops. A node that is elected again because others fail hands over again.
+// A node that is elected again because others fail hands over again.
 void cluster_leaders::hand_over_if_drained() {
   const auto& state = self_->state;
   if (!is_drained() || is_leaving_) return;

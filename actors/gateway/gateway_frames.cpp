@@ -344,7 +344,7 @@ bool is_to_be_noted(gateway_pointer self, gateway_connection& connection, const 
 complaint take(gateway_pointer self, gateway_connection& connection, const messages::transfer_leader& order) {
   if (const auto* peer = self->state.routes.raft_peer_of(order.partition); peer != nullptr && order.to != no_node) {
     raft_inputs news;
-    news.inputs.emplace_back(raft::transfer_leadership{order.to, false});
+    news.inputs.emplace_back(raft::transfer_leadership{.to = order.to, .is_planned = true});
     self->send(*peer, std::move(news));
     if (!is_to_be_noted(self, connection, order)) return std::nullopt;
     const auto* to = routing::find_member(self->state.settings.map, order.to);

@@ -9,6 +9,7 @@
 #include "actors/partition/transaction_manager_actor.hpp"
 #include "core/base/overloaded.hpp"
 #include "core/kv/partition/work_share.hpp"
+#include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/logs/log_moves.hpp"
 #include "core/routing/leader_setting.hpp"
 #include "messages/codec/portable_archive.hpp"
@@ -112,8 +113,9 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
                     {"index", std::to_string(opened->index.value)}});
   if (!outputs.inputs.empty()) self->send(state.raft_peer, raft_inputs{std::move(outputs.inputs)});
   for (const auto& [partition, index] : outputs.installed) {
-    events.write(severity::info, "snapshot installed",
-                 {{"partition", std::to_string(partition.value)}, {"index", std::to_string(index.value)}});
+    if (index != outputs.returned_at)
+      events.write(severity::info, "snapshot installed",
+                   {{"partition", std::to_string(partition.value)}, {"index", std::to_string(index.value)}});
     if (partition == log) self->send(state.data_keeper, flush_data{false});
   }
   state.moves->take_outputs(outputs, now_of(*self));
@@ -172,7 +174,9 @@ replica::driver_settings driver_settings_of(const partition_settings& settings) 
   };
   driver.piece_bytes_max = [bytes = settings.snapshot_piece_bytes](std::uint64_t) { return bytes; };
   driver.timeout_with_transactions = std::chrono::seconds(3);
-  driver.may_copy_keys = [level = settings.level] { return level->get() >= routing::leader_setting::level_min; };
+  const auto copy_level_min =
+      driver.log == replica::shared_log ? replica::shared_copy_level_min : routing::leader_setting::level_min;
+  driver.may_copy_keys = [level = settings.level, copy_level_min] { return level->get() >= copy_level_min; };
   return driver;
 }
 

@@ -234,7 +234,7 @@ class raft_core {
 
   // --- raft_transfer.cpp
   void take_transfer(const transfer_leadership& input);
-  void begin_transfer(node_id wanted, bool is_optional);
+  void begin_transfer(const transfer_leadership& order);
   void take_handover_prepared(const handover_prepared& input);
   void ask_to_campaign();
   void end_transfer();

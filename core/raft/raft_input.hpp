@@ -90,6 +90,7 @@ struct connection_lost {
 struct transfer_leadership {
   node_id to;                // no_node: to whoever is best, and this replica will not campaign any more: it is about to stop
   bool is_optional = false;  // only for evenness: not where something is lost by it
+  bool is_planned = false;   // the order is repeated, so it may be declined for a while, to lose less
 };
 
 // This committed entry ends the log's present epoch (epoch.hpp): every voter has all entries before it, and no leader answers by
@@ -169,6 +170,7 @@ struct handover {
   std::uint64_t number = 0;  // rises from one to the next: what is said of one says nothing of another of the same term
   bool is_under_way = false;
   bool is_optional = false;  // may be declined
+  bool is_planned = false;   // may be declined for a while
 };
 
 // A read answered. Safe: whoever applied up to `read_index` may evaluate it. Refused: this replica is not the leader

@@ -197,7 +197,7 @@ void raft_core::advance_change() {
   if (current.is_joint()) {
     if (leading->handing_over) return;
     if (!std::binary_search(current.voters.begin(), current.voters.end(), self_) && !std::exchange(leading->has_tried_to_leave, true)) {
-      begin_transfer(no_node, false);
+      begin_transfer({no_node});
       if (leading->handing_over) {
         KAHUNA_SOMETIMES("raft.leader_that_is_left_out_hands_over");
         return;

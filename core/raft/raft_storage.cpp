@@ -46,7 +46,7 @@ void raft_core::seek_relief() {
     return become_follower(state_.term, no_node);
   }
   KAHUNA_SOMETIMES("raft.leader_without_a_disk_hands_over");
-  begin_transfer(no_node, false);
+  begin_transfer({no_node});
 }
 
 }  // namespace kahuna::raft

@@ -15,11 +15,11 @@ namespace kahuna::raft {
 
 void raft_core::take_transfer(const transfer_leadership& input) {
   if (input.to == no_node) is_leaving_ = true;
-  begin_transfer(input.to, input.is_optional);
+  begin_transfer(input);
 }
 
 // To one who votes from now on and whom this leader hears; nothing happens where there is none.
-void raft_core::begin_transfer(node_id wanted, bool is_optional) {
+void raft_core::begin_transfer(const transfer_leadership& order) {
   auto* leading = std::get_if<leader_state>(&role_);
   if (leading == nullptr || leading->handing_over) return;
   const auto is_able = [&](const auto& entry) {
@@ -27,15 +27,15 @@ void raft_core::begin_transfer(node_id wanted, bool is_optional) {
     return std::binary_search(members().voters.begin(), members().voters.end(), node) && follower.sending == progress::mode::replicate && now_ - follower.heard_at <= options_.election_timeout;
   };
   auto to = leading->followers.end();
-  if (wanted != no_node) {
-    to = leading->followers.find(wanted);
+  if (order.to != no_node) {
+    to = leading->followers.find(order.to);
   } else {
     for (auto it = leading->followers.begin(); it != leading->followers.end(); ++it)
       if (is_able(*it) && (to == leading->followers.end() || it->second.match_index > to->second.match_index)) to = it;
   }
   if (to == leading->followers.end() || !is_able(*to)) return;
   leading->handing_over = leadership_transfer{++last_handover_, to->first, now_, false, false};
-  out_.handover = handover{state_.term, last_handover_, true, is_optional};
+  out_.handover = handover{state_.term, last_handover_, true, order.is_optional, order.is_planned};
 }
 
 void raft_core::take_handover_prepared(const handover_prepared& input) {

@@ -6,8 +6,9 @@
 //     later one has another term.
 //   - where it returns, a node keeps its keys for a leadership whose first entry is the first of the log that begins anew. Any
 //     earlier leader that has served the partition would have an entry before that.
-//   - where a leader hands its own log over to another node, it copies the keys into that log. They are for a leadership whose
-//     first entry follows the copy. If the handover fails, the leader withdraws them by an entry before it serves again.
+//   - where a leader hands a log over to another node, it copies the keys of all its partitions into that log. They are for a
+//     leadership whose first entry follows the copy. If the handover fails, the leader withdraws them by an entry before it
+//     serves again.
 #pragma once
 
 #include <chrono>
@@ -26,7 +27,7 @@ struct handover_keys {
   static constexpr duration timeout = std::chrono::seconds(10);
 
   std::unique_ptr<kv::ephemeral_state> keys{};  // nullptr: none, or they are in `copied`
-  std::vector<shared_bytes> copied{};           // the payloads of another node's copy
+  std::vector<shared_bytes> copied{};           // the batches of another node's copy
   term_id from{};                               // the leadership that has left them
   // One of these is set.
   term_id goes_on_in{};    // the term of the leadership that they are for, as told to the partition

@@ -4,11 +4,12 @@
 //            | '&' (partition:be32 index:be64 size:be32 part)…  index: of the partition's entry (epoch.hpp)
 //            | part of the log's own partition
 //            | '$' place:u8 write batch                        a copy of ephemeral keys. place: 1 first, 2 last, 3 both
+//            | '$' place:u8 '&' partition index size part      likewise in the shared log. index: the partition's applied one
 //            | '$'                                             what was copied before does not count
 //   part    := write batch | '>' members                       members: where the partition returns to its own log, its voters
 //            | '}' members                                     likewise, with ephemeral keys
 //
-// Written from format level 5 on.
+// Written from format level 5 on, and copies in the shared log from level 6 on.
 #pragma once
 
 #include <optional>
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "core/base/errc.hpp"
+#include "core/base/format_level.hpp"
 #include "core/base/ids.hpp"
 #include "core/base/shared_bytes.hpp"
 #include "core/raft/raft_types.hpp"
@@ -43,6 +45,7 @@ bool is_leave_with_keys(std::string_view payload);
 raft::configuration members_of_leave(std::string_view payload);
 
 // A copy of ephemeral keys on its way to the node that is to lead next (handover_keys.hpp).
+inline constexpr format_level shared_copy_level_min = 6;
 std::vector<std::string> copy_payloads(const std::vector<std::string>& batches);
 std::string withdrawal_payload();
 bool is_copy(std::string_view payload);  // or a withdrawal

@@ -110,6 +110,7 @@ driver_outputs log_driver::carry(moving_partition arrived, instant now) {
   if (arrived.start) {
     flushing_.emplace_back(raft::snapshot_installed{*arrived.start, arrived.turn});
     outputs.installed.emplace_back(partition, arrived.start->at.index);
+    outputs.returned_at = arrived.start->at.index;
   }
   store_pieces(outputs, now);
   apply_committed(now);
@@ -192,6 +193,7 @@ void log_driver::tell_role(carried& c, instant now) {
   c.proposed = {};
   c.is_leaving = false;
   c.shared_term = {};
+  c.busy_while_returning.reset();
   const auto role = told_role(c);
   c.core->step(role, now);
   pass_on_handover_keys(c, role);
@@ -324,7 +326,7 @@ bool log_driver::apply_of_own_log(raft::log_entry& entry, instant now) {
 
 void log_driver::add_of_own_log(carried& c, raft::log_entry entry, instant now) {
   if (entry.kind == raft::entry_kind::command && is_copy(entry.payload.view())) {
-    take_copy(c, entry, now);
+    take_copy(entry, now);
     entry = {entry.term, entry.index, raft::entry_kind::no_op, {}};
   } else if (c.kept.from != term_id{} && !KAHUNA_PLANTED("logs.keys_return_after_another_leader")) {
     // Another leadership has begun, or the one that has left keys goes on.
@@ -346,6 +348,13 @@ log_driver::readiness log_driver::readiness_for(partition_id partition, log_inde
 bool log_driver::apply_of_shared_log(raft::log_entry& entry, instant now) {
   auto& system = *own();
   if (entry.index <= last_added(system)) return true;
+  if (entry.kind == raft::entry_kind::command && is_copy(entry.payload.view())) {
+    take_copy(entry, now);
+    system.added.push_back({entry.term, entry.index, raft::entry_kind::no_op, {}});
+    return true;
+  }
+  // Another leadership has begun, or the one that has left keys goes on.
+  if (copied_up_to_ && !KAHUNA_PLANTED("logs.keys_join_after_another_leader")) drop_copied();
   if (entry.kind != raft::entry_kind::command || !is_joint(entry.payload.view())) {
     system.added.push_back(std::move(entry));
     return true;
@@ -492,7 +501,7 @@ driver_outputs log_driver::begin_to_leave(const leave_order& order, instant now)
 
 // Open transactions are aborted if their partition changes its log. So it waits until there are none, or for a while.
 void log_driver::go_on_leaving(instant now) {
-  if (!leaves_later_ || is_busy(busy_while_leaving_, now)) return;
+  if (!leaves_later_ || is_busy(holds_transactions(), busy_while_leaving_, now)) return;
   const auto order = *std::exchange(leaves_later_, std::nullopt);
   auto* c = own();
   const auto shared_term = KAHUNA_PLANTED("logs.keys_join_after_another_leader") ? term_id{1} : order.shared_term;
@@ -507,9 +516,12 @@ void log_driver::go_on_leaving(instant now) {
   pending_.raft.leaves = order;
 }
 
-bool log_driver::is_busy(std::optional<instant>& since, instant now) const {
-  const bool holds = std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->holds_transactions(); });
-  if (!holds) {
+bool log_driver::holds_transactions() const {
+  return std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->holds_transactions(); });
+}
+
+bool log_driver::is_busy(bool has_transactions, std::optional<instant>& since, instant now) const {
+  if (!has_transactions) {
     since.reset();
     return false;
   }
@@ -527,6 +539,7 @@ driver_outputs log_driver::begin_to_return(partition_id partition, const raft::c
                        !is_handing_over_ && found->second.core->is_serving() && own()->core->is_serving();
   if (!is_able) return {};
   auto& c = found->second;
+  if (is_busy(c.core->holds_transactions(), c.busy_while_returning, now)) return {};
   const bool has_keys = c.core->look().ephemeral_keys != 0;
   c.is_leaving = true;
   pause(c, true, now);

@@ -82,6 +82,7 @@ struct driver_outputs {
   std::vector<raft::raft_input> inputs;  // for the Raft core, after `raft`
   // Installed snapshots. Flush the data once for each that has this log's own partition, then call take_flushed().
   std::vector<std::pair<partition_id, log_index>> installed;
+  std::optional<log_index> returned_at;            // this one of them is no snapshot: the partition is back in its own log
   std::vector<moving_partition> moving;            // for log_moves
   std::vector<routing::partition_leader> leaders;  // as this log's replica knows them now
   kv::one_turn::tally transactions;                // that were run in one turn, for metrics
@@ -136,7 +137,8 @@ class log_driver {
   // --- moving. Each does nothing unless this replica leads and no other change is under way.
   // The own partition goes to the shared log, once it has no open transactions; not if that would end its ephemeral keys.
   driver_outputs begin_to_leave(const leave_order& order, instant now);
-  // A partition of the shared log returns to its own, whose voters are then `members`.
+  // A partition of the shared log returns to its own, whose voters are then `members`. While it has open transactions, the call
+  // has to be repeated.
   driver_outputs begin_to_return(partition_id partition, const raft::configuration& members, timestamp stamp, instant now);
   // Partitions that the shared log waits for, and the epoch in which it has entries of them.
   std::vector<std::pair<partition_id, std::uint64_t>> awaited() const;
@@ -178,6 +180,7 @@ class log_driver {
     handover_keys kept{};
     bool lacks_entries = false;          // a snapshot came without its last entries; a later entry moves it to its own log
     std::vector<raft::log_entry> added;  // to be applied in one step
+    std::optional<instant> busy_while_returning{};
   };
   // A view of the state on its way to a follower.
   struct open_view {
@@ -220,7 +223,10 @@ class log_driver {
   void end_handover(instant now);
   bool may_copy_keys(instant now) const;
   void go_on_handing_over(instant now);
-  void take_copy(carried& c, const raft::log_entry& entry, instant now);
+  std::optional<std::vector<std::string>> copy_keys() const;
+  void take_copy(const raft::log_entry& entry, instant now);
+  void keep_copied(const raft::log_entry& entry, std::string_view batch);
+  void drop_copied();
   void pass_on_handover_keys(carried& c, const raft::role_change& role);
   void maintain_handover_keys(instant now);
 
@@ -234,8 +240,9 @@ class log_driver {
   void leave(partition_id partition, const raft::configuration& members, bool has_keys, term_id next_term, instant now);
   void gather();
   void go_on_leaving(instant now);
+  bool holds_transactions() const;
   // Whether to wait for transactions. `since`: the beginning of the wait.
-  bool is_busy(std::optional<instant>& since, instant now) const;
+  bool is_busy(bool has_transactions, std::optional<instant>& since, instant now) const;
   void collect(partition_id partition, kv::partition_ready& ready);
   static log_index next_index(carried& c);
 
@@ -267,6 +274,7 @@ class log_driver {
   std::optional<raft::lease_grant> lease_;
   bool is_handing_over_ = false;
   copying copying_;
+  std::optional<log_index> copied_up_to_;  // partitions may keep the keys of another node's copy, which has come so far
   instant copies_again_at_{};
   std::optional<leave_order> leaves_later_;
   std::optional<instant> busy_while_leaving_;

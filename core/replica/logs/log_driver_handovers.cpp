@@ -26,8 +26,8 @@ void log_driver::pause(carried& c, bool is_paused, instant now) {
   c.core->step(raft::handover{told_role(c).term, 0, is_paused, false}, now);
 }
 
-// Returns pending proposals before `handover_prepared`. Declines an optional handover if ephemeral keys would be lost, and for
-// a while if transactions would be aborted.
+// Returns pending proposals before `handover_prepared`. Declines an optional handover if ephemeral keys would be lost. Declines
+// that and a planned one for a while if transactions would be aborted.
 driver_outputs log_driver::hand_over(const raft::handover& change, instant now) {
   if (!change.is_under_way) {
     end_handover(now);
@@ -35,16 +35,17 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
   }
   const bool has_ephemeral_keys =
       std::ranges::any_of(carried_, [](const auto& entry) { return entry.second.core->look().ephemeral_keys != 0; });
-  const bool is_copy_wanted = change.is_optional && has_ephemeral_keys;
-  const bool is_declined =
-      (is_copy_wanted && !may_copy_keys(now)) || (change.is_optional && is_busy(busy_while_handing_over_, now));
+  const bool has_time = change.is_optional || change.is_planned;
+  const bool is_copied = has_time && has_ephemeral_keys && may_copy_keys(now);
+  const bool is_declined = (change.is_optional && has_ephemeral_keys && !is_copied) ||
+                           (has_time && is_busy(holds_transactions(), busy_while_handing_over_, now));
   if (!is_declined) {
     is_handing_over_ = true;
     lease_.reset();
     for (auto& [partition, c] : carried_)
       if (!c.is_leaving) pause(c, true, now);
   }
-  if (is_copy_wanted && !is_declined) {
+  if (is_copied && !is_declined) {
     copying_.wanted_for = change;
     go_on_handing_over(now);
     return take_ready();
@@ -70,35 +71,58 @@ void log_driver::end_handover(instant now) {
     if (!c.is_leaving) pause(c, false, now);
 }
 
-// Only the own log, whose entries are of one partition. Members of older releases could not read the copy.
+// Members of older releases could not read the copy.
 bool log_driver::may_copy_keys(instant now) const {
-  return !is_shared() && is_alone_at_home() && !copying_.is_proposed && now >= copies_again_at_ &&
+  return (is_shared() ? serves_others_ : is_alone_at_home()) && !fault() && !copying_.is_proposed && now >= copies_again_at_ &&
          (!settings_.may_copy_keys || settings_.may_copy_keys());
 }
 
-// Copies the ephemeral keys once everything that the partition has proposed is applied.
+// Copies the ephemeral keys once everything that the partitions have proposed is applied.
 void log_driver::go_on_handing_over(instant now) {
-  auto* c = own();
-  if (c == nullptr) return;
-  if (std::exchange(copying_.is_over, false) && !is_handing_over_) pause(*c, false, now);
-  if (!copying_.wanted_for || c->core->has_proposals() || fault()) return;
+  const auto resume = [&] {
+    for (auto& [partition, c] : carried_)
+      if (!c.is_leaving) pause(c, false, now);
+  };
+  if (std::exchange(copying_.is_over, false) && !is_handing_over_) resume();
+  if (!copying_.wanted_for || fault()) return;
+  if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->has_proposals(); })) return;
   const auto change = *std::exchange(copying_.wanted_for, std::nullopt);
-  const auto copy = c->core->copy_ephemeral_keys(copied_bytes_max);
-  if (copy) {
-    std::vector<std::string> batches;
-    for (const auto& batch : *copy) batches.push_back(settings_.encode(batch));
-    for (auto& payload : copy_payloads(batches)) pending_.raft.proposals.emplace_back(std::move(payload));
+  const auto batches = copy_keys();
+  const bool is_declined = !batches && change.is_optional;
+  if (batches && !batches->empty()) {
+    for (auto& payload : copy_payloads(*batches)) pending_.raft.proposals.emplace_back(std::move(payload));
     pending_.raft.proposal_term = role_.term;
     copying_.is_proposed = true;
-  } else {
+  }
+  if (is_declined) {
     copies_again_at_ = now + after_refusal;
     is_handing_over_ = false;
-    pause(*c, false, now);
+    resume();
   }
-  pending_.inputs.emplace_back(raft::handover_prepared{change.term, change.number, !copy});
+  pending_.inputs.emplace_back(raft::handover_prepared{change.term, change.number, is_declined});
 }
 
-void log_driver::take_copy(carried& c, const raft::log_entry& entry, instant now) {
+// nullopt: there are too many, or a transaction has promised to write some.
+std::optional<std::vector<std::string>> log_driver::copy_keys() const {
+  std::vector<std::string> batches;
+  std::size_t bytes = 0;
+  for (const auto& [partition, c] : carried_) {
+    if (c.core->look().ephemeral_keys == 0) continue;
+    const auto copy = c.core->copy_ephemeral_keys(copied_bytes_max - std::min(bytes, copied_bytes_max));
+    if (!copy) return std::nullopt;
+    for (const auto& batch : *copy) {
+      auto encoded = settings_.encode(batch);
+      bytes += encoded.size();
+      if (is_shared())
+        append_part(batches.emplace_back(), {partition, c.core->applied_index(), encoded});
+      else
+        batches.push_back(std::move(encoded));
+    }
+  }
+  return batches;
+}
+
+void log_driver::take_copy(const raft::log_entry& entry, instant now) {
   const auto part = part_of_copy(entry.payload.view());
   const bool is_withdrawal = part.batch.empty();
   if (leads_in(entry.term)) {
@@ -107,14 +131,43 @@ void log_driver::take_copy(carried& c, const raft::log_entry& entry, instant now
     copying_.is_over = true;
     return;
   }
-  if (part.is_first) c.kept = {};
-  if (is_withdrawal) return;
-  c.kept.copied.push_back(entry.payload);
-  c.kept.from = entry.term;
+  // A snapshot may have taken the place of the first parts.
+  const bool continues = !part.is_first && copied_up_to_ && entry.index == *copied_up_to_ + 1;
+  if (!continues) drop_copied();
+  if (is_withdrawal || (!continues && !part.is_first)) return;
+  copied_up_to_ = entry.index;
+  keep_copied(entry, part.batch);
   if (!part.is_last) return;
-  c.kept.goes_on_at = entry.index + 1;
-  c.kept.until = now + handover_keys::timeout;
-  pass_on_handover_keys(c, told_role(c));
+  for (auto& [partition, c] : carried_) {
+    if (c.kept.copied.empty()) continue;
+    c.kept.goes_on_at = entry.index + 1;
+    c.kept.until = now + handover_keys::timeout;
+    pass_on_handover_keys(c, told_role(c));
+  }
+}
+
+// The keys of a partition that is not here, or is in another epoch, are left out: they end if this node leads next.
+void log_driver::keep_copied(const raft::log_entry& entry, std::string_view batch) {
+  const auto keep = [&](carried& c, std::string_view payload, term_id from) {
+    if (c.kept.copied.empty()) c.kept = {};
+    c.kept.copied.push_back(entry.payload.share(payload));
+    c.kept.from = from;
+  };
+  if (!is_shared()) return keep(*own(), batch, entry.term);
+  const auto parts = parts_of(batch);
+  if (!parts) return;
+  for (const auto& part : *parts) {
+    const auto found = carried_.find(part.partition);
+    if (found == carried_.end() || epoch_of(last_added(found->second)) != epoch_of(part.index)) continue;
+    KAHUNA_SOMETIMES("logs.keys_copied_in_the_shared_log");
+    keep(found->second, part.payload, term_in_epoch(epoch_of(part.index), entry.term));
+  }
+}
+
+void log_driver::drop_copied() {
+  copied_up_to_.reset();
+  for (auto& [partition, c] : carried_)
+    if (!c.kept.copied.empty()) c.kept = {};
 }
 
 // --- keys on their way --------------------------------------------------------------------------------------------
@@ -124,12 +177,13 @@ void log_driver::pass_on_handover_keys(carried& c, const raft::role_change& role
   if (!c.kept.is_any()) return;
   const bool is_any_good = is_shared() ? KAHUNA_PLANTED("logs.keys_join_after_another_leader")
                                        : KAHUNA_PLANTED("logs.keys_return_after_another_leader");
-  if (c.kept.is_given_to(role) || (is_any_good && role.role == raft::role_kind::leader)) {
+  // Partitions of the shared log are not told its indexes.
+  if (c.kept.is_given_to({role.role, role.term, role.leader, role_.no_op_index}) || (is_any_good && role.role == raft::role_kind::leader)) {
     auto kept = std::exchange(c.kept, {});
     if (!kept.copied.empty()) {
       KAHUNA_SOMETIMES("logs.ephemeral_keys_handed_over");
       std::vector<std::string_view> batches;
-      for (const auto& payload : kept.copied) batches.push_back(part_of_copy(payload.view()).batch);
+      for (const auto& batch : kept.copied) batches.push_back(batch.view());
       kept.keys = c.core->read_copied_keys(kept.from, batches);
     } else if (is_shared()) {
       KAHUNA_SOMETIMES("logs.ephemeral_keys_join");

@@ -150,7 +150,7 @@ void cluster_simulation::inject_faults() {
     const auto to = node_id{static_cast<std::uint32_t>(world_.dice.below(board_.nodes.size())) + 1};
     auto& from = victim();
     if (!from.is_up() || from.is_paused()) return;
-    for (auto* r : from.replicas()) r->transfer_leadership(to, world_.dice.chance(1, 2));
+    for (auto* r : from.replicas()) r->transfer_leadership(to, world_.dice.chance(1, 2), to.value % 2 == 0);
     // Whoever is asked to campaign may find it much later.
     auto& asked = *board_.nodes[to.value - 1];
     if (world_.options.pause_interval_ms != 0 && world_.dice.chance(1, 3)) asked.pause(world_.draw(200, 700) * ms);

@@ -187,8 +187,8 @@ void replica::take_connection_lost(node_id peer) {
   settle_raft();
 }
 
-void replica::transfer_leadership(node_id to, bool is_optional) {
-  step_raft(raft::transfer_leadership{to, is_optional});
+void replica::transfer_leadership(node_id to, bool is_optional, bool is_planned) {
+  step_raft(raft::transfer_leadership{to, is_optional, is_planned});
   settle_raft();
 }
 

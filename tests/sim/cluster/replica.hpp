@@ -40,7 +40,7 @@ class replica {
   void take_judged(raft::leadership_rounds::reads_of reads, bool is_confirmed);
   void take_connection_lost(node_id peer);
   void tell_raft(raft::raft_input input);
-  void transfer_leadership(node_id to, bool is_optional);
+  void transfer_leadership(node_id to, bool is_optional, bool is_planned = false);
   void take_order(node_id by, const routing::group_order& order);
   // What the disks of those that hold the partition mean for it.
   void take_room(const routing::partition_room& room, bool takes_snapshots);

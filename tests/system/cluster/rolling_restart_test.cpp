@@ -111,6 +111,44 @@ std::string drain(cluster& nodes, int asked, const std::string& node, const std:
 
 }  // namespace
 
+CAF_TEST(planned changes of the leader keep ephemeral keys and wait for transactions) {
+  // A handover fails if it takes longer than an election timeout, and the next one carries no keys.
+  cluster nodes({.node_arguments = slow_elections});
+  nodes.start_all_and_wait();
+  auto client = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
+  constexpr int keys = 50;
+  const auto key = [](int number) { return "cache/" + std::to_string(number) + "/entry"; };
+  for (int i = 0; i < keys; ++i)
+    CAF_REQUIRE(client.set({.key = key(i), .value = "kept", .space = kahuna::kv::durability::ephemeral}).has_value());
+  for (const bool is_drain : {false, true}) {
+    const auto seen = nodes.view(1);
+    CAF_REQUIRE(seen.has_value());
+    const auto leader = seen->partitions[0].leader;
+    const std::string other = leader == "n1" ? "n2" : "n1";
+    auto open = client.begin();
+    CAF_REQUIRE(open.has_value());
+    CAF_REQUIRE(open->set(set_of("account", leader)).has_value());
+    auto moved = std::async(std::launch::async, [&] {
+      if (is_drain) return drain(nodes, 1, leader, "20s");
+      const auto said = nodes.run_cli(1, {"--timeout", "20s", "cluster", "transfer-leader", "5", other});
+      return said.status == 0 ? "" : said.output + said.error;
+    });
+    CAF_CHECK(moved.wait_for(milliseconds(700)) == std::future_status::timeout);
+    CAF_CHECK(open->commit().has_value());
+    CAF_CHECK_EQUAL(moved.get(), "");
+    CAF_CHECK(eventually(milliseconds(20'000), [&] {
+      const auto now = nodes.view(1);
+      return now && now->has_leader_everywhere() && !now->led().contains(leader);
+    }));
+    int kept = 0;
+    for (int i = 0; i < keys; ++i) {
+      const auto got = client.get({.key = key(i), .space = kahuna::kv::durability::ephemeral});
+      kept += got && got->is_found ? 1 : 0;
+    }
+    CAF_CHECK_EQUAL(kept, keys);
+  }
+}
+
 CAF_TEST(drained nodes are restarted by two operators at once under load) {
   cluster nodes;
   nodes.start_all_and_wait();

@@ -235,40 +235,43 @@ struct fixture {
     request.op = kv::set_request{.key = key, .value = shared_bytes("value of " + key)};
     leader.logs[log]->find(log)->step(std::move(work), now);
   }
-  // Partition 1's leader is ready to hand its own log over.
-  void begin_handover() {
-    auto outputs = leader.logs[p1]->take({.handover = raft::handover{terms[p1], 1, true, true}}, now);
+  // The leader is ready to hand the log over.
+  void begin_handover(partition_id log = p1, bool is_optional = true) {
+    auto outputs = leader.logs[log]->take({.handover = raft::handover{terms[log], 1, true, is_optional, true}}, now);
     CAF_REQUIRE(outputs.has_value());
     std::vector<raft::raft_input> inputs;
     while (outputs && (!outputs->raft.proposals.empty() || !outputs->inputs.empty())) {
       inputs.insert(inputs.end(), outputs->inputs.begin(), outputs->inputs.end());
       for (auto& payload : outputs->raft.proposals) {
-        const raft::log_entry entry{terms[p1], next(p1), raft::entry_kind::command, std::move(payload)};
-        entries[p1].push_back(entry);
-        leader.logs[p1]->take({.committed = {entry}}, now);
+        const raft::log_entry entry{terms[log], next(log), raft::entry_kind::command, std::move(payload)};
+        entries[log].push_back(entry);
+        leader.logs[log]->take({.committed = {entry}}, now);
       }
-      outputs = leader.logs[p1]->take_ready();
+      outputs = leader.logs[log]->take_ready();
       leader.pass_on(*outputs);
     }
     CAF_REQUIRE_EQUAL(inputs.size(), 1u);
     CAF_CHECK(!std::get<raft::handover_prepared>(inputs.front()).is_declined);
   }
-  // `other` has all entries of partition 1's own log, and leads it in the next term.
-  void elect_other(node& other) {
-    const auto term = terms[p1] + 1;
-    const auto index = next(p1);
-    other.take(p1, {.committed = entries[p1]});
-    other.take(p1, {.role = raft::role_change{raft::role_kind::leader, term, n2, index}});
-    other.take(p1, {.lease = raft::lease_grant{term, now + std::chrono::hours(1)}});
-    other.take(p1, {.committed = {{term, index, raft::entry_kind::no_op, {}}}});
+  // `other` gets all entries up to those of this log, and leads it in the next term. `is_late`: it applies them only then.
+  void elect_other(node& other, partition_id log = p1, bool is_late = false) {
+    const auto term = terms[log] + 1;
+    const auto index = next(log);
+    if (log == p0) other.take(p1, {.committed = entries[p1]});
+    if (!is_late) other.take(log, {.committed = entries[log]});
+    other.take(log, {.role = raft::role_change{raft::role_kind::leader, term, n2, index}});
+    if (is_late) other.take(log, {.committed = entries[log]});
+    other.take(log, {.lease = raft::lease_grant{term, now + std::chrono::hours(1)}});
+    other.take(log, {.committed = {{term, index, raft::entry_kind::no_op, {}}}});
   }
   std::string get_ephemeral_at(node& other, const std::string& key) {
     kv::operations work{{}, timestamp_at(1'700'000'000'000)};
     auto& request = work.requests.emplace_back();
     request.origin = ++asked;
     request.op = kv::get_request{.key = key, .space = kv::durability::ephemeral};
-    other.logs[p1]->find(p1)->step(std::move(work), now);
-    const auto outputs = other.logs[p1]->take_ready();
+    auto& log = *other.logs[other.logs[p0]->find(p1) != nullptr ? p0 : p1];
+    log.find(p1)->step(std::move(work), now);
+    const auto outputs = log.take_ready();
     CAF_REQUIRE_EQUAL(outputs.replies.size(), 1u);
     const auto* got = std::get_if<kv::get_response>(&outputs.replies.front().response);
     CAF_REQUIRE(got != nullptr);
@@ -823,6 +826,52 @@ CAF_TEST(a handover with too many ephemeral keys is declined) {
   CAF_CHECK(leader.logs[p1]->find(p1)->is_serving());
 }
 
+CAF_TEST(a planned handover goes on without ephemeral keys that are too many) {
+  for (int i = 0; i < 5; ++i) set_ephemeral("e" + std::to_string(i), std::string(1 << 20, 'a'));
+  begin_handover(p1, false);
+  node other;
+  elect_other(other);
+  CAF_CHECK_EQUAL(get_ephemeral_at(other, "e0"), "-");
+}
+
+CAF_TEST(the leader of the shared log copies the ephemeral keys of its partitions) {
+  for (const bool is_optional : {true, false})
+    for (const bool is_late : {true, false}) {
+      fixture one;
+      one.join();
+      one.set_ephemeral("e", "a");
+      one.set_ephemeral("e", "b");
+      one.propose(p0, "p");
+      one.begin_handover(p0, is_optional);
+      CAF_CHECK(!one.leader.logs[p0]->find(p1)->is_serving());
+      node other;
+      one.elect_other(other, p0, is_late);
+      CAF_CHECK_EQUAL(one.get_ephemeral_at(other, "e"), "1 b");
+      CAF_CHECK_EQUAL(other.value(p0, "p"), "value of p");
+    }
+}
+
+CAF_TEST(keys that were copied into the shared log end if its leader goes on or another has led) {
+  for (const bool is_withdrawn : {true, false}) {
+    fixture one;
+    one.join();
+    one.set_ephemeral("e", "a");
+    one.begin_handover(p0);
+    if (is_withdrawn) {
+      auto outputs = one.leader.logs[p0]->take({.handover = raft::handover{one.terms[p0], 1, false}}, now);
+      CAF_CHECK(!one.leader.logs[p0]->find(p1)->is_serving());
+      one.commit(p0, std::move(*outputs));
+      one.leader.take(p0, {.lease = raft::lease_grant{one.terms[p0], now + std::chrono::hours(1)}});
+      CAF_CHECK_EQUAL(one.get_ephemeral("e"), "0 a");
+    } else {
+      one.entries[p0].push_back({++one.terms[p0], one.next(p0), raft::entry_kind::no_op, {}});
+    }
+    node other;
+    one.elect_other(other, p0);
+    CAF_CHECK_EQUAL(one.get_ephemeral_at(other, "e"), "-");
+  }
+}
+
 CAF_TEST(ephemeral keys are dropped if no leader is elected in time) {
   set_ephemeral("e", "a");
   join();
@@ -892,6 +941,26 @@ CAF_TEST(a partition changes its leader or log when its transactions have ended)
     CAF_CHECK(!log.find(p1)->is_serving());
     CAF_CHECK(log.take_ready().raft.leaves.has_value() || how == end::commit);
   }
+}
+
+CAF_TEST(a return to the own log and a planned handover wait for transactions) {
+  constexpr auto timeout = std::chrono::seconds(3);
+  fixture one(timeout);
+  one.join();
+  auto& log = *one.leader.logs[p0];
+  kv::participant_prepare prepare;
+  prepare.writes.push_back({kv::durability::persistent, "a", {}});
+  const txn::transaction_id id{timestamp_at(1'700'000'000'000), 7, 1};
+  one.ask(kv::participant_request{p1, id, log.role_of(p1).term, p0, 1'700'000'009'000, std::move(prepare)});
+  const auto declined = log.take({.handover = raft::handover{one.terms[p0], 1, true, false, true}}, now);
+  CAF_CHECK(std::get<raft::handover_prepared>(declined->inputs.front()).is_declined);
+  const auto returns_at = [&](instant at) {
+    return !log.begin_to_return(p1, {{n1, n2}, {}, {}, 9}, timestamp_at(1'700'000'000'001), at).raft.proposals.empty();
+  };
+  CAF_CHECK(!returns_at(now));
+  CAF_CHECK(!returns_at(now + timeout - duration(1)));
+  CAF_CHECK(log.find(p1)->is_serving());
+  CAF_CHECK(returns_at(now + timeout));
 }
 
 CAF_TEST(a restart continues from the last flush) {
