@@ -34,7 +34,10 @@ void raft_core::begin_transfer(const transfer_leadership& order) {
       if (is_able(*it) && (to == leading->followers.end() || it->second.match_index > to->second.match_index)) to = it;
   }
   if (to == leading->followers.end() || !is_able(*to)) return;
-  leading->handing_over = leadership_transfer{++last_handover_, to->first, now_, false, false};
+  // The driver of a planned handover first waits for its writes, which takes two syncs of a disk that may be slow. The timeout
+  // begins when it is done, but no later than this.
+  const auto began = order.is_planned ? now_ + 2 * options_.election_timeout : now_;
+  leading->handing_over = leadership_transfer{++last_handover_, to->first, began, false, false};
   out_.handover = handover{state_.term, last_handover_, true, order.is_optional, order.is_planned};
 }
 
@@ -45,6 +48,7 @@ void raft_core::take_handover_prepared(const handover_prepared& input) {
   if (input.number != leading->handing_over->number) return;
   if (input.is_declined) return end_transfer();
   leading->handing_over->is_prepared = true;
+  leading->handing_over->began = std::min(leading->handing_over->began, now_);
   leading->lease_until = std::min(leading->lease_until, now_);
   ask_to_campaign();
 }

@@ -100,6 +100,8 @@ driver_outputs log_driver::carry(moving_partition arrived, instant now) {
   KAHUNA_CHECK(!carried_.contains(partition) && (is_shared() || partition == settings_.log), partition, settings_.log);
   elsewhere_.erase(partition);
   auto outputs = take_ready();
+  // It would get only the rest of a copy that has begun.
+  drop_copied();
   auto& c = carried_[partition];
   c.settings = std::move(arrived.what);
   c.core = arrived.core ? std::move(arrived.core) : c.settings.make_core();
@@ -259,6 +261,8 @@ void log_driver::take_role(const raft::role_change& role, instant now) {
   serves_others_ = false;
   is_handing_over_ = false;
   copying_ = {};
+  // A copy that was not sent must not become an entry of a later term.
+  pending_.raft.proposals.clear();
   leaves_later_.reset();
   busy_while_leaving_.reset();
   busy_while_handing_over_.reset();

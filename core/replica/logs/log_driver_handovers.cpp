@@ -57,7 +57,8 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
 
 // The handover has come to nothing, and this leader goes on.
 void log_driver::end_handover(instant now) {
-  copying_.wanted_for.reset();
+  // If the disk is too slow for a copy, the next handover that an operator has ordered goes on without one.
+  if (std::exchange(copying_.wanted_for, std::nullopt)) copies_again_at_ = now + after_failure;
   is_handing_over_ = false;
   if (copying_.is_proposed) {
     if (std::exchange(copying_.is_withdrawn, true)) return;

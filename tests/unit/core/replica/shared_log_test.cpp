@@ -235,8 +235,9 @@ struct fixture {
     request.op = kv::set_request{.key = key, .value = shared_bytes("value of " + key)};
     leader.logs[log]->find(log)->step(std::move(work), now);
   }
-  // The leader is ready to hand the log over.
-  void begin_handover(partition_id log = p1, bool is_optional = true) {
+  // Partition 1's leader is ready to hand its own log over.
+  void begin_handover() { begin_handover_of(p1); }
+  void begin_handover_of(partition_id log, bool is_optional = true) {
     auto outputs = leader.logs[log]->take({.handover = raft::handover{terms[log], 1, true, is_optional, true}}, now);
     CAF_REQUIRE(outputs.has_value());
     std::vector<raft::raft_input> inputs;
@@ -828,10 +829,22 @@ CAF_TEST(a handover with too many ephemeral keys is declined) {
 
 CAF_TEST(a planned handover goes on without ephemeral keys that are too many) {
   for (int i = 0; i < 5; ++i) set_ephemeral("e" + std::to_string(i), std::string(1 << 20, 'a'));
-  begin_handover(p1, false);
+  begin_handover_of(p1, false);
   node other;
   elect_other(other);
   CAF_CHECK_EQUAL(get_ephemeral_at(other, "e0"), "-");
+}
+
+CAF_TEST(a planned handover goes on without ephemeral keys after one that has waited in vain for the disk) {
+  join();
+  set_ephemeral("e", "a");
+  propose(p0, "p");
+  auto& log = *leader.logs[p0];
+  CAF_CHECK(log.take({.handover = raft::handover{terms[p0], 1, true, false, true}}, now)->inputs.empty());
+  log.take({.handover = raft::handover{terms[p0], 1, false}}, now);
+  const auto again = log.take({.handover = raft::handover{terms[p0], 2, true, false, true}}, now);
+  CAF_REQUIRE_EQUAL(again->inputs.size(), 1u);
+  CAF_CHECK(!std::get<raft::handover_prepared>(again->inputs.front()).is_declined);
 }
 
 CAF_TEST(the leader of the shared log copies the ephemeral keys of its partitions) {
@@ -842,7 +855,7 @@ CAF_TEST(the leader of the shared log copies the ephemeral keys of its partition
       one.set_ephemeral("e", "a");
       one.set_ephemeral("e", "b");
       one.propose(p0, "p");
-      one.begin_handover(p0, is_optional);
+      one.begin_handover_of(p0, is_optional);
       CAF_CHECK(!one.leader.logs[p0]->find(p1)->is_serving());
       node other;
       one.elect_other(other, p0, is_late);
@@ -856,7 +869,7 @@ CAF_TEST(keys that were copied into the shared log end if its leader goes on or 
     fixture one;
     one.join();
     one.set_ephemeral("e", "a");
-    one.begin_handover(p0);
+    one.begin_handover_of(p0);
     if (is_withdrawn) {
       auto outputs = one.leader.logs[p0]->take({.handover = raft::handover{one.terms[p0], 1, false}}, now);
       CAF_CHECK(!one.leader.logs[p0]->find(p1)->is_serving());
