@@ -289,6 +289,7 @@ class cluster_readiness {
   const cluster_pointer self_;
   routing::readiness core_;
   routing::level_wait waits_for_level_;
+  bool has_heard_all_ = false;
   bool was_ready_ = false;   // when last judged
   bool may_be_late_ = true;  // replicas were not seen to have caught up since a node came or went
   std::optional<instant> unready_since_;
