@@ -202,8 +202,12 @@ if(KAHUNA_UNITY STREQUAL "ALL")
   endforeach()
 endif()
 
-# Measures and asserts nothing: scripts/failover.
-add_executable(measure_failover cluster/measure_failover.cpp)
-target_link_libraries(measure_failover PRIVATE kahuna_options kahuna_system_support)
-set_target_properties(measure_failover PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_dependencies(measure_failover kahuna-node kahuna-cli)
+# These measure and assert nothing: scripts/failover.
+foreach(name measure_failover measure_waits)
+  add_executable(${name} cluster/${name}.cpp)
+  target_link_libraries(${name} PRIVATE kahuna_options kahuna_system_support)
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  add_dependencies(${name} kahuna-node kahuna-cli)
+endforeach()
+target_compile_definitions(measure_waits PRIVATE KAHUNA_FAILING_SYNC="$<TARGET_FILE:kahuna_failing_sync>")
+add_dependencies(measure_waits kahuna_failing_sync)

@@ -5,7 +5,7 @@
 // node may not go on.
 //
 // While the file exists that the environment names in HANGING_SYNC_WHILE, they do not return for files whose path contains what that file
-// says.
+// says. With SLOW_SYNC_WHILE they take 200 ms instead.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -35,8 +35,8 @@ bool is_to_fail(int descriptor) {
   return has_in_path(descriptor, of);
 }
 
-bool is_to_hang(int descriptor) {
-  const char* while_exists = std::getenv("HANGING_SYNC_WHILE");
+bool is_named_by(const char* variable, int descriptor) {
+  const char* while_exists = std::getenv(variable);
   if (while_exists == nullptr) return false;
   const int file = ::open(while_exists, O_RDONLY | O_CLOEXEC);
   if (file < 0) return false;
@@ -55,7 +55,8 @@ int sync_or_fail(const char* name, int descriptor) {
     errno = EIO;
     return -1;
   }
-  while (is_to_hang(descriptor)) ::poll(nullptr, 0, 10);
+  while (is_named_by("HANGING_SYNC_WHILE", descriptor)) ::poll(nullptr, 0, 10);
+  if (is_named_by("SLOW_SYNC_WHILE", descriptor)) ::poll(nullptr, 0, 200);
   return reinterpret_cast<sync_function>(::dlsym(RTLD_NEXT, name))(descriptor);
 }
 
