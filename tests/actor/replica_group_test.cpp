@@ -554,15 +554,15 @@ CAF_TEST(leaders spread and take ephemeral keys along) {
   for (auto& [id, n] : nodes)
     for (auto& [other, link] : n.links) anon_send(n.cluster, peer_seen{other, true});
   pass(std::chrono::milliseconds(12'000));
-  // The log of partition 0 may carry others, and has no copies.
-  CAF_CHECK(leader_of(0) == crowded);
-  CAF_CHECK(leader_of(1) != crowded);
+  CAF_CHECK(leader_of(0) != leader_of(1));
   kv::get_request get;
   get.key = "e";
   get.space = kv::durability::ephemeral;
-  const auto read = ask(leader_of(1), 1, get, 3);
-  pass(std::chrono::milliseconds(100));
-  CAF_CHECK_EQUAL(answer(leader_of(1), read), "v");
+  for (const std::uint32_t p : {0, 1}) {
+    const auto read = ask(leader_of(p), p, get, 3 + p);
+    pass(std::chrono::milliseconds(100));
+    CAF_CHECK_EQUAL(answer(leader_of(p), read), "v");
+  }
 }
 
 CAF_TEST(a broken connection to the leader is as good as a timeout) {
