@@ -24,7 +24,8 @@ inline constexpr format_level format_level_of_conditions = 3;
 // Introduced restored versions, extensions as changes, and partition modes, for backups.
 inline constexpr format_level format_level_of_backups = 5;
 
-// Introduced the digests of requests in the request window, commits with receipts, whole transactions, and the lower bound of `add`.
+// Introduced the digests of requests in the request window, commits with receipts, whole transactions, and the lower bound of
+// `add`.
 inline constexpr format_level format_level_of_receipts = 6;
 
 // A request's own level() counts its fields, and may be that of the request which it extends.

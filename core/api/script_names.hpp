@@ -17,8 +17,8 @@ enum class script_name_kind : std::uint8_t { key, bucket, prefix };
 struct script_name {
   script_name_kind kind = script_name_kind::key;
   durability space = durability::persistent;
-  std::string name{};       // of a bucket: without a trailing '/'
-  bool is_read = false;     // also by a write with CMP, which reveals the value
+  std::string name{};    // of a bucket: without a trailing '/'
+  bool is_read = false;  // also by a write with CMP, which reveals the value
   bool is_written = false;
   bool is_current = false;  // some statement names it without AT or AS OF, and the script is no snapshot
 
@@ -26,7 +26,7 @@ struct script_name {
 };
 
 struct script_names {
-  std::vector<script_name> names{};  // each once, in the order in which the text has them first
+  std::vector<script_name> names{};           // each once, in the order in which the text has them first
   std::optional<std::uint32_t> timeout_ms{};  // BEGIN's option, if it is valid
   // If the script is a SCAN BY PREFIX alone, which its caller runs as an ordinary list: the moment of AS OF, or 0.
   std::optional<timestamp> lone_scan{};

@@ -1,4 +1,5 @@
-// A script and its answer (docs/reference/scripts.md). A script is the only step of its transaction (transaction_operation.hpp).
+// A script and its answer (docs/reference/scripts.md). A script is the only step of its transaction
+// (transaction_operation.hpp).
 #pragma once
 
 #include <bit>
@@ -92,8 +93,8 @@ struct script_response {
   script_outcome outcome = script_outcome::committed;
   timestamp modified{};  // committed: the commit timestamp
 
-  // Of a script that has committed or rolled back: the result is result.front(). An array's elements follow it in order, each with
-  // its own elements.
+  // Of a script that has committed or rolled back: the result is result.front(). An array's elements follow it in order, each
+  // with its own elements.
   script_status status = script_status::value;
   std::vector<script_value> result{};
   // This answers a repeated request, and the first answer was too long to be kept: `result` is empty.

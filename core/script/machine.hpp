@@ -30,8 +30,8 @@ class machine {
   // The reading of the clock that `hlc` and `current_time` return. To be called before run().
   void set_clock(timestamp now);
 
-  // Runs until the script ends, needs an operation, or has used up `steps`, which it lowers. Returns that operation, which is valid
-  // until take(); otherwise nullptr.
+  // Runs until the script ends, needs an operation, or has used up `steps`, which it lowers. Returns that operation, which is
+  // valid until take(); otherwise nullptr.
   const request* run(std::uint64_t& steps);
   // The answer to the operation that run() has returned.
   void take(answer answered);

@@ -179,7 +179,8 @@ void log_driver::pass_on_handover_keys(carried& c, const raft::role_change& role
   const bool is_any_good = is_shared() ? KAHUNA_PLANTED("logs.keys_join_after_another_leader")
                                        : KAHUNA_PLANTED("logs.keys_return_after_another_leader");
   // Partitions of the shared log are not told its indexes.
-  if (c.kept.is_given_to({role.role, role.term, role.leader, role_.no_op_index}) || (is_any_good && role.role == raft::role_kind::leader)) {
+  if (c.kept.is_given_to({role.role, role.term, role.leader, role_.no_op_index}) ||
+      (is_any_good && role.role == raft::role_kind::leader)) {
     auto kept = std::exchange(c.kept, {});
     if (!kept.copied.empty()) {
       KAHUNA_SOMETIMES("logs.ephemeral_keys_handed_over");
