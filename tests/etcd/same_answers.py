@@ -155,6 +155,9 @@ def main():
     for number in range(options.requests):
         path, request = requests.next()
         expected, found = (server.ask(path, request) for server in servers)
+        # etcd 3.5 has the HTTP status 400 for a failed precondition. Kahuna keeps the 412 of etcd 3.4 (docs/migrate/etcd.md).
+        if (expected[0], expected[1].get("code")) == (400, 9):
+            expected = 412, expected[1]
         requests.revision = int(expected[1].get("header", {}).get("revision", requests.revision))
         outcome = expected[1].get("message", "answered")
         outcomes[outcome] = outcomes.get(outcome, 0) + 1
