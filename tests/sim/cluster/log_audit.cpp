@@ -33,6 +33,13 @@ void cluster_simulation::audit_changes_of_logs() {
     if (leader == nullptr) return {};
     return {leader->id(), leader->find_replica(kahuna::replica::shared_log)->raft().term()};
   };
+  const auto own_term = [&] {
+    term_id highest{};
+    for (const auto& node : board_.nodes)
+      if (auto* replica = node->is_up() ? node->find_replica(partition) : nullptr)
+        highest = std::max(highest, replica->raft().term());
+    return highest;
+  };
   const auto go = [&](bool is_home_wanted) {
     auto order_at = world_.now();
     run_until(world_.now() + audit_timeout_us, "a partition does not change its log", [&] {
@@ -50,13 +57,15 @@ void cluster_simulation::audit_changes_of_logs() {
   if (const auto* done = std::get_if<kv::set_response>(&response); done == nullptr || !done->is_set) return;
   for (const bool is_home_wanted : {false, true}) {
     const auto led = shared_role();
+    const auto term_before = own_term();
     auto& slow = *board_.nodes[world_.dice.below(board_.nodes.size())];
     slow.slow_flushes_down(world_.draw(0, extra_flush_us_max));
     go(is_home_wanted);
     slow.slow_flushes_down(0);
     const auto read = ask_for_sure(kv::get_request{.key = key, .space = kv::durability::ephemeral}, 5'000 * ms);
     const auto* got = std::get_if<kv::get_response>(&read);
-    if (led != shared_role()) return;
+    // On a slow network the election of a handover can fail. The next one is an ordinary change of leader.
+    if (led != shared_role() || (!is_home_wanted && own_term() > term_before + 1)) return;
     if (got == nullptr || !got->is_found)
       throw violation("ephemeral keys of partition " + std::to_string(partition.value) + " are lost on the way to " +
                       (is_home_wanted ? "its own" : "the shared") + " log, though nothing fails" + describe_all());
