@@ -225,16 +225,26 @@ CAF_TEST(a client with too much unread gets no lists but may use single keys) {
   CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
   constexpr std::uint64_t gets = 90;
   const auto late = ask_without_reading(nodes.port(1), 1, "large", gets * mebibyte);
+  // The partition may refuse a part of such a burst, so those gets are repeated until 90 MiB wait to be read.
+  std::uint64_t sent = gets;
   const auto have_been_answered = [&] {
-    return read_metrics(nodes.http_port(1)).sum("kahuna_operations_total", {"operation=\"get\""}) >= gets;
+    const auto page = read_metrics(nodes.http_port(1));
+    if (page.sum("kahuna_operations_total", {"operation=\"get\""}) < static_cast<double>(sent)) return false;
+    const auto refused = page.sum("kahuna_operations_total", {"operation=\"get\"", "result=\"overloaded\""});
+    const auto wanted = gets + static_cast<std::uint64_t>(refused);
+    if (sent == wanted) return true;
+    while (sent < wanted) CAF_REQUIRE(late->send(++sent, get_of("large"), timeout));
+    return false;
   };
   CAF_REQUIRE(eventually(timeout, have_been_answered));
-  CAF_REQUIRE(late->send(gets + 1, kv::get_by_bucket_request{.bucket = "some"}, timeout));
-  CAF_REQUIRE(late->send(gets + 2, set_of("small", "v"), timeout));
+  CAF_MESSAGE(sent - gets << " gets were repeated");
+  CAF_REQUIRE(late->send(sent + 1, kv::get_by_bucket_request{.bucket = "some"}, timeout));
+  CAF_REQUIRE(late->send(sent + 2, set_of("small", "v"), timeout));
   CAF_CHECK(eventually(timeout, [&] { return writer.get(get_of("small"))->is_found; }));
   auto reply = late->receive(timeout);
-  while (reply && reply->sequence != gets + 1) reply = late->receive(timeout);
-  CAF_REQUIRE(reply && std::holds_alternative<error>(reply->response));
+  while (reply && reply->sequence != sent + 1) reply = late->receive(timeout);
+  CAF_REQUIRE(reply.has_value());
+  CAF_REQUIRE(std::holds_alternative<error>(reply->response));
   CAF_CHECK(std::get<error>(reply->response).code == errc::overloaded);
 }
 
