@@ -453,6 +453,8 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
         auto& known = leaders_[request.partition->value];
         if (known.leader == slots_[slot].node && known.term == request.sent_in) known.leader = no_node;  // until somebody says better
       }
+      // The cluster was paused, or the first node's clock was wrong. The next attempt gets the estimate of its own time.
+      if (!request.may_be_applied && failure->message == request_ahead_message) request.issued_at = {};
       request.last_error = *failure;
       return retry(reply.sequence, now);
     case errc::overloaded:

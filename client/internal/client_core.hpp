@@ -5,7 +5,8 @@
 //
 // Invariants:
 //   1. every request is answered exactly once, by its deadline at the first tick after it.
-//   2. all attempts of a request carry the same sequence, issued_at and operation, so that a write is applied once.
+//   2. all attempts of a request carry the same sequence, issued_at and operation, so that a write is applied once. Only a request
+//      that is refused as too far ahead, and cannot have been applied, gets a new issued_at.
 //   3. of a write that was judged and not done, only the last attempt's answer is passed on: an attempt before it may be
 //      judged otherwise later, and then the partition has the last one's answer.
 //   4. `unavailable`, `unauthenticated` and `permission_denied` are answered only where no attempt can have been applied.

@@ -8,11 +8,16 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "core/base/ids.hpp"
 #include "core/base/time.hpp"
 
 namespace kahuna {
+
+// The message with which a partition refuses a request whose time is too far ahead. Clients recognize it.
+inline constexpr std::string_view request_ahead_message =
+    "the request's time is more than 120 s ahead of the cluster's; retry with the time that the node tells";
 
 class time_estimate {
  public:

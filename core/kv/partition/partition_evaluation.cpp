@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/clocks/time_estimate.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/etcd/state_machine.hpp"
@@ -19,6 +20,10 @@ namespace {
 
 // Older requests are refused, since the window may soon forget them. Half the retention, since clocks differ.
 constexpr std::uint64_t request_age_ms_max = request_window::retention_ms / 2;
+// The window counts from the partition's time. A request that is further ahead would still look new after its client is
+// forgotten.
+constexpr std::uint64_t request_lead_ms_max = 120'000;
+static_assert(request_lead_ms_max + request_age_ms_max < request_window::retention_ms);
 
 // Of answers that were built in vain in one turn. Further reads are refused unseen, so that the turn ends.
 constexpr std::size_t dropped_bytes_max = 8 << 20;
@@ -98,6 +103,8 @@ std::optional<error> partition_core::admit(const partition_request& request) con
   if (unix_ms(request.issued_at) + request_age_ms_max < unix_ms(clock_.last()))
     return error{errc::timeout, "the request was first sent more than " + std::to_string(request_age_ms_max / 1000) +
                                     " s ago; whether it was applied then is not remembered"};
+  if (unix_ms(request.issued_at) > unix_ms(clock_.last()) + request_lead_ms_max)
+    return error{errc::unavailable, std::string(request_ahead_message)};
   return std::nullopt;
 }
 

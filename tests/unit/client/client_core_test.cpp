@@ -131,6 +131,27 @@ CAF_TEST(a node that does not lead makes the request wait and try again under it
   CAF_CHECK_EQUAL(answer(t), "none");
 }
 
+CAF_TEST(a request gets a new time only if it is refused as too far ahead and cannot have been applied) {
+  const auto ahead = timestamp_at(1'700'003'600'000);
+  auto said = welcome_of(1);
+  said.now = ahead;
+  core->node_opened(0, said, now);
+  lead(1, 1);
+  for (const auto* key : {"refused", "unknown", "other"}) static_cast<void>(submit(set(key)));
+  const auto refused = requests.at(0).request.sequence;
+  const auto unknown = requests.at(1).request.sequence;
+  const auto other = requests.at(2).request.sequence;
+  reply(0, unknown, fails(errc::leadership_lost));
+  pass(milliseconds(200));
+  for (const auto sequence : {refused, unknown}) reply(0, sequence, error{errc::unavailable, std::string(request_ahead_message)});
+  reply(0, other, fails(errc::unavailable));
+  requests.clear();
+  pass(milliseconds(200));
+  CAF_REQUIRE_EQUAL(requests.size(), 3u);
+  for (const auto& [slot, again] : requests)
+    CAF_CHECK(again.sequence == refused ? unix_ms(again.issued_at) < 1'700'000'001'000 : again.issued_at == ahead);
+}
+
 CAF_TEST(an ephemeral write that may have been applied is not tried at another leader) {
   open_all();
   const auto ephemeral_set = [] {

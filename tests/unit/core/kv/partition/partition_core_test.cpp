@@ -269,6 +269,18 @@ CAF_TEST(too old a request is refused) {
   CAF_CHECK_EQUAL(answer(9000), "timeout");
 }
 
+CAF_TEST(a write that would still look new after its client is forgotten is refused) {
+  lead(1);
+  commit();
+  client_ahead_ms = 119'000;
+  const auto near = ask(set("k", "v"), 1, 1, 1);
+  client_ahead_ms = 121'000;
+  const auto far = ask(set("k", "v"), 2, 1, 1);
+  commit();
+  CAF_CHECK_EQUAL(answer(near), "set r0");
+  CAF_CHECK_EQUAL(answer(far), "unavailable");
+}
+
 CAF_TEST(bounds refuse what is too much) {
   partition_options small;
   small.pending_requests_max = 3;
