@@ -52,7 +52,7 @@ kahuna_library(core_mvcc DIRECTORY core/kv/mvcc SUBFOLDERS operations DEPENDS co
   LINK absl::flat_hash_map absl::flat_hash_set PLANTED)
 kahuna_library(core_script DIRECTORY core/script DEPENDS core_api PLANTED)
 include(${kahuna_cmake}/script_parser.cmake)
-kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_script codec PLANTED)
+kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_script codec LINK absl::node_hash_map PLANTED)
 kahuna_library(core_coordination DIRECTORY core/kv/coordination DEPENDS core_txn PLANTED)
 kahuna_library(core_etcd DIRECTORY core/etcd DEPENDS core_coordination PLANTED)
 kahuna_library(core_partition DIRECTORY core/kv/partition DEPENDS core_etcd LINK absl::flat_hash_map PLANTED)

@@ -260,6 +260,7 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
         want_drain(self);
       },
       [=](const drain&) { on_drain(self); },
+      [=](const caf::io::new_data_msg& message) { self->state.connection->take(message); },
       [=](forward_requests& forward) {
         auto& current = self->state;
         if (!current.is_connected) {
@@ -302,7 +303,6 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
         self->state.connection->take_noted({done.connection, done.attempt});
       },
       [=](const messages::dial_check& check) { self->state.connection->take(check); },
-      [=](const caf::io::new_data_msg& message) { self->state.connection->take(message); },
       [=](const caf::io::connection_closed_msg& message) { self->state.connection->take(message); },
       [=](const caf::io::data_transferred_msg& message) {
         self->state.connection->take(message);

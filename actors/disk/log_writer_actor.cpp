@@ -104,6 +104,13 @@ log_writer_handle::behavior_type log_writer_actor(self_pointer self, log_disk_ha
       },
       [=](const log_batch_synced&) { take_synced(self); },
       // At once: so it is on disk before any entry that its sender took later.
+      [=](const drain&) {
+        self->state.is_drain_sent = false;
+        if (self->state.on_the_way.empty())
+          send_collected(self, amount::a_batch);
+        else
+          offer_collected(self->state);
+      },
       [=](const remember_members& asked) {
         send_to_disk(self, member_note_asked{asked, caf::actor_cast<caf::actor>(self->current_sender())});
       },
@@ -116,13 +123,6 @@ log_writer_handle::behavior_type log_writer_actor(self_pointer self, log_disk_ha
         send_collected(self, amount::everything);
         send_to_disk(self, stop{});
         self->quit();
-      },
-      [=](const drain&) {
-        self->state.is_drain_sent = false;
-        if (self->state.on_the_way.empty())
-          send_collected(self, amount::a_batch);
-        else
-          offer_collected(self->state);
       },
   };
 }

@@ -174,6 +174,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
       [=](const caf::io::new_data_msg& message) { take_data(self, message); },
       [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },
+      [=](manager_requests& asked) { take_manager_requests(self, asked); },
       [=](const caf::io::new_connection_msg& message) { self->state.connections->open(message.handle, self->state.is_stopping, now_of(*self)); },
       [=](const caf::io::connection_closed_msg& message) {
         if (auto* connection = self->state.connections->find(message.handle)) self->state.connections->forget(*connection);
@@ -189,7 +190,6 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
       [=](const access_changed& news) { take_access_changed(self, news); },
       [=](const access_answered& answered) { take_access_answered(self, answered); },
       [=](const members_remembered& done) { take_members_remembered(self, done); },
-      [=](manager_requests& asked) { take_manager_requests(self, asked); },
       [=](const link_broken& broken) { take_link_broken(self, broken); },
       [=](const link_changed& change) { self->state.routes.take(change); },
       [=](const node_tick&) { on_tick(self); },

@@ -360,20 +360,30 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
   state.settings = std::move(settings);
   announce(state.raft_peer);
 
+  // CAF tries the handlers in order, so the frequent ones come first.
   return {
       [=](client_operations& operations) {
         take_operations(self, operations);
         settle(self);
       },
-      [=](const backlog_due&) {
-        take_backlog(self);
+      [=](const drain&) {
+        self->state.is_drain_sent = false;
+        finish_turn(self);
+        if (self->state.deferred.empty()) return;
+        const bool has_more = take_deferred(self);
+        finish_turn(self);
+        if (has_more) settle(self);
+      },
+      [=](joint_commit_asked& asked) {
+        auto& current = self->state;
+        const auto anchor = std::get<kv::participant_request>(asked.wanted.parts.front().op).partition;
+        if (current.driver->find(anchor) != nullptr)
+          current.joint_commits.push_back(std::move(asked.wanted));
+        else if (const auto shared = other_log_of(self, anchor); shared && anchor == partition_of(current))
+          self->send(shared, std::move(asked));
         settle(self);
       },
-      [=](requesters_gone& gone) {
-        if (!self->state.backlog.empty()) drop_from_backlog(self->state, gone.origins);
-        take_for(self, gone, [&](kv::partition_core& core) { core.step(kv::gone_requesters{std::move(gone.origins)}, now_of(*self)); });
-        settle(self);
-      },
+      [=](manager_answers& answers) { self->send(self->state.transaction_manager, std::move(answers)); },
       [=](raft_events& events) {
         auto& current = self->state;
         if (events.role && events.role->role == raft::role_kind::leader) current.settings.clock->begin();
@@ -391,13 +401,13 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         }
         settle(self);
       },
-      [=](joint_commit_asked& asked) {
-        auto& current = self->state;
-        const auto anchor = std::get<kv::participant_request>(asked.wanted.parts.front().op).partition;
-        if (current.driver->find(anchor) != nullptr)
-          current.joint_commits.push_back(std::move(asked.wanted));
-        else if (const auto shared = other_log_of(self, anchor); shared && anchor == partition_of(current))
-          self->send(shared, std::move(asked));
+      [=](const backlog_due&) {
+        take_backlog(self);
+        settle(self);
+      },
+      [=](requesters_gone& gone) {
+        if (!self->state.backlog.empty()) drop_from_backlog(self->state, gone.origins);
+        take_for(self, gone, [&](kv::partition_core& core) { core.step(kv::gone_requesters{std::move(gone.origins)}, now_of(*self)); });
         settle(self);
       },
       [=](const move_step& step) {
@@ -432,7 +442,6 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         take_system_operation(self, asked);
         settle(self);
       },
-      [=](manager_answers& answers) { self->send(self->state.transaction_manager, std::move(answers)); },
       [=](snapshot_work& work) {
         honour(self, self->state.driver->take(std::move(work), now_of(*self)));
         settle(self);
@@ -466,14 +475,6 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         return status_of(current, partition_of(current));
       },
       [=](const get_status_of& asked) { return status_of(self->state, asked.partition); },
-      [=](const drain&) {
-        self->state.is_drain_sent = false;
-        finish_turn(self);
-        if (self->state.deferred.empty()) return;
-        const bool has_more = take_deferred(self);
-        finish_turn(self);
-        if (has_more) settle(self);
-      },
       // What was proposed and not heard of was promised to nobody.
       [=](const stop&) {
         self->state.driver->checkpoint();

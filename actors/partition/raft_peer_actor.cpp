@@ -109,6 +109,18 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
         if (!self->state.is_out_of_service) look_at_exit(self);
         settle(self);
       },
+      [=](peer_input& input) {
+        for (auto& message : input.messages) receive(self, std::move(message));
+        settle(self);
+      },
+      [=](const log_persisted& done) {
+        step(self, raft::persisted{done.write_number});
+        settle(self);
+      },
+      [=](const drain&) {
+        self->state.is_drain_sent = false;
+        honour_all(self);
+      },
       [=](raft_inputs& news) {
         const auto deadline = self->state.core->election_deadline();
         for (auto& input : news.inputs) step(self, std::move(input));
@@ -116,10 +128,6 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
         const auto now = now_of(*self);
         if (const auto sooner = self->state.core->election_deadline(); sooner < deadline)
           self->delayed_send(self, std::max(sooner - now, duration{}), node_tick{});
-        settle(self);
-      },
-      [=](peer_input& input) {
-        for (auto& message : input.messages) receive(self, std::move(message));
         settle(self);
       },
       [=](group_ordered& ordered) {
@@ -130,20 +138,12 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
         settle(self);
       },
       [=](const links_changed& news) { self->state.links = news.links; },
-      [=](const log_persisted& done) {
-        step(self, raft::persisted{done.write_number});
-        settle(self);
-      },
       [=](const node_tick&) {
         self->state.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
         step(self, raft::tick{});
         settle(self);
       },
       [=](const get_status&) { return status_of(self->state); },
-      [=](const drain&) {
-        self->state.is_drain_sent = false;
-        honour_all(self);
-      },
   };
 }
 

@@ -53,6 +53,10 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
   return {
       [=](manager_update& update) { step(self, std::move(update.news)); },
       [=](manager_answers& answers) { step(self, kv::remote_answers{std::move(answers.replies)}); },
+      [=](const drain&) {
+        self->state.is_drain_sent = false;
+        honour(self);
+      },
       [=](const node_tick&) {
         step(self, kv::manager_tick{});
         report(self->state);
@@ -60,10 +64,6 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
       [=](const backlog_due&) {
         self->state.is_turn_sent = false;
         step(self, kv::manager_turn{});
-      },
-      [=](const drain&) {
-        self->state.is_drain_sent = false;
-        honour(self);
       },
   };
 }

@@ -24,6 +24,9 @@
 #include <variant>
 #include <vector>
 
+#include <absl/container/node_hash_map.h>
+#include <absl/hash/hash.h>
+
 #include "core/base/memory_claim.hpp"
 #include "core/base/prng.hpp"
 #include "core/kv/txn/partition_request.hpp"
@@ -185,6 +188,10 @@ class transaction_manager_core {
     request_digest last_step = 0;
   };
 
+  struct id_hash {
+    std::size_t operator()(const txn::transaction_id& id) const { return absl::HashOf(id.began_at.value, id.client, id.number); }
+  };
+
   void take_news(manager_news news);
   void begin_leadership(const manager_news::leadership& change);
   void end_leadership();
@@ -282,7 +289,7 @@ class transaction_manager_core {
 
   std::map<txn::transaction_id, transaction> transactions_;
   std::deque<txn::transaction_id> running_;  // scripts that wait for a turn; some may be over
-  std::map<txn::transaction_id, finished> finished_;
+  absl::node_hash_map<txn::transaction_id, finished, id_hash> finished_;  // in an order that differs between processes
   std::deque<std::pair<instant, txn::transaction_id>> finished_until_;
   std::unordered_map<std::uint64_t, call> calls_;  // by token
   // Decided, and not every participant has confirmed it: how many are missing, and the term of its coordinator.

@@ -486,7 +486,7 @@ void log_driver::gather() {
 }
 
 void log_driver::collect(partition_id partition, kv::partition_ready& ready) {
-  const auto* core = partition == settings_.log ? nullptr : find(partition);
+  const auto* core = partition == settings_.log || ready.reads.empty() ? nullptr : find(partition);
   const auto mark = core == nullptr ? 0 : mark_of_reads(partition, core->applied_index());
   for (const auto& read : ready.reads) pending_.raft.reads.push_back({read.read_id | mark});
   pending_.replies.insert(pending_.replies.end(), std::make_move_iterator(ready.replies.begin()),
