@@ -219,6 +219,7 @@ class log_driver {
 
   // --- log_driver_handovers.cpp
   void pause(carried& c, bool is_paused, instant now);
+  void pause_all(bool is_paused, instant now);
   driver_outputs hand_over(const raft::handover& change, instant now);
   void end_handover(instant now);
   bool may_copy_keys(instant now) const;

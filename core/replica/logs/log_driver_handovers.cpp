@@ -26,6 +26,12 @@ void log_driver::pause(carried& c, bool is_paused, instant now) {
   c.core->step(raft::handover{told_role(c).term, 0, is_paused, false}, now);
 }
 
+// A partition that is leaving stays paused.
+void log_driver::pause_all(bool is_paused, instant now) {
+  for (auto& [partition, c] : carried_)
+    if (!c.is_leaving) pause(c, is_paused, now);
+}
+
 // Returns pending proposals before `handover_prepared`. Declines an optional handover if ephemeral keys would be lost. Declines
 // that and a planned one for a while if transactions would be aborted.
 driver_outputs log_driver::hand_over(const raft::handover& change, instant now) {
@@ -42,8 +48,7 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
   if (!is_declined) {
     is_handing_over_ = true;
     lease_.reset();
-    for (auto& [partition, c] : carried_)
-      if (!c.is_leaving) pause(c, true, now);
+    pause_all(true, now);
   }
   if (is_copied && !is_declined) {
     copying_.wanted_for = change;
@@ -68,8 +73,7 @@ void log_driver::end_handover(instant now) {
     pending_.raft.proposals.emplace_back(withdrawal_payload());
     return;
   }
-  for (auto& [partition, c] : carried_)
-    if (!c.is_leaving) pause(c, false, now);
+  pause_all(false, now);
 }
 
 // Members of older releases could not read the copy.
@@ -80,11 +84,7 @@ bool log_driver::may_copy_keys(instant now) const {
 
 // Copies the ephemeral keys once everything that the partitions have proposed is applied.
 void log_driver::go_on_handing_over(instant now) {
-  const auto resume = [&] {
-    for (auto& [partition, c] : carried_)
-      if (!c.is_leaving) pause(c, false, now);
-  };
-  if (std::exchange(copying_.is_over, false) && !is_handing_over_) resume();
+  if (std::exchange(copying_.is_over, false) && !is_handing_over_) pause_all(false, now);
   if (!copying_.wanted_for || fault()) return;
   if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->has_proposals(); })) return;
   const auto change = *std::exchange(copying_.wanted_for, std::nullopt);
@@ -98,7 +98,7 @@ void log_driver::go_on_handing_over(instant now) {
   if (is_declined) {
     copies_again_at_ = now + after_refusal;
     is_handing_over_ = false;
-    resume();
+    pause_all(false, now);
   }
   pending_.inputs.emplace_back(raft::handover_prepared{change.term, change.number, is_declined});
 }
