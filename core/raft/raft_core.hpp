@@ -38,6 +38,8 @@ struct raft_options {
   duration heartbeat_interval = std::chrono::milliseconds(50);
   // Elections start at random between 1 and 2 times this.
   duration election_timeout = std::chrono::milliseconds(300);
+  // False: elections after a leader's silence are timed as in earlier releases, with which many simulated runs were chosen.
+  bool hastens_elections = true;
   // A lease is this much shorter than the election timeout: what two steady clocks may drift apart within it.
   duration lease_drift_bound = std::chrono::milliseconds(30);
   read_mode reads = read_mode::read_index;
@@ -228,6 +230,12 @@ class raft_core {
   void take_vote_response(node_id peer, const vote_response& response);
   bool is_bound_to_leader() const;
   bool is_released_by(const vote_request& request);
+  struct turn {
+    std::uint64_t number = 0;
+    std::uint64_t count = 1;
+  };
+  turn turn_of(node_id follower) const;
+  void take_turn_of(node_id refused);
   void restart_election_timer();
   void on_election_tick();
   void take_connection_lost(node_id peer);
@@ -238,6 +246,7 @@ class raft_core {
   void take_handover_prepared(const handover_prepared& input);
   void ask_to_campaign();
   void end_transfer();
+  void name_successor();
   void on_transfer_tick();
   void take_timeout_now(node_id peer, const timeout_now& request);
   void take_over_leadership();

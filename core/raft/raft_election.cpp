@@ -10,9 +10,22 @@
 
 namespace kahuna::raft {
 
+// The followers of a leader take turns, so that they don't split the votes. Who is first changes with the term, so that not all
+// groups choose the same. Without a leader there is one turn for all.
+raft_core::turn raft_core::turn_of(node_id follower) const {
+  if (leader() == no_node) return {};
+  auto followers = members().all_voters();
+  std::erase(followers, leader());
+  if (followers.empty()) return {};
+  const auto place = static_cast<std::uint64_t>(std::ranges::find(followers, follower) - followers.begin());
+  return {(place + state_.term.value) % followers.size(), followers.size()};
+}
+
+// Between one and two timeouts from now, in this replica's part of that time.
 void raft_core::restart_election_timer() {
   const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
-  election_deadline_ = now_ + duration(dice_.between(timeout, 2 * timeout));
+  const auto [number, count] = options_.hastens_elections ? turn_of(self_) : turn{};
+  election_deadline_ = now_ + duration(dice_.between(timeout + timeout * number / count, timeout + timeout * (number + 1) / count));
 }
 
 // The one place where a replica's term rises, but for its own campaigns.
@@ -63,22 +76,24 @@ void raft_core::on_election_tick() {
   campaign(campaign_kind::pre_vote);
 }
 
-// A leader whose connection broke is gone, most likely: its followers ask around as soon as nobody is bound to it any more, one after
-// the other, so that they don't split the votes. Who is first changes with the term, so that not all groups choose the same.
+// A leader whose connection broke is gone, most likely: its followers ask around as soon as nobody is bound to it any more.
 void raft_core::take_connection_lost(node_id peer) {
   if (role() == role_kind::leader) return take_lost_follower(peer);
   if (peer == no_node || leader() != peer || !may_campaign()) return;
-  std::vector<node_id> followers;
-  for (const auto voter : members().all_voters())
-    if (voter != peer) followers.push_back(voter);
-  if (followers.empty()) return;
-  const auto place = static_cast<std::uint64_t>(std::find(followers.begin(), followers.end(), self_) - followers.begin());
-  const auto turn = static_cast<duration::rep>((place + state_.term.value) % followers.size());
   // They did not all hear of it at the same moment.
   const auto slack = options_.election_timeout / 15;
-  const auto early = leader_heard_at_ + options_.election_timeout + slack + turn * (2 * slack);
+  const auto early = leader_heard_at_ + options_.election_timeout + slack + static_cast<duration::rep>(turn_of(self_).number) * (2 * slack);
   if (early < election_deadline_) KAHUNA_SOMETIMES("raft.campaign_put_forward");
   election_deadline_ = std::min(election_deadline_, early);
+}
+
+// This follower has refused the pre-vote of the one before it, which lacks entries or has lost the leader sooner. It campaigns
+// at the first tick at which it is not bound any more. Not at once: it may have been held up, or the other may win without it.
+void raft_core::take_turn_of(node_id refused) {
+  if (!options_.hastens_elections || role() != role_kind::follower || leader() == no_node || refused == leader()) return;
+  if (turn_of(self_).number != turn_of(refused).number + 1) return;
+  KAHUNA_SOMETIMES("raft.turn_passed_on");
+  election_deadline_ = std::min(election_deadline_, leader_heard_at_ + options_.election_timeout);
 }
 
 // A pre-vote asks whether a campaign would succeed, and changes nobody's term: a replica that was cut off does not
@@ -145,8 +160,9 @@ void raft_core::take_vote_request(node_id peer, const vote_request& request) {
   // Deaf to candidates while a leader may hold a lease: not even the term is taken [Ongaro14 §4.2.3].
   if (is_bound_to_leader() && !request.is_transfer && !is_released_by(request) && !KAHUNA_PLANTED("raft.votes_while_a_lease_may_hold")) {
     KAHUNA_SOMETIMES("raft.vote_refused_within_a_lease");
-    if (request.is_pre_vote) send_when_durable(peer, vote_response{state_.term, false, true}, {});
-    return;
+    if (!request.is_pre_vote) return;
+    send_when_durable(peer, vote_response{state_.term, false, true}, {});
+    return take_turn_of(peer);
   }
   const bool is_log_up_to_date = KAHUNA_PLANTED("raft.vote_for_a_stale_log") ||
                                  log_position{request.last_log_index, request.last_log_term}.is_up_to_date_with({log_.last_index(), log_.last_term()});
@@ -156,7 +172,9 @@ void raft_core::take_vote_request(node_id peer, const vote_request& request) {
   const bool may_be_given = is_log_up_to_date && has_regained() && is_of_this_epoch;
   if (request.is_pre_vote) {
     const bool is_granted = request.term > state_.term && may_be_given && !is_storage_hanging_;
-    return send_when_durable(peer, vote_response{is_granted ? request.term : state_.term, is_granted, true}, {});
+    send_when_durable(peer, vote_response{is_granted ? request.term : state_.term, is_granted, true}, {});
+    if (!is_granted) take_turn_of(peer);
+    return;
   }
   if (request.term > state_.term) become_follower(request.term, no_node);
   const bool may_vote = state_.voted_for == no_node || state_.voted_for == peer || KAHUNA_PLANTED("raft.two_votes_in_a_term");

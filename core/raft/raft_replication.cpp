@@ -171,6 +171,7 @@ void raft_core::on_leader_tick(bool was_held_up) {
     const auto heard = agreed_by_majority(now_, [](const progress& follower) { return follower.heard_at; });
     if (now_ - heard > options_.election_timeout) {
       KAHUNA_SOMETIMES("raft.leader_without_a_majority_steps_down");
+      name_successor();
       return become_follower(state_.term, no_node);
     }
     for (auto& [node, follower] : leading.followers) give_up_silent(node, follower);

@@ -73,6 +73,23 @@ void raft_core::end_transfer() {
   leading.handing_over.reset();
 }
 
+// For a leader that steps down because it hears no majority. If only the answers are lost, its followers have just heard from it,
+// and would wait for another election timeout.
+void raft_core::name_successor() {
+  const auto& leading = std::get<leader_state>(role_);
+  if (!options_.hastens_elections || now_ < leading.lease_until || has_epoch_ended()) return;
+  auto to = no_node;
+  auto furthest = leading.no_op_index - 1;
+  for (const auto& [node, follower] : leading.followers) {
+    if (!std::ranges::binary_search(members().voters, node) || follower.match_index <= furthest) continue;
+    to = node;
+    furthest = follower.match_index;
+  }
+  if (to == no_node) return;
+  KAHUNA_SOMETIMES("raft.successor_named");
+  send(to, timeout_now{state_.term});
+}
+
 void raft_core::on_transfer_tick() {
   const auto& leading = std::get<leader_state>(role_);
   if (leading.handing_over && now_ - leading.handing_over->began > options_.election_timeout) end_transfer();

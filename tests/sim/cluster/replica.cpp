@@ -19,6 +19,8 @@ constexpr std::uint64_t compared_every = 32;
 raft::raft_options options_of(const cluster_options& given) {
   raft::raft_options options;
   options.reads = given.reads;
+  // Lower seeds are to stay as they are: planted defects and rare cases were found with them.
+  options.hastens_elections = given.seed >= first_seed_of_whole_transactions;
   // As node/node_settings.cpp has them.
   options.lease_drift_bound = options.election_timeout / 5;
   options.held_up_min = options.election_timeout / 2;
@@ -206,6 +208,8 @@ void replica::check_partition() {
   for (const auto carried : driver_->partitions()) {
     const auto& core = *driver_->find(carried);
     KAHUNA_CHECK(!core.fault(), core.describe());
+    // Entries that have waited for a partition are applied when it arrives, not when they are committed.
+    host_.note_effects(carried, core.applied_index());
     const auto term = driver_->role_of(carried).term;
     // A leadership may have served and be handing over already.
     if (const auto from = core.ephemeral_keys_from(); from != term_id{}) host_.watch().keeps_keys({carried, term}, from);
