@@ -11,8 +11,8 @@ class long_turns {
  public:
   using milliseconds = std::chrono::milliseconds;
 
-  // A turn is long if it exceeds both.
-  static constexpr milliseconds time_max{40}, processor_time_max{10};
+  // A turn is long if it exceeds both. An ordinary one may compute for 10 ms, and the coarse clocks add up to 8 ms.
+  static constexpr milliseconds time_max{40}, processor_time_max{20};
   // For so long after the last long turn, further ones are expected.
   static constexpr milliseconds expected_for{10'000};
 

@@ -52,6 +52,9 @@ CAF_TEST(long turns are expected for a while after one that has computed for lon
   };
   take_turn(1s, 0ms);
   CAF_CHECK(!turns.are_expected(2s));
+  // A full turn of short messages that was interrupted.
+  take_turn(2s, kahuna::messages::turn_list::time_max + 2ms);
+  CAF_CHECK(!turns.are_expected(3s));
   take_turn(3s, 2 * long_turns::processor_time_max);
   CAF_CHECK(turns.are_expected(4s + long_turns::expected_for - 1ms));
   CAF_CHECK(!turns.are_expected(4s + long_turns::expected_for));
