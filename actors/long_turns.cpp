@@ -33,8 +33,9 @@ void long_turns::begin(milliseconds now) {
 }
 
 void long_turns::end(milliseconds began, milliseconds now) {
-  if (now - began > time_max && processor_time() - processor_time_read > processor_time_max)
-    expected_until_.store(now + expected_for, std::memory_order_relaxed);
+  if (now - began <= time_max || processor_time() - processor_time_read <= processor_time_max) return;
+  const bool is_one_of_several = are_expected(began - several_within);
+  expected_until_.store(now + (is_one_of_several ? expected_after_several : expected_after_one), std::memory_order_relaxed);
 }
 
 }  // namespace kahuna::actors

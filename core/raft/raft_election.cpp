@@ -14,11 +14,16 @@ namespace kahuna::raft {
 // groups choose the same. Without a leader there is one turn for all.
 raft_core::turn raft_core::turn_of(node_id follower) const {
   if (leader() == no_node) return {};
-  auto followers = members().all_voters();
-  std::erase(followers, leader());
-  if (followers.empty()) return {};
-  const auto place = static_cast<std::uint64_t>(std::ranges::find(followers, follower) - followers.begin());
-  return {(place + state_.term.value) % followers.size(), followers.size()};
+  const auto turn_among = [&](const std::vector<node_id>& voters) -> turn {
+    const auto place_of = [&](node_id node) { return static_cast<std::uint64_t>(std::ranges::find(voters, node) - voters.begin()); };
+    const auto leader_place = place_of(leader());
+    const std::uint64_t count = voters.size() - (leader_place < voters.size() ? 1 : 0);
+    if (count == 0) return {};
+    const auto place = follower == leader() ? count : place_of(follower) - (leader_place < place_of(follower) ? 1 : 0);
+    return {(place + state_.term.value) % count, count};
+  };
+  // Each append restarts the timer, so the usual case makes no copy.
+  return members().is_joint() ? turn_among(members().all_voters()) : turn_among(members().voters);
 }
 
 // Between one and two timeouts from now, in this replica's part of that time.
@@ -76,7 +81,7 @@ void raft_core::on_election_tick() {
   campaign(campaign_kind::pre_vote);
 }
 
-// A leader whose connection broke is gone, most likely: its followers ask around as soon as nobody is bound to it any more.
+// A leader whose connection broke is gone, most likely: its followers ask around as soon as no follower is bound to it any more.
 void raft_core::take_connection_lost(node_id peer) {
   if (role() == role_kind::leader) return take_lost_follower(peer);
   if (peer == no_node || leader() != peer || !may_campaign()) return;

@@ -15,7 +15,9 @@
 
 namespace kahuna {
 
-// The message with which a partition refuses a request whose time is too far ahead. Clients recognize it.
+// A partition refuses a request whose time is further ahead of its own. It would still look new after its client is forgotten.
+inline constexpr std::uint64_t request_lead_ms_max = 120'000;
+// The message of that refusal. Released clients recognize it by its text.
 inline constexpr std::string_view request_ahead_message =
     "the request's time is more than 120 s ahead of the cluster's; retry with the time that the node tells";
 

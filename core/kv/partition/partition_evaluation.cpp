@@ -20,9 +20,6 @@ namespace {
 
 // Older requests are refused, since the window may soon forget them. Half the retention, since clocks differ.
 constexpr std::uint64_t request_age_ms_max = request_window::retention_ms / 2;
-// The window counts from the partition's time. A request that is further ahead would still look new after its client is
-// forgotten.
-constexpr std::uint64_t request_lead_ms_max = 120'000;
 static_assert(request_lead_ms_max + request_age_ms_max < request_window::retention_ms);
 
 // Of answers that were built in vain in one turn. Further reads are refused unseen, so that the turn ends.

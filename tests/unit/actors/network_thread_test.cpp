@@ -56,17 +56,24 @@ CAF_TEST(long turns are expected for a while after one that has computed for lon
   take_turn(2s, kahuna::messages::turn_list::time_max + 2ms);
   CAF_CHECK(!turns.are_expected(3s));
   take_turn(3s, 2 * long_turns::processor_time_max);
-  CAF_CHECK(turns.are_expected(4s + long_turns::expected_for - 1ms));
-  CAF_CHECK(!turns.are_expected(4s + long_turns::expected_for));
+  CAF_CHECK(turns.are_expected(4499ms));
+  CAF_CHECK(!turns.are_expected(4500ms));
+  take_turn(7s, 2 * long_turns::processor_time_max);
+  CAF_CHECK(turns.are_expected(17999ms));
+  CAF_CHECK(!turns.are_expected(18s));
+  take_turn(21s, 2 * long_turns::processor_time_max);
+  CAF_CHECK(!turns.are_expected(22500ms));
 }
 
-CAF_TEST(an actor leaves the network thread after a long turn) {
+CAF_TEST(an actor leaves the network thread after long turns) {
   small_machine config;
   caf::actor_system system(config);
   const auto busy = system.spawn(busy_actor);
   auto is_on_network_thread = caf::make_function_view(busy);
   CAF_CHECK(*is_on_network_thread(0));
   CAF_CHECK(*is_on_network_thread(60));
+  for (int message = 0; message < 4; ++message) is_on_network_thread(0);
+  is_on_network_thread(60);
   // The long turn may go on with a few further messages.
   for (int message = 0; message < 4; ++message) is_on_network_thread(0);
   for (int turn = 0; turn < 1000; ++turn) CAF_REQUIRE(!*is_on_network_thread(0));
