@@ -159,12 +159,14 @@ std::optional<error> data_store::walk_keys(std::string_view prefix_of_keys, std:
 
   const auto cursor = unwritten_.cursor(family::main);
   cursor->seek(partition_prefix + target);
+  std::string versions;  // versions_key() of the key; one buffer serves all
   while (cursor->is_valid() && cursor->key().starts_with(partition_prefix)) {
-    const std::string key(user_key(cursor->key()));
+    versions.assign(partition_prefix).append(user_key(cursor->key())).push_back('\0');
+    const auto key = std::string_view(versions).substr(partition_bytes, versions.size() - partition_bytes - 1);
     if (key.empty()) return damaged(cursor->key(), "no version of a key is stored so");
-    if (!std::string_view(key).starts_with(prefix_of_keys)) return std::nullopt;
+    if (!key.starts_with(prefix_of_keys)) return std::nullopt;
 
-    const auto newest = newest_created_by(visible, *cursor, versions_key(key));
+    const auto newest = newest_created_by(visible, *cursor, versions);
     if (!newest) return newest.error();
     // To the next key: past a long history at once.
     int steps = 0;

@@ -121,10 +121,10 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     page.answer.count = *known;
     return page;
   }
-  std::size_t bytes = 0, looked_at = 0;
+  std::size_t looked_at = 0;
   bool is_cut = false;
   const auto damage = state.walk(range, [&](key_value&& found) {
-    if (looked_at == limits.keys || bytes >= limits.bytes || page.bytes_looked_at >= limits.bytes_looked_at) {
+    if (looked_at == limits.keys || page.bytes >= limits.bytes || page.bytes_looked_at >= limits.bytes_looked_at) {
       is_cut = true;
       return false;
     }
@@ -141,7 +141,7 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
       return !known;
     }
     if (asked.keys_only && asked.sort_target != sort_target::value) std::string().swap(found.value);
-    bytes += found.key.size() + found.value.size() + bytes_beside_strings;
+    page.bytes += found.key.size() + found.value.size() + bytes_beside_strings;
     page.answer.kvs.push_back(std::move(found));
     return true;
   });

@@ -9,6 +9,10 @@ namespace kahuna::etcd {
 namespace {
 
 void append_escaped(std::string& out, std::string_view key) {
+  if (key.find('\0') == key.npos && key.find('\1') == key.npos) {
+    out += key;
+    return;
+  }
   for (const char c : key) {
     if (c != '\0' && c != '\1') {
       out.push_back(c);
@@ -36,6 +40,7 @@ std::string stored_name(std::string_view key) {
 }
 
 std::string key_of_stored(std::string_view stored) {
+  if (stored.find('\1') == stored.npos) return std::string(stored);
   std::string key;
   key.reserve(stored.size());
   for (std::size_t i = 0; i < stored.size(); ++i) {

@@ -398,7 +398,11 @@ result<std::string> state_machine::answer_range(const kv::etcd_read_request& ask
   auto page = evaluate_range(*range, state, asked.after, {}, is_present ? applied_revision_ : revision, &counts_);
   if (!page) return page.error();
   next = std::move(page->next);
-  return protobuf::encode(page->answer);
+  std::string answer;
+  // Sorting may have dropped keys.
+  if (!is_sorted(*range)) answer.reserve(page->bytes);
+  protobuf::append(answer, page->answer);
+  return answer;
 }
 
 // --- watches ------------------------------------------------------------------------------------------------------

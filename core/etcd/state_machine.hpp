@@ -171,8 +171,9 @@ class state_machine {
   result<std::string> keep_alive(std::string_view message, instant now);
   result<std::string> time_to_live(std::string_view message, instant now);
   std::string list_leases(instant now) const;
-  // Returns the keys attached to a lease in this state, in order. `outdated`: receives the names of its other marks.
-  result<std::vector<std::string>> keys_of_lease(std::int64_t id, const key_state& state,
+  // Returns the keys attached to a lease in the applied state with the `newer` versions, in order. `outdated`: receives the
+  // names of its other marks.
+  result<std::vector<std::string>> keys_of_lease(std::int64_t id, const layered_state::changes& newer,
                                                  std::vector<std::string>* outdated) const;
   // Returns the keys of a lease's first and last mark, if it has more than `count` marks; otherwise nothing.
   result<std::vector<std::string>> outer_keys_of_lease(std::int64_t id, std::uint64_t count) const;

@@ -52,23 +52,30 @@ result<state_machine::written> state_machine::revoke(std::string_view message, t
   return written{{}, true};
 }
 
-result<std::vector<std::string>> state_machine::keys_of_lease(std::int64_t id, const key_state& state,
+result<std::vector<std::string>> state_machine::keys_of_lease(std::int64_t id, const layered_state::changes& newer,
                                                               std::vector<std::string>* outdated) const {
-  std::vector<std::string> keys;
-  std::optional<error> damage;
+  std::vector<std::string> marked;
   const auto prefix = leased_names(id);
   const auto unread = store_.walk_keys(prefix, {}, any_time, [&](std::string_view name, const kv::version*) {
-    auto key = key_of_stored(name.substr(prefix.size()));
-    const auto found = state.find(key);
-    if (!found) damage = found.error();
-    if (found && *found && (*found)->lease == id)
-      keys.push_back(std::move(key));
-    else if (outdated != nullptr)
-      outdated->emplace_back(name);
-    return kv::version_reader::step{damage ? kv::version_reader::walk::stop : kv::version_reader::walk::next, {}};
+    marked.push_back(key_of_stored(name.substr(prefix.size())));
+    return kv::version_reader::step{};
+  });
+  if (unread) return *unread;
+  std::vector<bool> are_attached(marked.size());
+  std::size_t at = 0;
+  const auto damage = applied_.find_each(marked, [&](key_value&& found) {
+    while (marked[at] != found.key) ++at;
+    are_attached[at] = found.lease == id;
   });
   if (damage) return *damage;
-  if (unread) return *unread;
+  std::vector<std::string> keys;
+  for (at = 0; at < marked.size(); ++at) {
+    const auto changed = newer.find(marked[at]);
+    if (changed == newer.end() ? are_attached[at] : changed->second && changed->second->lease == id)
+      keys.push_back(std::move(marked[at]));
+    else if (outdated != nullptr)
+      outdated->push_back(leased_name(id, marked[at]));
+  }
   return keys;
 }
 
@@ -87,7 +94,7 @@ result<std::vector<std::string>> state_machine::outer_keys_of_lease(std::int64_t
 // The keys of a lease that is too large for one revision are deleted in several.
 std::optional<error> state_machine::end_lease(std::int64_t id, const lease_revoke_request* named, timestamp stamp) {
   std::vector<std::string> outdated;
-  auto keys = keys_of_lease(id, newest_, &outdated);
+  auto keys = keys_of_lease(id, ahead_, &outdated);
   if (!keys) return keys.error();
   if (named != nullptr) {
     const auto range = named->range ? std::optional(range_of(named->range->key, named->range->range_end)) : std::nullopt;
@@ -166,7 +173,7 @@ result<std::string> state_machine::time_to_live(std::string_view message, instan
     answer.is_abridged = !answer.keys.empty();
   }
   if (asked->keys && !answer.is_abridged) {
-    auto keys = keys_of_lease(asked->id, applied_, nullptr);
+    auto keys = keys_of_lease(asked->id, {}, nullptr);
     if (!keys) return keys.error();
     answer.keys = std::move(*keys);
   }

@@ -8,6 +8,8 @@ namespace {
 
 using walk = kv::version_reader::walk;
 
+constexpr std::size_t found_singly_max = 8;
+
 result<std::optional<change_log::record>> read_record(const std::optional<kv::version>& stored) {
   if (!stored) return std::optional<change_log::record>();
   auto entry = protobuf::decode<log_entry>(stored->value.view());
@@ -69,6 +71,37 @@ std::optional<error> stored_state::walk_stamped(std::string_view first, std::str
     if (!found) damage = damaged(name);
     const bool goes_on = found && visit(std::move(*found), newest->modified);
     return kv::version_reader::step{goes_on ? walk::next : walk::stop, {}};
+  });
+  return damage ? damage : unread;
+}
+
+std::optional<error> stored_state::find_each(const std::vector<std::string>& keys,
+                                             const std::function<void(key_value&&)>& visit) const {
+  // A few keys are probably in the cache.
+  if (keys.size() <= found_singly_max) {
+    for (const auto& key : keys) {
+      auto found = find(key);
+      if (!found) return found.error();
+      if (*found) visit(std::move(**found));
+    }
+    return std::nullopt;
+  }
+  auto wanted = keys.begin();
+  std::optional<error> damage;
+  const auto prefix = stored_name(shared_prefix(keys.front(), keys.back() + '\0'));
+  const auto unread = versions_.walk_keys(prefix, {}, visible_, [&](std::string_view name, const kv::version* newest) {
+    auto key = key_of_stored(name.substr(key_prefix.size()));
+    while (wanted != keys.end() && *wanted < key) ++wanted;
+    if (wanted != keys.end() && *wanted == key) {
+      ++wanted;
+      if (newest != nullptr && !newest->is_tombstone) {
+        auto found = key_value_of(std::move(key), *newest);
+        if (found) visit(std::move(*found));
+        if (!found) damage = damaged(name);
+      }
+    }
+    if (damage || wanted == keys.end()) return kv::version_reader::step{walk::stop, {}};
+    return kv::version_reader::step{walk::skip_to, stored_name(*wanted)};
   });
   return damage ? damage : unread;
 }

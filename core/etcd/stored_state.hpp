@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/errc.hpp"
 #include "core/etcd/key_state.hpp"
@@ -27,6 +28,8 @@ class stored_state final : public key_state {
   // The same, with the stamp at which each key was set.
   using stamped_visitor = std::function<bool(key_value&& found, timestamp modified)>;
   std::optional<error> walk_stamped(std::string_view first, std::string_view end, const stamped_visitor& visit) const;
+  // Visits those of the sorted `keys` that exist. For many keys this costs far less than find() for each.
+  std::optional<error> find_each(const std::vector<std::string>& keys, const std::function<void(key_value&&)>& visit) const;
 
  private:
   const kv::version_reader& versions_;

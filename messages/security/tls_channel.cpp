@@ -161,6 +161,8 @@ void tls_channel::seal(std::string_view saying, std::vector<char>& to_socket) {
   if (has_failed_) return;
   socket_.to = &to_socket;
   if (is_established_) {
+    // A buffer that grew record by record would be copied several times.
+    if (saying.size() > record_bytes_max) to_socket.reserve(to_socket.size() + saying.size() + saying.size() / 256);
     write(std::exchange(waiting_, {}));
     write(saying);
   } else {

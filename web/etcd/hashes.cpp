@@ -25,7 +25,8 @@ class range_hash final : public range_pages {
 
  private:
   // Key by key, so that the hash does not depend on where pages end.
-  void take(std::string_view keys, bool is_last) override {
+  void take(shared_bytes page, bool is_last) override {
+    const auto keys = page.view();
     constexpr std::uint64_t odd_factor = 0x9E3779B97F4A7C15;
     for (protobuf::field_reader fields(keys); fields.next();)
       hash_ = (hash_ + routing::stable_hash(fields.bytes())) * odd_factor;

@@ -40,7 +40,7 @@ void range_pages::take_page(result<kv::etcd_response> told) {
   const auto page = told->message.view();
   const auto bytes = bytes_of_keys(page);
   tail_ += page.substr(bytes);
-  take(page.substr(0, bytes), after_.empty());
+  take(told->message.share(page.substr(0, bytes)), after_.empty());
 }
 
 void range_pages::wait(const error& why) {

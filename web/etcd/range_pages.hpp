@@ -27,7 +27,7 @@ class range_pages : public std::enable_shared_from_this<range_pages> {
 
  protected:
   // `keys`: the page's part of the list of a range_response, encoded.
-  virtual void take(std::string_view keys, bool is_last) = 0;
+  virtual void take(shared_bytes keys, bool is_last) = 0;
   // The next page has to wait for memory.
   virtual void release_memory() {}
 

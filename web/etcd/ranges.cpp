@@ -1,6 +1,7 @@
 // etcd's Range and RangeStream, in bounded memory.
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "core/etcd/range.hpp"
 #include "web/etcd/range_pages.hpp"
@@ -37,16 +38,16 @@ class plain_range final : public range_pages {
   using range_pages::range_pages;
 
  private:
-  enum class phase : std::uint8_t { joining, measuring, sending };
+  enum class phase : std::uint8_t { holding, measuring, sending };
 
-  void take(std::string_view keys, bool is_last) override {
-    if (phase_ == phase::sending) return send(keys, is_last);
-    if (is_last && bytes_ == 0) return call_->answer(joined(std::move(head_), keys, tail_));
+  void take(shared_bytes keys, bool is_last) override {
+    if (phase_ == phase::sending) return send(keys.view(), is_last);
+    if (is_last && bytes_ == 0) return call_->answer(joined(std::move(head_), keys.view(), tail_));
     bytes_ += keys.size();
-    if (phase_ == phase::joining) join(keys);
+    if (phase_ == phase::holding) hold(std::move(keys));
     const auto whole = head_.size() + bytes_ + tail_.size();
     if (whole > message_bytes_max) return call_->end(refused(messages::failure::answer_too_large));
-    if (is_last && phase_ == phase::joining) return call_->answer(std::move(answer_ += tail_));
+    if (is_last && phase_ == phase::holding) return answer(whole);
     if (is_last) {
       phase_ = phase::sending;
       call_->begin_long_answer(head_, whole);
@@ -54,17 +55,24 @@ class plain_range final : public range_pages {
     read();
   }
 
-  void join(std::string_view keys) {
+  void hold(shared_bytes keys) {
     if (!meter_) meter_ = call_->new_meter();
     if (meter_->add(keys.size())) return release_memory();
-    if (answer_.empty()) answer_ = head_;
-    answer_ += keys;
+    pages_.push_back(std::move(keys));
+  }
+
+  // The pages are joined only now, because a growing answer would be copied again and again.
+  void answer(std::size_t bytes) {
+    auto whole = std::move(head_);
+    whole.reserve(bytes);
+    for (auto& page : pages_) whole += std::exchange(page, {}).view();
+    call_->answer(std::move(whole += tail_));
   }
 
   void release_memory() override {
-    if (phase_ != phase::joining || bytes_ == 0) return;
+    if (phase_ != phase::holding || bytes_ == 0) return;
     phase_ = phase::measuring;
-    std::string().swap(answer_);
+    pages_.clear();
     meter_.reset();
   }
 
@@ -76,9 +84,9 @@ class plain_range final : public range_pages {
     keys.empty() ? then() : call_->send_items(std::string(keys), std::move(then));
   }
 
-  phase phase_ = phase::joining;
+  phase phase_ = phase::holding;
   std::size_t bytes_ = 0;  // of the keys; while they are sent, of those that are left
-  std::string answer_;
+  std::vector<shared_bytes> pages_;
   std::unique_ptr<result_meter> meter_;
 };
 
@@ -88,7 +96,8 @@ class streamed_range final : public range_pages {
   using range_pages::range_pages;
 
  private:
-  void take(std::string_view keys, bool is_last) override {
+  void take(shared_bytes page, bool is_last) override {
+    const auto keys = page.view();
     if (is_last) return call_->answer(chunk_of(joined(head_, keys, tail_)));
     keys.empty() ? read() : call_->send(chunk_of(keys), reader());
   }
@@ -101,7 +110,8 @@ class sorted_range final : public range_pages {
       : range_pages(std::move(by), std::move(message)), asked_(std::move(asked)), is_stream_(is_stream) {}
 
  private:
-  void take(std::string_view keys, bool is_last) override {
+  void take(shared_bytes page, bool is_last) override {
+    const auto keys = page.view();
     // The leader has sorted a single page.
     if (is_last && !meter_) return answer(joined(head_, keys, tail_));
     if (!hold(keys)) return;
