@@ -19,7 +19,6 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
-#include <rocksdb/rate_limiter.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
@@ -29,8 +28,8 @@
 #include "core/base/check.hpp"
 #include "persistence/tombstone_space.hpp"
 #include "persistence/rocksdb/journal_files.hpp"
-#include "persistence/rocksdb/compaction_pace.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
+#include "persistence/rocksdb/compaction_rate.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
 #include "persistence/rocksdb/info_log.hpp"
@@ -48,6 +47,12 @@ constexpr std::size_t erased_in_window = 1'024;
 
 // Merges are paced while compaction_room allows so much.
 constexpr std::uint64_t paced_room_min = 1 << 30;
+// Freeing the blocks of large files delays the syncs of the log, above all where the file system discards them. So files are deleted
+// in pieces, at this rate, as long as those that wait are not larger than the others, nor than the limit: they count as used space.
+constexpr std::int64_t deleted_bytes_a_second = 16 << 20;
+constexpr std::uint64_t deleted_piece_bytes = 4 << 20;
+constexpr double undeleted_share_max = 0.5;
+constexpr double undeleted_bytes_max = 512 << 20;
 // Written to the disk while a file grows, not when it is complete.
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
 
@@ -120,39 +125,6 @@ class compaction_listener final : public rocksdb::EventListener {
 
   std::atomic<int> begun_{0};
   std::atomic<std::chrono::steady_clock::time_point> ended_at_{};
-};
-
-// Of merges alone: until the data is flushed, the log can't be shortened. Where space is short, merges give some back, so they are
-// not paced either. RocksDB's own limiter is not used: before version 8.7 it loses wake-ups when two threads wait.
-class compaction_rate final : public rocksdb::RateLimiter {
- public:
-  explicit compaction_rate(std::shared_ptr<compaction_room> room) : room_(std::move(room)) {}
-
-  using RateLimiter::Request;
-  // Flushes are IO_HIGH, and everything is IO_USER while writes stall.
-  void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) override {
-    if (priority != rocksdb::Env::IO_LOW || room_->left() < paced_room_min) return;
-    std::unique_lock guard(mutex_);
-    const auto pause = pace_.take(bytes, instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch())));
-    guard.unlock();
-    std::this_thread::sleep_for(pause);
-  }
-  void SetBytesPerSecond(std::int64_t) override {}
-  std::int64_t GetSingleBurstBytes() const override {
-    const std::lock_guard guard(mutex_);
-    return pace_.burst_bytes();
-  }
-  std::int64_t GetTotalBytesThrough(rocksdb::Env::IOPriority) const override { return 0; }
-  std::int64_t GetTotalRequests(rocksdb::Env::IOPriority) const override { return 0; }
-  std::int64_t GetBytesPerSecond() const override {
-    const std::lock_guard guard(mutex_);
-    return pace_.rate();
-  }
-
- private:
-  const std::shared_ptr<compaction_room> room_;
-  mutable std::mutex mutex_;
-  compaction_pace pace_;
 };
 
 class nearby_prefix final : public rocksdb::SliceTransform {
@@ -289,9 +261,9 @@ class rocksdb_cursor final : public store_cursor {
 class rocksdb_store final : public ordered_store {
  public:
   rocksdb_store(std::unique_ptr<rocksdb::Env> environment, std::unique_ptr<rocksdb::DB> db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
-                rocksdb_settings settings, std::shared_ptr<const compaction_listener> own_compactions)
+                rocksdb_settings settings, std::shared_ptr<const compaction_listener> own_compactions, std::shared_ptr<compaction_rate> rate)
       : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families, settings_),
-        own_compactions_(std::move(own_compactions)) {}
+        own_compactions_(std::move(own_compactions)), rate_(std::move(rate)) {}
 
   ~rocksdb_store() override {
     compacting_.stop();
@@ -317,6 +289,7 @@ class rocksdb_store final : public ordered_store {
     if (s == sync::yes && settings_.calls != nullptr)
       settings_.calls->synced(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now() - began));
     if (!status.ok()) return error_of(status, settings_.path);
+    if (rate_) rate_->note_stored(changes.batch().GetDataSize());
     if (changes.erased() != 0 && (erased_ += changes.erased()) >= erased_per_flush) {
       erased_ = 0;
       rocksdb::FlushOptions later;
@@ -378,6 +351,7 @@ class rocksdb_store final : public ordered_store {
       due = tombstone_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what, this_instant());
       if (due.empty()) return std::nullopt;
     }
+    const auto awaited = settings_.room ? settings_.room->await() : nullptr;
     // What was erased since the last flush hides nothing in the files yet.
     auto failure = compaction_failure(compacting_.run([this] { return families_.flush(rocksdb::FlushOptions()); }));
     if (what == merging::everything)
@@ -480,6 +454,7 @@ class rocksdb_store final : public ordered_store {
   rocksdb_settings settings_;
   mutable family_handles families_;
   std::shared_ptr<const compaction_listener> own_compactions_;
+  std::shared_ptr<compaction_rate> rate_;  // null without a compaction_room
   compaction_thread compacting_;
   level0_files newest_{*db_, compacting_};
   std::atomic<std::size_t> erased_{0};  // since a flush was asked for last
@@ -517,8 +492,8 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.stats_persist_period_sec = 0;
   options.bytes_per_sync = synced_piece_bytes;
   if (settings.room) options.sst_file_manager = settings.room->files();
-  // Merges of a log write little: most of what they read is erased.
-  if (settings.room && settings.kept == journal::none) options.rate_limiter = std::make_shared<compaction_rate>(settings.room);
+  // The rate at which writes begin to be delayed. By default RocksDB takes the rate limiter's, which is low at the start.
+  options.delayed_write_rate = settings.kept == journal::none ? 512 << 20 : 16 << 20;
   if (settings.damaged) options.listeners.push_back(std::make_shared<damage_listener>(settings.path, settings.damaged));
   return options;
 }
@@ -575,7 +550,25 @@ std::shared_ptr<rocksdb::Cache> make_block_cache(std::size_t bytes) {
   return rocksdb::NewLRUCache(bytes, 2);
 }
 
-compaction_room::compaction_room() : files_(rocksdb::NewSstFileManager(rocksdb::Env::Default())) {}
+compaction_room::compaction_room()
+    : files_(rocksdb::NewSstFileManager(rocksdb::Env::Default(), nullptr, "", 0, true, nullptr, undeleted_share_max, deleted_piece_bytes)) {}
+
+bool compaction_room::is_paced() const { return left_ >= paced_room_min; }
+
+std::shared_ptr<void> compaction_room::await() {
+  ++awaiting_;
+  pace_deletions();
+  return {this, [this](void*) {
+            --awaiting_;
+            pace_deletions();
+          }};
+}
+
+void compaction_room::pace_deletions() {
+  const std::lock_guard guard(pacing_);
+  files_->SetMaxTrashDBRatio(std::min(undeleted_share_max, undeleted_bytes_max / static_cast<double>(files_->GetTotalSize() + 1)));
+  files_->SetDeleteRateBytesPerSecond(is_paced() && !is_awaited() ? deleted_bytes_a_second : 0);
+}
 
 void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) {
   left_ = free_bytes - std::min(free_bytes, kept_bytes);
@@ -584,6 +577,7 @@ void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) 
   constexpr std::uint64_t unfinished_bytes_max = 1 << 30;
   files_->SetCompactionBufferSize(kept_bytes + unfinished_bytes_max);
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + free_bytes + unfinished_bytes_max);
+  pace_deletions();
 }
 
 result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& wanted) {
@@ -594,6 +588,9 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   auto options = database_options(settings);
   const auto own_compactions = std::make_shared<compaction_listener>();
   options.listeners.push_back(own_compactions);
+  const auto rate = settings.room ? std::make_shared<compaction_rate>(settings) : nullptr;
+  options.rate_limiter = rate;
+  if (rate) options.listeners.push_back(rate->stall_listener());
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {
     // Where it fails opening says why.
@@ -622,7 +619,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   std::vector<rocksdb::ColumnFamilyHandle*> handles(family_count);
   for (std::size_t i = 0; i < families.size(); ++i) handles[families[i]] = opened[i];
   return std::unique_ptr<ordered_store>(
-      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_compactions));
+      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_compactions, rate));
 }
 
 }  // namespace kahuna::persistence

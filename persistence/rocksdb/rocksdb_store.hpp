@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <limits>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <variant>
@@ -31,7 +32,17 @@ class compaction_room {
   std::uint64_t left() const { return left_; }
   const std::shared_ptr<rocksdb::SstFileManager>& files() const { return files_; }
 
+  // Compactions and the deletion of files are paced, unless space is short.
+  bool is_paced() const;
+  // For as long as the result is kept, compactions do not yield to writers, and files are deleted at once.
+  [[nodiscard]] std::shared_ptr<void> await();
+  bool is_awaited() const { return awaiting_ != 0; }
+
  private:
+  void pace_deletions();
+
+  std::mutex pacing_;
+  std::atomic<int> awaiting_{0};
   std::shared_ptr<rocksdb::SstFileManager> files_;
   std::atomic<std::uint64_t> left_{std::numeric_limits<std::uint64_t>::max()};
 };

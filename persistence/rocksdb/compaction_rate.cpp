@@ -1,0 +1,41 @@
+#include "persistence/rocksdb/compaction_rate.hpp"
+
+#include <chrono>
+#include <thread>
+
+namespace kahuna::persistence {
+
+compaction_rate::compaction_rate(const rocksdb_settings& settings)
+    : RateLimiter(Mode::kAllIo), room_(settings.room), pace_(static_cast<std::int64_t>(settings.write_buffer_bytes)) {}
+
+void compaction_rate::stalls::OnStallConditionsChanged(const rocksdb::WriteStallInfo& change) {
+  const std::lock_guard guard(mutex);
+  if (change.condition.cur == rocksdb::WriteStallCondition::kNormal)
+    families.erase(change.cf_name);
+  else
+    families.insert(change.cf_name);
+  is_any = !families.empty();
+}
+
+// Flushes are IO_HIGH. A compaction that has begun before a stall stays IO_LOW.
+void compaction_rate::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) {
+  if (priority != rocksdb::Env::IO_LOW || !room_->is_paced() || stalls_->is_any) return;
+  std::unique_lock guard(mutex_);
+  const instant now(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch()));
+  // Most bytes are both read and written.
+  const auto pause = pace_.take(bytes / 2, stored_, room_->is_awaited(), now);
+  guard.unlock();
+  std::this_thread::sleep_for(pause);
+}
+
+std::int64_t compaction_rate::GetSingleBurstBytes() const {
+  const std::lock_guard guard(mutex_);
+  return pace_.burst_bytes();
+}
+
+std::int64_t compaction_rate::GetBytesPerSecond() const {
+  const std::lock_guard guard(mutex_);
+  return pace_.rate();
+}
+
+}  // namespace kahuna::persistence
