@@ -73,8 +73,22 @@ void begin_to_drop(self_pointer self, partition_id partition) {
   const auto shared = state.hosted.find(replica::shared_log);
   if (shared != state.hosted.end())
     self->send(shared->second.partition, partition_given_up{partition});
-  else if (partition == replica::shared_log || !state.stopping.contains(replica::shared_log))
+  else if (!state.stopping.contains(replica::shared_log))
     self->send(state.stopping.at(partition).partition, stop{});
+}
+
+// Until a partition has heard that the shared log's replica goes, it may send its state there, and a stopped actor would lose it.
+// So that actor stops only when all others have answered a question that follows the news.
+void stop_shared_log_after_the_news(self_pointer self) {
+  const auto stopped = self->state.stopping.at(replica::shared_log).partition;
+  if (self->state.hosted.empty()) return self->send(stopped, stop{});
+  const auto awaited = std::make_shared<std::size_t>(self->state.hosted.size());
+  const auto count = [=] {
+    if (--*awaited == 0) self->send(stopped, stop{});
+  };
+  for (const auto& [id, replica] : self->state.hosted)
+    self->request(replica.partition, caf::infinite, get_status{})
+        .then([=](const partition_status&) { count(); }, [=](const caf::error&) { count(); });
 }
 
 void stop_those_that_waited(self_pointer self) {
@@ -87,6 +101,8 @@ void compare(self_pointer self) {
   const auto steps = state.hosting->compare();
   for (const auto& step : steps.begin) step.is_made ? begin_to_make(self, step.partition) : begin_to_drop(self, step.partition);
   if (std::any_of(steps.begin.begin(), steps.begin.end(), [](const auto& step) { return !step.is_made; })) tell_hosted(self);
+  if (std::ranges::any_of(steps.begin, [](const auto& step) { return !step.is_made && step.partition == replica::shared_log; }))
+    stop_shared_log_after_the_news(self);
   if (steps.settled) self->send(state.peers.cluster, hosting_settled{*steps.settled});
 }
 
@@ -121,13 +137,13 @@ void take_down(self_pointer self, const caf::down_msg& down) {
   if (--state.alive.at(partition) > 0) return;
   state.alive.erase(partition);
   auto ended = state.stopping.extract(found);
+  if (partition == replica::shared_log) stop_those_that_waited(self);
   if (state.is_stopping) {
     // Others may still use its store.
     state.ended.push_back(std::move(ended.mapped()));
     if (state.stopping.empty()) self->quit();
     return;
   }
-  if (partition == replica::shared_log) stop_those_that_waited(self);
   record(self, partition, false);
 }
 

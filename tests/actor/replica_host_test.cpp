@@ -107,6 +107,7 @@ struct fixture : test_coordinator_fixture<> {
       opened_now.partition = sys.spawn(idle_partition, opened_now.raft_peer, raft_peers_end);
       stores[id] = opened_now.store.get();
       raft_peers[id] = opened_now.raft_peer;
+      partitions[id] = opened_now.partition;
       return opened_now;
     };
     return settings;
@@ -142,6 +143,7 @@ struct fixture : test_coordinator_fixture<> {
   std::shared_ptr<persistence::raft_log_store> log;
   std::map<partition_id, persistence::data_store*> stores;
   std::map<partition_id, raft_peer_handle> raft_peers;
+  std::map<partition_id, partition_handle> partitions;
   raft_peer_end raft_peers_end = raft_peer_end::with_its_partition;
   std::shared_ptr<told> heard = std::make_shared<told>();
   routing::partition_map map;
@@ -223,6 +225,38 @@ CAF_TEST(a replica goes only when its partition is settled without it) {
   CAF_CHECK_EQUAL(openings, 2);
   CAF_CHECK(is_recorded(2));
   CAF_CHECK((log->load(partition_id{2}, {})->state == raft::hard_state{term_id{9}, node_id{1}}));
+}
+
+// A partition that has not heard the news may still send its state to the actor of the shared log.
+CAF_TEST(the replica of the shared log stops only after the others have heard that it goes) {
+  for (const std::uint32_t p : {0u, 2u}) map.placements[p].target = {node_id{1}, node_id{3}, self_id};
+  tell();
+  map.placements[0].target.clear();
+  ++map.version;
+  anon_send(host, map_changed{map});
+  // All actors but the other partition's take their turns.
+  const auto run_others = [&] {
+    for (const auto& actor : {caf::actor_cast<caf::actor>(host), caf::actor_cast<caf::actor>(partitions.at(partition_id{0}))})
+      while (sched.prioritize(actor)) sched.run_once();
+  };
+  self->monitor(partitions.at(partition_id{0}));
+  run_others();
+  CAF_CHECK(self->mailbox().empty());
+  run();
+  CAF_CHECK(!self->mailbox().empty());
+  CAF_CHECK(!is_recorded(0));
+}
+
+CAF_TEST(a node stops while a replica waits for that of the shared log to go) {
+  for (const std::uint32_t p : {0u, 2u}) map.placements[p].target = {node_id{1}, node_id{3}, self_id};
+  tell();
+  for (const std::uint32_t p : {0u, 2u}) map.placements[p].target.clear();
+  ++map.version;
+  anon_send(host, map_changed{map});
+  anon_send(host, stop{});
+  self->monitor(host);
+  run();
+  CAF_CHECK(!self->mailbox().empty());
 }
 
 // Whoever is given something must have dropped what it was to drop before.
