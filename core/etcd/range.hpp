@@ -24,7 +24,7 @@ inline constexpr page_limits no_limits{static_cast<std::size_t>(-1), static_cast
 
 struct range_page {
   range_response answer{};
-  std::string next{};  // not empty: more pages follow
+  std::string next{};     // not empty: more pages follow
   std::size_t bytes = 0;  // about those of the encoded answer
   std::size_t bytes_looked_at = 0;
 };

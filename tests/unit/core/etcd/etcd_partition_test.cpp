@@ -228,6 +228,27 @@ CAF_TEST(a lease ends with its keys in one revision) {
   CAF_CHECK_EQUAL(message<etcd::lease_keep_alive_response>(gone).ttl, 0);
 }
 
+CAF_TEST(a lease with many keys ends with exactly those that are attached) {
+  done(grant(77, 5));
+  done(grant(78, 50));
+  std::vector<std::string> attached;
+  // The first and the last key differ by one in their last byte.
+  for (const auto& key :
+       {std::string("k1"), std::string("k1\0", 3), std::string("k1\1"), std::string("k1/a"), std::string("k1/c"),
+        std::string("k1/e"), std::string("k1/g"), std::string("k1/i"), std::string("k1/k"), std::string("k2")}) {
+    done(put(key, "1", 77));
+    if (key != "k1/c") attached.push_back(key);
+  }
+  done(put("k1/b", "1"));
+  done(put("k1/c", "2", 78));
+  const auto looked = done(read(etcd_method::lease_time_to_live, etcd::lease_request{77, true}));
+  CAF_CHECK(message<etcd::lease_time_to_live_response>(looked).keys == attached);
+  // This write is still under way when the lease is revoked.
+  ask(put("k1/e", "2"));
+  done(write(etcd_method::lease_revoke, etcd::lease_revoke_request{77, attached}));
+  CAF_CHECK_EQUAL(everything(), "k1/b=1 c12 m12 v1, k1/c=2 c6 m13 v2, k1/e=2 c7 m14 v2");
+}
+
 CAF_TEST(a new leader gives leases their whole time) {
   done(grant(77, 5));
   done(put("a", "1", 77));
