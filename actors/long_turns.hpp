@@ -13,7 +13,8 @@ class long_turns {
 
   // A turn is long if it exceeds both. An ordinary one may compute for 10 ms, and the coarse clocks add up to 8 ms.
   static constexpr milliseconds time_max{40}, processor_time_max{20};
-  // For so long after a long turn, further ones are expected. Ordinary writes cause a single one now and then, when a memtable is full.
+  // For so long after a long turn, further ones are expected. Ordinary writes cause a single one now and then, when a memtable
+  // is full.
   static constexpr milliseconds expected_after_one{500}, expected_after_several{10'000};
   // A long turn is one of several if it begins while they are expected, or up to this time later.
   static constexpr milliseconds several_within{3'000};

@@ -11,7 +11,8 @@ namespace kahuna::node {
 
 namespace {
 
-constexpr std::chrono::milliseconds handover_time_max{1500};
+// Open transactions delay a handover by up to a second, and so may one attempt to copy the ephemeral keys.
+constexpr std::chrono::milliseconds handover_time_max{3000};
 
 }  // namespace
 
@@ -62,11 +63,12 @@ void running_node::implementation::hand_over() {
   };
   auto known = status();
   if (!known || known->alive.size() < 2) return;
-  caf::anon_send(cluster, actors::hand_over_all{});
-  while (known && leads_any(*known) && std::chrono::steady_clock::now() < deadline) {
+  // The order is repeated, because it is declined while transactions are open.
+  do {
+    caf::anon_send(cluster, actors::hand_over_all{});
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
     known = status();
-  }
+  } while (known && leads_any(*known) && std::chrono::steady_clock::now() < deadline);
 }
 
 // Stops taking requests first, and closes the stores last.

@@ -75,7 +75,7 @@ void cluster_leaders::hand_over(const replica::chosen_handover& chosen, bool is_
 void cluster_leaders::hand_over_all() {
   is_leaving_ = true;
   for (const auto& [partition, peer] : self_->state.members->wiring().raft_peers)
-    tell_raft(self_, peer, raft::transfer_leadership{no_node, false});
+    tell_raft(self_, peer, raft::transfer_leadership{.to = no_node, .is_planned = true});
 }
 
 void cluster_leaders::postpone_placing() { restless_at_ = now_of(*self_); }

@@ -171,6 +171,7 @@ struct handover {
   bool is_under_way = false;
   bool is_optional = false;  // may be declined
   bool is_planned = false;   // may be declined for a while
+  bool is_urgent = false;    // for a shorter while: this replica is about to stop
 };
 
 // A read answered. Safe: whoever applied up to `read_index` may evaluate it. Refused: this replica is not the leader

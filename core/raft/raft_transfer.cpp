@@ -38,7 +38,7 @@ void raft_core::begin_transfer(const transfer_leadership& order) {
   // begins when it is done, but no later than this.
   const auto began = order.is_planned ? now_ + 2 * options_.election_timeout : now_;
   leading->handing_over = leadership_transfer{++last_handover_, to->first, began, false, false};
-  out_.handover = handover{state_.term, last_handover_, true, order.is_optional, order.is_planned};
+  out_.handover = handover{state_.term, last_handover_, true, order.is_optional, order.is_planned, is_leaving_};
 }
 
 void raft_core::take_handover_prepared(const handover_prepared& input) {

@@ -195,7 +195,7 @@ void log_driver::tell_role(carried& c, instant now) {
   c.proposed = {};
   c.is_leaving = false;
   c.shared_term = {};
-  c.busy_while_returning.reset();
+  c.return_wait = {};
   const auto role = told_role(c);
   c.core->step(role, now);
   pass_on_handover_keys(c, role);
@@ -264,8 +264,8 @@ void log_driver::take_role(const raft::role_change& role, instant now) {
   // A copy that was not sent must not become an entry of a later term.
   pending_.raft.proposals.clear();
   leaves_later_.reset();
-  busy_while_leaving_.reset();
-  busy_while_handing_over_.reset();
+  leave_wait_ = {};
+  handover_wait_ = {};
   role_ = role;
   for (auto& [partition, c] : carried_) tell_role(c, now);
 }
@@ -505,7 +505,7 @@ driver_outputs log_driver::begin_to_leave(const leave_order& order, instant now)
 
 // Open transactions are aborted if their partition changes its log. So it waits until there are none, or for a while.
 void log_driver::go_on_leaving(instant now) {
-  if (!leaves_later_ || is_busy(holds_transactions(), busy_while_leaving_, now)) return;
+  if (!leaves_later_ || leave_wait_.is_to_wait(holds_transactions(), settings_.timeout_with_transactions, now)) return;
   const auto order = *std::exchange(leaves_later_, std::nullopt);
   auto* c = own();
   const auto shared_term = KAHUNA_PLANTED("logs.keys_join_after_another_leader") ? term_id{1} : order.shared_term;
@@ -524,14 +524,10 @@ bool log_driver::holds_transactions() const {
   return std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->holds_transactions(); });
 }
 
-bool log_driver::is_busy(bool has_transactions, std::optional<instant>& since, instant now) const {
-  if (!has_transactions) {
-    since.reset();
-    return false;
-  }
-  // One that was given up long ago does not count.
-  if (!since || now - *since > 10 * settings_.timeout_with_transactions) since = now;
-  return now - *since < settings_.timeout_with_transactions;
+void log_driver::note_gaps() {
+  if (!holds_transactions()) handover_wait_.note_gap();
+  for (auto& [partition, c] : carried_)
+    if (!c.core->holds_transactions()) c.return_wait.note_gap();
 }
 
 // One entry has the partition's last part and partition 0's note of it, so that a snapshot of the shared log tells that the
@@ -543,7 +539,7 @@ driver_outputs log_driver::begin_to_return(partition_id partition, const raft::c
                        !is_handing_over_ && found->second.core->is_serving() && own()->core->is_serving();
   if (!is_able) return {};
   auto& c = found->second;
-  if (is_busy(c.core->holds_transactions(), c.busy_while_returning, now)) return {};
+  if (c.return_wait.is_to_wait(c.core->holds_transactions(), settings_.timeout_with_transactions, now)) return {};
   const bool has_keys = c.core->look().ephemeral_keys != 0;
   c.is_leaving = true;
   pause(c, true, now);

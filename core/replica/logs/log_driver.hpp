@@ -39,6 +39,7 @@
 #include "core/raft/raft_log.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/replica/logs/handover_keys.hpp"
+#include "core/replica/logs/transaction_wait.hpp"
 #include "core/replica/outputs.hpp"
 #include "core/routing/disk_room.hpp"
 
@@ -180,7 +181,7 @@ class log_driver {
     handover_keys kept{};
     bool lacks_entries = false;          // a snapshot came without its last entries; a later entry moves it to its own log
     std::vector<raft::log_entry> added;  // to be applied in one step
-    std::optional<instant> busy_while_returning{};
+    transaction_wait return_wait{};
   };
   // A view of the state on its way to a follower.
   struct open_view {
@@ -242,8 +243,7 @@ class log_driver {
   void gather();
   void go_on_leaving(instant now);
   bool holds_transactions() const;
-  // Whether to wait for transactions. `since`: the beginning of the wait.
-  bool is_busy(bool has_transactions, std::optional<instant>& since, instant now) const;
+  void note_gaps();
   void collect(partition_id partition, kv::partition_ready& ready);
   static log_index next_index(carried& c);
 
@@ -278,8 +278,8 @@ class log_driver {
   std::optional<log_index> copied_up_to_;  // partitions may keep the keys of another node's copy, which has come so far
   instant copies_again_at_{};
   std::optional<leave_order> leaves_later_;
-  std::optional<instant> busy_while_leaving_;
-  std::optional<instant> busy_while_handing_over_;
+  transaction_wait leave_wait_;
+  transaction_wait handover_wait_;
   bool serves_others_ = false;    // the leader's no-op is applied
   routing::partition_room room_;  // the last received
   bool takes_snapshots_ = true;

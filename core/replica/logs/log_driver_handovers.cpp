@@ -43,8 +43,9 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
       std::ranges::any_of(carried_, [](const auto& entry) { return entry.second.core->look().ephemeral_keys != 0; });
   const bool has_time = change.is_optional || change.is_planned;
   const bool is_copied = has_time && has_ephemeral_keys && may_copy_keys(now);
+  const auto timeout = settings_.timeout_with_transactions;
   const bool is_declined = (change.is_optional && has_ephemeral_keys && !is_copied) ||
-                           (has_time && is_busy(holds_transactions(), busy_while_handing_over_, now));
+                           (has_time && handover_wait_.is_to_wait(holds_transactions(), timeout, now, change.is_urgent));
   if (!is_declined) {
     is_handing_over_ = true;
     lease_.reset();

@@ -41,6 +41,7 @@ driver_outputs log_driver::take(snapshot_work work, instant now) {
 
 driver_outputs log_driver::go_on_storing(instant now) {
   maintain_handover_keys(now);
+  note_gaps();
   go_on_leaving(now);
   if (pieces_.empty()) return {};
   auto outputs = take_ready();

@@ -149,6 +149,37 @@ CAF_TEST(planned changes of the leader keep ephemeral keys and wait for transact
   }
 }
 
+CAF_TEST(a leader that is stopped hands its ephemeral keys on) {
+  for (const bool is_committed : {true, false}) {
+    cluster nodes({.node_arguments = slow_elections});
+    nodes.start_all_and_wait();
+    auto client = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
+    constexpr int keys = 50;
+    const auto key = [](int number) { return "cache/" + std::to_string(number) + "/entry"; };
+    for (int i = 0; i < keys; ++i)
+      CAF_REQUIRE(client.set({.key = key(i), .value = "kept", .space = kahuna::kv::durability::ephemeral}).has_value());
+    auto open = client.begin();
+    CAF_REQUIRE(open.has_value());
+    CAF_REQUIRE(open->set(set_of("account", "1")).has_value());
+    const auto seen = nodes.view(1);
+    CAF_REQUIRE(seen.has_value());
+    const int leader = seen->partitions[0].leader.back() - '0';
+    // A transaction that stays open does not keep the node from stopping in time.
+    auto stopped = std::async(std::launch::async, [&] { return nodes.stop(leader, milliseconds(5'000)); });
+    if (is_committed) {
+      stopped.wait_for(milliseconds(200));
+      CAF_CHECK(open->commit().has_value());
+    }
+    CAF_CHECK(stopped.get().has_value());
+    int kept = 0;
+    for (int i = 0; i < keys; ++i) {
+      const auto got = client.get({.key = key(i), .space = kahuna::kv::durability::ephemeral});
+      kept += got && got->is_found ? 1 : 0;
+    }
+    CAF_CHECK_EQUAL(kept, keys);
+  }
+}
+
 CAF_TEST(drained nodes are restarted by two operators at once under load) {
   cluster nodes;
   nodes.start_all_and_wait();

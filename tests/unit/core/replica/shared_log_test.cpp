@@ -976,6 +976,29 @@ CAF_TEST(a return to the own log and a planned handover wait for transactions) {
   CAF_CHECK(returns_at(now + timeout));
 }
 
+CAF_TEST(a return does not abort a transaction because an earlier one was open) {
+  constexpr auto timeout = std::chrono::seconds(3);
+  fixture one(timeout);
+  one.join();
+  auto& log = *one.leader.logs[p0];
+  // Each attempt meets a new transaction, which then commits.
+  for (std::uint64_t attempt = 0; attempt <= 4; ++attempt) {
+    const auto at = now + std::chrono::seconds(4 * attempt);
+    const auto participant = [&](kv::participant_body body) {
+      const txn::transaction_id id{timestamp_at(1'700'000'000'000), 7, attempt + 1};
+      return kv::participant_request{p1, id, log.role_of(p1).term, p0, 1'700'000'009'000, std::move(body)};
+    };
+    kv::participant_prepare prepare;
+    prepare.writes.push_back({kv::durability::persistent, "a" + std::to_string(attempt), {}});
+    one.ask(participant(std::move(prepare)));
+    const auto outputs = log.begin_to_return(p1, {{n1, n2}, {}, {}, 9}, timestamp_at(1'700'000'000'001), at);
+    CAF_CHECK_EQUAL(outputs.raft.proposals.empty(), attempt < 4);
+    if (attempt == 4) break;
+    one.ask(participant(kv::participant_resolve{timestamp_at(1'700'000'000'500 + attempt)}));
+    static_cast<void>(log.go_on_storing(at + std::chrono::seconds(1)));
+  }
+}
+
 CAF_TEST(a restart continues from the last flush) {
   set(p1, {{p1, "a"}});
   join();
