@@ -34,7 +34,7 @@ void compaction_pace::tune(std::int64_t stored, instant now) {
   writers_rate_ = std::lerp(writers_rate_, measured, std::min(1.0, seconds / averaged_seconds));
   const auto doublings =
       static_cast<double>(stored - stored_when_begun_) / static_cast<double>(memtables_a_doubling * memtable_bytes_);
-  const auto limit = std::max<double>(limit_min, writers_rate_factor * writers_rate_) * std::exp2(doublings);
+  const auto limit = std::max<double>(limit_min, (is_log_ ? log_factor : data_factor) * writers_rate_) * std::exp2(doublings);
   limit_ = writers_rate_ < writers_rate_min ? rate_max : static_cast<std::int64_t>(std::min<double>(limit, rate_max));
 
   stored_when_tuned_ = stored;
@@ -46,7 +46,8 @@ duration compaction_pace::take(std::int64_t bytes, std::int64_t stored, bool is_
   tune(stored, now);
   const auto time_at = [bytes](std::int64_t rate) { return duration(bytes * 1'000'000 / rate); };
   used_ += time_at(rate_);
-  paid_until_ = std::max(paid_until_, now - burst) + time_at(is_awaited ? rate_ : std::min(rate_, limit_));
+  paid_until_ =
+      std::max(paid_until_, now - burst) + time_at(std::min(is_log_ ? rate_max : rate_, is_awaited ? rate_max : limit_));
   return std::max(paid_until_ - now, duration{});
 }
 

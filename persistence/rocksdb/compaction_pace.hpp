@@ -22,11 +22,14 @@ class compaction_pace {
   static constexpr std::chrono::milliseconds tuning_period{500};  // the rate changes by a twentieth in each
 
   static constexpr std::int64_t writers_rate_min = 128 << 10;  // below it, there is no limit for their sake
-  static constexpr std::int64_t writers_rate_factor = 3;
+  // A log's files are largest at the end of a compaction, and all that is written until then adds to them.
+  static constexpr std::int64_t data_factor = 3, log_factor = 12;
   static constexpr std::int64_t limit_min = 4 << 20;
   static constexpr std::int64_t memtables_a_doubling = 3;
 
-  explicit compaction_pace(std::int64_t memtable_bytes) : memtable_bytes_(memtable_bytes) {}
+  // A log's compactions have no limit but that for the sake of writers.
+  explicit compaction_pace(std::int64_t memtable_bytes, bool is_log = false)
+      : memtable_bytes_(memtable_bytes), is_log_(is_log) {}
 
   // Returns how long to wait before these bytes are written. `stored`: all bytes that writers have given to the store.
   // `is_awaited`: somebody waits for the compactions, so the writers set no limit.
@@ -39,6 +42,7 @@ class compaction_pace {
   void tune(std::int64_t stored, instant now);
 
   const std::int64_t memtable_bytes_;
+  const bool is_log_;
   std::int64_t rate_ = rate_min;
   std::int64_t limit_ = limit_min;  // for the sake of writers
   double writers_rate_ = 1 << 20;   // assumed until it is measured

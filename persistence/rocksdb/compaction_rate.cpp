@@ -5,8 +5,26 @@
 
 namespace kahuna::persistence {
 
+namespace {
+
+instant steady_now() {
+  return instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch()));
+}
+
+}  // namespace
+
 compaction_rate::compaction_rate(const rocksdb_settings& settings)
-    : RateLimiter(Mode::kAllIo), room_(settings.room), pace_(static_cast<std::int64_t>(settings.write_buffer_bytes)) {}
+    : RateLimiter(Mode::kAllIo),
+      room_(settings.room),
+      pace_(static_cast<std::int64_t>(settings.write_buffer_bytes), settings.kept == journal::own) {
+  // The writers' rate is measured from now on.
+  pace_.take(0, 0, false, steady_now());
+}
+
+void compaction_rate::note_stored(std::size_t bytes) {
+  stored_.fetch_add(static_cast<std::int64_t>(bytes), std::memory_order_relaxed);
+  room_->note_stored(bytes);
+}
 
 void compaction_rate::stalls::OnStallConditionsChanged(const rocksdb::WriteStallInfo& change) {
   const std::lock_guard guard(mutex);
@@ -21,9 +39,8 @@ void compaction_rate::stalls::OnStallConditionsChanged(const rocksdb::WriteStall
 void compaction_rate::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) {
   if (priority != rocksdb::Env::IO_LOW || !room_->is_paced() || stalls_->is_any) return;
   std::unique_lock guard(mutex_);
-  const instant now(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch()));
   // Most bytes are both read and written.
-  const auto pause = pace_.take(bytes / 2, stored_, room_->is_awaited(), now);
+  const auto pause = pace_.take(bytes / 2, stored_, room_->is_awaited(), steady_now());
   guard.unlock();
   std::this_thread::sleep_for(pause);
 }

@@ -26,7 +26,7 @@ class compaction_rate final : public rocksdb::RateLimiter {
 
   // The store needs this among its listeners.
   std::shared_ptr<rocksdb::EventListener> stall_listener() const { return stalls_; }
-  void note_stored(std::size_t bytes) { stored_.fetch_add(static_cast<std::int64_t>(bytes), std::memory_order_relaxed); }
+  void note_stored(std::size_t bytes);
 
   using RateLimiter::Request;
   void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) override;

@@ -48,8 +48,8 @@ constexpr std::size_t erased_in_window = 1'024;
 // Merges are paced while compaction_room allows so much.
 constexpr std::uint64_t paced_room_min = 1 << 30;
 // Freeing the blocks of large files delays the syncs of the log, above all where the file system discards them. So files are deleted
-// in pieces, at this rate, as long as those that wait are not larger than the others, nor than the limit: they count as used space.
-constexpr std::int64_t deleted_bytes_a_second = 16 << 20;
+// in pieces, at least at this rate, as long as those that wait are not larger than the others, nor than the limit: they count as used space.
+constexpr double deleted_bytes_a_second = 16 << 20;
 constexpr std::uint64_t deleted_piece_bytes = 4 << 20;
 constexpr double undeleted_share_max = 0.5;
 constexpr double undeleted_bytes_max = 512 << 20;
@@ -567,7 +567,13 @@ std::shared_ptr<void> compaction_room::await() {
 void compaction_room::pace_deletions() {
   const std::lock_guard guard(pacing_);
   files_->SetMaxTrashDBRatio(std::min(undeleted_share_max, undeleted_bytes_max / static_cast<double>(files_->GetTotalSize() + 1)));
-  files_->SetDeleteRateBytesPerSecond(is_paced() && !is_awaited() ? deleted_bytes_a_second : 0);
+  const auto now = std::chrono::steady_clock::now();
+  if (const std::chrono::duration<double> passed = now - measured_at_; passed >= compaction_pace::tuning_period) {
+    writers_rate_ = static_cast<double>(stored_.exchange(0)) / passed.count();
+    measured_at_ = now;
+  }
+  const auto rate = std::max(deleted_bytes_a_second, compaction_pace::log_factor * writers_rate_);
+  files_->SetDeleteRateBytesPerSecond(is_paced() && !is_awaited() ? static_cast<std::int64_t>(rate) : 0);
 }
 
 void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -37,11 +38,16 @@ class compaction_room {
   // For as long as the result is kept, compactions do not yield to writers, and files are deleted at once.
   [[nodiscard]] std::shared_ptr<void> await();
   bool is_awaited() const { return awaiting_ != 0; }
+  // Files are deleted the faster, the more is written.
+  void note_stored(std::size_t bytes) { stored_.fetch_add(bytes, std::memory_order_relaxed); }
 
  private:
   void pace_deletions();
 
   std::mutex pacing_;
+  std::atomic<std::uint64_t> stored_{0};  // since `measured_at_`
+  std::chrono::steady_clock::time_point measured_at_ = std::chrono::steady_clock::now();
+  double writers_rate_ = 0;  // bytes a second
   std::atomic<int> awaiting_{0};
   std::shared_ptr<rocksdb::SstFileManager> files_;
   std::atomic<std::uint64_t> left_{std::numeric_limits<std::uint64_t>::max()};

@@ -69,3 +69,12 @@ CAF_TEST(compactions that do not end become faster until they catch up) {
   store.stored += 40 << 20;
   CAF_CHECK_LESS(store.compact(seconds(2), 4096), 35);
 }
+
+CAF_TEST(a log grows only a little while it is compacted) {
+  for (const std::int64_t writers_kib : {1024, 16 * 1024}) {
+    written_store log{.pace = compaction_pace(memtable_bytes, true)};
+    log.compact(seconds(6), writers_kib);
+    const auto factor = log.compact(seconds(1), writers_kib) * 1024 / writers_kib;
+    CAF_CHECK(factor >= 11 && factor < 40);
+  }
+}
