@@ -181,7 +181,11 @@ CAF_TEST(a repeated script gets its first answer) {
 
 CAF_TEST(it waits for a lock until its timeout) {
   auto db = connect_to(one_log());
-  auto holder = db.begin({.timeout = milliseconds(60'000)});
+  // Only a younger transaction waits, and ages are compared in milliseconds.
+  const auto now = std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  client::transaction_options older{.timeout = milliseconds(60'000)};
+  older.began_at = timestamp_at(static_cast<std::uint64_t>(now.count() - 1'000));
+  auto holder = db.begin(older);
   CAF_REQUIRE(holder && holder->set({.key = "held", .value = "5"}).has_value());
   const auto late = run_as(db, 100, 1, "BEGIN (timeout=200, autoCommit=true) SET held 0 END");
   CAF_CHECK(!late && late.error().code == errc::aborted);
