@@ -1,10 +1,10 @@
 // The load of the http port: its thread counts, and the gateway's thread reports.
 #pragma once
 
-#include <chrono>
 #include <mutex>
 
 #include "core/access/load_meter.hpp"
+#include "persistence/steady_now.hpp"
 
 namespace kahuna::actors {
 
@@ -14,16 +14,12 @@ class shared_load_meter {
   template <class Use>
   auto with(Use use) {
     const std::lock_guard guard(mutex_);
-    return use(meter_, now());
+    return use(meter_, persistence::steady_now());
   }
 
  private:
-  static instant now() {
-    return instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch()));
-  }
-
   std::mutex mutex_;
-  access::load_meter meter_{now()};
+  access::load_meter meter_{persistence::steady_now()};
 };
 
 }  // namespace kahuna::actors

@@ -74,6 +74,17 @@ void settle(self_pointer self) {
   self->send(self, drain{});
 }
 
+// Whether a follower's wait for its silent leader ends before the next tick.
+bool is_election_near(self_pointer self) {
+  const auto& core = *self->state.core;
+  const auto left = core.election_deadline() - now_of(*self);
+  return core.role() == raft::role_kind::follower && left > duration{} && left < self->state.settings.options.heartbeat_interval;
+}
+
+void tick_at_election_deadline(self_pointer self) {
+  self->delayed_send(self, std::max(self->state.core->election_deadline() - now_of(*self), duration{}), node_tick{});
+}
+
 replica_status status_of(const raft_peer_state& state) {
   const auto& core = *state.core;
   return {state.settings.partition, core.role(),          core.term(),     core.leader(),
@@ -125,9 +136,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
         const auto deadline = self->state.core->election_deadline();
         for (auto& input : news.inputs) step(self, std::move(input));
         // A campaign that was put forward is not to wait for the next tick.
-        const auto now = now_of(*self);
-        if (const auto sooner = self->state.core->election_deadline(); sooner < deadline)
-          self->delayed_send(self, std::max(sooner - now, duration{}), node_tick{});
+        if (self->state.core->election_deadline() < deadline) tick_at_election_deadline(self);
         settle(self);
       },
       [=](group_ordered& ordered) {
@@ -141,6 +150,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
       [=](const node_tick&) {
         self->state.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
         step(self, raft::tick{});
+        if (is_election_near(self)) tick_at_election_deadline(self);
         settle(self);
       },
       [=](const get_status&) { return status_of(self->state); },

@@ -192,8 +192,7 @@ bool raft_core::has_ready() const {
     const auto& follower = entry.second;
     if (follower.sending == progress::mode::snapshot) return false;
     if (follower.sending == progress::mode::probe) return !follower.is_probe_under_way;
-    return follower.next_index <= log_.last_index() && follower.window.size() < options_.inflight_appends_max &&
-           follower.window_bytes < options_.inflight_bytes_max;
+    return has_entries_for(follower);
   });
 }
 

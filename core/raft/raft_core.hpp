@@ -106,6 +106,7 @@ class raft_core {
   struct follower_state {
     node_id leader;
     std::uint64_t round = 0;  // the last of the leader's rounds that was heard of
+    instant repeats_answer_until{};
   };
   struct candidate_state {
     bool is_pre_vote = true;
@@ -141,6 +142,7 @@ class raft_core {
     std::uint64_t confirmed_round = 0;
     instant next_heartbeat;
     bool is_broadcast_due = false;
+    std::optional<instant> paused_at;  // nothing is sent until a majority has been heard since then
     std::deque<waiting_read> reads;
     instant lease_until;  // as published
     std::optional<leadership_transfer> handing_over;
@@ -262,12 +264,15 @@ class raft_core {
   bool append_all(const append_request& request);
   void advance_commit();
   void on_leader_tick(bool was_held_up);
+  instant majority_heard_at() const;
+  void pause_if_unanswered();
   void give_up_silent(node_id node, progress& follower);
   void take_lost_follower(node_id peer);
   // The time after which so many bytes under way to a follower count as lost.
   duration patience_for(std::size_t bytes) const {
     return options_.election_timeout + std::chrono::milliseconds(bytes / options_.bytes_per_ms_min);
   }
+  bool has_entries_for(const progress& follower) const;
   void build_appends(ready& out);
   void build_append(ready& out, node_id peer, progress& follower);
   void probe(progress& follower) const;

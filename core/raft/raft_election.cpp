@@ -71,6 +71,8 @@ void raft_core::become_leader() {
 }
 
 void raft_core::on_election_tick() {
+  if (const auto* following = std::get_if<follower_state>(&role_); following != nullptr && now_ < following->repeats_answer_until)
+    acknowledge_state(following->leader, {});
   // Alone there is nobody to ask, and nobody to disturb once it is committed: who left it alone led until then, and this replica may
   // be bound to its lease.
   if (!has_regained() || is_storage_hanging_) return;
@@ -84,7 +86,10 @@ void raft_core::on_election_tick() {
 // A leader whose connection broke is gone, most likely: its followers ask around as soon as no follower is bound to it any more.
 void raft_core::take_connection_lost(node_id peer) {
   if (role() == role_kind::leader) return take_lost_follower(peer);
-  if (peer == no_node || leader() != peer || !may_campaign()) return;
+  if (peer == no_node || leader() != peer) return;
+  // If it is alive, it may pause until it gets an answer that is lost with the connection.
+  if (options_.hastens_elections) std::get<follower_state>(role_).repeats_answer_until = now_ + options_.election_timeout;
+  if (!may_campaign()) return;
   // They did not all hear of it at the same moment.
   const auto slack = options_.election_timeout / 15;
   const auto early = leader_heard_at_ + options_.election_timeout + slack + static_cast<duration::rep>(turn_of(self_).number) * (2 * slack);

@@ -113,6 +113,7 @@ void raft_core::take_append_response(node_id peer, const append_response& respon
   }
   follower.heard_at = now_;
   follower.acked_round = std::max(follower.acked_round, response.round);
+  if (leading->paused_at && majority_heard_at() >= *leading->paused_at) leading->paused_at.reset();
 
   if (response.is_accepted) {
     if (response.match_index > log_.last_index()) return;  // not an answer to anything that was sent
@@ -168,17 +169,38 @@ void raft_core::on_leader_tick(bool was_held_up) {
   if (!was_held_up) {
     // Check-quorum: a leader that no majority answers can't commit; it must not keep others from electing one
     // [Ongaro14 §6.2].
-    const auto heard = agreed_by_majority(now_, [](const progress& follower) { return follower.heard_at; });
-    if (now_ - heard > options_.election_timeout) {
+    if (now_ - majority_heard_at() > options_.election_timeout) {
       KAHUNA_SOMETIMES("raft.leader_without_a_majority_steps_down");
       name_successor();
       return become_follower(state_.term, no_node);
     }
     for (auto& [node, follower] : leading.followers) give_up_silent(node, follower);
+    pause_if_unanswered();
   }
   on_transfer_tick();
-  if (now_ >= leading.next_heartbeat) open_round();
+  if (now_ >= leading.next_heartbeat && !leading.paused_at) open_round();
   seek_relief();
+}
+
+instant raft_core::majority_heard_at() const {
+  return agreed_by_majority(now_, [](const progress& follower) { return follower.heard_at; });
+}
+
+// A leader that cannot receive would delay the election of its successor with every message. So it sends one last heartbeat, and
+// waits for the answers. That heartbeat has no entries, so the answers do not wait for a disk. There is no pause while a follower
+// may have lost messages, since it may lose that heartbeat too.
+void raft_core::pause_if_unanswered() {
+  auto& leading = std::get<leader_state>(role_);
+  const auto is_in_step = [](const auto& entry) { return entry.second.sending == progress::mode::replicate; };
+  const bool is_unanswered =
+      leading.confirmed_round < leading.round && now_ - majority_heard_at() > options_.heartbeat_interval * 5 / 4;
+  if (!options_.hastens_elections || !is_unanswered || !std::ranges::all_of(leading.followers, is_in_step)) {
+    leading.paused_at.reset();
+  } else if (!leading.paused_at) {
+    KAHUNA_SOMETIMES("raft.unanswered_leader_pauses");
+    leading.paused_at = now_;
+    open_round();
+  }
 }
 
 // Starts the pipeline over where the logs agree, when nothing of it was acknowledged for so long that it must be lost.
@@ -197,6 +219,12 @@ void raft_core::take_lost_follower(node_id peer) {
   if (found == followers.end() || found->second.sending != progress::mode::replicate) return;
   probe(found->second);
   found->second.is_probe_under_way = true;
+}
+
+// For a follower in mode `replicate`.
+bool raft_core::has_entries_for(const progress& follower) const {
+  return follower.next_index <= log_.last_index() && follower.window.size() < options_.inflight_appends_max &&
+         follower.window_bytes < options_.inflight_bytes_max && !std::get<leader_state>(role_).paused_at;
 }
 
 void raft_core::build_appends(ready& out) {
@@ -245,8 +273,7 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
     return;
   }
   bool is_sent = false;
-  while (follower.next_index <= log_.last_index() && follower.window.size() < options_.inflight_appends_max &&
-         follower.window_bytes < options_.inflight_bytes_max) {
+  while (has_entries_for(follower)) {
     auto entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max);
     const auto prev = follower.next_index - 1;
     follower.next_index = entries.back().index + 1;

@@ -292,7 +292,13 @@ class portable_input {
     return byte;
   }
 
+  // Most numbers have one byte, and this much is inlined.
   std::uint64_t take_varint() {
+    if (rest_.empty() || static_cast<std::uint8_t>(rest_.front()) >= 0x80) return take_long_varint();
+    return take_byte();
+  }
+
+  std::uint64_t take_long_varint() {
     std::uint64_t n = 0;
     for (int shift = 0; shift < 64; shift += 7) {
       const auto byte = take_byte();

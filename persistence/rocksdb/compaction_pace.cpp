@@ -15,10 +15,6 @@ constexpr double averaged_seconds = 2;
 }  // namespace
 
 void compaction_pace::tune(std::int64_t stored, instant now) {
-  if (tuned_at_ == instant{}) {
-    tuned_at_ = now;
-    stored_when_tuned_ = stored_when_begun_ = stored;
-  }
   const auto passed = now - tuned_at_;
   if (passed < tuning_period) return;
   if (used_ < passed / 100)

@@ -28,8 +28,8 @@ class compaction_pace {
   static constexpr std::int64_t memtables_a_doubling = 3;
 
   // A log's compactions have no limit but that for the sake of writers.
-  explicit compaction_pace(std::int64_t memtable_bytes, bool is_log = false)
-      : memtable_bytes_(memtable_bytes), is_log_(is_log) {}
+  compaction_pace(std::int64_t memtable_bytes, bool is_log, instant now)
+      : memtable_bytes_(memtable_bytes), is_log_(is_log), tuned_at_(now) {}
 
   // Returns how long to wait before these bytes are written. `stored`: all bytes that writers have given to the store.
   // `is_awaited`: somebody waits for the compactions, so the writers set no limit.
@@ -49,7 +49,7 @@ class compaction_pace {
   std::int64_t stored_when_tuned_ = 0;
   std::int64_t stored_when_begun_ = 0;  // when compactions began after a pause
   instant paid_until_{};                // by the bytes so far
-  instant tuned_at_{};
+  instant tuned_at_;
   duration used_{};  // the time that the bytes since `tuned_at_` stand for
 };
 

@@ -1,25 +1,15 @@
 #include "persistence/rocksdb/compaction_rate.hpp"
 
-#include <chrono>
 #include <thread>
 
+#include "persistence/steady_now.hpp"
+
 namespace kahuna::persistence {
-
-namespace {
-
-instant steady_now() {
-  return instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch()));
-}
-
-}  // namespace
 
 compaction_rate::compaction_rate(const rocksdb_settings& settings)
     : RateLimiter(Mode::kAllIo),
       room_(settings.room),
-      pace_(static_cast<std::int64_t>(settings.write_buffer_bytes), settings.kept == journal::own) {
-  // The writers' rate is measured from now on.
-  pace_.take(0, 0, false, steady_now());
-}
+      pace_(static_cast<std::int64_t>(settings.write_buffer_bytes), settings.kept == journal::own, steady_now()) {}
 
 void compaction_rate::note_stored(std::size_t bytes) {
   stored_.fetch_add(static_cast<std::int64_t>(bytes), std::memory_order_relaxed);

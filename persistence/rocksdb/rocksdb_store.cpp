@@ -19,13 +19,13 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
-#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_batch.h>
 
 #include "core/base/check.hpp"
+#include "persistence/steady_now.hpp"
 #include "persistence/tombstone_space.hpp"
 #include "persistence/rocksdb/journal_files.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
@@ -45,14 +45,6 @@ constexpr std::size_t erased_per_flush = 50'000;
 constexpr std::size_t erased_window = 4'096;
 constexpr std::size_t erased_in_window = 1'024;
 
-// Merges are paced while compaction_room allows so much.
-constexpr std::uint64_t paced_room_min = 1 << 30;
-// Freeing the blocks of large files delays the syncs of the log, above all where the file system discards them. So files are deleted
-// in pieces, at least at this rate, as long as those that wait are not larger than the others, nor than the limit: they count as used space.
-constexpr double deleted_bytes_a_second = 16 << 20;
-constexpr std::uint64_t deleted_piece_bytes = 4 << 20;
-constexpr double undeleted_share_max = 0.5;
-constexpr double undeleted_bytes_max = 512 << 20;
 // Written to the disk while a file grows, not when it is complete.
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
 
@@ -336,19 +328,19 @@ class rocksdb_store final : public ordered_store {
 
   void note_erased(key_range range, std::uint64_t bytes) override {
     const std::lock_guard guard(erased_lock_);
-    tombstone_space_.note(std::move(range), bytes, this_instant());
+    tombstone_space_.note(std::move(range), bytes, steady_now());
   }
 
   bool is_compaction_due(merging what) const override {
     const std::lock_guard guard(erased_lock_);
-    return tombstone_space_.has_due([&](const key_range& range) { return bytes_of(range); }, what, this_instant());
+    return tombstone_space_.has_due([&](const key_range& range) { return bytes_of(range); }, what, steady_now());
   }
 
   std::optional<error> merge(merging what) override {
     std::vector<tombstone_space::part> due;
     if (what != merging::everything) {
       const std::lock_guard guard(erased_lock_);
-      due = tombstone_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what, this_instant());
+      due = tombstone_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what, steady_now());
       if (due.empty()) return std::nullopt;
     }
     const auto awaited = settings_.room ? settings_.room->await() : nullptr;
@@ -397,8 +389,6 @@ class rocksdb_store final : public ordered_store {
   }
 
  private:
-  static instant this_instant() { return instant(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch())); }
-
   bool is_set(const std::string& property) const {
     std::uint64_t number = 0;
     return db_->GetIntProperty(property, &number) && number != 0;
@@ -548,42 +538,6 @@ rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHand
 std::shared_ptr<rocksdb::Cache> make_block_cache(std::size_t bytes) {
   // Few shards, since each has to hold blocks with the largest values.
   return rocksdb::NewLRUCache(bytes, 2);
-}
-
-compaction_room::compaction_room()
-    : files_(rocksdb::NewSstFileManager(rocksdb::Env::Default(), nullptr, "", 0, true, nullptr, undeleted_share_max, deleted_piece_bytes)) {}
-
-bool compaction_room::is_paced() const { return left_ >= paced_room_min; }
-
-std::shared_ptr<void> compaction_room::await() {
-  ++awaiting_;
-  pace_deletions();
-  return {this, [this](void*) {
-            --awaiting_;
-            pace_deletions();
-          }};
-}
-
-void compaction_room::pace_deletions() {
-  const std::lock_guard guard(pacing_);
-  files_->SetMaxTrashDBRatio(std::min(undeleted_share_max, undeleted_bytes_max / static_cast<double>(files_->GetTotalSize() + 1)));
-  const auto now = std::chrono::steady_clock::now();
-  if (const std::chrono::duration<double> passed = now - measured_at_; passed >= compaction_pace::tuning_period) {
-    writers_rate_ = static_cast<double>(stored_.exchange(0)) / passed.count();
-    measured_at_ = now;
-  }
-  const auto rate = std::max(deleted_bytes_a_second, compaction_pace::log_factor * writers_rate_);
-  files_->SetDeleteRateBytesPerSecond(is_paced() && !is_awaited() ? static_cast<std::int64_t>(rate) : 0);
-}
-
-void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) {
-  left_ = free_bytes - std::min(free_bytes, kept_bytes);
-  // RocksDB begins a merge only if it fits between the two, and takes no more writes once its files reach the limit. Files that are being
-  // written are missing from `free_bytes` and are added to its total later, so the limit would be reached with space left.
-  constexpr std::uint64_t unfinished_bytes_max = 1 << 30;
-  files_->SetCompactionBufferSize(kept_bytes + unfinished_bytes_max);
-  files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + free_bytes + unfinished_bytes_max);
-  pace_deletions();
 }
 
 result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& wanted) {

@@ -1,12 +1,8 @@
 // An ordered store in RocksDB.
 #pragma once
 
-#include <atomic>
-#include <chrono>
 #include <cstdint>
-#include <limits>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <variant>
@@ -14,44 +10,13 @@
 #include "persistence/disk_calls.hpp"
 #include "persistence/fatal_handler.hpp"
 #include "persistence/ordered_store.hpp"
+#include "persistence/rocksdb/compaction_room.hpp"
 
 namespace rocksdb {
 class Cache;
-class SstFileManager;
 }
 
 namespace kahuna::persistence {
-
-// How much of the disk may be taken for a while where files are merged, since the new ones are written before the old ones go. One for all
-// stores on a disk; what does not fit is not begun, and tried again. Without a word of allow() nothing is held back. Thread safe.
-class compaction_room {
- public:
-  compaction_room();
-  // So much is free, of which merging leaves so much.
-  void allow(std::uint64_t free_bytes, std::uint64_t kept_bytes);
-  // What merging may take of that.
-  std::uint64_t left() const { return left_; }
-  const std::shared_ptr<rocksdb::SstFileManager>& files() const { return files_; }
-
-  // Compactions and the deletion of files are paced, unless space is short.
-  bool is_paced() const;
-  // For as long as the result is kept, compactions do not yield to writers, and files are deleted at once.
-  [[nodiscard]] std::shared_ptr<void> await();
-  bool is_awaited() const { return awaiting_ != 0; }
-  // Files are deleted the faster, the more is written.
-  void note_stored(std::size_t bytes) { stored_.fetch_add(bytes, std::memory_order_relaxed); }
-
- private:
-  void pace_deletions();
-
-  std::mutex pacing_;
-  std::atomic<std::uint64_t> stored_{0};  // since `measured_at_`
-  std::chrono::steady_clock::time_point measured_at_ = std::chrono::steady_clock::now();
-  double writers_rate_ = 0;  // bytes a second
-  std::atomic<int> awaiting_{0};
-  std::shared_ptr<rocksdb::SstFileManager> files_;
-  std::atomic<std::uint64_t> left_{std::numeric_limits<std::uint64_t>::max()};
-};
 
 // Where a write is durable before it is acknowledged.
 enum class journal : std::uint8_t {

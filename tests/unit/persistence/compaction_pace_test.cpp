@@ -24,16 +24,17 @@ struct written_store {
     return bytes >> 20;
   }
 
-  compaction_pace pace{memtable_bytes};
+  bool is_log = false;
   instant now{seconds(10)};
-  std::int64_t stored = 4 * memtable_bytes;
+  compaction_pace pace{memtable_bytes, is_log, now};
+  std::int64_t stored = 0;
 };
 
 }  // namespace
 
 CAF_TEST(the rate begins low after a pause and rises while all of it is used) {
-  compaction_pace pace(memtable_bytes);
   instant now{seconds(10)};
+  compaction_pace pace(memtable_bytes, false, now);
   CAF_CHECK(pace.take(4096, 0, false, now) == duration{});
   const auto written_within = [&](duration time) {
     std::int64_t bytes = 0;
@@ -72,7 +73,7 @@ CAF_TEST(compactions that do not end become faster until they catch up) {
 
 CAF_TEST(a log grows only a little while it is compacted) {
   for (const std::int64_t writers_kib : {1024, 16 * 1024}) {
-    written_store log{.pace = compaction_pace(memtable_bytes, true)};
+    written_store log{.is_log = true};
     log.compact(seconds(6), writers_kib);
     const auto factor = log.compact(seconds(1), writers_kib) * 1024 / writers_kib;
     CAF_CHECK(factor >= 11 && factor < 40);
