@@ -1,7 +1,7 @@
 // Limits the disk space that compactions may take, since they write new files before they delete the old ones. Thread safe.
 //
-// All stores on a disk share one. A compaction that does not fit is not begun, and is tried again later. There is no limit until
-// allow() is called.
+// All stores on a disk share one. A compaction that does not fit is not begun, and is tried again later. There is no limit
+// until allow() is called.
 #pragma once
 
 #include <atomic>
