@@ -74,7 +74,7 @@ void settle(self_pointer self) {
   self->send(self, drain{});
 }
 
-// Whether a follower's wait for its silent leader ends before the next tick.
+// Whether a follower's wait for its silent leader may end before the next tick.
 bool is_election_near(self_pointer self) {
   const auto& core = *self->state.core;
   const auto left = core.election_deadline() - now_of(*self);
@@ -82,7 +82,9 @@ bool is_election_near(self_pointer self) {
 }
 
 void tick_at_election_deadline(self_pointer self) {
-  self->delayed_send(self, std::max(self->state.core->election_deadline() - now_of(*self), duration{}), node_tick{});
+  const auto deadline = self->state.core->election_deadline();
+  if (std::exchange(self->state.extra_tick_at, deadline) == deadline) return;
+  self->delayed_send(self, std::max(deadline - now_of(*self), duration{}), node_tick{});
 }
 
 replica_status status_of(const raft_peer_state& state) {

@@ -106,7 +106,6 @@ class raft_core {
   struct follower_state {
     node_id leader;
     std::uint64_t round = 0;  // the last of the leader's rounds that was heard of
-    instant repeats_answer_until{};
   };
   struct candidate_state {
     bool is_pre_vote = true;
@@ -240,6 +239,7 @@ class raft_core {
   void take_turn_of(node_id refused);
   void restart_election_timer();
   void on_election_tick();
+  void remind_silent_leader();
   void take_connection_lost(node_id peer);
 
   // --- raft_transfer.cpp

@@ -26,11 +26,12 @@ raft_core::turn raft_core::turn_of(node_id follower) const {
   return members().is_joint() ? turn_among(members().all_voters()) : turn_among(members().voters);
 }
 
-// Between one and two timeouts from now, in this replica's part of that time.
+// Between one and two timeouts from now. Replicas that take turns use the first half of their parts of that time.
 void raft_core::restart_election_timer() {
   const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
   const auto [number, count] = options_.hastens_elections ? turn_of(self_) : turn{};
-  election_deadline_ = now_ + duration(dice_.between(timeout + timeout * number / count, timeout + timeout * (number + 1) / count));
+  const auto earliest = timeout + timeout * number / count;
+  election_deadline_ = now_ + duration(dice_.between(earliest, earliest + (count == 1 ? timeout : timeout / count / 2)));
 }
 
 // The one place where a replica's term rises, but for its own campaigns.
@@ -70,9 +71,15 @@ void raft_core::become_leader() {
   is_role_dirty_ = true;
 }
 
+// The leader may have paused because its last heartbeat, or the answer, was lost. So a follower repeats its answer while it is bound.
+void raft_core::remind_silent_leader() {
+  if (!options_.hastens_elections || leader() == no_node) return;
+  const auto silence = now_ - leader_heard_at_;
+  if (silence > options_.heartbeat_interval * 3 / 2 && silence < options_.election_timeout) acknowledge_state(leader(), {});
+}
+
 void raft_core::on_election_tick() {
-  if (const auto* following = std::get_if<follower_state>(&role_); following != nullptr && now_ < following->repeats_answer_until)
-    acknowledge_state(following->leader, {});
+  remind_silent_leader();
   // Alone there is nobody to ask, and nobody to disturb once it is committed: who left it alone led until then, and this replica may
   // be bound to its lease.
   if (!has_regained() || is_storage_hanging_) return;
@@ -86,10 +93,7 @@ void raft_core::on_election_tick() {
 // A leader whose connection broke is gone, most likely: its followers ask around as soon as no follower is bound to it any more.
 void raft_core::take_connection_lost(node_id peer) {
   if (role() == role_kind::leader) return take_lost_follower(peer);
-  if (peer == no_node || leader() != peer) return;
-  // If it is alive, it may pause until it gets an answer that is lost with the connection.
-  if (options_.hastens_elections) std::get<follower_state>(role_).repeats_answer_until = now_ + options_.election_timeout;
-  if (!may_campaign()) return;
+  if (peer == no_node || leader() != peer || !may_campaign()) return;
   // They did not all hear of it at the same moment.
   const auto slack = options_.election_timeout / 15;
   const auto early = leader_heard_at_ + options_.election_timeout + slack + static_cast<duration::rep>(turn_of(self_).number) * (2 * slack);

@@ -113,7 +113,10 @@ void raft_core::take_append_response(node_id peer, const append_response& respon
   }
   follower.heard_at = now_;
   follower.acked_round = std::max(follower.acked_round, response.round);
-  if (leading->paused_at && majority_heard_at() >= *leading->paused_at) leading->paused_at.reset();
+  if (leading->paused_at && majority_heard_at() >= *leading->paused_at) {
+    leading->paused_at.reset();
+    if (now_ >= leading->next_heartbeat) open_round();
+  }
 
   if (response.is_accepted) {
     if (response.match_index > log_.last_index()) return;  // not an answer to anything that was sent
@@ -188,7 +191,7 @@ instant raft_core::majority_heard_at() const {
 
 // A leader that cannot receive would delay the election of its successor with every message. So it sends one last heartbeat, and
 // waits for the answers. That heartbeat has no entries, so the answers do not wait for a disk. There is no pause while a follower
-// may have lost messages, since it may lose that heartbeat too.
+// is not in step, since it may not know this leader, and would not remind it.
 void raft_core::pause_if_unanswered() {
   auto& leading = std::get<leader_state>(role_);
   const auto is_in_step = [](const auto& entry) { return entry.second.sending == progress::mode::replicate; };

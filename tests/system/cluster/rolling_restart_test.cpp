@@ -109,6 +109,24 @@ std::string drain(cluster& nodes, int asked, const std::string& node, const std:
   return said.status == 0 ? "" : said.output + said.error;
 }
 
+constexpr int cached_keys = 50;
+
+std::string cached_key(int number) { return "cache/" + std::to_string(number) + "/entry"; }
+
+void set_cached_keys(kahuna::client::client& client) {
+  for (int i = 0; i < cached_keys; ++i)
+    CAF_REQUIRE(client.set({.key = cached_key(i), .value = "kept", .space = kahuna::kv::durability::ephemeral}).has_value());
+}
+
+int cached_keys_found(kahuna::client::client& client) {
+  int found = 0;
+  for (int i = 0; i < cached_keys; ++i) {
+    const auto got = client.get({.key = cached_key(i), .space = kahuna::kv::durability::ephemeral});
+    found += got && got->is_found ? 1 : 0;
+  }
+  return found;
+}
+
 }  // namespace
 
 CAF_TEST(planned changes of the leader keep ephemeral keys and wait for transactions) {
@@ -116,10 +134,7 @@ CAF_TEST(planned changes of the leader keep ephemeral keys and wait for transact
   cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   auto client = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
-  constexpr int keys = 50;
-  const auto key = [](int number) { return "cache/" + std::to_string(number) + "/entry"; };
-  for (int i = 0; i < keys; ++i)
-    CAF_REQUIRE(client.set({.key = key(i), .value = "kept", .space = kahuna::kv::durability::ephemeral}).has_value());
+  set_cached_keys(client);
   for (const bool is_drain : {false, true}) {
     const auto seen = nodes.view(1);
     CAF_REQUIRE(seen.has_value());
@@ -140,12 +155,7 @@ CAF_TEST(planned changes of the leader keep ephemeral keys and wait for transact
       const auto now = nodes.view(1);
       return now && now->has_leader_everywhere() && !now->led().contains(leader);
     }));
-    int kept = 0;
-    for (int i = 0; i < keys; ++i) {
-      const auto got = client.get({.key = key(i), .space = kahuna::kv::durability::ephemeral});
-      kept += got && got->is_found ? 1 : 0;
-    }
-    CAF_CHECK_EQUAL(kept, keys);
+    CAF_CHECK_EQUAL(cached_keys_found(client), cached_keys);
   }
 }
 
@@ -154,10 +164,7 @@ CAF_TEST(a leader that is stopped hands its ephemeral keys on) {
     cluster nodes({.node_arguments = slow_elections});
     nodes.start_all_and_wait();
     auto client = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
-    constexpr int keys = 50;
-    const auto key = [](int number) { return "cache/" + std::to_string(number) + "/entry"; };
-    for (int i = 0; i < keys; ++i)
-      CAF_REQUIRE(client.set({.key = key(i), .value = "kept", .space = kahuna::kv::durability::ephemeral}).has_value());
+    set_cached_keys(client);
     auto open = client.begin();
     CAF_REQUIRE(open.has_value());
     CAF_REQUIRE(open->set(set_of("account", "1")).has_value());
@@ -171,12 +178,7 @@ CAF_TEST(a leader that is stopped hands its ephemeral keys on) {
       CAF_CHECK(open->commit().has_value());
     }
     CAF_CHECK(stopped.get().has_value());
-    int kept = 0;
-    for (int i = 0; i < keys; ++i) {
-      const auto got = client.get({.key = key(i), .space = kahuna::kv::durability::ephemeral});
-      kept += got && got->is_found ? 1 : 0;
-    }
-    CAF_CHECK_EQUAL(kept, keys);
+    CAF_CHECK_EQUAL(cached_keys_found(client), cached_keys);
   }
 }
 
