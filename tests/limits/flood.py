@@ -22,6 +22,7 @@ import sys
 import threading
 import time
 from collections import Counter, defaultdict
+from typing import NamedTuple
 
 import expensive
 import messages
@@ -36,6 +37,14 @@ ETCD_BYTES_PER_SECOND = 3 * MIB
 DISK_BYTES_MAX = 15 << 30
 # With these options, kahuna-bench reads one bucket of 100 keys again and again.
 GREEDY_OPTIONS, GREEDY_BUCKET = ["--workload", "bucket", "--key-space", "100"], "b000000"
+INTERFACES = ["the HTTP API", "etcd's gateway", "the original API"]
+SLOWEST_SHOWN = 10
+
+
+class SmallSet(NamedTuple):
+    seconds: float
+    began: float
+    number: int
 
 
 def start_cluster(options: argparse.Namespace, is_secured: bool) -> Cluster:
@@ -63,7 +72,7 @@ def small_set(number: int) -> bytes:
 def set_small_keys(ports: list[int], stop, results) -> None:
     """Sets a key every 20 ms at each node in turn, without retries. It has its own process, so that the callers do not delay it."""
     end_with_parent()
-    connections, times, failures = {}, [], Counter()
+    connections, sets, failures = {}, [], Counter()
     for number, port in enumerate(itertools.cycle(ports)):
         if stop.wait(0.02):
             break
@@ -77,8 +86,8 @@ def set_small_keys(ports: list[int], stop, results) -> None:
         except (OSError, http.client.HTTPException) as error:
             failures[type(error).__name__] += 1
             connections.pop(port, None)
-        times.append(time.monotonic() - began)
-    results.put((sorted(times), failures))
+        sets.append(SmallSet(time.monotonic() - began, began, number))
+    results.put((sorted(sets), failures))
 
 
 class Flood:
@@ -116,15 +125,23 @@ class Flood:
             self._etcd_bytes += kind.etcd_bytes
             return True
 
+    def common_kind(self, moment: float) -> expensive.Kind | None:
+        """The kind that all callers of the http port send at that moment. There is none in the first half of the time."""
+        progress = 2 * (moment - self._began) / self._seconds - 1
+        return None if progress < 0 else self._kinds[int(progress * len(self._kinds)) % len(self._kinds)]
+
+    def describe(self, small: SmallSet) -> str:
+        kind = self.common_kind(small.began)
+        return (f"{small.seconds:.2f} s at {self._cluster.nodes[small.number % 3].name} by {INTERFACES[small.number // 3 % 3]}, "
+                f"{small.began - self._began:.1f} s into the flood, beside {kind.name if kind else 'all kinds'}")
+
     def _call(self, number: int) -> None:
         for turn in itertools.count(number):
             if self._is_over:
                 return
-            elapsed = time.monotonic() - self._began
-            # The part of the second half that has passed.
-            progress = 2 * elapsed / self._seconds - 1
-            kind = self._kinds[(turn if progress < 0 else int(progress * len(self._kinds))) % len(self._kinds)]
-            if not self._may_write(kind, elapsed):
+            now = time.monotonic()
+            kind = self.common_kind(now) or self._kinds[turn % len(self._kinds)]
+            if not self._may_write(kind, now - self._began):
                 time.sleep(0.1)
                 continue
             try:
@@ -189,7 +206,7 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
         finally:
             flood.end()
             stop.set()
-        times, failures = results.get()
+        sets, failures = results.get()
         faults = cluster.faults()
         changes = None if faults else election_count(cluster) - changes_before
         for name in sorted({*flood.outcomes, *(kind.name for kind in kinds)}):
@@ -198,8 +215,10 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
         print_nodes(cluster)
     print(f"disk: at most {disk // MIB} MiB for all nodes")
     print(f"new leaders and terms, over all partitions: {'unknown' if changes is None else changes}")
-    p50, p99, longest = (1000 * times[int(share * (len(times) - 1))] for share in (0.5, 0.99, 1))
-    print(f"small sets: {len(times)}, of which {sum(failures.values())} failed; p50 {p50:.1f} ms, p99 {p99:.1f} ms, max {longest:.1f} ms")
+    p50, p99, longest = (1000 * sets[int(share * (len(sets) - 1))].seconds for share in (0.5, 0.99, 1))
+    print(f"small sets: {len(sets)}, of which {sum(failures.values())} failed; p50 {p50:.1f} ms, p99 {p99:.1f} ms, max {longest:.1f} ms")
+    for small in reversed(sets[-SLOWEST_SHOWN:]):
+        print(" ", flood.describe(small))
     faults += [f"{count} small sets failed with {failure}" for failure, count in failures.most_common(10)]
     faults += ["a leader has changed"] if changes else []
     return faults + ([f"the nodes used more than {DISK_BYTES_MAX >> 30} GiB of disk"] if disk > DISK_BYTES_MAX else [])
