@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import http.client
 import os
 import pty
 import re
@@ -231,6 +232,37 @@ class Budget(WithNodes):
                 while connection.replies[stream].size < MIB:
                     connection.receive()
             self.assertEqual(cluster.faults(), [])
+
+    def test_watches_of_large_values_do_not_delay_small_writes(self) -> None:
+        cluster = self.start()
+        caller, subjects = Http(cluster), 16
+        # JSON writes each of these bytes as six.
+        succeeds(caller.set("k", b"\x01" * MIB))
+        request = http_request("GET", "/v1/watch?state" + "&key=k" * subjects)
+
+        def read_state() -> list[int]:
+            """Returns the subjects whose values were reported before the first position."""
+            with connect(cluster.nodes[0].http_port) as connection, http.client.HTTPResponse(connection) as answer:
+                connection.sendall(request)
+                answer.begin()
+                reported = []
+                while True:
+                    line = answer.readline()
+                    self.assertTrue(line, "the watch has ended")
+                    if len(line) > 6 * MIB:
+                        reported.append(int(re.search(rb'"of":(\d+)', line[-20:])[1]))
+                    if b'"position"' in line[-2000:]:
+                        return sorted(reported)
+
+        with ThreadPoolExecutor(4) as pool:
+            readers, longest = [pool.submit(read_state) for _ in range(4)], 0.0
+            while not all(reader.done() for reader in readers):
+                began = time.monotonic()
+                succeeds(caller.set("small"))
+                longest = max(longest, time.monotonic() - began)
+        self.assertEqual([reader.result() for reader in readers], 4 * [list(range(subjects))])
+        self.assertLess(longest, 1)
+        self.assertEqual(cluster.faults(), [])
 
     def test_values_that_replace_small_ones_count_toward_the_transactions(self) -> None:
         cluster = self.start(memory=256 * MIB)

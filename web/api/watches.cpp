@@ -16,6 +16,7 @@
 #include "web/api/answers.hpp"
 #include "web/api/services.hpp"
 #include "web/api/tickets.hpp"
+#include "web/api/watch_lines.hpp"
 
 namespace kahuna::web::api {
 
@@ -81,7 +82,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
         limit(changes_max),
         for_time(longest),
         heartbeat(wanted_heartbeat),
-        is_events(call->accepts("text/event-stream")),
+        output(std::make_shared<watch_lines>(call)),
         began(call->thread().now()) {}
 
   void add(kv::watch_command wanted, client::watch_position after) {
@@ -91,7 +92,10 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   milliseconds now() const { return std::chrono::duration_cast<milliseconds>(call->thread().now() - began); }
 
   void start() {
-    call->with().when_left([self = shared_from_this()] { self->stop(); });
+    call->with().when_left([self = shared_from_this()] {
+      self->stop();
+      self->output->drop();
+    });
     call->with().record().is_lasting = true;
     call->when_ending([self = weak_from_this()] {
       if (const auto stream = self.lock()) stream->leave();
@@ -122,7 +126,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     auto wanted = all[number]->wanted;
     wanted.with_state = true;
     all[number] = std::make_unique<watched>(std::move(wanted), client::watch_position(), heartbeat, call->cluster());
-    write(text_of(number, cli::reset_answer{}, false), [self = shared_from_this(), number] { self->read(number); });
+    output->write(line_of(number, cli::reset_answer{}, false), [self = shared_from_this(), number] { self->read(number); });
   }
 
   // `is_page`: ask for the next page afterwards.
@@ -134,6 +138,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     from.complete_at = batch.complete_at;
     from.has_begun = from.has_begun || (is_page && upto != timestamp{});
     const auto changes_came = batch.changes.size() + (batch.is_reset ? 1 : 0);
+    const auto text_bytes = watch_lines::text_bytes_of(batch.changes);
     auto outcomes = from.report.take(std::move(batch), now());
     // The report says `current` after each quiet second, also while the watch is cut off. After the state it is always true.
     if (!is_page && !is_recent(from.complete_at))
@@ -141,37 +146,31 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     // The limit may have cut the batch.
     const bool is_whole = upto != timestamp{} && outcomes.size() >= changes_came;
     if (is_whole) from.position = std::move(reached);
-    std::string lines;
+    std::vector<watch_lines::line> lines;
     for (std::size_t i = 0; i < outcomes.size(); ++i)
-      lines += text_of(number, std::move(outcomes[i]), is_whole && i + 1 == outcomes.size());
+      lines.push_back(line_of(number, std::move(outcomes[i]), is_whole && i + 1 == outcomes.size()));
     const bool have_all_begun = std::ranges::all_of(all, [](const auto& one) { return one->has_begun; });
-    if (!is_beginning_told && have_all_begun && !is_at_limit()) lines += sign_of_life();
+    if (!is_beginning_told && have_all_begun && !is_at_limit()) lines.push_back(sign_of_life());
     const auto go_on = [self = shared_from_this(), number, is_page] {
       if (is_page) self->read(number);
     };
     if (lines.empty())
       go_on();
     else
-      write(std::move(lines), go_on);
+      output->write(std::move(lines), text_bytes, go_on);
     if (is_at_end()) finish();
   }
 
   // `is_last`: of a whole batch, so that the position holds after this line.
-  std::string text_of(std::size_t number, cli::outcome line, bool is_last) {
-    const bool is_current = std::holds_alternative<cli::current_answer>(line);
+  watch_lines::line line_of(std::size_t number, cli::outcome what, bool is_last) {
+    const bool is_current = std::holds_alternative<cli::current_answer>(what);
     const auto& wanted = all[number]->wanted;
     const bool is_lock = wanted.kind == kv::watched_kind::lock;
-    auto object = json_of_outcome(std::move(line), {}, is_lock ? std::optional(wanted.name) : std::nullopt);
-    if (is_last && has_position()) object["position"] = position();
-    if (is_current && has_position()) note_sign(object);
-    if (all.size() > 1) object["of"] = number;
-    return framed(object);
-  }
-
-  std::string framed(const json::value& object) const {
-    auto text = json::to_line(object) + '\n';
-    if (!is_events) return text;
-    return (object.contains("position") ? "id: " + position() + '\n' : std::string()) + "data: " + text + '\n';
+    watch_lines::line line{std::move(what), is_lock ? std::optional(wanted.name) : std::nullopt};
+    if (is_last && has_position()) line.fields["position"] = position();
+    if (is_current && has_position()) note_sign(line.fields);
+    if (all.size() > 1) line.fields["of"] = number;
+    return line;
   }
 
   // When everything that the leaders had was last reported; nullopt: never.
@@ -228,50 +227,44 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     }
     if (is_over) return;
     if (is_at_end()) return finish();
-    if (now() + look_period() - signed_at > sign_period()) write(sign_of_life(), {});
+    if (now() + look_period() - signed_at > sign_period()) output->write(sign_of_life());
     look_later();
   }
 
   // `waiting`: a partition has not answered in time, perhaps for lack of a leader, or the watch is still catching up.
-  std::string sign_of_life() {
-    const bool is_current = has_position() && is_recent(complete_at());
-    auto object =
-        is_current ? json_of_outcome(cli::current_answer{all.front()->position.moment()}) : json::value{{"status", "waiting"}};
-    if (has_position()) object["position"] = position();
-    note_sign(object);
-    return framed(object);
-  }
-
-  void write(std::string text, std::function<void()> taken) {
-    if (!std::exchange(has_begun, true))
-      call->with().begin(200, {{"Content-Type", is_events ? "text/event-stream" : "application/x-ndjson"},
-                               {"Cache-Control", "no-store"},
-                               {"X-Accel-Buffering", "no"}});
-    call->with().write(std::move(text), std::move(taken));
+  watch_lines::line sign_of_life() {
+    watch_lines::line line;
+    if (has_position() && is_recent(complete_at()))
+      line.what = cli::current_answer{all.front()->position.moment()};
+    else
+      line.fields["status"] = "waiting";
+    if (has_position()) line.fields["position"] = position();
+    note_sign(line.fields);
+    return line;
   }
 
   void finish() {
     if (is_over) return;
-    write(framed(json_of_outcome(cli::watched_answer{changes(), false})), {});
-    call->with().end();
+    output->write({.what = cli::watched_answer{changes(), false}});
+    output->end();
     stop();
   }
 
   // The server ends. The caller continues at another node, from the position in this last line.
   void leave() {
     if (is_over) return;
-    if (!has_begun) return fail({errc::unavailable, "this node is stopping; ask another one"});
-    write(sign_of_life(), {});
-    call->with().end();
+    if (!output->has_begun()) return fail({errc::unavailable, "this node is stopping; ask another one"});
+    output->write(sign_of_life());
+    output->end();
     stop();
   }
 
   void fail(const error& why) {
-    if (!has_begun) {
+    if (!output->has_begun()) {
       call->fail(why);
     } else {
-      write(framed(object_of(why)), {});
-      call->with().end();
+      output->write({.fields = object_of(why)});
+      output->end();
     }
     stop();
   }
@@ -286,14 +279,13 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   const std::uint64_t limit;
   const milliseconds for_time;
   const milliseconds heartbeat;  // 0: not given
-  const bool is_events;
+  const std::shared_ptr<watch_lines> output;
   const executor::clock::time_point began;
   std::vector<std::unique_ptr<watched>> all;
   executor::timer timer;
   bool is_state_wanted = false;
   milliseconds signed_at{0};  // of the last `current` or `waiting`
   bool is_beginning_told = false;
-  bool has_begun = false;
   bool is_over = false;
 };
 
