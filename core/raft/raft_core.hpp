@@ -60,6 +60,10 @@ struct raft_options {
   // answer. For each partition that the log carries.
   std::size_t log_bytes_kept = 4 << 20;
   std::size_t log_bytes_max = 16 << 20;
+
+  // A leader pauses after this time without answers. Its followers remind it a little later, when they have missed a heartbeat.
+  duration pause_after() const { return heartbeat_interval * 5 / 4; }
+  duration remind_after() const { return heartbeat_interval * 3 / 2; }
 };
 
 class raft_core {

@@ -75,7 +75,7 @@ void raft_core::become_leader() {
 void raft_core::remind_silent_leader() {
   if (!options_.hastens_elections || leader() == no_node) return;
   const auto silence = now_ - leader_heard_at_;
-  if (silence > options_.heartbeat_interval * 3 / 2 && silence < options_.election_timeout) acknowledge_state(leader(), {});
+  if (silence > options_.remind_after() && silence < options_.election_timeout) acknowledge_state(leader(), {});
 }
 
 void raft_core::on_election_tick() {

@@ -195,8 +195,7 @@ instant raft_core::majority_heard_at() const {
 void raft_core::pause_if_unanswered() {
   auto& leading = std::get<leader_state>(role_);
   const auto is_in_step = [](const auto& entry) { return entry.second.sending == progress::mode::replicate; };
-  const bool is_unanswered =
-      leading.confirmed_round < leading.round && now_ - majority_heard_at() > options_.heartbeat_interval * 5 / 4;
+  const bool is_unanswered = leading.confirmed_round < leading.round && now_ - majority_heard_at() > options_.pause_after();
   if (!options_.hastens_elections || !is_unanswered || !std::ranges::all_of(leading.followers, is_in_step)) {
     leading.paused_at.reset();
   } else if (!leading.paused_at) {
