@@ -1,14 +1,15 @@
 #include "persistence/rocksdb/compaction_rate.hpp"
 
-#include <thread>
+#include <utility>
 
 #include "persistence/steady_now.hpp"
 
 namespace kahuna::persistence {
 
-compaction_rate::compaction_rate(const rocksdb_settings& settings)
+compaction_rate::compaction_rate(const rocksdb_settings& settings, sleeper sleep)
     : RateLimiter(Mode::kAllIo),
       room_(settings.room),
+      sleep_(std::move(sleep)),
       pace_(static_cast<std::int64_t>(settings.write_buffer_bytes), settings.kept == journal::own, steady_now()) {}
 
 void compaction_rate::note_stored(std::size_t bytes) {
@@ -32,7 +33,7 @@ void compaction_rate::Request(std::int64_t bytes, rocksdb::Env::IOPriority prior
   // Most bytes are both read and written.
   const auto pause = pace_.take(bytes / 2, stored_, room_->is_awaited(), steady_now());
   guard.unlock();
-  std::this_thread::sleep_for(pause);
+  sleep_(pause);
 }
 
 std::int64_t compaction_rate::GetSingleBurstBytes() const {

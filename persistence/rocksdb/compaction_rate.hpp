@@ -6,10 +6,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <set>
 #include <string>
+#include <thread>
 
 #include <rocksdb/listener.h>
 #include <rocksdb/rate_limiter.h>
@@ -21,8 +23,11 @@ namespace kahuna::persistence {
 
 class compaction_rate final : public rocksdb::RateLimiter {
  public:
+  using sleeper = std::function<void(duration)>;
+
   // Requires `settings.room`.
-  explicit compaction_rate(const rocksdb_settings& settings);
+  explicit compaction_rate(
+      const rocksdb_settings& settings, sleeper sleep = [](duration pause) { std::this_thread::sleep_for(pause); });
 
   // The store needs this among its listeners.
   std::shared_ptr<rocksdb::EventListener> stall_listener() const { return stalls_; }
@@ -46,6 +51,7 @@ class compaction_rate final : public rocksdb::RateLimiter {
   };
 
   const std::shared_ptr<compaction_room> room_;
+  const sleeper sleep_;
   const std::shared_ptr<stalls> stalls_ = std::make_shared<stalls>();
   std::atomic<std::int64_t> stored_{0};
   mutable std::mutex mutex_;

@@ -2,8 +2,6 @@
 #define CAF_SUITE compaction_rate
 #include "persistence/rocksdb/compaction_rate.hpp"
 
-#include <chrono>
-
 #include "caf/test/unit_test.hpp"
 
 using namespace kahuna::persistence;
@@ -12,13 +10,12 @@ using rocksdb::WriteStallCondition;
 namespace {
 
 struct paced_store {
-  // At the pace of a new store, these bytes take two seconds.
   bool delays(rocksdb::Env::IOPriority priority = rocksdb::Env::IO_LOW) const {
-    compaction_rate rate({.path = "", .kept = journal::none, .room = room});
+    kahuna::duration slept{};
+    compaction_rate rate({.path = "", .kept = journal::none, .room = room}, [&](kahuna::duration pause) { slept += pause; });
     for (const auto& change : stalls) rate.stall_listener()->OnStallConditionsChanged(change);
-    const auto began = std::chrono::steady_clock::now();
     rate.Request(4 * compaction_pace::limit_min, priority, nullptr);
-    return std::chrono::steady_clock::now() - began > std::chrono::milliseconds(1'900);
+    return slept > kahuna::duration{};
   }
 
   void report(const std::string& family, WriteStallCondition now) { stalls.push_back({family, {now, now}}); }
