@@ -509,6 +509,8 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
     // value has a block of its own, and the index has the first key of each block.
     table.block_size_deviation = 99;  // RocksDB takes 100 for 0
     table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
+    // With the exact last key of each block in the index, it does not read the value before its key either.
+    table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
     // Packing the young levels, which are written soonest and merged most often, was two fifths of what it cost to write them out.
     options.compression_per_level.assign(young_levels, rocksdb::kNoCompression);
     options.compression_per_level.push_back(rocksdb::kLZ4Compression);

@@ -308,3 +308,19 @@ CAF_TEST(a seek does not read the large values of neighbouring keys) {
   CAF_CHECK(cursor->value() == large);
   CAF_CHECK_GREATER(rocksdb::get_perf_context()->block_read_byte, large.size());
 }
+
+CAF_TEST(a seek does not read the large value before its key) {
+  const testing::temporary_directory directory;
+  const auto store = open_store(directory.path());
+  const auto batch = store->make_batch();
+  batch->put(family::main, "z", "small");
+  // A shortened index would let the block of "aaa" end at "b".
+  batch->put(family::main, "aaa", std::string(1 << 20, 'x'));
+  CAF_REQUIRE(!store->write(*batch, sync::no) && !store->flush());
+  const auto cursor = store->cursor(family::main);
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
+  rocksdb::get_perf_context()->Reset();
+  cursor->seek("ab");
+  CAF_CHECK_EQUAL(std::string(cursor->key()), "z");
+  CAF_CHECK_LESS(rocksdb::get_perf_context()->block_read_byte, 1000u);
+}
