@@ -5,6 +5,7 @@
 // the others are empty, and none is starved.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 
 namespace kahuna {
@@ -26,8 +27,11 @@ class memory_budget {
   memory_budget(std::size_t bytes_max, std::size_t owners) : bytes_max_(bytes_max), share_(bytes_max / owners) {}
 
  private:
+  friend class memory_claim;
+
   const std::size_t bytes_max_;
   const std::size_t share_;
+  std::atomic<std::size_t> small_bytes_{0};  // the part of used() that small claims hold
 };
 
 // For owners on one thread. (Those on several share actors/shared_memory_budget.hpp.)

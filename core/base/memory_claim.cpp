@@ -1,5 +1,7 @@
 #include "core/base/memory_claim.hpp"
 
+#include <utility>
+
 #include "core/base/text/json_escapes.hpp"
 
 namespace kahuna {
@@ -19,7 +21,9 @@ error no_memory_left() {
 bool memory_claim::fits(std::size_t bytes) const {
   if (budget_ == nullptr || bytes <= bytes_) return true;
   const auto most = budget_->bytes_max();
-  return budget_->used() + (bytes - bytes_) <= (bytes <= small_bytes_max ? most + most / 4 : most);
+  const auto more = bytes - bytes_;
+  if (bytes > small_bytes_max) return budget_->used() + more <= most;
+  return budget_->used() + more <= most + most / 4 || budget_->small_bytes_ + more <= most / 4;
 }
 
 bool memory_claim::resize(std::size_t bytes) {
@@ -29,9 +33,12 @@ bool memory_claim::resize(std::size_t bytes) {
 }
 
 void memory_claim::force(std::size_t bytes) {
-  if (budget_ != nullptr && bytes > bytes_) budget_->take(bytes - bytes_);
-  if (budget_ != nullptr && bytes < bytes_) budget_->give_back(bytes_ - bytes);
-  bytes_ = bytes;
+  const auto before = std::exchange(bytes_, bytes);
+  if (budget_ == nullptr || bytes == before) return;
+  bytes > before ? budget_->take(bytes - before) : budget_->give_back(before - bytes);
+  const auto if_small = [](std::size_t size) { return size <= small_bytes_max ? size : 0; };
+  // A negative difference wraps around.
+  budget_->small_bytes_ += if_small(bytes) - if_small(before);
 }
 
 std::optional<error> result_meter::add(std::size_t bytes) {

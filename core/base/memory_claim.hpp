@@ -31,7 +31,7 @@ class memory_claim {
   std::size_t bytes() const { return bytes_; }
 
   // Whether the budget has room for a claim of this size in place of the present one. Small claims may exceed the budget by a
-  // quarter.
+  // quarter, and they have that quarter however much large ones were forced.
   bool fits(std::size_t bytes) const;
   // False: the size does not fit, and the claim is unchanged.
   [[nodiscard]] bool resize(std::size_t bytes);

@@ -2,6 +2,8 @@
 #define CAF_SUITE memory_claim
 #include "core/base/memory_claim.hpp"
 
+#include <deque>
+
 #include "caf/test/unit_test.hpp"
 #include "core/base/text/units.hpp"
 
@@ -26,11 +28,25 @@ CAF_TEST(small claims go on when large ones have filled the budget) {
     CAF_CHECK_EQUAL(another.bytes(), 0u);
     CAF_CHECK(small.resize(small_bytes_max));
     another.force(mib / 4);
-    CAF_CHECK(!memory_claim(budget).fits(1));
     CAF_CHECK(large.resize(mib / 2));
     CAF_CHECK_EQUAL(budget->used(), mib / 2 + mib / 4 + small_bytes_max);
   }
   CAF_CHECK_EQUAL(budget->used(), 0u);
+}
+
+CAF_TEST(small claims keep a quarter of the budget however much is forced) {
+  const auto budget = budget_of(16 * small_bytes_max);
+  memory_claim large(budget), growing(budget);
+  large.force(10 * mib);
+  std::deque<memory_claim> small;
+  CAF_CHECK(growing.resize(small_bytes_max));
+  for (int i = 0; i < 3; ++i) CAF_CHECK(small.emplace_back(budget).resize(small_bytes_max));
+  CAF_CHECK(!memory_claim(budget).fits(1));
+  growing.force(small_bytes_max + 1);
+  CAF_CHECK(small.emplace_back(budget).resize(small_bytes_max));
+  CAF_CHECK(!memory_claim(budget).fits(1));
+  small.pop_back();
+  CAF_CHECK(memory_claim(budget).fits(small_bytes_max));
 }
 
 CAF_TEST(a result is refused at 64 MiB or when its copies do not fit) {
