@@ -17,6 +17,7 @@
 #include "web/api/services.hpp"
 #include "web/api/tickets.hpp"
 #include "web/api/watch_lines.hpp"
+#include "web/common/stream_writer.hpp"
 
 namespace kahuna::web::api {
 
@@ -82,7 +83,9 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
         limit(changes_max),
         for_time(longest),
         heartbeat(wanted_heartbeat),
-        output(std::make_shared<watch_lines>(call)),
+        is_events(call->accepts("text/event-stream")),
+        output(std::make_shared<common::stream_writer>(std::shared_ptr<exchange>(call, &call->with()), call->thread(),
+                                                       call->memory())),
         began(call->thread().now()) {}
 
   void add(kv::watch_command wanted, client::watch_position after) {
@@ -126,7 +129,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     auto wanted = all[number]->wanted;
     wanted.with_state = true;
     all[number] = std::make_unique<watched>(std::move(wanted), client::watch_position(), heartbeat, call->cluster());
-    output->write(line_of(number, cli::reset_answer{}, false), [self = shared_from_this(), number] { self->read(number); });
+    write({line_of(number, cli::reset_answer{}, false)}, 0, [self = shared_from_this(), number] { self->read(number); });
   }
 
   // `is_page`: ask for the next page afterwards.
@@ -138,7 +141,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     from.complete_at = batch.complete_at;
     from.has_begun = from.has_begun || (is_page && upto != timestamp{});
     const auto changes_came = batch.changes.size() + (batch.is_reset ? 1 : 0);
-    const auto text_bytes = watch_lines::text_bytes_of(batch.changes);
+    const auto text_bytes = text_bytes_of(batch.changes);
     auto outcomes = from.report.take(std::move(batch), now());
     // The report says `current` after each quiet second, also while the watch is cut off. After the state it is always true.
     if (!is_page && !is_recent(from.complete_at))
@@ -146,7 +149,7 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     // The limit may have cut the batch.
     const bool is_whole = upto != timestamp{} && outcomes.size() >= changes_came;
     if (is_whole) from.position = std::move(reached);
-    std::vector<watch_lines::line> lines;
+    std::vector<watch_line> lines;
     for (std::size_t i = 0; i < outcomes.size(); ++i)
       lines.push_back(line_of(number, std::move(outcomes[i]), is_whole && i + 1 == outcomes.size()));
     const bool have_all_begun = std::ranges::all_of(all, [](const auto& one) { return one->has_begun; });
@@ -157,16 +160,16 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     if (lines.empty())
       go_on();
     else
-      output->write(std::move(lines), text_bytes, go_on);
+      write(std::move(lines), text_bytes, go_on);
     if (is_at_end()) finish();
   }
 
   // `is_last`: of a whole batch, so that the position holds after this line.
-  watch_lines::line line_of(std::size_t number, cli::outcome what, bool is_last) {
+  watch_line line_of(std::size_t number, cli::outcome what, bool is_last) {
     const bool is_current = std::holds_alternative<cli::current_answer>(what);
     const auto& wanted = all[number]->wanted;
     const bool is_lock = wanted.kind == kv::watched_kind::lock;
-    watch_lines::line line{std::move(what), is_lock ? std::optional(wanted.name) : std::nullopt};
+    watch_line line{std::move(what), is_lock ? std::optional(wanted.name) : std::nullopt};
     if (is_last && has_position()) line.fields["position"] = position();
     if (is_current && has_position()) note_sign(line.fields);
     if (all.size() > 1) line.fields["of"] = number;
@@ -227,13 +230,16 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     }
     if (is_over) return;
     if (is_at_end()) return finish();
-    if (now() + look_period() - signed_at > sign_period()) output->write(sign_of_life());
+    if (now() + look_period() - signed_at > sign_period()) write({sign_of_life()});
+    // Without a position, because this line passes changes that wait for a worker.
+    if (output->is_held_up_for(sign_period() - look_period()))
+      output->write_ahead(text_of_lines({watch_line{.fields = {{"status", "waiting"}}}}, is_events));
     look_later();
   }
 
   // `waiting`: a partition has not answered in time, perhaps for lack of a leader, or the watch is still catching up.
-  watch_lines::line sign_of_life() {
-    watch_lines::line line;
+  watch_line sign_of_life() {
+    watch_line line;
     if (has_position() && is_recent(complete_at()))
       line.what = cli::current_answer{all.front()->position.moment()};
     else
@@ -243,9 +249,19 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
     return line;
   }
 
+  void write(std::vector<watch_line> lines, std::size_t text_bytes = 0, std::function<void()> taken = {}) {
+    if (!std::exchange(has_begun, true))
+      call->with().begin(200, {{"Content-Type", is_events ? "text/event-stream" : "application/x-ndjson"},
+                               {"Cache-Control", "no-store"},
+                               {"X-Accel-Buffering", "no"}});
+    output->write(
+        {[lines = std::move(lines), as_events = is_events]() mutable { return text_of_lines(std::move(lines), as_events); },
+         text_bytes, std::move(taken)});
+  }
+
   void finish() {
     if (is_over) return;
-    output->write({.what = cli::watched_answer{changes(), false}});
+    write({watch_line{.what = cli::watched_answer{changes(), false}}});
     output->end();
     stop();
   }
@@ -253,17 +269,17 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   // The server ends. The caller continues at another node, from the position in this last line.
   void leave() {
     if (is_over) return;
-    if (!output->has_begun()) return fail({errc::unavailable, "this node is stopping; ask another one"});
-    output->write(sign_of_life());
+    if (!has_begun) return fail({errc::unavailable, "this node is stopping; ask another one"});
+    write({sign_of_life()});
     output->end();
     stop();
   }
 
   void fail(const error& why) {
-    if (!output->has_begun()) {
+    if (!has_begun) {
       call->fail(why);
     } else {
-      output->write({.fields = object_of(why)});
+      write({watch_line{.fields = object_of(why)}});
       output->end();
     }
     stop();
@@ -279,13 +295,15 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   const std::uint64_t limit;
   const milliseconds for_time;
   const milliseconds heartbeat;  // 0: not given
-  const std::shared_ptr<watch_lines> output;
+  const bool is_events;
+  const std::shared_ptr<common::stream_writer> output;
   const executor::clock::time_point began;
   std::vector<std::unique_ptr<watched>> all;
   executor::timer timer;
   bool is_state_wanted = false;
   milliseconds signed_at{0};  // of the last `current` or `waiting`
   bool is_beginning_told = false;
+  bool has_begun = false;
   bool is_over = false;
 };
 

@@ -64,7 +64,9 @@ void json_call::send(std::string message, std::function<void()> taken) {
     return;
   }
   begin_stream();
-  with_->write("{\"result\":" + what_.json_of(message) + "}\n", std::move(taken));
+  const auto bytes = message.size();
+  output_->write({[&what = what_, message = std::move(message)] { return "{\"result\":" + what.json_of(message) + "}\n"; },
+                  2 * bytes, std::move(taken), bytes});
 }
 
 void json_call::answer(std::string message) {
@@ -121,8 +123,8 @@ void json_call::end(const status& how) {
       how.is_ok() ? with_->answer(200, {{"Content-Type", "application/json"}}, std::move(answer_)) : refuse(*with_, how);
   } else {
     begin_stream();
-    if (!how.is_ok()) with_->write(to_json_line(how));
-    with_->end();
+    if (!how.is_ok()) output_->write({[how] { return to_json_line(how); }});
+    output_->end();
   }
   left_ = nullptr;
   release();
@@ -139,11 +141,14 @@ void json_call::listen(std::function<void(std::optional<std::string>)> take) {
 }
 
 void json_call::begin_stream() {
-  if (!std::exchange(has_begun_, true)) with_->begin(200, {{"Content-Type", "application/json"}, {"X-Accel-Buffering", "no"}});
+  if (std::exchange(has_begun_, true)) return;
+  with_->begin(200, {{"Content-Type", "application/json"}, {"X-Accel-Buffering", "no"}});
+  if (what_.is_stream) output_ = std::make_shared<common::stream_writer>(with_, thread(), memory());
 }
 
 void json_call::leave() {
   is_over_ = true;
+  if (output_ != nullptr) output_->drop();
   if (const auto left = std::exchange(left_, nullptr)) left();
   release();
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "core/base/errc.hpp"
+#include "web/common/stream_writer.hpp"
 #include "web/etcd/call.hpp"
 #include "web/etcd/methods.hpp"
 #include "web/exchange.hpp"
@@ -54,6 +55,7 @@ class json_call final : public call {
   const method& what_;
   std::deque<std::string> messages_;  // not yet taken
   std::string answer_;
+  std::shared_ptr<common::stream_writer> output_;  // of a stream that has begun
   bool is_listened_to_ = false;
   bool has_begun_ = false;
   bool has_items_ = false;  // of a long answer
