@@ -167,9 +167,11 @@ void open_transactions::take_answer(const transaction_name& name, kv::operation_
   send_next(name);
 }
 
-// Transactions last for minutes, so they must leave memory to other calls.
+// Transactions last for minutes, so they must leave memory to other calls. Large steps must leave some to small ones.
 bool open_transactions::has_room(const memory_claim& claim, std::size_t more_bytes) const {
-  return (memory_ == nullptr || bytes_ + more_bytes <= memory_->bytes_max() / 2) && claim.fits(claim.bytes() + more_bytes);
+  const auto bytes = claim.bytes() + more_bytes;
+  const std::size_t eighths = bytes <= small_bytes_max ? 5 : 4;
+  return (memory_ == nullptr || bytes_ + more_bytes <= memory_->bytes_max() / 8 * eighths) && claim.fits(bytes);
 }
 
 void open_transactions::resize(memory_claim& claim, std::size_t bytes) {

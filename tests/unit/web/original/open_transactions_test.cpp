@@ -203,11 +203,15 @@ CAF_TEST(waiting steps and kept answers are bounded and count toward the memory)
   answers();
   memory_claim others(memory);
   others.force(100 << 20);
+  std::deque<memory_claim> small;
+  while (small.emplace_back(memory).resize(1'024)) {
+  }
   submit(set_k);
   CAF_CHECK_EQUAL(add({"bob", {1, 1, 1}}), "overloaded");
   submit(kv::commit_step{});
   answer(kv::commit_response{});
   CAF_CHECK_EQUAL(answers(), "overloaded ok ");
+  small.clear();
   CAF_CHECK_EQUAL(memory->used(), others.bytes());
 }
 
@@ -223,6 +227,14 @@ CAF_TEST(transactions leave half of the memory to other calls) {
     submit(kv::rollback_step{});
     answers();
   }
+}
+
+CAF_TEST(large steps leave room for small transactions) {
+  add(name);
+  for (const std::size_t bytes : {1 << 20, 20 << 10}) do
+      submit(kv::set_request{.key = "k", .value = std::string(bytes, 'v')});
+    while (answers().empty());
+  for (std::int64_t i = 0; i < 100; ++i) CAF_REQUIRE_EQUAL(add({"bob", {1, i, 0}}), "added");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
