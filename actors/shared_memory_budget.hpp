@@ -15,9 +15,14 @@ class shared_memory_budget final : public memory_budget {
   void take(std::size_t bytes) override { used_.fetch_add(bytes, std::memory_order_relaxed); }
   void give_back(std::size_t bytes) override { used_.fetch_sub(bytes, std::memory_order_relaxed); }
   std::size_t used() const override { return used_.load(std::memory_order_relaxed); }
+  std::size_t small_bytes() const override { return small_bytes_.load(std::memory_order_relaxed); }
+  void note_small(std::size_t before, std::size_t after) override {
+    small_bytes_.fetch_add(after - before, std::memory_order_relaxed);
+  }
 
  private:
   std::atomic<std::size_t> used_{0};
+  std::atomic<std::size_t> small_bytes_{0};
 };
 
 }  // namespace kahuna::actors

@@ -23,7 +23,7 @@ bool memory_claim::fits(std::size_t bytes) const {
   const auto most = budget_->bytes_max();
   const auto more = bytes - bytes_;
   if (bytes > small_bytes_max) return budget_->used() + more <= most;
-  return budget_->used() + more <= most + most / 4 || budget_->small_bytes_ + more <= most / 4;
+  return budget_->used() + more <= most + most / 4 || budget_->small_bytes() + more <= most / 4;
 }
 
 bool memory_claim::resize(std::size_t bytes) {
@@ -37,8 +37,7 @@ void memory_claim::force(std::size_t bytes) {
   if (budget_ == nullptr || bytes == before) return;
   bytes > before ? budget_->take(bytes - before) : budget_->give_back(before - bytes);
   const auto if_small = [](std::size_t size) { return size <= small_bytes_max ? size : 0; };
-  // A negative difference wraps around.
-  budget_->small_bytes_ += if_small(bytes) - if_small(before);
+  budget_->note_small(if_small(before), if_small(bytes));
 }
 
 std::optional<error> result_meter::add(std::size_t bytes) {
