@@ -6,7 +6,10 @@ find_package(absl REQUIRED)
 
 # RocksDB and the allocator are linked statically: without jump tables for calls and thread-local variables a write takes 0.95
 # of the time.
-kahuna_import(rocksdb rocksdb/db.h LIBRARIES -l:librocksdb.a -lsnappy -lz -lbz2 -llz4 -lzstd Threads::Threads)
+# The linker redirects RocksDB's calls of crc32c::Extend() to persistence/rocksdb/fast_checksum.cpp.
+set(rocksdb_crc32c _ZN7rocksdb6crc32c6ExtendEjPKcm)
+kahuna_import(rocksdb rocksdb/db.h LIBRARIES -l:librocksdb.a -lsnappy -lz -lbz2 -llz4 -lzstd Threads::Threads
+  -Wl,--wrap=${rocksdb_crc32c},--undefined=__wrap_${rocksdb_crc32c})
 # end_of_journal() reads RocksDB's write-ahead log itself. Before accepting a later version, compare its db/log_format.h and
 # db/write_batch.cc, and check that 7.8 still opens what it writes.
 if(rocksdb_INCLUDE_DIR)

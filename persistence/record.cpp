@@ -4,13 +4,19 @@
 
 namespace kahuna::persistence {
 
-std::uint32_t crc32c(std::string_view first, std::string_view second) {
-  // ISA-L leaves inverting the register, before and after, to its caller. It does not write to what it is given.
-  const auto add = [](std::uint32_t sum, std::string_view bytes) {
-    return crc32_iscsi(reinterpret_cast<unsigned char*>(const_cast<char*>(bytes.data())), static_cast<int>(bytes.size()), sum);
-  };
-  return ~add(add(~std::uint32_t{0}, first), second);
+std::uint32_t extend_crc32c(std::uint32_t sum, std::string_view bytes) {
+  // ISA-L takes the length as an int.
+  constexpr std::size_t piece_bytes_max = 1 << 30;
+  while (!bytes.empty()) {
+    const auto piece = bytes.substr(0, piece_bytes_max);
+    // ISA-L leaves inverting the register, before and after, to its caller. It does not write to what it is given.
+    sum = ~crc32_iscsi(reinterpret_cast<unsigned char*>(const_cast<char*>(piece.data())), static_cast<int>(piece.size()), ~sum);
+    bytes.remove_prefix(piece.size());
+  }
+  return sum;
 }
+
+std::uint32_t crc32c(std::string_view first, std::string_view second) { return extend_crc32c(extend_crc32c(0, first), second); }
 
 void seal(std::string_view key, std::string& body) {
   const auto sum = crc32c(key, body);

@@ -15,6 +15,8 @@ namespace kahuna::persistence {
 
 // CRC-32C (Castagnoli) of the two, one after the other.
 std::uint32_t crc32c(std::string_view first, std::string_view second = {});
+// The same for bytes that follow others whose checksum is `sum`.
+std::uint32_t extend_crc32c(std::uint32_t sum, std::string_view bytes);
 
 // Appends the seal to `body`.
 void seal(std::string_view key, std::string& body);

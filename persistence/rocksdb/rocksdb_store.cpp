@@ -495,6 +495,8 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
   // The defaults of RocksDB 7.8, which cannot read the tables that version 9 writes by default. So a data directory opens with either.
   table.format_version = 5;
   options.level_compaction_dynamic_level_bytes = false;
+  // With fast_checksum.cpp, this is faster than the default. Each table names its own kind of checksum.
+  table.checksum = rocksdb::kCRC32c;
   if (settings.kept == journal::own) {
     // What is in the log is read by walking along it, and most of it is gone before it comes to be merged.
     options.compression = rocksdb::kNoCompression;
