@@ -168,14 +168,22 @@ class Kahuna(Cluster):
         return self.ask("kahuna-cli", "--set", "compare/ready", "--value", "1").returncode == 0
 
     def ask(self, program: str, *arguments: object) -> subprocess.CompletedProcess[str]:
-        return run([f"{self.build}/bin/{program}", "-c", self.endpoints, *arguments])
+        return run(self.command(program, *arguments))
+
+    def command(self, program: str, *arguments: object) -> list[str]:
+        return [f"{self.build}/bin/{program}", "-c", self.endpoints, *map(str, arguments)]
 
     def load(self, told: str, clients: int, connections: int, seconds: int) -> Result:
+        return self.result_of(run(self.load_command(told, clients, connections, seconds)), clients)
+
+    def load_command(self, told: str, clients: int, connections: int, seconds: int) -> list[str]:
         pids = ["--pids", ",".join(str(process.pid) for process in self.processes)] if "sessions" in told else []
         if pids:
             seconds = max(seconds, 6)  # each session is renewed every five
-        done = self.ask("kahuna-bench", *told.split(), "--concurrency", clients, "--connections", connections,
-                        "--duration", seconds, "--warmup", WARMUP_S, "--format", "json", *pids)
+        return self.command("kahuna-bench", *told.split(), "--concurrency", clients, "--connections", connections,
+                            "--duration", seconds, "--warmup", WARMUP_S, "--format", "json", *pids)
+
+    def result_of(self, done: subprocess.CompletedProcess[str], clients: int) -> Result:
         if done.returncode == 2:
             raise UnknownWorkload(f"{self.build}: {done.stderr.strip()}")
         # A mixed load counts as a whole, with the percentiles of its slower kind. For writes with watchers, only the
@@ -185,7 +193,7 @@ class Kahuna(Cluster):
         count = sum(o["count"] for o in operations)
         # The other loads count each operation that ends in the measured time. kahuna-bench leaves out those that began before it, which
         # is one of each client. In a short turn on busy keys, that would be several percent.
-        if count and not pids:
+        if count and "--pids" not in done.args:
             count += clients
         return {
             "per_second": count / found["duration_s"],
@@ -220,8 +228,8 @@ class KahunaSecured(Kahuna):
             must(run([f"{self.build}/bin/kahuna-cli", "certs", *owners], cwd=self.directory))
         super().start()
 
-    def ask(self, program: str, *arguments: object) -> subprocess.CompletedProcess[str]:
-        return super().ask(program, "--certs", f"{self.directory}/certs/admin", *arguments)
+    def command(self, program: str, *arguments: object) -> list[str]:
+        return super().command(program, "--certs", f"{self.directory}/certs/admin", *arguments)
 
 
 def etcd_version() -> str:

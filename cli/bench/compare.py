@@ -30,6 +30,7 @@ from clusters import (
     peer_load,
 )
 from figures import Figure
+from interleaved import interleave
 from network import DelayedNetwork, Network
 from turns import Contender, Results, median, rate_cell, ratio_cell, ratios, spread, table, take_turns
 
@@ -112,11 +113,15 @@ def against(options: argparse.Namespace, network: Network, chosen: Sequence[Figu
         with ExitStack() as stack:
             start(stack, new := (KahunaSecured if options.secured else Kahuna)(options.build, arguments=arguments, network=network))
             start(stack, before := KahunaBefore(options.against, arguments=arguments, network=network))
+            both = {"before": before, "kahuna": new}
             for figure in some:
                 name = figure.name + remark
-                contenders = {"before": bench(before, figure, options.seconds), "kahuna": bench(new, figure, options.seconds)}
                 try:
-                    results = take_turns(name, contenders, options.rounds)
+                    if options.interleave:
+                        results = interleave(name, both, figure, options.seconds, options.rounds)
+                    else:
+                        contenders = {system: bench(cluster, figure, options.seconds) for system, cluster in both.items()}
+                        results = take_turns(name, contenders, options.rounds)
                 except UnknownWorkload as refused:
                     print(f"{name} is left out: {refused}", file=sys.stderr)
                     continue
@@ -124,7 +129,7 @@ def against(options: argparse.Namespace, network: Network, chosen: Sequence[Figu
                 rates = ratios(mine, theirs)
                 found[name] = [*zip(rates, ratios(mine, theirs, "p99"), (result["per_second"] for result in mine))]
                 rows.append([name, f"{median(mine):,.0f}", f"{statistics.median(rates):.2f}", spread(rates),
-                             ratio_cell(mine, theirs, "p99")])
+                             "" if options.interleave else ratio_cell(mine, theirs, "p99")])
     return table(["figure", "/s", "times the build before", "lowest … highest", "p99 of before's"], rows), found
 
 
@@ -200,6 +205,8 @@ def parse_options() -> argparse.Namespace:
     add("--backup", type=positive, metavar="KEYS", help="instead: time and CPU of a backup of this many keys, and of its restore")
     add("--against", metavar="DIR", help="instead: compares with the build in this folder, e.g. the last release")
     add("--secured", action="store_true", help="instead: compares the build with TLS to the same build without, or to that of --against")
+    add("--interleave", action="store_true",
+        help="with --against or --secured: turns of 35 ms, which give more precise ratios, but no latencies")
     add("--json", metavar="FILE", help="file for all single results")
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
@@ -207,6 +214,8 @@ def parse_options() -> argparse.Namespace:
     options.has_one_partition = options.all or bool(options.only)
     if options.against and not os.path.exists(f"{options.against}/bin/kahuna-node"):
         parser.error(f"--against: {options.against} has no bin/kahuna-node; give the folder of a build, such as build/release")
+    if options.interleave and (not options.against or options.delay or options.footprint or options.backup):
+        parser.error("--interleave compares the rates of two builds on loopback; give it with --against or --secured, and without --delay")
     if options.delay and (options.footprint or options.backup):
         parser.error("--delay is for rates; leave it out with --footprint and --backup")
     if options.against or options.only not in (["http"], ["etcd"]):
@@ -246,7 +255,8 @@ def main() -> None:
         sys.exit(str(refused))
     print(printed)
     print(f"\nCompared with {options.against or etcd_version()}, {network.describe()}.")
-    print(f"Each figure is the median of {options.rounds} turns of {options.seconds} s. A ratio also has its lowest and highest value.")
+    turns = "interleaved rounds" if options.interleave else "turns"
+    print(f"Each figure is the median of {options.rounds} {turns} of {options.seconds} s. A ratio also has its lowest and highest value.")
     if options.json:
         with open(options.json, "w") as out:
             json.dump(found, out)
