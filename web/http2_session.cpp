@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <list>
 #include <optional>
 #include <utility>
@@ -20,6 +19,7 @@ namespace {
 
 constexpr std::size_t head_bytes_max = 32 * 1024;
 constexpr std::size_t prefix_bytes = 5;  // of a message: whether it is compressed, and its length
+constexpr std::size_t frame_bytes = 16 << 10;
 constexpr std::int32_t connection_window = 4 << 20;
 constexpr std::uint32_t stream_window = 1 << 20;
 // What a call and a waiting message take of memory besides their bytes.
@@ -184,13 +184,20 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   }
 
   void answer(std::string message) {
-    if (is_over_ || std::exchange(has_ended_, true)) return;
-    code_ = "0";
-    report_end(message.size(), false);
+    if (is_over_ || has_ended_) return;
+    const auto bytes = message.size();
     put(std::move(message), {});
-    has_begun_ ? resume() : submit_head();
-    drop_callbacks();
-    session_->carrier_.wake();
+    end_answer(bytes);
+  }
+
+  void answer_in_parts(std::vector<shared_bytes> parts) {
+    if (is_over_ || has_ended_) return;
+    std::size_t bytes = 0;
+    for (const auto& part : parts) bytes += part.size();
+    queue(prefix_of(bytes), {});
+    for (auto& part : parts)
+      if (!part.empty()) queue(std::move(part), {});
+    end_answer(bytes);
   }
 
   void end(int code, std::string_view text) {
@@ -212,12 +219,21 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
 
  private:
   struct piece {
-    std::string bytes;
+    shared_bytes bytes;
     std::size_t sent = 0;
     std::function<void()> taken;
   };
 
   void serve();
+
+  void end_answer(std::size_t bytes) {
+    has_ended_ = true;
+    code_ = "0";
+    report_end(bytes, false);
+    has_begun_ ? resume() : submit_head();
+    drop_callbacks();
+    session_->carrier_.wake();
+  }
 
   void put(std::string message, std::function<void()> taken) {
     auto prefix = prefix_of(message.size());
@@ -229,7 +245,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     queue(std::move(message), std::move(taken));
   }
 
-  void queue(std::string bytes, std::function<void()> taken) {
+  void queue(shared_bytes bytes, std::function<void()> taken) {
     count_unread(unread_bytes_ + message_bytes + bytes.size());
     outgoing_.push_back({std::move(bytes), 0, std::move(taken)});
   }
@@ -349,7 +365,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     while (count < room && !self.outgoing_.empty()) {
       auto& next = self.outgoing_.front();
       const auto part = std::min(room - count, next.bytes.size() - next.sent);
-      std::memcpy(to + count, next.bytes.data() + next.sent, part);
+      std::copy_n(next.bytes.view().begin() + next.sent, part, reinterpret_cast<char*>(to) + count);
       count += part;
       next.sent += part;
       if (next.sent < next.bytes.size()) break;
@@ -431,6 +447,7 @@ class stream_exchange final : public rpc_exchange {
   void begin_message(std::size_t bytes) override { on_->begin_message(bytes); }
   void send_part(std::string part, std::function<void()> taken) override { on_->send(std::move(part), std::move(taken), true); }
   void answer(std::string message) override { on_->answer(std::move(message)); }
+  void answer_in_parts(std::vector<shared_bytes> parts) override { on_->answer_in_parts(std::move(parts)); }
   void end(int code, std::string_view text) override { on_->end(code, text); }
   void when_left(std::function<void()> left) override { on_->when_left(std::move(left)); }
 
@@ -557,6 +574,8 @@ std::string http2_session::take_output(std::size_t bytes) {
   while (out.size() < bytes) {
     const auto size = nghttp2_session_mem_send(session_, &next);
     if (size <= 0) break;
+    // A full frame is seldom the last one.
+    if (static_cast<std::size_t>(size) >= frame_bytes) out.reserve(bytes + static_cast<std::size_t>(size));
     out.append(reinterpret_cast<const char*>(next), static_cast<std::size_t>(size));
   }
   return out;

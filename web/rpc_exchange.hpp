@@ -12,7 +12,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "core/base/shared_bytes.hpp"
 #include "web/request.hpp"
 #include "web/served_call.hpp"
 
@@ -48,6 +50,8 @@ class rpc_exchange {
     send(std::move(message));
     end(0);
   }
+  // The same for a long message, whose parts need not be joined.
+  virtual void answer_in_parts(std::vector<shared_bytes> parts) = 0;
   // Makes end() tell the caller how long to wait before it repeats the call.
   virtual void ask_for_pause(std::chrono::milliseconds) {}
   // `code`: gRPC's, 0 for success.

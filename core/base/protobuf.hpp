@@ -118,6 +118,7 @@ class writer {
       if (bytes.empty() && !is_present) return;
       append_varint(out_, static_cast<std::uint64_t>(number) << 3 | 2);
       append_varint(out_, bytes.size());
+      make_room(bytes.size());
       out_.append(bytes);
     } else {
       static_assert(numeric<Field>);
@@ -125,6 +126,12 @@ class writer {
       append_varint(out_, static_cast<std::uint64_t>(number) << 3);
       append_varint(out_, static_cast<std::uint64_t>(field));
     }
+  }
+
+  // Leaves room after a large value. Otherwise the next field or length would move it to a buffer of twice the size.
+  void make_room(std::size_t bytes) {
+    constexpr std::size_t large_bytes_min = 16 << 10, bytes_after = 256;
+    if (bytes >= large_bytes_min && out_.size() + bytes > out_.capacity()) out_.reserve(out_.size() + bytes + bytes_after);
   }
 
   static const std::string& bytes_of(const std::string& bytes) { return bytes; }

@@ -93,7 +93,8 @@ void finish_range(const range_request& asked, range_response& whole) {
 }
 
 result<range_page> evaluate_range(const range_request& asked, const key_state& state, const std::string& after,
-                                  const page_limits& limits, std::int64_t revision, count_memory* counts) {
+                                  const page_limits& limits, std::int64_t revision, count_memory* counts,
+                                  std::string* encoded_keys) {
   if (asked.sort_order < sort_order::none || asked.sort_order > sort_order::descend || asked.sort_target < sort_target::key ||
       asked.sort_target > sort_target::value)
     return error_of(failure::invalid_sort_option);
@@ -142,11 +143,14 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     }
     if (asked.keys_only && asked.sort_target != sort_target::value) std::string().swap(found.value);
     page.bytes += found.key.size() + found.value.size() + bytes_beside_strings;
-    page.answer.kvs.push_back(std::move(found));
+    if (is_counted) at.last_taken = found.key;
+    if (encoded_keys != nullptr && !is_sorted(asked))
+      protobuf::writer{*encoded_keys}(2, "kvs", found);
+    else
+      page.answer.kvs.push_back(std::move(found));
     return true;
   });
   if (damage) return *damage;
-  if (is_counted && !page.answer.kvs.empty()) at.last_taken = page.answer.kvs.back().key;
   if (is_counted && !known && after.empty() && (is_cut || at.count >= followed_keys_min))
     counts->begin_counting(revision, whole);
   if (is_cut) {

@@ -29,9 +29,11 @@ struct range_page {
   std::size_t bytes_looked_at = 0;
 };
 
-// `after`: `next` of the previous page. Errors: data_corrupted, failure::invalid_sort_option.
+// `after`: `next` of the previous page. If `encoded_keys` is given, the keys of an unsorted range are appended to it as soon as
+// they are read, instead of to the answer. Errors: data_corrupted, failure::invalid_sort_option.
 result<range_page> evaluate_range(const range_request& asked, const key_state& state, const std::string& after,
-                                  const page_limits& limits, std::int64_t revision, count_memory* counts);
+                                  const page_limits& limits, std::int64_t revision, count_memory* counts,
+                                  std::string* encoded_keys = nullptr);
 
 // Whether the order is another one than that of the pages, so that finish_range() has to sort an answer of several.
 bool is_sorted(const range_request& asked);

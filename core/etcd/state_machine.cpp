@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/memory_claim.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/etcd/checks.hpp"
@@ -395,13 +396,16 @@ result<std::string> state_machine::answer_range(const kv::etcd_read_request& ask
   const key_state& present =
       KAHUNA_PLANTED("etcd.read_before_it_is_committed") ? newest_ : static_cast<const key_state&>(applied_);
   const key_state& state = is_present ? present : *then;
-  auto page = evaluate_range(*range, state, asked.after, {}, is_present ? applied_revision_ : revision, &counts_);
+  const page_limits limits;
+  std::string answer;
+  // A later page is usually full.
+  if (!asked.after.empty() && !range->count_only) answer.reserve(limits.bytes + small_bytes_max);
+  auto page = evaluate_range(*range, state, asked.after, limits, is_present ? applied_revision_ : revision, &counts_, &answer);
   if (!page) return page.error();
   next = std::move(page->next);
-  std::string answer;
-  // Sorting may have dropped keys.
-  if (!is_sorted(*range)) answer.reserve(page->bytes);
   protobuf::append(answer, page->answer);
+  // The memory budget counts only the size of an answer.
+  if (answer.capacity() - answer.size() > std::max(answer.size() / 8, std::size_t{1024})) answer.shrink_to_fit();
   return answer;
 }
 

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/client.hpp"
 #include "client/internal/answers.hpp"
@@ -79,6 +80,8 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
     send(std::move(message));
     end();
   }
+  // The same for a message whose parts need not be joined.
+  virtual void answer_in_parts(std::vector<shared_bytes> parts) = 0;
   // Sends a single answer of this many bytes that is too long to be held: its header, the items of its list a few at a time,
   // and then its other fields. A call that ends in between fails for its caller.
   virtual void begin_long_answer(std::string header, std::size_t bytes) = 0;

@@ -64,6 +64,12 @@ void grpc_call::answer(std::string message) {
   release();
 }
 
+void grpc_call::answer_in_parts(std::vector<shared_bytes> parts) {
+  if (is_over_) return;
+  with_->answer_in_parts(std::move(parts));
+  end({});
+}
+
 void grpc_call::begin_long_answer(std::string header, std::size_t bytes) {
   if (is_over_) return;
   with_->begin_message(bytes);

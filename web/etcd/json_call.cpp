@@ -81,6 +81,15 @@ void json_call::answer(std::string message) {
                 });
 }
 
+void json_call::answer_in_parts(std::vector<shared_bytes> parts) {
+  std::size_t bytes = 0;
+  for (const auto& part : parts) bytes += part.size();
+  std::string whole;
+  whole.reserve(bytes);
+  for (auto& part : parts) whole += std::exchange(part, {}).view();
+  answer(std::move(whole));
+}
+
 // Each part is written as an object of its own, and their brackets are cut away.
 void json_call::begin_long_answer(std::string header, std::size_t) {
   if (is_over_) return;

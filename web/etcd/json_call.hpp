@@ -38,6 +38,7 @@ class json_call final : public call {
   void send(std::string message, std::function<void()> taken) override;
   void end(const status& how) override;
   void answer(std::string message) override;
+  void answer_in_parts(std::vector<shared_bytes> parts) override;
   void begin_long_answer(std::string header, std::size_t bytes) override;
   void send_items(std::string items, std::function<void()> taken) override;
   void end_long_answer(std::string rest) override;

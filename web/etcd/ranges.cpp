@@ -47,7 +47,7 @@ class plain_range final : public range_pages {
     if (phase_ == phase::holding) hold(std::move(keys));
     const auto whole = head_.size() + bytes_ + tail_.size();
     if (whole > message_bytes_max) return call_->end(refused(messages::failure::answer_too_large));
-    if (is_last && phase_ == phase::holding) return answer(whole);
+    if (is_last && phase_ == phase::holding) return answer();
     if (is_last) {
       phase_ = phase::sending;
       call_->begin_long_answer(head_, whole);
@@ -61,12 +61,10 @@ class plain_range final : public range_pages {
     pages_.push_back(std::move(keys));
   }
 
-  // The pages are joined only now, because a growing answer would be copied again and again.
-  void answer(std::size_t bytes) {
-    auto whole = std::move(head_);
-    whole.reserve(bytes);
-    for (auto& page : pages_) whole += std::exchange(page, {}).view();
-    call_->answer(std::move(whole += tail_));
+  void answer() {
+    pages_.insert(pages_.begin(), std::move(head_));
+    pages_.emplace_back(std::move(tail_));
+    call_->answer_in_parts(std::move(pages_));
   }
 
   void release_memory() override {

@@ -56,6 +56,7 @@ class memory_call final : public web::rpc_exchange {
     caller_.give();
   }
   void begin_message(std::size_t) override { CAF_ERROR("the original's messages are sent whole"); }
+  void answer_in_parts(std::vector<shared_bytes>) override {}
   void send_part(std::string, std::function<void()>) override {}
   void begin() override {}
   void send(std::string message, std::function<void()> taken) override {
