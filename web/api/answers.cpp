@@ -17,10 +17,9 @@ json::value json_of_outcome(cli::outcome what, std::optional<std::string> key, s
 
 void answer_outcome(const call_pointer& call, std::optional<std::string> key, cli::outcome what) {
   if (const auto* why = std::get_if<error>(&what)) return call->fail(*why);
-  if (!call->has_long_result()) return call->answer(200, json_of_outcome(std::move(what), std::move(key)));
-  call->thread().work([what = std::make_shared<cli::outcome>(std::move(what)),
-                       key = std::move(key)] { return json_of_outcome(std::move(*what), key); },
-                      [call](json::value object) { call->answer(200, std::move(object)); });
+  call->make_answer(200, [what = std::move(what), key = std::move(key)]() mutable {
+    return json_of_outcome(std::move(what), std::move(key));
+  });
 }
 
 }  // namespace kahuna::web::api

@@ -218,10 +218,17 @@ std::vector<partition_id> call::partitions() { return cluster().watch({.prefix =
 // --- answers ------------------------------------------------------------------------------------------------------
 
 void call::answer(int status, json::value body, fields head) {
+  make_answer(status, [body = std::move(body)]() mutable { return std::move(body); }, std::move(head));
+}
+
+void call::make_answer(int status, std::function<json::value()> make, fields head) {
   head.add("Content-Type", "application/json");
-  if (!has_long_result()) return with_->answer(status, std::move(head), json::to_line(body) + '\n');
+  if (!has_long_result()) return with_->answer(status, std::move(head), json::to_line(make()) + '\n');
   thread().work(
-      [body = std::make_shared<json::value>(std::move(body))] { return json::to_line(std::exchange(*body, {})) + '\n'; },
+      [make = std::move(make)]() mutable {
+        const auto body = std::exchange(make, nullptr)();
+        return json::to_line(body) + '\n';
+      },
       [self = shared_from_this(), status, head = std::move(head)](std::string text) {
         self->with_->answer(status, head, std::move(text));
       });

@@ -119,6 +119,8 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
 
   // --- answers
   void answer(int status, json::value body, fields head = {});
+  // The same for a body that may be long. If the meter has counted a long result, a worker calls `make`, which must be pure.
+  void make_answer(int status, std::function<json::value()> make, fields head = {});
   void fail(const error& why);
 
  private:

@@ -28,15 +28,22 @@ bool is_known_to(call& call, const Response& found) {
   return has_version(call.asked().head, found.revision, found.modified, call.space() == kv::durability::ephemeral);
 }
 
-json::value object_about(const call& call) {
+json::value object_about(std::string_view key) {
   json::value object;
-  json::put_bytes(object, "key", call.rest());
+  json::put_bytes(object, "key", key);
+  return object;
+}
+
+json::value object_of_read(std::string_view key, const kv::get_response& answer) {
+  auto object = object_about(key);
+  json::put_answer(object, answer);
+  if (answer.is_of_session) object["session"] = true;
   return object;
 }
 
 template <class Response>
 void answer_write(call& call, const Response& answer, const std::string& part = {}) {
-  auto object = object_about(call);
+  auto object = object_about(call.rest());
   json::put_answer(object, answer);
   // Shows the caller a number of milliseconds that was meant as seconds.
   if (const auto lifetime = call.time("ex"); answer.is_done() && lifetime.count() != 0)
@@ -86,13 +93,7 @@ void serve_get(const call_pointer& call) {
   if (call->has("at")) get.at_revision = call->number("at", 0, 0);
   if (call->is_refused()) return;
   call->ask(std::move(get), [call](const kv::get_response& answer) {
-    const auto as_object = [&] {
-      auto object = object_about(*call);
-      json::put_answer(object, answer);
-      if (answer.is_of_session) object["session"] = true;
-      return object;
-    };
-    if (!answer.is_found) return call->answer(404, as_object());
+    if (!answer.is_found) return call->answer(404, object_of_read(call->rest(), answer));
     fields head;
     put_state(head, answer.revision, answer.modified, answer.expires_at_ms);
     put_validators(head, answer.modified);
@@ -102,7 +103,7 @@ void serve_get(const call_pointer& call) {
       // A worker writes a value that is counted as long.
       if (answer.value.size() > common::bytes_handled_here)
         if (const auto why = call->meter()->add("", answer.value.view())) return call->fail(*why);
-      return call->answer(200, as_object(), std::move(head));
+      return call->make_answer(200, [key = call->rest(), answer] { return object_of_read(key, answer); }, std::move(head));
     }
     // Keeps browsers from guessing the value's type, and from running it.
     head.set_lines(

@@ -12,9 +12,12 @@ namespace {
 
 void answer_script(call& call, const kv::script_step& script, kv::script_response response) {
   if (const auto why = cli::count_results(*call.meter(), script, response)) return call.fail(*why);
-  json::value object;
-  json::put_answer(object, response);
-  call.answer(response.is_done() ? 200 : json::error_of(response) ? 400 : 412, std::move(object));
+  const auto status = response.is_done() ? 200 : json::error_of(response) ? 400 : 412;
+  call.make_answer(status, [response = std::move(response)] {
+    json::value object;
+    json::put_answer(object, response);
+    return object;
+  });
 }
 
 }  // namespace

@@ -124,13 +124,27 @@ struct transacting : std::enable_shared_from_this<transacting> {
       roll_back();
       return call->fail(*why);
     }
+    if (kv::payload_bytes(response) <= common::bytes_handled_here && list.items.empty()) {
+      add_results(step, response);
+      return go_on();
+    }
+    // No step is under way, so nothing else uses the results meanwhile.
+    const auto self = shared_from_this();
+    const auto add = [self, step, response] {
+      self->add_results(step, response);
+      return true;
+    };
+    call->thread().work(add, [self](bool) { self->go_on(); });
+  }
+
+  // Does not use `call`, so a worker may run it.
+  void add_results(const kv::transaction_step& step, const kv::operation_response& response) {
     if (const auto* several = std::get_if<kv::several_response>(&response))
       take_answers(several->answers);
     else if (const auto* page = std::get_if<kv::list_response>(&response))
       take_page(*page);
     else if (const auto* require = std::get_if<kv::require_request>(&step))
       results.push_back(result_of(*require));
-    go_on();
   }
 
   // Returns an error if the results are too long, or the memory has no room for them.
@@ -223,15 +237,16 @@ struct transacting : std::enable_shared_from_this<transacting> {
   void offer(int status, json::value object) {
     const auto run = client::random_number();
     const kv::commit_with_receipt commit{make_receipt(digest, run, status, object)};
-    ask(commit, [self = shared_from_this(), run, status, object = std::move(object)](const kv::operation_response& response) {
+    ask(commit, [self = shared_from_this(), run, status,
+                 object = std::make_shared<json::value>(std::move(object))](const kv::operation_response& response) {
       const auto committed = client::answer_as<kv::commit_response>(response);
       // The anchor may not have got the commit, and would keep the locks.
       if (!committed && committed.error().code == errc::unavailable) self->roll_back();
       if (!committed) return self->call->fail(committed.error());
-      if (committed->receipt.empty()) return self->answer(status, object, committed->modified);
+      if (committed->receipt.empty()) return self->answer(status, std::move(*object), committed->modified);
       const auto first = receipt_in(committed->receipt.view());
       if (!first) return self->call->fail(first.error());
-      if (first->run == run) return self->answer(status, object, committed->modified);
+      if (first->run == run) return self->answer(status, std::move(*object), committed->modified);
       // The receipt of a longer transaction is kept under the transaction's own identity, whichever request has ended it.
       const auto other = !self->order.goes_on   ? kv::reused_number()
                          : first->status == 200 ? kv::reused_step()
@@ -280,11 +295,14 @@ void run_in_steps(const call_pointer& call, transaction_order order) {
   std::make_shared<transacting>(call, std::move(order))->go_on();
 }
 
-void answer_whole(call& call, const std::vector<kv::step_operation>& operations, kv::run_and_commit_response response) {
+void answer_whole(call& call, std::vector<kv::step_operation> operations, kv::run_and_commit_response response) {
   if (const auto why = cli::count_results(*call.meter(), operations, response)) return call.fail(*why);
-  json::value object;
-  json::put_answer(object, operations, response);
-  call.answer(response.is_done() ? 200 : 412, std::move(object));
+  const auto status = response.is_done() ? 200 : 412;
+  call.make_answer(status, [operations = std::move(operations), response = std::move(response)] {
+    json::value object;
+    json::put_answer(object, operations, response);
+    return object;
+  });
 }
 
 void run_order(const call_pointer& call, transaction_order order) {
@@ -295,7 +313,7 @@ void run_order(const call_pointer& call, transaction_order order) {
   if (!operations) return run_in_steps(call, std::move(order));
   const client::transaction_options options{.locking = order.locking, .timeout = order.timeout};
   auto take = [call, order = std::move(order), operations = *operations](result<kv::run_and_commit_response> response) mutable {
-    if (response) return answer_whole(*call, operations, std::move(*response));
+    if (response) return answer_whole(*call, std::move(operations), std::move(*response));
     // The anchor keeps this refusal under the request's identity, so every other try gets it too.
     if (response.error().message.starts_with(kv::step_reads_too_much)) return run_in_steps(call, std::move(order));
     call->fail(response.error());

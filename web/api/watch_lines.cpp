@@ -1,6 +1,5 @@
 #include "web/api/watch_lines.hpp"
 
-#include <string_view>
 #include <utility>
 
 #include "core/base/text/json_escapes.hpp"
@@ -11,8 +10,6 @@ namespace {
 
 // What a change or a holder has besides its texts, about.
 constexpr std::size_t line_bytes = 100;
-
-std::size_t escaped_bytes_of(std::string_view text) { return text.size() + escape_bytes(text); }
 
 }  // namespace
 
