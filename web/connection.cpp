@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/empty_buffer.hpp"
 
 namespace kahuna::web {
 
@@ -60,6 +61,11 @@ class http_exchange final : public exchange {
   }
   void end() override {
     if (on_ != nullptr) on_->end();
+  }
+  void cut_off() override {
+    if (on_ == nullptr) return;
+    on_->note_hanging_up();
+    on_->abandon();
   }
   void when_left(std::function<void()> left) override {
     if (on_ != nullptr) on_->hear_leaving(std::move(left));
@@ -207,7 +213,7 @@ bool connection::take_preface(std::string_view said) {
   preface_ += said;
   if (!preface_.starts_with(mark.substr(0, preface_.size()))) {
     if (preface_.size() != said.size()) reader_.read(std::string_view(preface_).substr(0, preface_.size() - said.size()));
-    preface_ = {};
+    empty_buffer(preface_);
     return false;
   }
   if (preface_.size() < mark.size()) return true;

@@ -81,13 +81,11 @@ void event_loop::change(int descriptor, std::uint32_t events, std::uint64_t numb
   KAHUNA_CHECK(::epoll_ctl(epoll_, EPOLL_CTL_MOD, descriptor, &wanted) == 0, errno);
 }
 
-bool event_loop::run_safely(const task& what) {
+void event_loop::run_safely(const task& what) {
   try {
     what();
-    return true;
   } catch (const std::exception& thrown) {
     events_.write(severity::error, "a task of the http server failed", {{"reason", thrown.what()}});
-    return false;
   }
 }
 
@@ -182,10 +180,8 @@ void event_loop::serve_jobs(job_queue& queue) {
     queue.jobs.pop_front();
     guard.unlock();
     // The job's captured objects belong to the server's thread, and are destroyed there, even after an exception.
-    const bool is_done = run_safely(next.run);
-    post([next = std::move(next), is_done] {
-      if (is_done) next.done();
-    });
+    run_safely(next.run);
+    post([next = std::move(next)] { next.done(); });
     guard.lock();
   }
 }

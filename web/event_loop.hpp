@@ -68,8 +68,8 @@ class event_loop final : public executor {
   void run_on_worker(task run, task done) override { enqueue(usual_, {std::move(run), std::move(done)}); }
   void run_for_probe(task run, task done) override { enqueue(probes_, {std::move(run), std::move(done)}); }
   void enqueue(job_queue& queue, job next);
-  // False: an exception.
-  bool run_safely(const task& what);
+  // Logs an exception.
+  void run_safely(const task& what);
   void run_due();
   void set_alarm();
   void serve_jobs(job_queue& queue);

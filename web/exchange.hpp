@@ -45,6 +45,8 @@ class exchange {
   // piece waits for it, slow readers cost no memory.
   virtual void write(std::string piece, std::function<void()> taken = {}) = 0;
   virtual void end() = 0;
+  // Ends the answer as the destructor does. The callback of when_left() then runs, as if the caller had hung up.
+  virtual void cut_off() = 0;
 
   // `left` runs once if the caller hangs up before the answer ends, but never within this call. Closing only the sending half
   // counts, since servers cannot tell the difference; an answer is still sent then. `left` is dropped when the answer ends, so

@@ -27,13 +27,19 @@ class executor {
   // Probes have workers of their own, so that they are answered while all others are busy.
   enum class lane : std::uint8_t { usual, probes };
 
-  // Runs `job` on a worker, then `done` with its result on the server's thread. Both are dropped if the server ends first.
+  // Runs `job` on a worker, then `done` with its result on the server's thread. If the job throws, `failed` runs instead; a
+  // request that only these functions own fails without it. All are dropped if the server ends first.
   template <class Job, class Done>
-  void work(Job job, Done done, lane on = lane::usual) {
+  void work(Job job, Done done, lane on = lane::usual, task failed = {}) {
     using value = decltype(job());
     auto made = std::make_shared<std::unique_ptr<value>>();
     task run = [made, job = std::move(job)]() mutable { *made = std::make_unique<value>(job()); };
-    task then = [made, done = std::move(done)]() mutable { done(std::move(**made)); };
+    task then = [made, done = std::move(done), failed = std::move(failed)]() mutable {
+      if (*made != nullptr)
+        done(std::move(**made));
+      else if (failed)
+        failed();
+    };
     on == lane::probes ? run_for_probe(std::move(run), std::move(then)) : run_on_worker(std::move(run), std::move(then));
   }
 
@@ -42,6 +48,7 @@ class executor {
   virtual clock::time_point now() const = 0;
 
  protected:
+  // `done` runs also if `job` throws.
   virtual void run_on_worker(task job, task done) = 0;
   virtual void run_for_probe(task job, task done) { run_on_worker(std::move(job), std::move(done)); }
 };

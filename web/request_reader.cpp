@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/empty_buffer.hpp"
 #include "web/target.hpp"
 
 namespace kahuna::web {
@@ -124,7 +125,7 @@ request_reader::state request_reader::go_on() {
 
 request_reader::state request_reader::refuse(int status, std::string message) {
   refused_ = {status, std::move(message)};
-  waiting_ = {};
+  empty_buffer(waiting_);
   used_ = 0;
   return state_ = state::refused;
 }
@@ -135,12 +136,7 @@ void request_reader::use(std::size_t bytes) {
   std::fill_n(waiting_.begin() + static_cast<std::ptrdiff_t>(used_), bytes, '\0');
   used_ += bytes;
   if (used_ < waiting_.size()) return;
-  // Idle connections keep no memory for them.
-  constexpr std::size_t kept_bytes = 1024;
-  if (waiting_.capacity() > kept_bytes)
-    waiting_ = {};
-  else
-    waiting_.clear();
+  empty_buffer(waiting_);
   used_ = 0;
 }
 

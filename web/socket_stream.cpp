@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "core/base/empty_buffer.hpp"
+
 namespace kahuna::web {
 
 namespace {
@@ -82,13 +84,12 @@ socket_stream::progress socket_stream::flush() {
       }
       if (is_full) break;
     } else {
-      const auto taken = put(std::string_view(sealed_).substr(sealed_sent_));
+      const auto taken = put(std::string_view(sealed_.data(), sealed_.size()).substr(sealed_sent_));
       if (!taken) return progress::broken;
       sent += *taken;
       sealed_sent_ += *taken;
       if (sealed_sent_ < sealed_.size()) break;
-      // Idle connections keep no memory for it.
-      sealed_ = {};
+      empty_buffer(sealed_);
       sealed_sent_ = 0;
     }
   }

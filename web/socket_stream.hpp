@@ -63,7 +63,7 @@ class socket_stream {
   std::unique_ptr<security::web_channel> tls_;
   std::deque<piece> unsent_;
   std::size_t unsent_bytes_ = 0;  // neither given to the kernel nor to TLS
-  std::string sealed_;            // TLS output, sent up to `sealed_sent_`
+  std::vector<char> sealed_;      // TLS output, sent up to `sealed_sent_`
   std::size_t sealed_sent_ = 0;
   std::vector<std::function<void()>> callbacks_;
 };

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 
 namespace kahuna::web {
@@ -82,6 +83,7 @@ struct web_system::implementation {
     run_there([this] {
       // Where processors are short, the node's heartbeats come first. On Linux this affects only this thread.
       [[maybe_unused]] const int niceness = ::nice(5);
+      messages::turn_off_logger_of_this_thread();
       driver->begin();
       loop->wake_by([turn = caf::make_counted<posted_turn>(network, *loop)] { turn->come(); });
     });

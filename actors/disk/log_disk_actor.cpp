@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "messages/connection/caf_logger.hpp"
 
 namespace kahuna::actors {
 
@@ -39,6 +40,7 @@ void write_what_came_meanwhile(self_pointer self) {
 log_disk_handle::behavior_type log_disk_actor(self_pointer self, std::shared_ptr<persistence::log_device> device, node_metrics* metrics,
                                               std::shared_ptr<next_log_batch> next) {
   die_on_exceptions(self);
+  messages::turn_off_logger_of_this_thread();
   self->state.device = std::move(device);
   self->state.metrics = metrics;
   self->state.next = std::move(next);

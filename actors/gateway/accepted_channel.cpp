@@ -59,14 +59,13 @@ void accepted_channel::take_handshake_result(greeting done) {
                            unix_ms_of(shown->valid_from), shown->serial};
 }
 
-void accepted_channel::seal(std::vector<char>& frames, std::vector<char>& to_socket) {
+void accepted_channel::seal(std::string_view frames, std::vector<char>& to_socket) {
   to_socket.insert(to_socket.end(), to_socket_.begin(), to_socket_.end());
   to_socket_.clear();
   if (state_ == state::secured)
-    tls_->seal({frames.data(), frames.size()}, to_socket);
+    tls_->seal(frames, to_socket);
   else if (state_ == state::clear_text)
     to_socket.insert(to_socket.end(), frames.begin(), frames.end());
-  frames.clear();
 }
 
 }  // namespace kahuna::actors

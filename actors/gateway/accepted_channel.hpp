@@ -40,7 +40,7 @@ class accepted_channel final : public messages::byte_channel {
       : connection_(connection), own_(std::move(own)), is_urgent_(is_urgent), ask_(std::move(ask)) {}
 
   std::optional<error> open(std::string_view received, messages::frame_reader& into) override;
-  void seal(std::vector<char>& frames, std::vector<char>& to_socket) override;
+  void seal(std::string_view frames, std::vector<char>& to_socket) override;
   void end(std::vector<char>& to_socket) override {
     if (state_ == state::secured) tls_->end(to_socket);
   }

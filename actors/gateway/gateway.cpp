@@ -6,7 +6,9 @@
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/gateway/handshaker_actor.hpp"
 #include "actors/gateway/connection_acceptor.hpp"
+#include "core/base/empty_buffer.hpp"
 #include "core/replica/system_records.hpp"
+#include "messages/connection/caf_logger.hpp"
 #include "messages/connection/certificate_rules.hpp"
 #include "messages/connection/connection_reset.hpp"
 
@@ -110,6 +112,13 @@ void on_tick(gateway_pointer self) {
   tick_load(self);
 }
 
+// The message has borrowed the connection's buffer for reads, which CAF enlarges when needed, but never shrinks.
+void free_large_read_buffer(gateway_pointer self, caf::io::new_data_msg& message) {
+  if (message.buf.capacity() < messages::large_read_bytes_max) return;
+  const auto* connection = self->state.connections->find(message.handle);
+  if (connection != nullptr && !connection->stream.is_large_missing()) empty_buffer(message.buf);
+}
+
 // --- the end ------------------------------------------------------------------------------------------------------
 
 // Connections that still have unread answers are cut off.
@@ -146,8 +155,7 @@ void take_transferred(gateway_pointer self, const caf::io::data_transferred_msg&
 
 caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, cluster_handle cluster) {
   die_on_exceptions(self);
-  // A node writes events, and has no use for CAF's logger; which would note for this thread, under a lock, whose turn it is.
-  caf::logger::set_current_actor_system(nullptr);
+  messages::turn_off_logger_of_this_thread();
   auto& state = self->state;
   const auto now = now_of(*self);
   state.routes = gateway_routes(settings.map.partitions);
@@ -171,7 +179,10 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
 
   return {
       // What comes with every operation first: CAF tries them one after the other.
-      [=](const caf::io::new_data_msg& message) { take_data(self, message); },
+      [=](caf::io::new_data_msg& message) {
+        take_data(self, message);
+        free_large_read_buffer(self, message);
+      },
       [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },
       [=](manager_requests& asked) { take_manager_requests(self, asked); },

@@ -3,6 +3,7 @@
 
 #include "client/internal/client_implementation.hpp"
 #include "client/internal/session_state.hpp"
+#include "messages/connection/caf_logger.hpp"
 #include "messages/connection/outbound_connection.hpp"
 #include "messages/security/credentials.hpp"
 #include "messages/security/secret_bytes.hpp"
@@ -55,7 +56,10 @@ result<std::shared_ptr<client::implementation>> client::implementation::start(cl
   const auto secret = security::secret_bytes::copy_of(options.password);
   security::wipe(options.password);
   auto begun = std::make_shared<implementation>();
-  if (options.system == nullptr) begun->own_system = std::make_unique<client_system>();
+  if (options.system == nullptr) {
+    begun->own_system = std::make_unique<client_system>();
+    begun->own_system->system.middleman().backend().post(messages::turn_off_logger_of_this_thread);
+  }
   auto& system = options.system != nullptr ? *options.system : begun->own_system->system;
   for (std::size_t i = 0; i < std::max<std::size_t>(1, options.connections); ++i) {
     // Only the first lane reports the connection, since all use the same nodes.

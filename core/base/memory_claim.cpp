@@ -37,7 +37,7 @@ void memory_claim::force(std::size_t bytes) {
   if (budget_ == nullptr || bytes == before) return;
   bytes > before ? budget_->take(bytes - before) : budget_->give_back(before - bytes);
   const auto if_small = [](std::size_t size) { return size <= small_bytes_max ? size : 0; };
-  budget_->note_small(if_small(before), if_small(bytes));
+  if (if_small(before) != if_small(bytes)) budget_->note_small(if_small(before), if_small(bytes));
 }
 
 std::optional<error> result_meter::add(std::size_t bytes) {

@@ -24,11 +24,10 @@ accepted_login::accepted_login(std::string address, std::string binding)
 
 refusal accepted_login::refuse() {
   phase_ = phase::refused;
-  std::string why(failed_login_words);
-  why +=
+  std::string why =
       ": the name or the password is wrong, or too many logins of this user have failed within a minute; check both, then "
       "wait for a minute";
-  return {{errc::unauthenticated, std::move(why)}, true};
+  return {{errc::unauthenticated, why.insert(0, failed_login_words)}, true};
 }
 
 std::optional<refusal> accepted_login::take(const frame& received, const login_judges& by, framed_stream& answer) {

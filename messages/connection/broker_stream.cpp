@@ -41,12 +41,10 @@ void broker_stream::adapt_reads() {
 
 void broker_stream::flush() {
   if (is_held_) return;
-  if (const auto& bytes = outgoing(); !bytes.empty()) {
-    const std::string_view all(bytes.data(), bytes.size());
-    queue(with_caf_ == 0 ? give_to_kernel(all) : all);
-    sent();
+  write_outgoing([this](std::string_view bytes) {
+    queue(with_caf_ == 0 ? give_to_kernel(bytes) : bytes);
     send_queued();
-  }
+  });
   send_parts();
 }
 
@@ -86,9 +84,7 @@ void broker_stream::send_queued() {
 void broker_stream::send_parts() {
   while (has_large() && !is_held_ && queued_.empty() && with_caf_ < large_frame::part_bytes_max && owner_->valid(connection_)) {
     append_part();
-    const auto& bytes = outgoing();
-    give_to_caf({bytes.data(), bytes.size()});
-    sent();
+    write_outgoing([this](std::string_view bytes) { give_to_caf(bytes); });
   }
 }
 

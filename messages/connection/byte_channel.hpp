@@ -24,8 +24,8 @@ class byte_channel {
   // connection; `unavailable`: the other side has ended it properly.
   virtual std::optional<error> open(std::string_view received, frame_reader& into) = 0;
 
-  // Appends the encoded `frames`, and the channel's own output, to `to_socket`. Leaves `frames` empty.
-  virtual void seal(std::vector<char>& frames, std::vector<char>& to_socket) = 0;
+  // Appends the encoded `frames`, and the channel's own output, to `to_socket`. They may end within a frame.
+  virtual void seal(std::string_view frames, std::vector<char>& to_socket) = 0;
 
   // Appends the notice that nothing more follows to `to_socket`. Called last, if at all.
   virtual void end(std::vector<char>& to_socket) = 0;

@@ -1,5 +1,8 @@
 #include "messages/connection/frame.hpp"
 
+#include <utility>
+
+#include "core/base/empty_buffer.hpp"
 #include "messages/frame_table.hpp"
 #include "messages/security/foreign_protocol.hpp"
 
@@ -34,18 +37,27 @@ void make_room(std::string& buffer, std::size_t more, std::size_t frame_bytes) {
 
 void frame_reader::feed(const char* bytes, std::size_t count) {
   if (failure_) return;
-  if (taken_ > 0) {
-    buffer_.erase(0, taken_);
-    taken_ = 0;
-    if (buffer_.capacity() > kept_capacity_bytes && buffer_.size() + count < kept_capacity_bytes) buffer_.shrink_to_fit();
-  }
+  drop_taken();
   make_room(buffer_, count, frame_bytes_);
   buffer_.append(bytes, count);
 }
 
+void frame_reader::drop_taken() {
+  if (taken_ == 0) return;
+  buffer_.erase(0, std::exchange(taken_, 0));
+  if (buffer_.capacity() > std::max(idle_buffer_bytes_max, 4 * std::max(buffer_.size(), frame_bytes_))) buffer_.shrink_to_fit();
+}
+
 std::optional<frame> frame_reader::next() {
   // The frame that was given out last.
-  if (!is_in_parts() && !large_.empty()) large_ = std::string();
+  if (!is_in_parts()) empty_buffer(large_);
+  auto found = cut_frame();
+  // The next bytes may not come for a long time.
+  if (!found) drop_taken();
+  return found;
+}
+
+std::optional<frame> frame_reader::cut_frame() {
   while (!failure_) {
     missing_bytes_ = frame_bytes_ = 0;
     const auto rest = std::string_view(buffer_).substr(taken_);

@@ -65,9 +65,9 @@ class frame_reader {
   bool is_large_missing() const { return std::max(missing_bytes_, large_rest_) > 4 * read_bytes_max; }
 
  private:
-  static constexpr std::size_t kept_capacity_bytes = 256 * 1024;
-
   bool is_in_parts() const { return large_rest_ != 0; }
+  std::optional<frame> cut_frame();
+  void drop_taken();
   void take_part(frame_kind kind, std::string_view body);
 
   std::uint32_t bound_;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/empty_buffer.hpp"
 #include "core/base/errc.hpp"
 #include "core/base/format_level.hpp"
 #include "messages/connection/byte_channel.hpp"
@@ -87,18 +88,28 @@ class framed_stream {
   void speak(format_level level) { level_ = level; }
   format_level level() const { return level_; }
 
-  // The next bytes for the socket; call sent() after writing them.
-  const std::vector<char>& outgoing() {
-    if (channel_ == nullptr) return collected_;
-    channel_->seal(collected_, sealed_);
-    return sealed_;
-  }
-  void sent() {
-    empty(collected_);
-    empty(sealed_);
+  // Passes the next bytes for the socket to `write`, which must take them all. A channel encodes them in pieces, so that no
+  // whole copy is needed, and the receiver can begin with the first piece meanwhile.
+  template <class Write>
+  void write_outgoing(Write write) {
+    std::string_view rest(collected_.data(), collected_.size());
+    if (channel_ == nullptr) {
+      if (!rest.empty()) write(rest);
+    } else {
+      // The channel may also have output of its own.
+      do {
+        const auto piece = rest.substr(0, sealed_piece_bytes);
+        rest.remove_prefix(piece.size());
+        sealed_.clear();
+        channel_->seal(piece, sealed_);
+        if (!sealed_.empty()) write(std::string_view(sealed_.data(), sealed_.size()));
+      } while (!rest.empty());
+    }
+    empty_buffer(collected_);
+    empty_buffer(sealed_);
   }
 
-  // The last bytes for the socket, after all of outgoing(): the notice that nothing more follows. Empty if the peer needs none.
+  // The last bytes for the socket, after write_outgoing(): the notice that nothing more follows. Empty if the peer needs none.
   // Other frames are lost.
   const std::vector<char>& farewell() {
     sealed_.clear();
@@ -106,20 +117,15 @@ class framed_stream {
     return sealed_;
   }
 
-  // Move whole frames that outgoing() has not returned yet to another stream of the same level.
+  // Move whole frames that are not written yet to another stream of the same level.
   std::vector<char> take_collected() { return std::exchange(collected_, {}); }
   void put_collected(const std::vector<char>& frames) { collected_.insert(collected_.end(), frames.begin(), frames.end()); }
 
-  // Not yet returned by outgoing().
+  // Not yet passed on by write_outgoing().
   std::size_t collected_bytes() const { return collected_.size(); }
 
  private:
-  static constexpr std::size_t kept_capacity_bytes = 256 * 1024;
-
-  static void empty(std::vector<char>& bytes) {
-    bytes.clear();
-    if (bytes.capacity() > kept_capacity_bytes) bytes.shrink_to_fit();
-  }
+  static constexpr std::size_t sealed_piece_bytes = 128 << 10;
 
   frame_reader reader_;
   std::unique_ptr<byte_channel> channel_;

@@ -21,10 +21,7 @@ class secured_channel final : public byte_channel {
   std::optional<error> open(std::string_view received, frame_reader& into) override {
     return tls_->open(received, [&](std::string_view said) { into.feed(said.data(), said.size()); });
   }
-  void seal(std::vector<char>& frames, std::vector<char>& to_socket) override {
-    tls_->seal({frames.data(), frames.size()}, to_socket);
-    frames.clear();
-  }
+  void seal(std::string_view frames, std::vector<char>& to_socket) override { tls_->seal(frames, to_socket); }
   void end(std::vector<char>& to_socket) override { tls_->end(to_socket); }
   bool has_partial_record() const override { return tls_->has_partial_record(); }
 

@@ -72,7 +72,9 @@ web_context::~web_context() { SSL_CTX_free(context_); }
 web_channel::web_channel(std::shared_ptr<const web_context> context)
     : context_(std::move(context)), ssl_(SSL_new(context_->get()), SSL_free) {
   KAHUNA_CHECK(ssl_ != nullptr);
-  SSL_set_bio(ssl_.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  auto* bytes = bio_over(socket_);
+  KAHUNA_CHECK(bytes != nullptr);
+  SSL_set_bio(ssl_.get(), bytes, bytes);
   SSL_set_accept_state(ssl_.get());
 }
 
@@ -88,13 +90,15 @@ void web_channel::look_at_certificate() {
   }
 }
 
-bool web_channel::open(std::string_view received, std::string& said, std::string& to_socket) {
+bool web_channel::open(std::string_view received, std::string& said, std::vector<char>& to_socket) {
   const bool was_known = SSL_is_init_finished(ssl_.get()) == 1;
   if (!was_known) handshake_bytes_ += received.size();
   if (handshake_bytes_ > web_handshake_bytes_max) return false;
-  BIO_write(SSL_get_rbio(ssl_.get()), received.data(), static_cast<int>(received.size()));
+  // OpenSSL takes all of them, unless the connection ends.
+  socket_.received = received;
+  socket_.to = &to_socket;
   ERR_clear_error();
-  std::array<char, 4096> bytes;
+  std::array<char, web_record_bytes_max> bytes;
   int count = was_known ? 1 : SSL_do_handshake(ssl_.get());
   if (!was_known && count == 1) look_at_certificate();
   while (count > 0) {
@@ -104,13 +108,16 @@ bool web_channel::open(std::string_view received, std::string& said, std::string
   }
   const auto kind = SSL_get_error(ssl_.get(), count);
   ERR_clear_error();
-  take_sealed(to_socket);
+  socket_.received = {};
   // The peer may close its sending direction before it gets the answer.
   return kind == SSL_ERROR_WANT_READ || kind == SSL_ERROR_WANT_WRITE || (kind == SSL_ERROR_ZERO_RETURN && !said.empty());
 }
 
-void web_channel::seal(std::string_view saying, std::string& to_socket) {
+void web_channel::seal(std::string_view saying, std::vector<char>& to_socket) {
   if (saying.empty()) return;
+  socket_.to = &to_socket;
+  // A buffer that grew record by record would be copied several times.
+  if (saying.size() > web_record_bytes_max) to_socket.reserve(to_socket.size() + saying.size() + saying.size() / 256);
   ERR_clear_error();
   records_ += 1 + saying.size() / web_record_bytes_max;
   // OpenSSL does not renew keys automatically, and TLS 1.2 cannot renew them.
@@ -118,26 +125,16 @@ void web_channel::seal(std::string_view saying, std::string& to_socket) {
     SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
     records_ = 0;
   }
-  // A memory BIO takes everything.
+  // socket_ takes everything.
   SSL_write(ssl_.get(), saying.data(), static_cast<int>(saying.size()));
   ERR_clear_error();
-  take_sealed(to_socket);
 }
 
-void web_channel::end(std::string& to_socket) {
+void web_channel::end(std::vector<char>& to_socket) {
+  socket_.to = &to_socket;
   ERR_clear_error();
   SSL_shutdown(ssl_.get());
   ERR_clear_error();
-  take_sealed(to_socket);
-}
-
-void web_channel::take_sealed(std::string& to_socket) {
-  auto* out = SSL_get_wbio(ssl_.get());
-  char* bytes = nullptr;
-  const auto count = BIO_get_mem_data(out, &bytes);
-  if (count <= 0) return;
-  to_socket.append(bytes, static_cast<std::size_t>(count));
-  BIO_reset(out);
 }
 
 }  // namespace kahuna::security

@@ -11,9 +11,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/errc.hpp"
 #include "messages/security/credentials.hpp"
+#include "messages/security/socket_bytes.hpp"
 #include "messages/security/tls_channel.hpp"
 
 namespace kahuna::security {
@@ -43,11 +45,11 @@ class web_channel {
 
   // Takes bytes from the socket, appends received data to `said`, and output to `to_socket`. False: send that output, then
   // close the connection.
-  bool open(std::string_view received, std::string& said, std::string& to_socket);
+  bool open(std::string_view received, std::string& said, std::vector<char>& to_socket);
   // Requires that a request was received.
-  void seal(std::string_view saying, std::string& to_socket);
+  void seal(std::string_view saying, std::vector<char>& to_socket);
   // Nothing may be sealed afterwards.
-  void end(std::string& to_socket);
+  void end(std::vector<char>& to_socket);
 
   const web_context& context() const { return *context_; }
   // The peer's certificate; nullopt: it sent none, or one that is not trusted.
@@ -57,9 +59,9 @@ class web_channel {
 
  private:
   void look_at_certificate();
-  void take_sealed(std::string& to_socket);
 
   std::shared_ptr<const web_context> context_;
+  socket_bytes socket_;  // each function points it to its own arguments
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> ssl_;
   std::optional<shown_certificate> peer_;
   std::string distrust_;

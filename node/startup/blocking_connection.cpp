@@ -53,14 +53,14 @@ blocking_connection::~blocking_connection() {
 }
 
 bool blocking_connection::flush() {
-  const auto& bytes = stream_.outgoing();
+  std::string bytes;
+  stream_.write_outgoing([&](std::string_view piece) { bytes += piece; });
   for (std::size_t sent = 0; sent < bytes.size();) {
     if (!wait_for(descriptor_, POLLOUT, deadline_)) return false;
     const auto count = ::send(descriptor_, bytes.data() + sent, bytes.size() - sent, MSG_NOSIGNAL);
     if (count <= 0) return false;
     sent += static_cast<std::size_t>(count);
   }
-  stream_.sent();
   return true;
 }
 

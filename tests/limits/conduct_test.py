@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import json
 import os
 import pty
 import re
+import resource
 import select
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import time
@@ -19,8 +22,8 @@ from pathlib import Path
 
 import messages as m
 from callers import CALLERS, Etcd, EtcdGrpc, Http, Native, Original, OriginalGrpc, OriginalRest, answer_of_grpc, succeeds
-from nodes import MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, program, wait_for
-from wire import Http2, ask_http, connect, framed, http_request, to_protobuf
+from nodes import KIB, MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, program, wait_for
+from wire import Http2, ask_http, connect, framed, http_request, read_http, to_protobuf
 
 OPTIONS = ["--partitions", "2"]
 RANGE, WATCH = m.etcd_range("k"), m.etcd_watch("k")
@@ -220,6 +223,45 @@ class OriginalTransactions(WithNodes):
 
 
 class Budget(WithNodes):
+    def test_idle_https_connections_keep_no_large_buffers(self) -> None:
+        resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
+        cluster = self.start(memory=256 * MIB, is_secured=True)
+        node, certificates, value, count = cluster.nodes[0], cluster.folder / "certs/admin", 128 * KIB * b"x", 400
+        context = ssl.create_default_context(cafile=certificates / "ca.crt")
+        context.load_cert_chain(certificates / "tls.crt", certificates / "tls.key")
+        with contextlib.ExitStack() as connections:
+            def use_connection() -> None:
+                connection = connections.enter_context(context.wrap_socket(connect(node.http_port), server_hostname="127.0.0.1"))
+                # Only the first write is stored.
+                connection.sendall(http_request("PUT", "/v1/keys/k", value, {"If-None-Match": "*"}))
+                self.assertIn(read_http(connection).status, (200, 412))
+                connection.sendall(http_request("GET", "/v1/keys/k"))
+                self.assertEqual(read_http(connection).body, value)
+
+            use_connection()
+            before = node.resident_bytes()
+            for _ in range(count):
+                use_connection()
+            self.assertLess((node.resident_bytes() - before) / count, 100 * KIB)
+
+    def test_idle_native_connections_keep_no_large_buffers(self) -> None:
+        cluster = self.start(memory=256 * MIB)
+        node, count = cluster.nodes[0], 100
+        # Only the first write is stored.
+        write = json.dumps({"command": ["set", "k", 200 * KIB * "x", "nx"]})
+
+        def use_connection() -> None:
+            caller = Native(cluster)
+            self.addCleanup(caller.close)
+            succeeds(caller.lines([write]))
+            self.assertEqual(len(succeeds(caller.ask("get", "k")).fields["value"]), 200 * KIB)
+
+        use_connection()
+        before = node.resident_bytes()
+        for _ in range(count):
+            use_connection()
+        self.assertLess((node.resident_bytes() - before) / count, 150 * KIB)
+
     def test_watches_do_not_keep_their_last_events(self) -> None:
         cluster = self.start(memory=256 * MIB)
         succeeds(EtcdGrpc(cluster).set("k", b"x" * MIB))

@@ -73,6 +73,9 @@ class Node:
             if found := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{self.process.pid}/status").read_text()):
                 self.peak = max(self.peak, int(found[1]) * KIB)
 
+    def resident_bytes(self) -> int:
+        return int(re.search(r"VmRSS:\s*(\d+)", Path(f"/proc/{self.process.pid}/status").read_text())[1]) * KIB
+
     def fault(self) -> Optional[str]:
         """Says what is wrong, if the node has exceeded its cap or has ended."""
         self._note_peak()

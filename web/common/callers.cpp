@@ -105,6 +105,10 @@ void callers::check_password(const caller& from, std::string user, security::sec
                [this, life = std::weak_ptr(life_), user = std::move(user), address = from.address, mark, since_ms, is_user,
                 then = std::move(then)](bool is_right) {
                  if (!life.expired()) took_password(user, address, mark, since_ms, is_right && is_user, then);
+               },
+               executor::lane::usual,
+               [this, life = std::weak_ptr(life_)] {
+                 if (!life.expired()) --checks_;
                });
 }
 

@@ -52,7 +52,7 @@ void stream_writer::write_long(piece next) {
   phase_ = phase::making;
   // A stream cannot refuse a piece. While the budget is exceeded, it gets no further large pages instead.
   text_claim_.force(next.bytes);
-  thread_.work(std::move(next.make), [self = shared_from_this(), taken = std::move(next.taken)](std::string text) {
+  auto made = [self = shared_from_this(), taken = std::move(next.taken)](std::string text) {
     // The connection counts what is sent.
     self->text_claim_.force(0);
     self->phase_ = phase::sending;
@@ -61,7 +61,8 @@ void stream_writer::write_long(piece next) {
       self->write_waiting();
       if (taken) taken();
     });
-  });
+  };
+  thread_.work(std::move(next.make), std::move(made), executor::lane::usual, [with = with_] { with->cut_off(); });
 }
 
 void stream_writer::put(std::string text, std::function<void()> taken) {

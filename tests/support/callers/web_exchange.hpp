@@ -52,7 +52,14 @@ class memory_exchange final : public web::exchange {
   memory_exchange(web::request asked, std::shared_ptr<web_answer> answer)
       : exchange(std::move(asked)), answer_(std::move(answer)) {}
 
-  ~memory_exchange() override {
+  ~memory_exchange() override { abandon(); }
+
+  void cut_off() override {
+    abandon();
+    answer_->hang_up();
+  }
+
+  void abandon() {
     if (answer_->is_ended || answer_->has_left_) return;
     answer_->is_cut_off = answer_->status != 0;
     if (answer_->status == 0) answer_->status = 500;

@@ -48,7 +48,6 @@ struct fixture {
   bool talk(security::tls_channel& client, std::size_t piece) {
     const auto frame = hello();
     std::vector<char> to_node;
-    std::vector<char> nothing;
     client.seal({frame.data(), frame.size()}, to_node);
     while (!to_node.empty()) {
       const std::string bytes(to_node.begin(), to_node.end());
@@ -57,7 +56,7 @@ struct fixture {
         if (node->open(std::string_view(bytes).substr(i, piece), reader)) return false;
       greet();
       std::vector<char> to_client;
-      node->seal(nothing, to_client);
+      node->seal({}, to_client);
       if (client.open({to_client.data(), to_client.size()}, [](std::string_view) {})) return false;
       client.seal({}, to_node);
     }

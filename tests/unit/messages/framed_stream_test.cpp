@@ -39,14 +39,13 @@ class masking_channel final : public byte_channel {
     return std::nullopt;
   }
 
-  void seal(std::vector<char>& frames, std::vector<char>& to_socket) override {
+  void seal(std::string_view frames, std::vector<char>& to_socket) override {
     to_socket.insert(to_socket.end(), std::exchange(owed_, 0), '\0');
     for (std::size_t at = 0; at < frames.size();) {
       const auto length = std::min(record_bytes_max, frames.size() - at);
       to_socket.push_back(static_cast<char>(length));
       for (const auto end = at + length; at < end; ++at) to_socket.push_back(static_cast<char>(frames[at] ^ mask));
     }
-    frames.clear();
   }
 
   void end(std::vector<char>& to_socket) override { to_socket.push_back(last); }
@@ -59,9 +58,8 @@ class masking_channel final : public byte_channel {
 };
 
 std::string take_outgoing(framed_stream& stream) {
-  const auto& bytes = stream.outgoing();
-  std::string taken(bytes.begin(), bytes.end());
-  stream.sent();
+  std::string taken;
+  stream.write_outgoing([&](std::string_view piece) { taken += piece; });
   return taken;
 }
 

@@ -31,9 +31,7 @@ struct kept_frame {
 // Returns the frames since the last call.
 std::vector<kept_frame> frames_of(framed_stream& from) {
   frame_reader reader(handshake_frame_bytes_max);
-  const auto& bytes = from.outgoing();
-  reader.feed(bytes.data(), bytes.size());
-  from.sent();
+  from.write_outgoing([&](std::string_view piece) { reader.feed(piece.data(), piece.size()); });
   std::vector<kept_frame> frames;
   while (const auto next = reader.next()) frames.push_back({next->kind, std::string(next->body)});
   return frames;

@@ -33,7 +33,7 @@ struct browser {
   }
 
   // Sends the request once possible, and reads what arrives. Returns the bytes to send.
-  std::string go_on(const std::string& received) {
+  std::string go_on(const std::vector<char>& received) {
     BIO_write(SSL_get_rbio(ssl.get()), received.data(), static_cast<int>(received.size()));
     if (SSL_do_handshake(ssl.get()) == 1) {
       if (!has_asked) SSL_write(ssl.get(), request.data(), static_cast<int>(request.size()));
@@ -60,7 +60,7 @@ struct fixture {
 
   // Exchanges single bytes until neither side has more. Returns whether the channel would continue.
   bool talk(browser& client) {
-    std::string to_client;
+    std::vector<char> to_client;
     for (auto sent = client.go_on({}); !sent.empty(); sent = client.go_on(std::exchange(to_client, {})))
       for (const char byte : sent)
         if (!channel.open({&byte, 1}, said, to_client)) return false;
@@ -100,7 +100,7 @@ CAF_TEST(a client without a certificate is served by both versions of TLS) {
     CAF_CHECK_EQUAL(one.said, request);
     CAF_CHECK(!one.channel.peer());
     CAF_CHECK_EQUAL(one.channel.distrust(), "");
-    std::string sealed;
+    std::vector<char> sealed;
     const std::string answer(100'000, 'x');
     one.channel.seal(answer, sealed);
     client.go_on(std::exchange(sealed, {}));
@@ -146,7 +146,7 @@ CAF_TEST(a client with an untrusted certificate can still send requests) {
 }
 
 CAF_TEST(a handshake without end is cut off) {
-  std::string to_client;
+  std::vector<char> to_client;
   // Begins a record that never ends.
   bool goes_on = channel.open(std::string_view("\x16\x03\x01\x40\x00", 5), said, to_client);
   for (int i = 0; i < 64 && goes_on; ++i) goes_on = channel.open(std::string(4096, '\0'), said, to_client);
