@@ -41,7 +41,10 @@ struct listing : std::enable_shared_from_this<listing> {
 
   void take(std::vector<kv::listed_key> keys) {
     std::size_t bytes = 0;
-    for (const auto& key : keys) bytes += key.key.size() + (form.names_only ? 0 : escaped_bytes_of(key.value.view()));
+    for (const auto& key : keys) {
+      const auto value = form.names_only ? std::string_view() : key.value.view();
+      bytes += key.key.size() + value.size() + (value.size() > small_bytes_max ? escape_bytes(value) : 0);
+    }
     // The keys, their rows, and the text that joins those.
     if (const auto wanted = body_bytes + (bytes > small_bytes_max ? 3 * bytes : bytes); !held.resize(wanted)) {
       // The meter tells whether a retry is worth while.

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Runs Kubernetes on three secured nodes under faults, and moves a cluster there from etcd, as docs/migrate/kubernetes.md says.
 
-  scenario.py FOLDER [faults] [move] [--share 0.1]
+  scenario.py FOLDER [faults] [move] [cpu] [--share 0.1]
 
-scripts/etcd-clients runs it in a network namespace. With both parts, it also compares the CPU time of the two stores.
+scripts/etcd-clients runs it in a network namespace. The part `cpu` compares the CPU time of the two stores.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import base64
 import re
 import statistics
 import subprocess
+import tempfile
 import threading
 import time
 from pathlib import Path
@@ -30,6 +31,13 @@ RECONNECTION = re.compile(r"connection refused|connection reset|error reading fr
 
 def say(text: str) -> None:
     print(time.strftime("%T"), text, flush=True)
+
+
+def say_ratio(name: str, pairs: list[list[float]]) -> None:
+    """Each pair has etcd's seconds and Kahuna's."""
+    ratios = sorted(own / max(other, 0.01) for other, own in pairs)
+    say(f"{name}: {statistics.median(ratios):.2f} of etcd's ({ratios[0]:.2f} to {ratios[-1]:.2f}); "
+        f"{statistics.median(own for _, own in pairs):.2f} s")
 
 
 def load(store: Store, api: Api, share: float) -> float:
@@ -110,12 +118,12 @@ def undo_namespace(store: Kahuna, api: Api) -> None:
     say("the objects of a deleted namespace are back")
 
 
-def faults(folder: Path, share: float) -> float:
+def faults(folder: Path, share: float) -> None:
     store = Kahuna(folder, "kahuna", 12400)
     check_preflight(store)
     plane = ControlPlane(store, "--event-ttl", "1m", "--etcd-compaction-interval", "1m")
     api = Api(plane)
-    used = load(store, api, share)
+    load(store, api, share)
 
     events = Watch(api, path_of("events"), api.version(path_of("events")))
     # Through one apiserver, so that they share a lease.
@@ -147,7 +155,6 @@ def faults(folder: Path, share: float) -> float:
     others = [line for line in errors if not RECONNECTION.search(line)]
     say(f"the apiservers logged {len(errors) - len(others)} lines about lost connections, and {len(others)} others about their store")
     assert not others, "\n".join(others[:20])
-    return used
 
 
 def compare_reads(stores: list[Store]) -> None:
@@ -179,20 +186,17 @@ def compare_reads(stores: list[Store]) -> None:
 
         return measure
 
-    for name, measure, rounds in (("time to list the ConfigMaps", listing, 7), ("CPU time to count them 50 times", counting, 5),
-                                  ("CPU time to revoke a lease of 10,000 keys", revoking(10_000), 3),
-                                  ("CPU time to revoke a lease of 50,000 keys", revoking(50_000), 3)):
-        pairs = [[measure(store) for store in stores] for _ in range(rounds)]
-        ratios = sorted(own / max(other, 0.01) for other, own in pairs)
-        say(f"{name}: {statistics.median(ratios):.2f} of etcd's ({ratios[0]:.2f} to {ratios[-1]:.2f}); "
-            f"{statistics.median(own for _, own in pairs):.2f} s")
+    for name, measure, rounds in (("time to list the ConfigMaps", listing, 21), ("CPU time to count them 50 times", counting, 5),
+                                  ("CPU time to revoke a lease of 10,000 keys", revoking(10_000), 5),
+                                  ("CPU time to revoke a lease of 50,000 keys", revoking(50_000), 5)):
+        say_ratio(name, [[measure(store) for store in stores] for _ in range(rounds)])
 
 
-def move(folder: Path, share: float) -> float:
+def move(folder: Path, share: float) -> None:
     etcd = Etcd(folder, 12500)
     plane = ControlPlane(etcd, "--etcd-compaction-interval", "1m")
     api = Api(plane)
-    used = load(etcd, api, share)
+    load(etcd, api, share)
 
     with open(folder / "watched", "w") as watched:
         kubectl = subprocess.Popen(["kubectl", "--kubeconfig", plane.kubeconfig, "--cache-dir", folder / "cache", "-n", "default", "get",
@@ -223,19 +227,34 @@ def move(folder: Path, share: float) -> float:
     compare_reads([etcd, store])
     store.kill()
     etcd.kill()
-    return used
+
+
+def cpu(folder: Path, share: float) -> None:
+    """The two stores take turns under the load, each time with a new cluster."""
+    def measure(start) -> float:
+        with tempfile.TemporaryDirectory(dir=folder) as own:
+            make_certificates(Path(own))
+            store = start(Path(own))
+            plane = ControlPlane(store, "--etcd-compaction-interval", "1m")
+            try:
+                return load(store, Api(plane), share)
+            finally:
+                plane.kill()
+                store.kill()
+
+    pairs = [[measure(lambda own: Etcd(own, 12500)), measure(lambda own: Kahuna(own, "kahuna", 12400))] for _ in range(3)]
+    say_ratio("CPU time of the store under the load", pairs)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=Path)
-    parser.add_argument("parts", nargs="+", choices=["faults", "move"])
+    parser.add_argument("parts", nargs="+", choices=["faults", "move", "cpu"])
     parser.add_argument("--share", type=float, default=1, help="of the objects")
     options = parser.parse_args()
     make_certificates(options.folder)
-    used = {part: {"faults": faults, "move": move}[part](options.folder, options.share) for part in options.parts}
-    if len(used) == 2:
-        say(f"CPU time of the store under the load: {used['faults'] / used['move']:.2f} of etcd's")
+    for part in options.parts:
+        {"faults": faults, "move": move, "cpu": cpu}[part](options.folder, options.share)
 
 
 if __name__ == "__main__":
