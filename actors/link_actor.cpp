@@ -260,7 +260,7 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
         want_drain(self);
       },
       [=](const drain&) { on_drain(self); },
-      [=](const caf::io::new_data_msg& message) { self->state.connection->take(message); },
+      [=](caf::io::new_data_msg& message) { self->state.connection->take(message); },
       [=](forward_requests& forward) {
         auto& current = self->state;
         if (!current.is_connected) {

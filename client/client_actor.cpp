@@ -523,7 +523,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
   honour(self);
   follow_beat(self->system(), caf::actor(self));
 
-  const auto to_connection = [self](const auto& message) {
+  const auto to_connection = [self](auto& message) {
     for (auto& connection : self->state.connections)
       if (connection->take(message)) return;
   };
@@ -533,7 +533,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
         self->state.is_drain_sent = false;
         honour(self);
       },
-      [=](const caf::io::new_data_msg& message) { to_connection(message); },
+      [=](caf::io::new_data_msg& message) { to_connection(message); },
       [=](const submissions_waiting& message) { submit_waiting(self, *message.queue); },
       answering<kv::set_request>(self),
       answering<kv::get_request>(self),

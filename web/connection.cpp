@@ -341,6 +341,7 @@ void connection::refuse(const refusal& why) {
     is_body_sent_ = reader_.asked().method != "HEAD";
     is_for_event_source_ = is_from_event_source(reader_.asked());
     is_body_refused_ = reader_.asked().method == "PUT" || reader_.asked().method == "POST";
+    reader_.drop_body();
   }
   phase_ = phase::serving;
   is_kept_alive_ = false;

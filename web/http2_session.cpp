@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "core/base/empty_buffer.hpp"
 #include "core/base/memory_claim.hpp"
 #include "web/target.hpp"
 
@@ -100,7 +101,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     if (has_ended_ || rest.empty())
       std::string().swap(received_);
     else
-      received_.erase(0, received_.size() - rest.size());
+      drop_front(received_, received_.size() - rest.size());
     are_all_here_ = has_input_ended_;
     give();
   }
@@ -542,6 +543,8 @@ http2_session::http2_session(http2_carrier& carrier) : carrier_(carrier) {
   KAHUNA_CHECK(nghttp2_option_new(&option) == 0);
   // etcdctl names a whole URL as :authority, which nghttp2 would refuse. Calls are found by their path alone.
   nghttp2_option_set_no_http_messaging(option, 1);
+  // Otherwise a connection keeps its last `streams_max` calls for their priorities, which gRPC does not use.
+  nghttp2_option_set_no_closed_streams(option, 1);
   const auto made = nghttp2_session_server_new2(&session_, all, this, option);
   nghttp2_option_del(option);
   nghttp2_session_callbacks_del(all);

@@ -54,6 +54,8 @@ class request_reader {
 
   // Requires the state `whole`. The next request may have arrived already: see now().
   request take();
+  // Frees the body of a request that is refused.
+  void drop_body() { std::string().swap(asked_.body); }
 
  private:
   class parser;

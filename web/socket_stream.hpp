@@ -41,7 +41,7 @@ class socket_stream {
   progress flush();
   bool has_unsent() const { return !unsent_.empty() || sealed_sent_ < sealed_.size(); }
   // The memory of the pieces that are not sent completely.
-  std::size_t held_bytes() const { return unsent_bytes_ + (unsent_.empty() ? 0 : unsent_.front().sent); }
+  std::size_t held_bytes() const { return unsent_bytes_ + (unsent_.empty() ? 0 : unsent_.front().sent) + sealed_.size(); }
   // Whether further sending should wait.
   bool is_full() const { return unsent_bytes_ >= full_bytes; }
   std::vector<std::function<void()>> take_callbacks() { return std::exchange(callbacks_, {}); }

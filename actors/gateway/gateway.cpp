@@ -6,7 +6,6 @@
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/gateway/handshaker_actor.hpp"
 #include "actors/gateway/connection_acceptor.hpp"
-#include "core/base/empty_buffer.hpp"
 #include "core/replica/system_records.hpp"
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/certificate_rules.hpp"
@@ -112,13 +111,6 @@ void on_tick(gateway_pointer self) {
   tick_load(self);
 }
 
-// The message has borrowed the connection's buffer for reads, which CAF enlarges when needed, but never shrinks.
-void free_large_read_buffer(gateway_pointer self, caf::io::new_data_msg& message) {
-  if (message.buf.capacity() < messages::large_read_bytes_max) return;
-  const auto* connection = self->state.connections->find(message.handle);
-  if (connection != nullptr && !connection->stream.is_large_missing()) empty_buffer(message.buf);
-}
-
 // --- the end ------------------------------------------------------------------------------------------------------
 
 // Connections that still have unread answers are cut off.
@@ -179,10 +171,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
 
   return {
       // What comes with every operation first: CAF tries them one after the other.
-      [=](caf::io::new_data_msg& message) {
-        take_data(self, message);
-        free_large_read_buffer(self, message);
-      },
+      [=](caf::io::new_data_msg& message) { take_data(self, message); },
       [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },
       [=](manager_requests& asked) { take_manager_requests(self, asked); },

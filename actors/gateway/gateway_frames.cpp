@@ -556,13 +556,14 @@ void take_frames(gateway_pointer self, gateway_connection* connection, std::size
 
 }  // namespace
 
-void take_data(gateway_pointer self, const caf::io::new_data_msg& message) {
+void take_data(gateway_pointer self, caf::io::new_data_msg& message) {
   auto* connection = self->state.connections->find(message.handle);
   if (connection == nullptr) return;
   const auto now = now_of(*self);
   connection->heard_at = now;
+  const auto received_bytes = message.buf.size();
   connection->stream.take(message);
-  take_frames(self, connection, message.buf.size(), now);
+  take_frames(self, connection, received_bytes, now);
 }
 
 void take_handshake_result(gateway_pointer self, greeting& done) {

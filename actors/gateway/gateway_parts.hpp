@@ -16,7 +16,7 @@ namespace kahuna::actors {
 
 // --- gateway_frames.cpp
 
-void take_data(gateway_pointer self, const caf::io::new_data_msg& message);
+void take_data(gateway_pointer self, caf::io::new_data_msg& message);
 // A step of a handshake is done.
 void take_handshake_result(gateway_pointer self, greeting& done);
 // The node's report on the members is on disk.

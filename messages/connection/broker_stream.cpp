@@ -10,6 +10,7 @@ namespace kahuna::messages {
 namespace {
 
 constexpr std::size_t piece_bytes_max = 64 << 10;
+constexpr std::size_t caf_bytes_max = 2 << 10;
 // A reader that keeps pace must not keep the thread from its other work.
 constexpr std::size_t pieces_at_once_max = 64;
 
@@ -24,9 +25,11 @@ void broker_stream::start() {
   owner_->configure_read(connection_, caf::io::receive_policy::at_most(read_size_));
 }
 
-void broker_stream::take(const caf::io::new_data_msg& message) {
+void broker_stream::take(caf::io::new_data_msg& message) {
   short_reads_ = message.buf.size() < short_read_bytes_max ? short_reads_ + 1 : 0;
   feed(message.buf.data(), message.buf.size());
+  // The message has borrowed the connection's buffer for reads, which CAF enlarges when needed, but never shrinks.
+  if (message.buf.capacity() >= large_read_bytes_max) empty_buffer(message.buf);
   // The channel may have output.
   if (is_protected()) flush();
 }
@@ -71,13 +74,16 @@ void broker_stream::queue(std::string_view bytes) {
   }
 }
 
-// Afterwards the queue is empty, or CAF has a piece.
+// Afterwards the queue is empty, or CAF has some bytes.
 void broker_stream::send_queued() {
   for (std::size_t pieces = 1; with_caf_ == 0 && !queued_.empty(); ++pieces) {
-    const auto& piece = queued_.front();
-    if (const auto rest = pieces < pieces_at_once_max ? give_to_kernel(piece) : piece; !rest.empty()) give_to_caf(rest);
-    queued_bytes_ -= piece.size();
-    queued_.pop_front();
+    auto& piece = queued_.front();
+    const auto rest = pieces < pieces_at_once_max ? give_to_kernel(piece) : piece;
+    const auto for_caf = rest.substr(0, caf_bytes_max);
+    if (!for_caf.empty()) give_to_caf(for_caf);
+    const auto given = piece.size() - rest.size() + for_caf.size();
+    queued_bytes_ -= given;
+    if (piece.erase(0, given).empty()) queued_.pop_front();
   }
 }
 

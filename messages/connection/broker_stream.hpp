@@ -1,7 +1,7 @@
 // A framed stream over a broker's connection: collects frames, and writes them straight to the kernel if it has room.
 //
 // Before each write CAF waits for the socket: two calls of epoll_ctl and a turn of its loop for every flush. Nearly always the
-// kernel has room. The bytes that it does not take wait here, and CAF gets one piece of them at a time, in order to report when
+// kernel has room. The bytes that it does not take wait here, and CAF gets a few of them at a time, in order to report when
 // there is room again. CAF's own buffers never shrink, so each connection would keep the memory of its longest queue.
 //
 // Parts of a large frame always go through CAF, a few at a time, so that it handles other events between them, and other frames
@@ -32,8 +32,8 @@ class broker_stream : public framed_stream {
   // CAF would keep its descriptor until the peer closes its end, and many of them would exhaust the node.
   void start();
 
-  // Feeds the received bytes. Get the frames by next(), then call adapt_reads().
-  void take(const caf::io::new_data_msg& message);
+  // Feeds the received bytes, and may remove them from the message. Get the frames by next(), then call adapt_reads().
+  void take(caf::io::new_data_msg& message);
   // Adapts the size of reads to the recent ones.
   void adapt_reads();
 

@@ -42,11 +42,7 @@ void frame_reader::feed(const char* bytes, std::size_t count) {
   buffer_.append(bytes, count);
 }
 
-void frame_reader::drop_taken() {
-  if (taken_ == 0) return;
-  buffer_.erase(0, std::exchange(taken_, 0));
-  if (buffer_.capacity() > std::max(idle_buffer_bytes_max, 4 * std::max(buffer_.size(), frame_bytes_))) buffer_.shrink_to_fit();
-}
+void frame_reader::drop_taken() { drop_front(buffer_, std::exchange(taken_, 0)); }
 
 std::optional<frame> frame_reader::next() {
   // The frame that was given out last.

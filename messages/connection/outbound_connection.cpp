@@ -180,7 +180,7 @@ bool outbound_connection::is_connected_by(caf::io::connection_handle connection)
   return has_connection() && connection == stream_->handle();
 }
 
-bool outbound_connection::take(const caf::io::new_data_msg& message) {
+bool outbound_connection::take(caf::io::new_data_msg& message) {
   if (successor_ != nullptr && successor_->take(message)) {
     look_at_successor();
     return true;

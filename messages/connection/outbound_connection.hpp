@@ -144,7 +144,7 @@ class outbound_connection {
   // The broker's messages; each false where it is not this connection's.
   bool take(const dial_check& check);
   bool take_noted(const dial_check& attempt);
-  bool take(const caf::io::new_data_msg& message);
+  bool take(caf::io::new_data_msg& message);
   bool take(const caf::io::connection_closed_msg& message);
   bool take(const caf::io::data_transferred_msg& message);
 

@@ -56,7 +56,7 @@ std::shared_ptr<const web_context> web_context::make(std::shared_ptr<const crede
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE);
   SSL_CTX_set_alpn_select_cb(context, choose_protocol, nullptr);
   // Thousands of connections may be idle, and need no buffers.
-  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
   SSL_CTX_set_max_cert_list(context, certificates_bytes_max);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_cert_verify_callback(context, take_any, nullptr);
@@ -94,7 +94,7 @@ bool web_channel::open(std::string_view received, std::string& said, std::vector
   const bool was_known = SSL_is_init_finished(ssl_.get()) == 1;
   if (!was_known) handshake_bytes_ += received.size();
   if (handshake_bytes_ > web_handshake_bytes_max) return false;
-  // OpenSSL takes all of them, unless the connection ends.
+  // With SSL_MODE_AUTO_RETRY, OpenSSL takes all of them, unless the connection ends.
   socket_.received = received;
   socket_.to = &to_socket;
   ERR_clear_error();

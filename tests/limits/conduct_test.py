@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import http.client
 import json
@@ -23,7 +24,7 @@ from pathlib import Path
 import messages as m
 from callers import CALLERS, Etcd, EtcdGrpc, Http, Native, Original, OriginalGrpc, OriginalRest, answer_of_grpc, succeeds
 from nodes import KIB, MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, program, wait_for
-from wire import Http2, ask_http, connect, framed, http_request, read_http, to_protobuf
+from wire import Http2, ask_http, connect, framed, http_request, read_http, to_json, to_protobuf
 
 OPTIONS = ["--partitions", "2"]
 RANGE, WATCH = m.etcd_range("k"), m.etcd_watch("k")
@@ -244,6 +245,21 @@ class Budget(WithNodes):
                 use_connection()
             self.assertLess((node.resident_bytes() - before) / count, 100 * KIB)
 
+    def test_idle_grpc_connections_do_not_keep_their_ended_calls(self) -> None:
+        node, count = self.start().nodes[0], 20
+        with contextlib.ExitStack() as connections:
+            def use_connection() -> None:
+                connection = connections.enter_context(Http2(node.http_port))
+                for _ in range(80):
+                    for stream in [connection.begin("/no.Such/Method") for _ in range(50)]:
+                        self.assertEqual(connection.finish(stream).status, 12)
+
+            use_connection()
+            before = node.resident_bytes()
+            for _ in range(count):
+                use_connection()
+            self.assertLess((node.resident_bytes() - before) / count, 300 * KIB)
+
     def test_idle_native_connections_keep_no_large_buffers(self) -> None:
         cluster = self.start(memory=256 * MIB)
         node, count = cluster.nodes[0], 100
@@ -305,6 +321,18 @@ class Budget(WithNodes):
         self.assertEqual([reader.result() for reader in readers], 4 * [list(range(subjects))])
         self.assertLess(longest, 1)
         self.assertEqual(cluster.faults(), [])
+
+    def test_etcd_json_watch_keeps_large_and_small_events_in_order(self) -> None:
+        cluster = self.start()
+        watch, values, reported = m.etcd_watch("k", start_revision=1), [MIB * b"a", b"b", MIB * b"c", b"d"], []
+        with connect(cluster.nodes[0].http_port) as connection, http.client.HTTPResponse(connection) as answer:
+            connection.sendall(http_request("POST", watch.json_path, to_json(watch.message)))
+            answer.begin()
+            for value in values:
+                succeeds(EtcdGrpc(cluster).set("k", value))
+            while len(reported) < len(values):
+                reported += [base64.b64decode(event["kv"]["value"]) for event in json.loads(answer.readline())["result"].get("events", [])]
+        self.assertTrue(reported == values)
 
     def test_values_that_replace_small_ones_count_toward_the_transactions(self) -> None:
         cluster = self.start(memory=256 * MIB)

@@ -36,6 +36,8 @@ namespace {
 
 // The number of each commit with a receipt. It is above those of all steps.
 constexpr std::uint64_t receipt_sequence = std::uint64_t{1} << 32;
+// This is more than for other results, because a transaction holds its locks while it waits for a worker.
+constexpr std::size_t converted_here_bytes_max = 1 << 20;
 
 std::string_view first_key_of(const kv::transaction_step& step) {
   std::string_view first;
@@ -124,7 +126,10 @@ struct transacting : std::enable_shared_from_this<transacting> {
       roll_back();
       return call->fail(*why);
     }
-    if (kv::payload_bytes(response) <= common::bytes_handled_here && list.items.empty()) {
+    unconverted_bytes += kv::payload_bytes(response);
+    const auto* page = std::get_if<kv::list_response>(&response);
+    if (page != nullptr && !take_page(*page)) return go_on();
+    if (std::exchange(unconverted_bytes, 0) <= converted_here_bytes_max) {
       add_results(step, response);
       return go_on();
     }
@@ -134,15 +139,15 @@ struct transacting : std::enable_shared_from_this<transacting> {
       self->add_results(step, response);
       return true;
     };
-    call->thread().work(add, [self](bool) { self->go_on(); });
+    call->thread().work(add, [self](bool) { self->go_on(); }, executor::lane::usual, [self] { self->roll_back(); });
   }
 
   // Does not use `call`, so a worker may run it.
   void add_results(const kv::transaction_step& step, const kv::operation_response& response) {
     if (const auto* several = std::get_if<kv::several_response>(&response))
       take_answers(several->answers);
-    else if (const auto* page = std::get_if<kv::list_response>(&response))
-      take_page(*page);
+    else if (std::holds_alternative<kv::list_response>(response))
+      results.push_back(result_of(bucket_being_read(), std::exchange(list, {})));
     else if (const auto* require = std::get_if<kv::require_request>(&step))
       results.push_back(result_of(*require));
   }
@@ -180,17 +185,20 @@ struct transacting : std::enable_shared_from_this<transacting> {
     }
   }
 
-  void take_page(const kv::list_response& page) {
-    const auto& reading = std::get<bucket_reading>(order.operations.at(results.size()));
+  const bucket_reading& bucket_being_read() const { return std::get<bucket_reading>(order.operations.at(results.size())); }
+
+  // Returns whether the list is complete.
+  bool take_page(const kv::list_response& page) {
+    const auto& reading = bucket_being_read();
     list.items.insert(list.items.end(), page.items.begin(), page.items.end());
     list.continue_after = page.continue_after;
     auto next = reading.first_page;
-    if (reading.is_one_page || page.continue_after.empty() || (next.limit != 0 && list.items.size() >= next.limit))
-      return results.push_back(result_of(reading, std::exchange(list, {})));
+    if (reading.is_one_page || page.continue_after.empty() || (next.limit != 0 && list.items.size() >= next.limit)) return true;
     next.after = page.continue_after;
     next.view = page.view;
     if (next.limit != 0) next.limit -= static_cast<std::uint32_t>(list.items.size());
     steps.emplace_front(std::move(next));
+    return false;
   }
 
   // --- the end
@@ -288,6 +296,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
   open_transaction open;
   json::value results = json::value::array();  // one for each operation so far
   kv::list_response list;                      // the pages so far of the bucket that is being read
+  std::size_t unconverted_bytes = 0;           // of the answers that are not in `results` yet
   std::optional<std::size_t> refused;          // the place of the first write that was not done
 };
 

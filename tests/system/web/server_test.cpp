@@ -12,6 +12,7 @@
 
 #include "tests/support/eventually.hpp"
 #include "tests/support/socket.hpp"
+#include "web/common/stream_writer.hpp"
 #include "web/web_system.hpp"
 
 using namespace kahuna;
@@ -71,6 +72,8 @@ class trial_door final : public web::door {
     } else if (path == "/endless" || path == "/cut") {
       asking->begin(200, {});
       path == "/cut" ? asking->write("cut") : write(std::move(asking));
+    } else if (path == "/failing") {
+      write_until_failure(asking);
     } else if (path == "/long") {
       // More than the sockets hold; then the stream stays open.
       asking->begin(200, {});
@@ -89,6 +92,16 @@ class trial_door final : public web::door {
   }
 
  private:
+  // The exchange owns its writer until the caller leaves, as that of a watch does.
+  void write_until_failure(const std::shared_ptr<web::exchange>& asking) {
+    asking->begin(200, {});
+    const auto output = std::make_shared<web::common::stream_writer>(asking, thread_, nullptr);
+    asking->when_left([this, output] { ++seen_.left; });
+    output->write({[] { return "first"; }});
+    output->write({[]() -> std::string { throw std::bad_alloc(); }, long_bytes});
+    output->write({[] { return "after the gap"; }});
+  }
+
   void write(std::shared_ptr<web::exchange> asking) {
     ++seen_.pieces;
     auto& to = *asking;
@@ -191,6 +204,11 @@ CAF_TEST(a request that its door does not answer gets an error) {
   // An abandoned stream has no last chunk.
   CAF_CHECK(ask(get("/cut")).ends_with("3\r\ncut\r\n"));
   CAF_CHECK(ask("GET /cut HTTP/1.0\r\n\r\n").ends_with("\r\n\r\ncut"));
+}
+
+CAF_TEST(a stream is cut off if a worker fails to make a piece) {
+  CAF_CHECK(ask(get("/failing")).ends_with("5\r\nfirst\r\n"));
+  CAF_CHECK(eventually(timeout, [&] { return seen.left == 1; }));
 }
 
 CAF_TEST(pages of other sites can use only public paths) {

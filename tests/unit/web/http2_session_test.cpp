@@ -100,6 +100,18 @@ CAF_TEST(a call has one message each way and a status) {
   CAF_CHECK_EQUAL(held, 0);
 }
 
+CAF_TEST(the parts of an answer are one message and count until they are read) {
+  const auto id = client.call("/s/M", framed("question"));
+  exchange();
+  const std::string page(100'000, 'p');
+  calls[0]->answer_in_parts({"head", page, "", page, ""});
+  CAF_CHECK_GREATER(calls[0]->unread_bytes(), 2 * page.size());
+  exchange();
+  CAF_CHECK(client.answers[id].body == framed("head" + page + page));
+  CAF_CHECK_EQUAL(client.answers[id].fields.at("grpc-status"), "0");
+  CAF_CHECK_EQUAL(budget->used(), 0u);
+}
+
 CAF_TEST(a door that listens at once gets the message before its end) {
   listens_at_once = true;
   client.call("/s/M", framed("question"));

@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "caf/test/unit_test.hpp"
+#include "core/base/text/json_escapes.hpp"
 #include "core/base/text/units.hpp"
 
 using namespace kahuna;
@@ -76,4 +77,11 @@ CAF_TEST(sizes and pauses are written and read) {
   CAF_CHECK_EQUAL(format_bytes(23 * mib + 5), "23MiB");
   CAF_CHECK_EQUAL(retry_pause_ms(no_memory_left().message).value_or(-1), 100);
   CAF_CHECK(!retry_pause_ms("this node is overloaded; retry"));
+}
+
+CAF_TEST(escapes are counted in texts of any length) {
+  for (std::size_t length = 0; length < 600; ++length) {
+    CAF_REQUIRE_EQUAL(escaped_bytes_of(std::string(length, '\x1f')), 6 * length);
+    CAF_REQUIRE_EQUAL(escape_bytes(std::string(length, ' ') + '\0' + std::string(200, '\xff')), 5u);
+  }
 }
