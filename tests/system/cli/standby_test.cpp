@@ -156,12 +156,15 @@ CAF_TEST(a backup that cannot be written leaves the standby at a complete moment
 }
 
 CAF_TEST(a standby is not promoted without a word while it may lack a backup) {
-  const single_node first, other, standby;
+  const single_node first, standby;
   followed_folder folder, wrong;
   ask(first, {"set", "a", "1"});
   folder.back_up(first);
   folder.follow(standby);
   CAF_REQUIRE(folder.is_reached_by(standby));
+  // A standby knows its source by the time of formation, to 64 ms (backup::is_same_cluster).
+  std::this_thread::sleep_for(milliseconds(65));
+  const single_node other;
   wrong.back_up(other);
   CAF_CHECK(tells(ask(standby, {"restore", wrong.path, "follow"}, 1), "has the backups of another cluster"));
 

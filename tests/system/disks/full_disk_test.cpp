@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <thread>
 
 #include "core/base/prng.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
@@ -96,6 +97,8 @@ CAF_TEST(a snapshot that does not fit leaves a small disk able to start) {
   nodes.start_all_and_wait();
   CAF_REQUIRE(nodes.stop(3).has_value());
   auto user = connect_or_fail({nodes.endpoint(1), nodes.endpoint(2)}, timeout);
+  // A leader keeps more of its log for a follower that has answered within an election timeout, and would send no snapshot.
+  std::this_thread::sleep_for(milliseconds(3'000));
   prng dice(9);
   for (int i = 0; i < 300; ++i) {
     std::string value(500'000, '\0');
@@ -109,6 +112,7 @@ CAF_TEST(a snapshot that does not fit leaves a small disk able to start) {
     CAF_REQUIRE(!nodes.wait_for_end(3, milliseconds(3'000)).has_value());
     CAF_REQUIRE(nodes.stop(3).has_value());
   }
+  CAF_CHECK_NOT_EQUAL((nodes.log(1) + nodes.log(2)).find("sending a snapshot"), std::string::npos);
   // What a start needs is free, besides the spare file.
   CAF_CHECK_GREATER(disk->free_bytes(), std::size_t{8} << 20);
   CAF_CHECK(std::filesystem::exists(nodes.data_directory(3) / "reserve"));
