@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/memory_budget.hpp"
+#include "core/base/memory_claim.hpp"
 #include "web/request.hpp"
 #include "web/rpc_exchange.hpp"
 
@@ -93,7 +93,7 @@ class http2_session {
   std::map<std::int32_t, std::shared_ptr<http2_stream>> streams_;
   std::map<std::int32_t, std::shared_ptr<http2_stream>> touched_;  // those that received something since the last look
   std::vector<std::shared_ptr<http2_stream>> left_;                // after close()
-  const std::shared_ptr<memory_budget> memory_ = carrier_.memory();
+  const std::shared_ptr<memory_budget> memory_ = share_of_reserve(carrier_.memory(), 128);
   std::size_t unread_bytes_ = 0;  // of all answers
   std::size_t taken_bytes_ = 0;   // of them, since the last progress
   clock::time_point progressed_at_{};

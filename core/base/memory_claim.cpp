@@ -1,5 +1,6 @@
 #include "core/base/memory_claim.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/text/json_escapes.hpp"
@@ -11,7 +12,34 @@ namespace {
 // Of a row in memory, besides its key and value.
 constexpr std::size_t row_bytes = 128;
 
+// What small claims may take beyond the budget.
+std::size_t reserve_of(const memory_budget& budget) { return budget.bytes_max() / 4; }
+
+class reserve_share final : public memory_budget {
+ public:
+  reserve_share(std::shared_ptr<memory_budget> whole, std::size_t shares)
+      : memory_budget(whole->bytes_max(), 1), whole_(std::move(whole)), own_max_(reserve_of(*whole_) / shares) {}
+
+  void take(std::size_t bytes) override { whole_->take(bytes); }
+  void give_back(std::size_t bytes) override { whole_->give_back(bytes); }
+  std::size_t used() const override { return whole_->used(); }
+  std::size_t small_bytes() const override { return own_ < own_max_ ? whole_->small_bytes() : reserve_of(*whole_); }
+  void note_small(std::size_t before, std::size_t after) override {
+    const auto own_before = std::exchange(own_, own_ + after - before);
+    whole_->note_small(std::min(own_before, own_max_), std::min(own_, own_max_));
+  }
+
+ private:
+  const std::shared_ptr<memory_budget> whole_;
+  const std::size_t own_max_;
+  std::size_t own_ = 0;  // the bytes of the small claims that were made through this view
+};
+
 }  // namespace
+
+std::shared_ptr<memory_budget> share_of_reserve(std::shared_ptr<memory_budget> whole, std::size_t shares) {
+  return whole == nullptr ? nullptr : std::make_shared<reserve_share>(std::move(whole), shares);
+}
 
 error no_memory_left() {
   return {errc::overloaded,
@@ -23,7 +51,8 @@ bool memory_claim::fits(std::size_t bytes) const {
   const auto most = budget_->bytes_max();
   const auto more = bytes - bytes_;
   if (bytes > small_bytes_max) return budget_->used() + more <= most;
-  return budget_->used() + more <= most + most / 4 || budget_->small_bytes() + more <= most / 4;
+  const auto reserve = reserve_of(*budget_);
+  return budget_->used() + more <= most + reserve || budget_->small_bytes() + more <= reserve;
 }
 
 bool memory_claim::resize(std::size_t bytes) {

@@ -43,6 +43,10 @@ class memory_claim {
   std::size_t bytes_ = 0;
 };
 
+// Returns a view of `whole` for small claims that one caller can pile up, such as the calls of a connection. They may fill the
+// budget, but take only one of `shares` parts of the quarter that is kept for small claims. Not thread safe.
+std::shared_ptr<memory_budget> share_of_reserve(std::shared_ptr<memory_budget> whole, std::size_t shares);
+
 // Counts a result while it is joined from its parts, so that one which is too large is refused before it takes the memory.
 class result_meter {
  public:

@@ -45,6 +45,13 @@ def open_watch(connection: Http2) -> int:
     return stream
 
 
+def count_messages(body: bytes) -> int:
+    at = count = 0
+    while at < len(body):
+        at, count = at + 5 + int.from_bytes(body[at + 1:at + 5], "big"), count + 1
+    return count
+
+
 class Terminal:
     """A program whose standard streams are a pseudo-terminal."""
 
@@ -277,6 +284,45 @@ class Budget(WithNodes):
         for _ in range(count):
             use_connection()
         self.assertLess((node.resident_bytes() - before) / count, 150 * KIB)
+
+    def check_room_beside(self, pile_up) -> None:
+        """`pile_up` takes a new connection, and leaves many small things on it that together fill the memory of the port."""
+        cluster = self.start(memory=256 * MIB)
+        node = cluster.nodes[0]
+        with Http2(node.http_port) as connection:
+            pile_up(connection)
+            used, size = (node.metric(f'kahuna_request_memory_{what}{{part="http"}}') for what in ("bytes", "max_bytes"))
+            self.assertTrue(1.249 * size < used < 1.3 * size, (used, size))
+            for caller in (Http, EtcdGrpc, OriginalRest, OriginalGrpc):
+                with self.subTest(caller.__name__):
+                    succeeds(caller(cluster).set("small/k", 8 * KIB * b"v"))
+                    succeeds(caller(cluster).list("small/"))
+
+    def test_many_watches_leave_room_for_small_requests(self) -> None:
+        def pile_up(connection: Http2) -> None:
+            # A refusal ends all watches of its call, so the calls get smaller as the memory fills.
+            for watches in (1024, 32, 1):
+                request = to_protobuf(m.etcd_watch("k" * (1000 if watches > 1 else 1)).message)
+                while True:
+                    stream = connection.begin(WATCH.grpc_path)
+                    connection.send(stream, framed(*watches * [request]), is_last=False)
+                    reply = connection.replies[stream]
+                    while not reply.is_over and count_messages(reply.body) < watches:
+                        connection.receive()
+                    if reply.is_over:
+                        break
+
+        self.check_room_beside(pile_up)
+
+    def test_many_unfinished_calls_leave_room_for_small_requests(self) -> None:
+        def pile_up(connection: Http2) -> None:
+            for size, calls in ((13 * KIB, 4000), (10, 20)):
+                for _ in range(calls):
+                    stream = connection.begin(RANGE.grpc_path)
+                    connection.send(stream, framed(bytes(size))[:-1], is_last=False)
+                connection.finish(stream)
+
+        self.check_room_beside(pile_up)
 
     def test_watches_do_not_keep_their_last_events(self) -> None:
         cluster = self.start(memory=256 * MIB)

@@ -44,6 +44,7 @@ class lasting_requests {
 struct call_context {
   executor& thread;
   std::shared_ptr<memory_budget> memory;  // nullptr: there is no bound
+  std::shared_ptr<memory_budget> watch_memory = share_of_reserve(memory, 8);
   lasting_requests lasting{};
 };
 
@@ -57,6 +58,8 @@ class cluster_call {
 
   executor& thread() const { return context_->thread; }
   const std::shared_ptr<memory_budget>& memory() const { return context_->memory; }
+  // The same budget, for watches of which one call may have many.
+  const std::shared_ptr<memory_budget>& watch_memory() const { return context_->watch_memory; }
   client::client& cluster() { return by_->cluster; }
   const std::string& user() const { return by_->user; }
 

@@ -112,7 +112,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     auto said = protobuf::decode<watch_request>(message);
     if (is_over_) return;
     if (!said) return end(refused(messages::failure::malformed));
-    auto held = std::make_unique<memory_claim>(asking_->memory());
+    auto held = std::make_unique<memory_claim>(asking_->watch_memory());
     if (orders_.size() == 2 * watches_max || !held->resize(watch_bytes + 4 * message.size()))
       return end(status_of(no_memory_left()));
     orders_.push_back({std::move(*said), std::move(held)});

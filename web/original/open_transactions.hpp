@@ -52,7 +52,8 @@ class open_transactions : public std::enable_shared_from_this<open_transactions>
   static constexpr std::size_t kept_endings_max = 16'384;  // of the latest transactions
 
   // `thread` must outlive this. `memory`: nullptr if there is no bound.
-  open_transactions(executor& thread, std::shared_ptr<memory_budget> memory) : thread_(thread), memory_(std::move(memory)) {}
+  open_transactions(executor& thread, std::shared_ptr<memory_budget> memory)
+      : thread_(thread), memory_(share_of_reserve(std::move(memory), 8)) {}
 
   // Keeps a transaction until it ends, or for `timeout`. `as_of`: the moment of reads that name none, or 0. Errors: overloaded,
   // and unavailable after close().

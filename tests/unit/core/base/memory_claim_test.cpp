@@ -50,6 +50,23 @@ CAF_TEST(small claims keep a quarter of the budget however much is forced) {
   CAF_CHECK(memory_claim(budget).fits(small_bytes_max));
 }
 
+CAF_TEST(many small claims of one owner fill the budget but not the reserve) {
+  const auto budget = budget_of(32 * small_bytes_max);
+  const auto fill = [](std::deque<memory_claim>& claims, const std::shared_ptr<memory_budget>& of) {
+    while (memory_claim(of).fits(small_bytes_max)) claims.emplace_back(of).force(small_bytes_max);
+    return claims.size();
+  };
+  {
+    std::deque<memory_claim> first, second, others;
+    CAF_CHECK_EQUAL(fill(first, share_of_reserve(budget, 4)), 40u);
+    CAF_CHECK_EQUAL(fill(second, share_of_reserve(budget, 4)), 2u);
+    CAF_CHECK_EQUAL(fill(others, budget), 4u);
+    CAF_CHECK(!memory_claim(share_of_reserve(budget, 4)).fits(1));
+  }
+  CAF_CHECK_EQUAL(budget->used(), 0u);
+  CAF_CHECK_EQUAL(budget->small_bytes(), 0u);
+}
+
 CAF_TEST(a result is refused at 64 MiB or when its copies do not fit) {
   result_meter unbounded(nullptr, 4);
   CAF_CHECK_EQUAL(code_of(unbounded.add(64 * mib)), "counted");
