@@ -34,7 +34,8 @@ from cluster import is_settled
 NAMING_SECONDS, REGAINED_SHARE = 5, 0.8
 # The nodes keep the history of etcd's keys for five minutes longer than its limit, so only a pace bounds its size.
 ETCD_BYTES_PER_SECOND = 3 * MIB
-DISK_BYTES_MAX = 15 << 30
+# The lists keep three minutes of history, which grows with the speed of the machine. The native sets pause above the first size.
+DISK_BYTES_TO_PAUSE, DISK_BYTES_MAX = 11 << 30, 15 << 30
 # With these options, kahuna-bench reads one bucket of 100 keys again and again.
 GREEDY_OPTIONS, GREEDY_BUCKET = ["--workload", "bucket", "--key-space", "100"], "b000000"
 INTERFACES = ["the HTTP API", "etcd's gateway", "the original API"]
@@ -95,6 +96,7 @@ class Flood:
 
     def __init__(self, cluster: Cluster, kinds: list[expensive.Kind], callers: int, seconds: float) -> None:
         self.outcomes: dict[str, Counter] = defaultdict(Counter)
+        self.disk_bytes = self.paused_seconds = 0
         self._cluster, self._kinds, self._seconds = cluster, kinds, seconds
         self._began = time.monotonic()
         self._etcd_bytes = 0
@@ -156,6 +158,9 @@ class Flood:
     def _run_programs(self, name: str, command: list[str]) -> None:
         is_bench = "--workload" in command
         while True:
+            while command[-1] == "set" and self.disk_bytes > DISK_BYTES_TO_PAUSE and not self._is_over:
+                time.sleep(1)
+                self.paused_seconds += 1
             with self._guard:
                 if self._is_over:
                     return
@@ -202,7 +207,8 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
             until = time.monotonic() + options.seconds
             while (left := until - time.monotonic()) > 0 and not cluster.faults() and disk <= DISK_BYTES_MAX:
                 time.sleep(min(left, 2))
-                disk = max(disk, disk_bytes(cluster))
+                flood.disk_bytes = disk_bytes(cluster)
+                disk = max(disk, flood.disk_bytes)
         finally:
             flood.end()
             stop.set()
@@ -213,7 +219,7 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
             print(f"{name:44}", ", ".join(f"{count} {outcome}" for outcome, count in (+flood.outcomes[name]).most_common()) or "none ended")
         print()
         print_nodes(cluster)
-    print(f"disk: at most {disk // MIB} MiB for all nodes")
+    print(f"disk: at most {disk // MIB} MiB for all nodes; the native sets paused for {flood.paused_seconds} s")
     print(f"new leaders and terms, over all partitions: {'unknown' if changes is None else changes}")
     p50, p99, longest = (1000 * sets[int(share * (len(sets) - 1))].seconds for share in (0.5, 0.99, 1))
     print(f"small sets: {len(sets)}, of which {sum(failures.values())} failed; p50 {p50:.1f} ms, p99 {p99:.1f} ms, max {longest:.1f} ms")
