@@ -22,3 +22,7 @@ endif()
 
 # Installed files.
 set(client_libraries ${kahuna_libraries})
+# Other compilers cannot read gcc's intermediate code, so these libraries also need machine code.
+if(KAHUNA_PROFILE STREQUAL "USE")
+  set_property(TARGET ${client_libraries} APPEND PROPERTY COMPILE_OPTIONS -ffat-lto-objects)
+endif()

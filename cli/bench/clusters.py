@@ -91,6 +91,10 @@ class Cluster:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.stop()
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    def stop(self) -> None:
         self._signal(signal.SIGTERM)
         self._signal(signal.SIGCONT)
         for process in self.processes:
@@ -99,7 +103,10 @@ class Cluster:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
-        shutil.rmtree(self.directory, ignore_errors=True)
+
+    def last_output(self) -> str:
+        """The logs are deleted with the cluster, so an error message gives their end."""
+        return "".join(Path(self.directory, f"log{i}").read_text()[-1000:] for i in range(len(self.processes)))
 
     def start(self) -> None:
         raise NotImplementedError
@@ -115,9 +122,7 @@ class Cluster:
         deadline = time.monotonic() + 30
         while not self.is_serving():
             if time.monotonic() > deadline:
-                # The logs are deleted with the cluster, so print their end.
-                said = "".join(Path(self.directory, f"log{i}").read_text()[-1000:] for i in range(len(self.processes)))
-                sys.exit(f"{type(self).__name__} did not serve within 30 s; the end of its output:\n{said}")
+                sys.exit(f"{type(self).__name__} did not serve within 30 s; the end of its output:\n{self.last_output()}")
             time.sleep(0.1)
 
     def suspend(self) -> None:

@@ -192,7 +192,8 @@ def delay_s(text: str) -> float:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
-    add("--build", required=True, help="folder of the binaries")
+    add("--build", default="build/release", metavar="DIR",
+        help="measures the finished build in this folder (default: builds build/release)")
     add("--rounds", type=positive, default=7, help="number of turns of each system for each figure (default: 7)")
     add("--seconds", type=positive, default=2, help="measured time of each turn, after a second of warm-up (default: 2)")
     add("--only", type=lambda text: text.split(","), default=[],

@@ -123,6 +123,8 @@ all_pages_are_there() {
   for page in README operate/security reference/coordination internals/clocks; do [[ -e $root/usr/share/doc/kahuna-server/$page.md && -e $root/usr/share/doc/kahuna-client/$page.md ]] || return; done
 }
 knows_its_version() { [[ $(in_root kahuna-node --version) == "kahuna-node $(dpkg-deb -f "$root"/packages/kahuna-server_*.deb Version)" ]]; }
+# A program that records a profile contains the names of its files.
+has_no_counters() { [[ $(grep -LF .gcda "$root"/usr/bin/kahuna-{node,cli,bench} | wc -l) == 3 ]]; }
 completes() { [[ $(in_root kahuna-cli --complete get by bu) == bucket ]]; }
 manual_is_there() {
   zcat "$root"/usr/share/man/man1/{kahuna-node,kahuna-cli,kahuna-bench}.1.gz | grep -c '^\.TH' | grep -qx 3 &&
@@ -197,6 +199,7 @@ run_checks() {
   check "an upgrade without a terminal keeps the options that were changed" upgrade_without_terminal
   check "apt installs both packages" install_kahuna
   check "the node tells the package's version" knows_its_version
+  check "the programs are not those of the training" has_no_counters
   check "all pages for users are there" all_pages_are_there
   check "installing starts nothing and enables nothing" nothing_started
   check "the data directory is the node's alone" data_is_the_nodes_alone
