@@ -16,6 +16,11 @@ elseif(KAHUNA_PROFILE STREQUAL "USE")
   # as usual, and not for size.
   add_compile_options(-fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile -flto=auto)
   add_link_options(-flto=auto)
+  # The training has mostly short values, so gcc would copy all values with inline code, which is slower for long ones.
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    add_compile_options(-mstringop-strategy=libcall)
+    add_link_options(-mstringop-strategy=libcall)
+  endif()
 else()
   message(FATAL_ERROR "KAHUNA_PROFILE is '${KAHUNA_PROFILE}'. Set it to OFF, RECORD or USE.")
 endif()
