@@ -230,7 +230,9 @@ void replica::take_operations(std::vector<kv::partition_request> requests) {
   for (const auto& request : requests) {
     host_.note_era(request.origin, leading.term);
     if (leading.role == raft::role_kind::leader) host_.coordination().take_asked(id_, leading.term, partition().is_serving(), request, std::max(stamp, partition().last_stamp()), world_.now());
-    if (!room_.takes_data && !request.is_internal && kv::adds_data(request.op)) asked_without_room_[request.origin] = stamp - 1;
+    // The map may place a partition on other nodes while it is still in the shared log, whose disks then get its data.
+    const bool is_full = !room_.takes_data && !there->room_.takes_data;
+    if (is_full && !request.is_internal && kv::adds_data(request.op)) asked_without_room_[request.origin] = stamp - 1;
   }
   there->driver_->find(id_)->step(kv::operations{std::move(requests), stamp}, host_.steady_now());
   there->check_partition();
