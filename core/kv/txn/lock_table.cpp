@@ -223,6 +223,15 @@ std::vector<transaction_id> lock_table::blockers_of(const transaction_id& owner)
   return blockers;
 }
 
+std::vector<transaction_id> lock_table::blocked_by(const transaction_id& holder, const std::string& name, std::size_t most) const {
+  std::vector<transaction_id> blocked;
+  const auto& resource = resources_.at(name);
+  const auto held = resource.holders.at(holder);
+  for (auto waiter = next_in_line(resource, std::nullopt, 0); waiter && most != 0; waiter = next_in_line(resource, waiter, 0), --most)
+    if (*waiter != holder && is_in_the_way(resource, held, *waiter, owners_.at(*waiter).wanted)) blocked.push_back(*waiter);
+  return blocked;
+}
+
 bool lock_table::holds_any(const transaction_id& owner) const {
   const auto found = owners_.find(owner);
   return found != owners_.end() && !found->second.held.empty();
@@ -231,6 +240,10 @@ bool lock_table::holds_any(const transaction_id& owner) const {
 bool lock_table::holds(const transaction_id& owner, std::string_view resource) const {
   const auto found = resources_.find(std::string(resource));
   return found != resources_.end() && found->second.holders.contains(owner);
+}
+
+bool lock_table::holds_only(const transaction_id& owner, const std::string& resource, lock_mode mode) const {
+  return holds(owner, resource) && resources_.at(resource).holders.at(owner) == bit(mode);
 }
 
 std::vector<std::pair<std::string, lock_mode>> lock_table::held_by(const transaction_id& owner) const {

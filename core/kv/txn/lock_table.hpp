@@ -64,9 +64,12 @@ class lock_table {
   bool waits_for_older(const transaction_id& owner) const;
   // Whom a waiting owner waits for: the holders in its way, and in that of older ones who stand before it.
   std::vector<transaction_id> blockers_of(const transaction_id& owner) const;
+  // Returns those of the resource's `most` oldest waiters that have this holder among their blockers.
+  std::vector<transaction_id> blocked_by(const transaction_id& holder, const std::string& resource, std::size_t most) const;
 
   bool holds_any(const transaction_id& owner) const;
   bool holds(const transaction_id& owner, std::string_view resource) const;
+  bool holds_only(const transaction_id& owner, const std::string& resource, lock_mode mode) const;
   // Resources and modes.
   std::vector<std::pair<std::string, lock_mode>> held_by(const transaction_id& owner) const;
   bool is_promised(const transaction_id& owner) const;

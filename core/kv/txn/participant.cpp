@@ -30,6 +30,8 @@ constexpr duration ask_interval = std::chrono::milliseconds(150);
 constexpr duration promise_patience = std::chrono::milliseconds(1000);
 // Locks are let go so long beyond the transaction's deadline, whether its anchor can be asked or not.
 constexpr std::uint64_t lock_margin_ms = 2'000;
+// When a lock gets a new holder, this many of its waiters are looked at. The sweep finds a cycle through one of the others.
+constexpr std::size_t waiters_checked_max = 64;
 // Writes that wait stand in the lock table under names that no transaction has.
 constexpr std::uint64_t single_operation = std::uint64_t{1} << 63;
 bool is_single_operation(const txn::transaction_id& owner) { return (owner.number & single_operation) != 0; }
@@ -51,6 +53,13 @@ wait_order order_of(const operation& op) {
   if (asked == nullptr) return wait_order::first;
   const auto* read = std::get_if<participant_read>(&asked->body);
   return read != nullptr ? read->order : wait_order::out_of_order;
+}
+
+// Adds a waiter to what the holder of a lock is told.
+void note_waiter(transaction_query& what, wait_order order, bool is_older) {
+  what.is_wanted = what.is_wanted || order != wait_order::first;
+  what.is_wound = what.is_wound || is_older;
+  if (is_older) what.order = std::min(what.order, order);
 }
 
 }  // namespace
@@ -155,6 +164,8 @@ bool participant::acquire(const partition_request& request, const txn::transacti
       due_.push_back(std::move(earlier->second));
       waiting_for_lock_.erase(earlier);
     }
+    // A bucket's intent lock is acquired again with each of its keys.
+    if (mode != txn::lock_mode::intent) tell_of_new_holder(owner, order_of(request.op), resource);
     return true;
   }
   if (is_upgrade) upgraded_.note(resource, now);
@@ -162,11 +173,11 @@ bool participant::acquire(const partition_request& request, const txn::transacti
     refuse_parked(earlier->second, {errc::unavailable, "the request was repeated"});
     waiting_for_lock_.erase(earlier);
   }
-  waiting_for_lock_.emplace(owner, park(request, owner, now));
+  auto& parked = waiting_for_lock_.emplace(owner, park(request, owner, now)).first->second;
   const auto order = order_of_wait(request.op, owner);
   for (const auto& holder : locks_.blockers_of(owner))
     if (owner < holder || order != wait_order::first) tell(holder, {order != wait_order::first, owner < holder, order, false});
-  if (order == wait_order::out_of_order && locks_.waits_for_older(owner)) tell(owner, {false, false, order, true});
+  tell_if_stuck(parked);
   return false;
 }
 
@@ -380,6 +391,26 @@ void participant::tell(const txn::transaction_id& id, transaction_query what) {
     host_.ask({id, known->second.term, known->second.anchor, what});
 }
 
+void participant::tell_if_stuck(parked_request& waiter) {
+  if (waiter.is_told_stuck || order_of(waiter.request.op) != wait_order::out_of_order || !locks_.waits_for_older(*waiter.owner)) return;
+  waiter.is_told_stuck = true;
+  tell(*waiter.owner, {.order = wait_order::out_of_order, .is_stuck = true});
+}
+
+// The remaining waiters now wait for another transaction, which can close a cycle as a new wait does.
+void participant::tell_of_new_holder(const txn::transaction_id& holder, wait_order order, const std::string& resource) {
+  if (waiting_for_lock_.empty() || is_single_operation(holder)) return;
+  transaction_query what;
+  for (const auto& owner : locks_.blocked_by(holder, resource, waiters_checked_max)) {
+    const auto waiter = waiting_for_lock_.find(owner);
+    if (waiter == waiting_for_lock_.end()) continue;
+    note_waiter(what, order_of_wait(waiter->second.request.op, owner), owner < holder);
+    tell_if_stuck(waiter->second);
+  }
+  // After a wait out of order, the coordinator takes the holder for stuck until the answer arrives, and would abort it.
+  if (order != wait_order::out_of_order && (what.is_wanted || what.is_wound)) tell(holder, what);
+}
+
 void participant::ask_about(const txn::transaction_id& id, transaction_query what, instant now) {
   const auto found = known_transactions_.find(id);
   if (found == known_transactions_.end()) return;  // a single operation, which is over in a moment
@@ -419,10 +450,7 @@ void participant::sweep(std::uint64_t now_ms, instant now) {
       const auto order = order_of_wait(parked.request.op, owner);
       for (const auto& blocker : locks_.blockers_of(owner)) {
         auto& asked = to_ask[blocker];
-        if (locks_.is_promised(blocker)) continue;
-        asked.is_wanted = asked.is_wanted || order != wait_order::first;
-        asked.is_wound = asked.is_wound || owner < blocker;
-        if (owner < blocker) asked.order = std::min(asked.order, order);
+        if (!locks_.is_promised(blocker)) note_waiter(asked, order, owner < blocker);
       }
       if (order == wait_order::out_of_order && locks_.waits_for_older(owner)) to_ask[owner].is_stuck = true;
     }

@@ -119,6 +119,7 @@ class participant {
     std::size_t bytes = 0;
     instant since;
     std::optional<txn::transaction_id> owner;  // its name in the lock table
+    bool is_told_stuck = false;
   };
 
   struct promise_under_way {
@@ -196,6 +197,8 @@ class participant {
   // Makes the requests that wait for its outcome due, and frees what it held.
   void transaction_ended(const txn::transaction_id& id);
   void tell(const txn::transaction_id& id, transaction_query what);
+  void tell_if_stuck(parked_request& waiter);
+  void tell_of_new_holder(const txn::transaction_id& holder, wait_order order, const std::string& resource);
   void ask_about(const txn::transaction_id& id, transaction_query what, instant now);
 
   participant_host& host_;

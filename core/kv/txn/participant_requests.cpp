@@ -135,7 +135,8 @@ void participant::evaluate(const partition_request& request, const participant_r
     if (const auto writer = locks_.promised_writer(resource, asked.id)) return await_outcome(*writer, request, now);
   } else {
     known_transactions_.try_emplace(asked.id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now, {}});
-    if (lock == lock_demand::shared && upgraded_.has(resource, now)) {
+    // Readers that were granted the shared lock together would wait for each other.
+    if (lock == lock_demand::shared && upgraded_.has(resource, now) && !locks_.holds_only(asked.id, resource, txn::lock_mode::shared)) {
       lock = lock_demand::exclusive;
       known_transactions_.at(asked.id).read_for_writing.insert(resource);
     }

@@ -90,9 +90,11 @@ void transaction_manager_core::take_step_of(transaction& t, partition_request& r
   // be valid there, and begin the transaction: then its answer is not the other's.
   const auto begun_by = t.commit_identity.sequence;
   if (asked.number == t.step_number && request.sequence == begun_by) {
-    // All commits with receipts have one digest, so what came before them is compared too.
-    const bool follows_other_steps = std::holds_alternative<commit_with_receipt>(asked.step) && !t.answer && asked.heard != t.told;
-    if (follows_other_steps || is_other_step(t.commit_identity.digest, request.digest)) return reply(request.origin, reused_step());
+    if (is_other_step(t.commit_identity.digest, request.digest)) return reply(request.origin, reused_step());
+    // All commits with receipts have one digest. This one follows other steps, or the same steps as an earlier leader answered them.
+    // Only the receipt of the commit that is under way can tell which.
+    if (std::holds_alternative<commit_with_receipt>(asked.step) && !t.answer && asked.heard != t.told)
+      return reply(request.origin, error{errc::unavailable, "another commit of the transaction is under way; repeat this one"});
     if (t.answer) return reply(request.origin, *t.answer);
     t.commit_identity.attempt = std::max(t.commit_identity.attempt, request.attempt);
     return t.origins.push_back(request.origin);
@@ -218,7 +220,6 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line) {
   const key_name name{wanted.space, wanted.key};
   const auto order = order_of(t, name);
   const bool is_alone = t.lines.size() == 1;
-  if (is_alone) t.stuck_at.reset();
   t.order = is_alone ? order : std::min(t.order, order);
   const auto partition = routing::partition_of_key(options_.slices, wanted.key);
   call c;
@@ -281,6 +282,11 @@ void transaction_manager_core::took_read(transaction& t, const call& asked, read
     return abort(t, "key " + read.key + " was changed by another");
   }
   entry.lock = std::max({entry.lock, read.lock, found.lock});
+  const auto is_out_of_order = [&](std::uint64_t token) {
+    const auto& c = calls_.at(token);
+    return c.what == purpose::read && std::get<participant_read>(std::get<participant_request>(c.op).body).order == wait_order::out_of_order;
+  };
+  if (t.stuck_at && std::ranges::none_of(t.calls, is_out_of_order)) t.stuck_at.reset();
   KAHUNA_FAULT_POINT("transaction.key_read");
   if (--t.missing == 0) return run(t);
   ask_next(t, asked.line);

@@ -205,6 +205,56 @@ CAF_TEST(whose lock is waited for hears of it and who waits out of order for an 
   CAF_CHECK_EQUAL(questions.size(), 3u);
 }
 
+CAF_TEST(the next holder of a lock hears at once that it is waited for) {
+  for (transaction_number = 1; transaction_number <= 4; ++transaction_number)
+    demand(participant_read{durability::persistent, "k", lock_demand::shared, wait_order::first});
+  for (transaction_number = 5; transaction_number <= 7; ++transaction_number)
+    demand(participant_read{durability::persistent, "k", lock_demand::exclusive, transaction_number == 6 ? wait_order::in_order : wait_order::first});
+  questions.clear();
+  for (transaction_number = 1; transaction_number <= 4; ++transaction_number) demand(participant_resolve{});
+  CAF_REQUIRE_EQUAL(questions.size(), 1u);
+  CAF_CHECK_EQUAL(questions[0].id.number, 5u);
+  CAF_CHECK(questions[0].what == (transaction_query{.is_wanted = true}));
+  // The last waiter holds nothing, so it is in no cycle.
+  transaction_number = 5;
+  demand(participant_resolve{});
+  CAF_CHECK_EQUAL(questions.size(), 1u);
+}
+
+CAF_TEST(a transaction that waits out of order hears once that older ones have got the lock) {
+  for (const auto number : {4u, 3u, 2u, 1u}) {
+    transaction_number = number;
+    demand(participant_read{durability::persistent, "k", lock_demand::exclusive, number == 3 ? wait_order::out_of_order : wait_order::first});
+  }
+  const auto times_stuck = [&] { return std::ranges::count_if(questions, [](const auto& q) { return q.id.number == 3 && q.what.is_stuck; }); };
+  CAF_CHECK_EQUAL(times_stuck(), 0);
+  for (const auto number : {4u, 1u}) {
+    transaction_number = number;
+    demand(participant_resolve{});
+    CAF_CHECK_EQUAL(times_stuck(), 1);
+  }
+}
+
+CAF_TEST(a transaction is not reported for the lock that ends its wait out of order) {
+  for (transaction_number = 1; transaction_number <= 3; ++transaction_number)
+    demand(participant_read{durability::persistent, "k", lock_demand::exclusive, wait_order::out_of_order});
+  questions.clear();
+  transaction_number = 1;
+  demand(participant_resolve{});
+  CAF_CHECK(questions.empty());
+}
+
+CAF_TEST(a waiter for a bucket is not reported again for each key that is locked in it) {
+  transaction_number = 1;
+  demand(participant_read{durability::persistent, "b/1", lock_demand::exclusive, wait_order::first});
+  transaction_number = 2;
+  demand(participant_list{get_by_bucket_request{.bucket = "b"}, lock_demand::shared});
+  CAF_CHECK(!std::exchange(questions, {}).empty());
+  transaction_number = 1;
+  demand(participant_read{durability::persistent, "b/2", lock_demand::exclusive, wait_order::in_order});
+  CAF_CHECK(questions.empty());
+}
+
 CAF_TEST(that somebody waits is said again) {
   participant_read locked{durability::persistent, "k", lock_demand::exclusive, wait_order::in_order};
   transaction_number = 1;
@@ -298,6 +348,18 @@ struct upgrade_fixture : fixture {
 }  // namespace
 
 CAF_TEST_FIXTURE_SCOPE(upgrade_tests, upgrade_fixture)
+
+CAF_TEST(readers that are granted the shared lock together do not wait for each other) {
+  read(1, lock_demand::shared);
+  read(2, lock_demand::shared);
+  read(3, lock_demand::exclusive);
+  std::vector<std::uint64_t> readers;
+  for (transaction_number = 4; transaction_number <= 5; ++transaction_number)
+    readers.push_back(demand(participant_read{durability::persistent, "k", lock_demand::shared, wait_order::first}));
+  read(1, lock_demand::exclusive);
+  for (const auto number : {2u, 1u, 3u}) end(number);
+  for (const auto reader : readers) CAF_CHECK_EQUAL(outcome(reader), "read");
+}
 
 CAF_TEST(for ten seconds whoever reads such a key gets the exclusive lock) {
   remember();

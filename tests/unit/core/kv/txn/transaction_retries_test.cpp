@@ -82,12 +82,14 @@ CAF_TEST(a repeated commit with a receipt is answered from the log) {
   begin();
   const auto heard_before = heard;
   ask_as(2, commit_with_receipt{"first"}, heard_before);
-  CAF_CHECK_EQUAL(outcome(ask_as(2, commit_with_receipt{"after other steps"}, heard_before + 1)), "invalid_argument");
+  CAF_CHECK_EQUAL(outcome(ask_as(2, commit_with_receipt{"after other steps"}, heard_before + 1)), "unavailable");
   decide(committed);
-  const auto again = ask_as(2, commit_with_receipt{"second"}, heard_before);
-  answer_own(asked_of_own<participant_lookup>().first,
-             participant_response(transaction_status{transaction_state::committed, timestamp{9}, {}, true, false, "first"}));
-  CAF_CHECK_EQUAL(std::get<commit_response>(replies.at(again)).receipt.str(), "first");
+  for (const auto answers : {heard_before, heard_before + 1}) {
+    const auto again = ask_as(2, commit_with_receipt{"second"}, answers);
+    answer_own(asked_of_own<participant_lookup>().first,
+               participant_response(transaction_status{transaction_state::committed, timestamp{9}, {}, true, false, "first"}));
+    CAF_CHECK_EQUAL(std::get<commit_response>(replies.at(again)).receipt.str(), "first");
+  }
 }
 
 CAF_TEST(a commit that is refused for load is answered so within a second) {

@@ -138,6 +138,17 @@ CAF_TEST(one that waits for two locks is aborted where it is stuck with one and 
   CAF_CHECK_EQUAL(outcome(o), "aborted");
 }
 
+CAF_TEST(a transaction is no longer stuck once it has every lock that it asked for out of order) {
+  pessimistic();
+  const auto keys = keys_of({0, 1});
+  const auto o = ask(gets(keys));
+  stick();
+  find(keys[0], std::nullopt);
+  want(false, wait_order::in_order);
+  find(keys[1], std::nullopt);
+  CAF_CHECK_EQUAL(outcome(o), "done");
+}
+
 CAF_TEST(a key is asked for once with the strongest lock that the step wants) {
   pessimistic();
   const auto keys = keys_of({0});
