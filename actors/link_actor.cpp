@@ -18,13 +18,6 @@ using messages::held_messages;
 // Further answers are dropped, and their requests end at their deadlines.
 constexpr std::size_t kept_bytes_max = 8 << 20;
 
-void want_drain(self_pointer self) {
-  auto& state = self->state;
-  if (state.is_drain_sent) return;
-  state.is_drain_sent = true;
-  self->send(self, drain{});
-}
-
 // Whoever forwarded something over this link must not wait for its answer.
 void drop_everything(self_pointer self) {
   auto& state = self->state;
@@ -192,6 +185,15 @@ void on_drain(self_pointer self) {
   send_held(state);
 }
 
+// Sends at once where nothing else waits, else after what does, so that it all goes together.
+void want_drain(self_pointer self) {
+  auto& state = self->state;
+  if (state.is_drain_sent) return;
+  if (self->mailbox().size() == 0) return on_drain(self);
+  state.is_drain_sent = true;
+  self->send(self, drain{});
+}
+
 template <class Body>
 void send_at_once(self_pointer self, frame_kind kind, const Body& body) {
   auto& connection = *self->state.connection;
@@ -259,8 +261,9 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
         for (auto& body : output.bodies) current.peer_messages.envelopes.push_back({output.partition, std::move(body)});
         want_drain(self);
       },
-      [=](const drain&) { on_drain(self); },
+      [=](const raft::leadership_question& question) { send_at_once(self, frame_kind::leadership_question, question); },
       [=](caf::io::new_data_msg& message) { self->state.connection->take(message); },
+      [=](const drain&) { on_drain(self); },
       [=](forward_requests& forward) {
         auto& current = self->state;
         if (!current.is_connected) {
@@ -277,7 +280,6 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
         append_all(current.replies.replies, forward.replies);
         want_drain(self);
       },
-      [=](const raft::leadership_question& question) { send_at_once(self, frame_kind::leadership_question, question); },
       [=](const leaders_changed& news) {
         send_at_once(self, frame_kind::leaders, messages::leaders{news.partitions});
       },

@@ -17,6 +17,7 @@
 #include "client/internal/machine.hpp"
 #include "client/process_mark.hpp"
 #include "client/internal/whole_list.hpp"
+#include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 #include "messages/connection/outbound_connection.hpp"
 #include "messages/security/certificate_files.hpp"
@@ -607,6 +608,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
 }  // namespace
 
 client_handle spawn_client(caf::actor_system& system, client_actor_options options) {
+  const messages::logger_guard logger;
   return caf::actor_cast<client_handle>(system.middleman().spawn_broker(client_actor, std::move(options)));
 }
 

@@ -63,10 +63,16 @@ void offer_collected(log_writer_state& state) {
   });
 }
 
+void pass_on_collected(self_pointer self) {
+  if (self->state.on_the_way.empty()) return send_collected(self, amount::a_batch);
+  offer_collected(self->state);
+}
+
 // After what is in the mailbox, so that it all goes together.
 void want_sent(self_pointer self) {
   auto& state = self->state;
   if (state.is_drain_sent) return;
+  if (self->mailbox().size() == 0) return pass_on_collected(self);
   state.is_drain_sent = true;
   self->send(self, drain{});
 }
@@ -103,14 +109,11 @@ log_writer_handle::behavior_type log_writer_actor(self_pointer self, log_disk_ha
         want_sent(self);
       },
       [=](const log_batch_synced&) { take_synced(self); },
-      // At once: so it is on disk before any entry that its sender took later.
       [=](const drain&) {
         self->state.is_drain_sent = false;
-        if (self->state.on_the_way.empty())
-          send_collected(self, amount::a_batch);
-        else
-          offer_collected(self->state);
+        pass_on_collected(self);
       },
+      // At once: so it is on disk before any entry that its sender took later.
       [=](const remember_members& asked) {
         send_to_disk(self, member_note_asked{asked, caf::actor_cast<caf::actor>(self->current_sender())});
       },

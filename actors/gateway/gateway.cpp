@@ -158,6 +158,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   state.log = std::make_unique<rate_limited_log>(*state.settings.events);
   state.connections = std::make_unique<gateway_connections>(*self, state.settings, *state.log);
   if (state.settings.certificates != nullptr) {
+    const messages::logger_guard logger;
     state.handshaker = self->spawn<caf::detached>(handshaker_actor);
     state.connections->greet_by([self](greeting step) { ask_handshaker(self, self->state.handshaker, std::move(step)); });
     state.access = std::make_unique<gateway_access>(state.settings.access->newest());

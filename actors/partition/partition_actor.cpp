@@ -13,6 +13,7 @@
 #include "core/replica/logs/log_moves.hpp"
 #include "core/routing/leader_setting.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/connection/caf_logger.hpp"
 
 namespace kahuna::actors {
 
@@ -353,6 +354,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
   state.gateway = peers.gateway;
   state.cluster = peers.cluster;
   state.confirmer = peers.confirmer;
+  const messages::logger_guard logger;
   state.raft_peer = self->spawn<caf::linked>(raft_peer_actor, settings.raft, partition_handle(self), peers.log_writer,
                                              peers.cluster, std::move(peers.links));
   state.transaction_manager =

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 
 namespace kahuna::client {
@@ -66,6 +67,7 @@ caf::behavior beat_actor(caf::stateful_actor<beat_state, messages::turn_taking_b
 
 void follow_beat(caf::actor_system& system, caf::actor who) {
   auto& [beat, followers] = beats_of_this_thread[&system];
+  const messages::logger_guard logger;
   if (followers++ == 0) beat = system.middleman().spawn_broker(beat_actor);
   caf::anon_send(beat, follower{std::move(who)});
 }

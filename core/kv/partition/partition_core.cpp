@@ -102,6 +102,11 @@ void partition_core::evaluate_waiting(instant now) {
   wake(now);
 }
 
+bool partition_core::has_ready() const {
+  return open_batch_ || !unconfirmed_.empty() || !ready_.is_empty() || delivered_bytes_ != 0 || dropped_bytes_ != 0 ||
+         claim_.bytes() != large_bytes();
+}
+
 partition_ready partition_core::take_ready() {
   close_batch();
   if (!unconfirmed_.empty()) {

@@ -74,6 +74,8 @@ class partition_core final : private etcd::host {
 
   // Moves out everything owed so far.
   partition_ready take_ready();
+  // False: take_ready() would return nothing and change nothing. Most partitions of a shared log are idle in most turns.
+  bool has_ready() const;
 
   // Has the store write out how far was applied, so that a restart after its flush need apply nothing again.
   void checkpoint();

@@ -466,6 +466,7 @@ log_index log_driver::next_index(carried& c) {
 void log_driver::gather() {
   joint_entries together;
   for (auto& [partition, c] : carried_) {
+    if (!c.core->has_ready()) continue;
     auto ready = c.core->take_ready();
     collect(partition, ready);
     if (ready.proposals.empty()) continue;
