@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <rocksdb/db.h>
+
 #include "persistence/steady_now.hpp"
 
 namespace kahuna::persistence {
@@ -9,29 +11,42 @@ namespace kahuna::persistence {
 compaction_rate::compaction_rate(const rocksdb_settings& settings, sleeper sleep)
     : RateLimiter(Mode::kAllIo),
       room_(settings.room),
+      memtable_bytes_(settings.write_buffer_bytes),
+      is_log_(settings.kept == journal::own),
       sleep_(std::move(sleep)),
-      pace_(static_cast<std::int64_t>(settings.write_buffer_bytes), settings.kept == journal::own, steady_now()) {}
+      pace_(static_cast<std::int64_t>(memtable_bytes_), is_log_, steady_now()) {}
 
 void compaction_rate::note_stored(std::size_t bytes) {
   stored_.fetch_add(static_cast<std::int64_t>(bytes), std::memory_order_relaxed);
   room_->note_stored(bytes);
 }
 
-void compaction_rate::stalls::OnStallConditionsChanged(const rocksdb::WriteStallInfo& change) {
+void compaction_rate::pressure::OnStallConditionsChanged(const rocksdb::WriteStallInfo& change) {
   const std::lock_guard guard(mutex);
   if (change.condition.cur == rocksdb::WriteStallCondition::kNormal)
     families.erase(change.cf_name);
   else
     families.insert(change.cf_name);
-  is_any = !families.empty();
+  is_stalled = !families.empty();
+}
+
+void compaction_rate::pressure::measure_backlog(rocksdb::DB& db) {
+  if (std::uint64_t bytes = 0; db.GetAggregatedIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &bytes))
+    backlog_bytes = static_cast<std::int64_t>(bytes);
 }
 
 // Flushes are IO_HIGH. A compaction that has begun before a stall stays IO_LOW.
 void compaction_rate::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) {
-  if (priority != rocksdb::Env::IO_LOW || !room_->is_paced() || stalls_->is_any) return;
+  // Most bytes of a compaction are both read and written. Those of a flush cost half as much.
+  bytes /= 2;
+  const bool is_urgent = is_log_ || priority != rocksdb::Env::IO_LOW;
+  if (is_urgent) room_->note_urgent(bytes);
+  if (priority != rocksdb::Env::IO_LOW || !room_->is_paced() || pressure_->is_stalled) return;
   std::unique_lock guard(mutex_);
-  // Most bytes are both read and written.
-  const auto pause = pace_.take(bytes / 2, stored_, room_->is_awaited(), steady_now());
+  const auto now = steady_now();
+  pace_.note_backlog(pressure_->backlog_bytes);
+  if (const auto urgent = is_urgent ? 0 : room_->take_urgent(); urgent != 0 && may_yield()) pace_.make_way(urgent, now);
+  const auto pause = pace_.take(bytes, stored_, room_->is_awaited(), now);
   guard.unlock();
   sleep_(pause);
 }

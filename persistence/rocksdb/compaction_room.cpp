@@ -17,6 +17,7 @@ constexpr std::uint64_t paced_room_min = 1 << 30;
 // deleted in pieces, at least at this rate, as long as those that wait are not larger than the others, nor than the limit: they
 // count as used space.
 constexpr double deleted_bytes_a_second = 16 << 20;
+constexpr double deleted_factor = 12;  // times the writers' rate
 constexpr std::uint64_t deleted_piece_bytes = 4 << 20;
 constexpr double undeleted_share_max = 0.5;
 constexpr double undeleted_bytes_max = 512 << 20;
@@ -28,6 +29,12 @@ compaction_room::compaction_room()
                                         deleted_piece_bytes)) {}
 
 bool compaction_room::is_paced() const { return left_ >= paced_room_min; }
+
+bool compaction_room::may_yield(std::size_t memtable_bytes) const {
+  // The bytes since the last measurement show a burst before the rate does.
+  return is_paced() && !is_awaited() &&
+         std::max<double>(writers_rate_, static_cast<double>(stored_)) < static_cast<double>(memtable_bytes);
+}
 
 std::shared_ptr<void> compaction_room::await() {
   ++awaiting_;
@@ -47,7 +54,7 @@ void compaction_room::pace_deletions() {
     writers_rate_ = static_cast<double>(stored_.exchange(0)) / passed.count();
     measured_at_ = now;
   }
-  const auto rate = std::max(deleted_bytes_a_second, compaction_pace::log_factor * writers_rate_);
+  const auto rate = std::max(deleted_bytes_a_second, deleted_factor * writers_rate_);
   files_->SetDeleteRateBytesPerSecond(is_paced() && !is_awaited() ? static_cast<std::int64_t>(rate) : 0);
 }
 

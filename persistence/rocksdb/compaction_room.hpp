@@ -31,8 +31,13 @@ class compaction_room {
   // For as long as the result is kept, compactions do not yield to writers, and files are deleted at once.
   [[nodiscard]] std::shared_ptr<void> await();
   bool is_awaited() const { return awaiting_ != 0; }
+  // Whether flushes and compactions can wait: nobody waits for them, and less than a memtable is written in a second.
+  bool may_yield(std::size_t memtable_bytes) const;
   // Files are deleted the faster, the more is written.
   void note_stored(std::size_t bytes) { stored_.fetch_add(bytes, std::memory_order_relaxed); }
+  // Counts the bytes of flushes and of the log's compactions, for which the data's compactions make way.
+  void note_urgent(std::int64_t bytes) { urgent_.fetch_add(bytes, std::memory_order_relaxed); }
+  std::int64_t take_urgent() { return urgent_.exchange(0, std::memory_order_relaxed); }
 
  private:
   void pace_deletions();
@@ -40,7 +45,8 @@ class compaction_room {
   std::mutex pacing_;
   std::atomic<std::uint64_t> stored_{0};  // since `measured_at_`
   std::chrono::steady_clock::time_point measured_at_ = std::chrono::steady_clock::now();
-  double writers_rate_ = 0;  // bytes a second
+  std::atomic<double> writers_rate_{0};  // bytes a second
+  std::atomic<std::int64_t> urgent_{0};
   std::atomic<int> awaiting_{0};
   std::shared_ptr<rocksdb::SstFileManager> files_;
   std::atomic<std::uint64_t> left_{std::numeric_limits<std::uint64_t>::max()};

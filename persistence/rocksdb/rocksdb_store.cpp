@@ -31,6 +31,7 @@
 #include "persistence/rocksdb/compaction_plan.hpp"
 #include "persistence/rocksdb/compaction_rate.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
+#include "persistence/rocksdb/idle_priority.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
 #include "persistence/rocksdb/info_log.hpp"
 
@@ -528,6 +529,8 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
 }
 
 rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHandle*& found) {
+  // A running flush has the lock, and must not yield meanwhile.
+  const auto awaited = settings_.room ? settings_.room->await() : nullptr;
   const std::unique_lock guard(making_);
   found = find(f);
   if (found != nullptr) return rocksdb::Status::OK();
@@ -554,7 +557,8 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   options.listeners.push_back(own_compactions);
   const auto rate = settings.room ? std::make_shared<compaction_rate>(settings) : nullptr;
   options.rate_limiter = rate;
-  if (rate) options.listeners.push_back(rate->stall_listener());
+  if (rate) options.listeners.push_back(rate->listener());
+  if (rate && idle_priority::is_available()) options.listeners.push_back(std::make_shared<idle_priority>([rate] { return rate->may_yield(); }));
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {
     // Where it fails opening says why.

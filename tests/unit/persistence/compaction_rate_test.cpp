@@ -13,7 +13,7 @@ struct paced_store {
   bool delays(rocksdb::Env::IOPriority priority = rocksdb::Env::IO_LOW) const {
     kahuna::duration slept{};
     compaction_rate rate({.path = "", .kept = journal::none, .room = room}, [&](kahuna::duration pause) { slept += pause; });
-    for (const auto& change : stalls) rate.stall_listener()->OnStallConditionsChanged(change);
+    for (const auto& change : stalls) rate.listener()->OnStallConditionsChanged(change);
     rate.Request(4 * compaction_pace::limit_min, priority, nullptr);
     return slept > kahuna::duration{};
   }
@@ -42,4 +42,35 @@ CAF_TEST(compactions are not paced while space is short) {
   const paced_store store;
   store.room->allow(100 << 20, 0);
   CAF_CHECK(!store.delays());
+}
+
+CAF_TEST(compactions of the data make way for flushes and for compactions of the log) {
+  const auto room = std::make_shared<compaction_room>();
+  const auto no_sleep = [](kahuna::duration) {};
+  compaction_rate data({.path = "", .kept = journal::none, .room = room}, no_sleep);
+  compaction_rate log({.path = "", .kept = journal::own, .room = room}, no_sleep);
+  data.Request(200, rocksdb::Env::IO_HIGH, nullptr);
+  log.Request(20, rocksdb::Env::IO_LOW, nullptr);
+  CAF_CHECK_EQUAL(room->take_urgent(), 110);
+  log.Request(20, rocksdb::Env::IO_HIGH, nullptr);
+  data.Request(2, rocksdb::Env::IO_LOW, nullptr);
+  CAF_CHECK_EQUAL(room->take_urgent(), 0);
+}
+
+CAF_TEST(work that cannot wait does not yield) {
+  const auto yields_after = [](const auto& event) {
+    const auto room = std::make_shared<compaction_room>();
+    compaction_rate rate({.path = "", .kept = journal::none, .room = room});
+    event(*room, rate);
+    return rate.may_yield();
+  };
+  CAF_CHECK(yields_after([](auto&, auto& rate) { rate.note_stored(1 << 20); }));
+  CAF_CHECK(!yields_after([](auto&, auto& rate) { rate.note_stored(32 << 20); }));
+  CAF_CHECK(!yields_after([](auto& room, auto&) { room.allow(100 << 20, 0); }));
+  CAF_CHECK(!yields_after([](auto&, auto& rate) {
+    rate.listener()->OnStallConditionsChanged({"default", {WriteStallCondition::kDelayed, WriteStallCondition::kNormal}});
+  }));
+  compaction_room room;
+  const auto awaited = room.await();
+  CAF_CHECK(!room.may_yield(32 << 20));
 }

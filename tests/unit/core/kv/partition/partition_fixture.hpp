@@ -49,7 +49,9 @@ struct partition_fixture {
   }
 
   void drain() {
-    auto ready = core->take_ready();
+    // As the log's driver does.
+    auto ready = core->has_ready() ? core->take_ready() : kv::partition_ready{};
+    KAHUNA_CHECK(!core->has_ready());
     core->check_invariants();
     for (const auto& batch : ready.proposals) {
       CAF_REQUIRE(ready.proposal_term == term);
