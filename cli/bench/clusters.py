@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import statistics
 import subprocess
 import sys
@@ -44,6 +45,23 @@ def report_of(done: subprocess.CompletedProcess[str]) -> Any:
     if not done.stdout.strip():
         sys.exit(f"{done.args[0]} has ended with status {done.returncode} and no result: {done.stderr}")
     return json.loads(done.stdout.splitlines()[-1])
+
+
+def exit_on_signals() -> None:
+    """SIGTERM and SIGHUP then end the clusters too."""
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit("ended"))
+
+
+def require_free_ports(ports: Sequence[int], advice: str = "stop the program that uses it") -> None:
+    """The loads would write to whatever cluster answers there."""
+    for port in ports:
+        with socket.socket() as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError as why:
+                sys.exit(f"port {port} of 127.0.0.1 is needed: {why.strerror}; {advice}")
 
 
 def resident_mb(pid: int) -> float:
@@ -161,6 +179,8 @@ class Kahuna(Cluster):
         return ",".join(self.http_address(i) for i in range(1, self.nodes + 1))
 
     def start(self) -> None:
+        if self.network.is_loopback:
+            require_free_ports(range(self.first_port, self.first_port + (3 if self.http else 2) * self.nodes))
         addresses = [f"{self.network.host(i + 1)}:{self.first_port + 2 * i}" for i in range(self.nodes)]
         members = ",".join(f"n{i}={address}" for i, address in enumerate(addresses, 1))
         serves = ["--http-serves", "all"] if self.http and not self.network.is_loopback else []
@@ -257,6 +277,8 @@ class Etcd(Cluster):
                 "--initial-cluster", peers]
 
     def start(self) -> None:
+        if self.network.is_loopback:
+            require_free_ports([23890 + i for i in (1, 2, 3)])
         addresses = [f"{self.network.host(i)}:{23890 + i}" for i in (1, 2, 3)]
         for i, address in enumerate(addresses, 1):
             self.spawn(i, [os.environ.get("ETCD", "etcd"), *self.member(i), "--listen-client-urls", f"http://{address}",

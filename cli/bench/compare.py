@@ -6,7 +6,6 @@ import argparse
 import json
 import os
 import re
-import signal
 import statistics
 import sys
 from contextlib import ExitStack
@@ -27,6 +26,7 @@ from clusters import (
     UnknownWorkload,
     etcd_fill,
     etcd_version,
+    exit_on_signals,
     peer_load,
 )
 from figures import Figure
@@ -239,8 +239,7 @@ def measure(options: argparse.Namespace, network: Network, stack: ExitStack) -> 
 
 def main() -> None:
     options = parse_options()
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: sys.exit("ended"))  # so that all processes end
+    exit_on_signals()
     if options.footprint or options.backup:
         print(f"Compared with {etcd_version()}.", flush=True)
         if options.footprint:

@@ -8,30 +8,17 @@ from __future__ import annotations
 
 import contextlib
 import os
-import signal
-import socket
 import sys
 from functools import partial
 from typing import Callable, Iterator
 
 import figures
-from clusters import Kahuna, KahunaHttp, KahunaSecured, Result, etcd_fill, peer_load
+from clusters import Kahuna, KahunaHttp, KahunaSecured, Result, etcd_fill, exit_on_signals, peer_load, require_free_ports
 
 KEYS = 20_000
 PORTS = 9  # of three nodes with HTTP
 # The options of etcdload, beside those that are measured: watches, leases, and values of the sizes that Kubernetes writes.
 MORE_OF_ETCD = ["--op told --watchers 4", "--op mutex", "--op leaseput", "--op xfer", "--op cas --vsize 1000"]
-
-
-def require_free_ports() -> None:
-    """The loads would write to whatever cluster answers there."""
-    for port in range(Kahuna.first_port, Kahuna.first_port + PORTS):
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError as why:
-                sys.exit(f"the training needs port {port} of 127.0.0.1: {why.strerror}; free it, or use scripts/package --quick")
 
 
 def train(name: str, load: Callable[[int], Result]) -> None:
@@ -74,9 +61,8 @@ def use_http_port(cluster: Kahuna) -> None:
 
 
 def main() -> None:
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: sys.exit("ended"))  # so that all processes end
-    require_free_ports()
+    exit_on_signals()
+    require_free_ports(range(Kahuna.first_port, Kahuna.first_port + PORTS), "free it, or use scripts/package --quick")
     if (build := sys.argv[1]) == "--check-ports":
         return
     # The builder's own settings, such as certificates, are meant for another cluster.
