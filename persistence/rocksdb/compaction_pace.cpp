@@ -7,8 +7,8 @@ namespace kahuna::persistence {
 
 namespace {
 
-// Shorter gaps arise when a compaction waits for the processor or the disk.
-constexpr std::chrono::seconds pause_min{1};
+// Compactions that follow each other more closely belong to one backlog.
+constexpr std::chrono::seconds pause_min{2};
 // A stopping store waits for its compaction's pause.
 constexpr std::chrono::milliseconds way_max{500};
 // Writes reach the store in bursts, so their rate is averaged over about this time.
@@ -26,13 +26,13 @@ void compaction_pace::tune(std::int64_t stored, instant now) {
   else if (used_ > passed / 10 * 9)
     rate_ = std::min(rate_ * 21 / 20, rate_max);
 
+  if (now - paid_until_ > pause_min) stored_when_begun_ = stored;
   const auto seconds = std::chrono::duration<double>(passed).count();
   const auto measured = static_cast<double>(stored - stored_when_tuned_) / seconds;
   writers_rate_ = std::lerp(writers_rate_, measured, std::min(1.0, seconds / averaged_seconds));
-  const auto factor =
-      std::max<double>(is_log_ ? log_factor : data_factor,
-                       static_cast<double>(backlog_) / static_cast<double>(backlog_memtables * memtable_bytes_));
-  const auto limit = std::max<double>(limit_min, factor * writers_rate_);
+  const auto doublings =
+      static_cast<double>(stored - stored_when_begun_) / static_cast<double>(memtables_a_doubling * memtable_bytes_);
+  const auto limit = std::max<double>(limit_min, (is_log_ ? log_factor : data_factor) * writers_rate_) * std::exp2(doublings);
   limit_ = writers_rate_ < writers_rate_min ? rate_max : static_cast<std::int64_t>(std::min<double>(limit, rate_max));
 
   stored_when_tuned_ = stored;

@@ -3,7 +3,8 @@
 // The rate follows the need: it rises while compactions use nearly all of it, and falls while they use less than half.
 //
 // While the store is being written, a lower limit applies, so that compactions do not take the processor from the writers: a
-// multiple of the writers' own rate. That multiple grows with the backlog, so it settles where compactions just keep up.
+// multiple of the writers' own rate. That limit doubles with every few memtables that they fill before the compactions have
+// ended.
 #pragma once
 
 #include <chrono>
@@ -24,8 +25,7 @@ class compaction_pace {
   // A log's files are largest at the end of a compaction, and all that is written until then adds to them.
   static constexpr std::int64_t data_factor = 4, log_factor = 8;
   static constexpr std::int64_t limit_min = 4 << 20;
-  // The limit lets compactions clear their backlog while writers fill so many memtables.
-  static constexpr std::int64_t backlog_memtables = 6;
+  static constexpr std::int64_t memtables_a_doubling = 3;
 
   // A log's compactions have no limit but that for the sake of writers.
   compaction_pace(std::int64_t memtable_bytes, bool is_log, instant now)
@@ -34,8 +34,6 @@ class compaction_pace {
   // Returns how long to wait before these bytes are written. `stored`: all bytes that writers have given to the store.
   // `is_awaited`: somebody waits for the compactions, so the writers set no limit.
   duration take(std::int64_t bytes, std::int64_t stored, bool is_awaited, instant now);
-  // Takes the bytes that the compactions which are due will write.
-  void note_backlog(std::int64_t bytes) { backlog_ = bytes; }
   // Counts other background work against the limit for the sake of writers, so that a running compaction pauses for it.
   void make_way(std::int64_t bytes, instant now);
 
@@ -51,8 +49,8 @@ class compaction_pace {
   std::int64_t limit_ = limit_min;  // for the sake of writers
   double writers_rate_ = 1 << 20;   // assumed until it is measured
   std::int64_t stored_when_tuned_ = 0;
-  std::int64_t backlog_ = 0;
-  instant paid_until_{};  // by the bytes so far
+  std::int64_t stored_when_begun_ = 0;  // when compactions began after a pause
+  instant paid_until_{};                // by the bytes so far
   instant tuned_at_;
   duration used_{};  // the time that the bytes since `tuned_at_` stand for
 };

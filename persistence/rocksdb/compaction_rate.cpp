@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include <rocksdb/db.h>
-
 #include "persistence/steady_now.hpp"
 
 namespace kahuna::persistence {
@@ -21,18 +19,13 @@ void compaction_rate::note_stored(std::size_t bytes) {
   room_->note_stored(bytes);
 }
 
-void compaction_rate::pressure::OnStallConditionsChanged(const rocksdb::WriteStallInfo& change) {
+void compaction_rate::stalls::OnStallConditionsChanged(const rocksdb::WriteStallInfo& change) {
   const std::lock_guard guard(mutex);
   if (change.condition.cur == rocksdb::WriteStallCondition::kNormal)
     families.erase(change.cf_name);
   else
     families.insert(change.cf_name);
-  is_stalled = !families.empty();
-}
-
-void compaction_rate::pressure::measure_backlog(rocksdb::DB& db) {
-  if (std::uint64_t bytes = 0; db.GetAggregatedIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &bytes))
-    backlog_bytes = static_cast<std::int64_t>(bytes);
+  is_any = !families.empty();
 }
 
 // Flushes are IO_HIGH. A compaction that has begun before a stall stays IO_LOW.
@@ -41,10 +34,9 @@ void compaction_rate::Request(std::int64_t bytes, rocksdb::Env::IOPriority prior
   bytes /= 2;
   const bool is_urgent = is_log_ || priority != rocksdb::Env::IO_LOW;
   if (is_urgent) room_->note_urgent(bytes);
-  if (priority != rocksdb::Env::IO_LOW || !room_->is_paced() || pressure_->is_stalled) return;
+  if (priority != rocksdb::Env::IO_LOW || !room_->is_paced() || stalls_->is_any) return;
   std::unique_lock guard(mutex_);
   const auto now = steady_now();
-  pace_.note_backlog(pressure_->backlog_bytes);
   if (const auto urgent = is_urgent ? 0 : room_->take_urgent(); urgent != 0 && may_yield()) pace_.make_way(urgent, now);
   const auto pause = pace_.take(bytes, stored_, room_->is_awaited(), now);
   guard.unlock();

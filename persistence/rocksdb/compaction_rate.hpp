@@ -30,10 +30,10 @@ class compaction_rate final : public rocksdb::RateLimiter {
       const rocksdb_settings& settings, sleeper sleep = [](duration pause) { std::this_thread::sleep_for(pause); });
 
   // The store needs this among its listeners.
-  std::shared_ptr<rocksdb::EventListener> listener() const { return pressure_; }
+  std::shared_ptr<rocksdb::EventListener> stall_listener() const { return stalls_; }
   void note_stored(std::size_t bytes);
   // Whether flushes and compactions may leave the processor to other threads.
-  bool may_yield() const { return room_->may_yield(memtable_bytes_) && !pressure_->is_stalled; }
+  bool may_yield() const { return room_->may_yield(memtable_bytes_) && !stalls_->is_any; }
 
   using RateLimiter::Request;
   void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) override;
@@ -44,23 +44,19 @@ class compaction_rate final : public rocksdb::RateLimiter {
   std::int64_t GetBytesPerSecond() const override;
 
  private:
-  struct pressure final : rocksdb::EventListener {
+  struct stalls final : rocksdb::EventListener {
     void OnStallConditionsChanged(const rocksdb::WriteStallInfo& change) override;
-    void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override { measure_backlog(*db); }
-    void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override { measure_backlog(*db); }
-    void measure_backlog(rocksdb::DB& db);
 
     std::mutex mutex;
     std::set<std::string> families;  // whose writes are delayed or stopped
-    std::atomic<bool> is_stalled{false};
-    std::atomic<std::int64_t> backlog_bytes{0};
+    std::atomic<bool> is_any{false};
   };
 
   const std::shared_ptr<compaction_room> room_;
   const std::size_t memtable_bytes_;
   const bool is_log_;
   const sleeper sleep_;
-  const std::shared_ptr<pressure> pressure_ = std::make_shared<pressure>();
+  const std::shared_ptr<stalls> stalls_ = std::make_shared<stalls>();
   std::atomic<std::int64_t> stored_{0};
   mutable std::mutex mutex_;
   compaction_pace pace_;

@@ -557,7 +557,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   options.listeners.push_back(own_compactions);
   const auto rate = settings.room ? std::make_shared<compaction_rate>(settings) : nullptr;
   options.rate_limiter = rate;
-  if (rate) options.listeners.push_back(rate->listener());
+  if (rate) options.listeners.push_back(rate->stall_listener());
   if (rate && idle_priority::is_available()) options.listeners.push_back(std::make_shared<idle_priority>([rate] { return rate->may_yield(); }));
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {

@@ -13,7 +13,7 @@ struct paced_store {
   bool delays(rocksdb::Env::IOPriority priority = rocksdb::Env::IO_LOW) const {
     kahuna::duration slept{};
     compaction_rate rate({.path = "", .kept = journal::none, .room = room}, [&](kahuna::duration pause) { slept += pause; });
-    for (const auto& change : stalls) rate.listener()->OnStallConditionsChanged(change);
+    for (const auto& change : stalls) rate.stall_listener()->OnStallConditionsChanged(change);
     rate.Request(4 * compaction_pace::limit_min, priority, nullptr);
     return slept > kahuna::duration{};
   }
@@ -68,7 +68,7 @@ CAF_TEST(work that cannot wait does not yield) {
   CAF_CHECK(!yields_after([](auto&, auto& rate) { rate.note_stored(32 << 20); }));
   CAF_CHECK(!yields_after([](auto& room, auto&) { room.allow(100 << 20, 0); }));
   CAF_CHECK(!yields_after([](auto&, auto& rate) {
-    rate.listener()->OnStallConditionsChanged({"default", {WriteStallCondition::kDelayed, WriteStallCondition::kNormal}});
+    rate.stall_listener()->OnStallConditionsChanged({"default", {WriteStallCondition::kDelayed, WriteStallCondition::kNormal}});
   }));
   compaction_room room;
   const auto awaited = room.await();
