@@ -75,7 +75,7 @@ bool idle_priority::is_available() {
 idle_priority::idle_priority(std::function<bool()> may_yield)
     : may_yield_(std::move(may_yield)), monitor_([this](const std::stop_token& stop) { monitor(stop); }) {}
 
-thread_local idle_priority::writer* idle_priority::this_writer_ = nullptr;
+thread_local idle_priority::writer* idle_priority::this_writer = nullptr;
 
 bool idle_priority::is_to_yield(const writer& one) const {
   return one.guard.is_idle() && steady_now() < one.yields_until && may_yield_();
@@ -91,7 +91,7 @@ void idle_priority::OnTableFileCreationStarted(const rocksdb::TableFileCreationB
   std::unique_lock guard(mutex_);
   std::erase_if(writers_, [](const auto& entry) { return !cpu_time_of(entry.second.cpu_clock); });
   auto& self = writers_[::gettid()];
-  this_writer_ = &self;
+  this_writer = &self;
   self.usual_policy = policy;
   self.cpu_clock = cpu_clock;
   if (std::exchange(self.job, table.job_id) != table.job_id)
@@ -105,7 +105,7 @@ void idle_priority::OnTableFileCreationStarted(const rocksdb::TableFileCreationB
 
 // Takes no lock: if this thread starved with it, the monitor could not help.
 void idle_priority::OnTableFileCreated(const rocksdb::TableFileCreationInfo&) {
-  auto* self = std::exchange(this_writer_, nullptr);
+  auto* self = std::exchange(this_writer, nullptr);
   if (self == nullptr) return;
   set_policy(0, self->usual_policy);
   self->is_writing = false;

@@ -64,7 +64,7 @@ class idle_priority final : public rocksdb::EventListener {
   bool is_to_yield(const writer& one) const;
   void monitor(const std::stop_token& stop);
 
-  static thread_local writer* this_writer_;
+  static thread_local writer* this_writer;
 
   const std::function<bool()> may_yield_;
   std::mutex mutex_;
