@@ -95,7 +95,7 @@ struct credentials::contents {
     bool is_fine =
         context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
         SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION) == 1 &&
-        SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256") == 1;
+        SSL_CTX_set_ciphersuites(context, cipher_suites) == 1;
     if (own != nullptr)
       is_fine =
           is_fine && SSL_CTX_use_certificate(context, sk_X509_value(own, 0)) == 1 && SSL_CTX_use_PrivateKey(context, key) == 1;

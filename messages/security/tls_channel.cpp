@@ -121,9 +121,7 @@ std::optional<error> tls_channel::shake_hands() {
 std::optional<error> tls_channel::open(std::string_view received, const std::function<void(std::string_view)>& take) {
   if (has_failed_) return broken("the connection has failed already");
   if (auto wrong = follow_records(received)) return fail(std::move(*wrong));
-  // SSL_get_error() also reads the thread's error queue, which may contain errors of other code. Checking it is faster than
-  // always clearing it.
-  if (ERR_peek_error() != 0) ERR_clear_error();
+  clear_errors();
   // OpenSSL keeps incomplete records. Bytes left when this returns belong to a failed connection.
   socket_.received = received;
   if (!is_established_) {

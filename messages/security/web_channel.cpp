@@ -44,7 +44,7 @@ std::shared_ptr<const web_context> web_context::make(std::shared_ptr<const crede
   auto* context = made.get();
   STACK_OF(X509)* between = nullptr;
   const bool is_fine = context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
-                       SSL_CTX_set_cipher_list(context, older_ciphers) == 1 &&
+                       SSL_CTX_set_cipher_list(context, older_ciphers) == 1 && SSL_CTX_set_ciphersuites(context, cipher_suites) == 1 &&
                        SSL_CTX_use_certificate(context, SSL_CTX_get0_certificate(from)) == 1 &&
                        SSL_CTX_use_PrivateKey(context, SSL_CTX_get0_privatekey(from)) == 1 &&
                        SSL_CTX_get0_chain_certs(from, &between) == 1 && SSL_CTX_set1_chain(context, between) == 1;
@@ -97,12 +97,14 @@ bool web_channel::open(std::string_view received, std::string& said, std::vector
   // With SSL_MODE_AUTO_RETRY, OpenSSL takes all of them, unless the connection ends.
   socket_.received = received;
   socket_.to = &to_socket;
-  ERR_clear_error();
+  clear_errors();
   std::array<char, web_record_bytes_max> bytes;
   int count = was_known ? 1 : SSL_do_handshake(ssl_.get());
   if (!was_known && count == 1) look_at_certificate();
   while (count > 0) {
-    ERR_clear_error();
+    clear_errors();
+    // Without read-ahead, OpenSSL holds no further record.
+    if (socket_.received.empty()) return true;
     count = SSL_read(ssl_.get(), bytes.data(), static_cast<int>(bytes.size()));
     if (count > 0) said.append(bytes.data(), static_cast<std::size_t>(count));
   }
@@ -118,7 +120,7 @@ void web_channel::seal(std::string_view saying, std::vector<char>& to_socket) {
   socket_.to = &to_socket;
   // A buffer that grew record by record would be copied several times.
   if (saying.size() > web_record_bytes_max) to_socket.reserve(to_socket.size() + saying.size() + saying.size() / 256);
-  ERR_clear_error();
+  clear_errors();
   records_ += 1 + saying.size() / web_record_bytes_max;
   // OpenSSL does not renew keys automatically, and TLS 1.2 cannot renew them.
   if (records_ > tls_channel::records_per_key && SSL_version(ssl_.get()) == TLS1_3_VERSION) {
@@ -127,7 +129,7 @@ void web_channel::seal(std::string_view saying, std::vector<char>& to_socket) {
   }
   // socket_ takes everything.
   SSL_write(ssl_.get(), saying.data(), static_cast<int>(saying.size()));
-  ERR_clear_error();
+  clear_errors();
 }
 
 void web_channel::end(std::vector<char>& to_socket) {
