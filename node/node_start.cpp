@@ -137,7 +137,7 @@ std::optional<start_failure> running_node::implementation::open_data() {
   directory = std::move(std::get<std::unique_ptr<persistence::data_directory>>(opened));
   budget = routing::budget_of(disk->look().marks);
   // A memtable that fills up before the flush would be written as a file of its own.
-  budget.log_bytes_to_flush = std::min(budget.log_bytes_to_flush, memory.memtable / 4 * 3);
+  budget.log_bytes_to_flush = std::min(budget.log_bytes_to_flush, directory->memtable_bytes() / 4 * 3);
   if (member.is_new) events->write(severity::info, "data directory made", {{"data_dir", options.data_dir}});
   if (!options.empty_config.empty())
     events->write(severity::warn, "the configuration file sets nothing", {{"file", options.empty_config}});

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -125,6 +126,13 @@ result<routing::disk_marks> look_for_room(const std::string& path, std::uint64_t
 open_failure failure_of(const error& e, const std::string& path) {
   if (e.code == errc::data_corrupted) return damage_at(path, e);
   return {false, e.message, e.code == errc::read_only};
+}
+
+// Returns between three quarters and all of a memtable's bytes. Replicas get the same writes, so with equal memtables they
+// would all flush and compact at the same moments. Any five members with consecutive numbers get different sizes.
+std::size_t staggered(std::size_t bytes, node_id member) {
+  constexpr std::array<std::size_t, 5> sixteenths{13, 16, 14, 12, 15};
+  return bytes / 16 * sixteenths[member.value % sixteenths.size()];
 }
 
 }  // namespace
@@ -251,7 +259,8 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   fs::remove_all(path + '/' + copy_name, failure);
   const auto marks = look_for_room(path, reserve_wanted);
   if (!marks) return open_failure{false, marks.error().message, true};
-  const auto buffer_bytes = std::min(routing::budget_of(*marks).write_buffer_bytes, memory.write_buffer_bytes);
+  const auto buffer_bytes = staggered(std::min(routing::budget_of(*marks).write_buffer_bytes, memory.write_buffer_bytes), expected.node);
+  opened->memtable_bytes_ = buffer_bytes;
   const auto cache = make_block_cache(memory.block_cache_bytes);
 
   // Under the lock: nobody changes it between the look and the opening.

@@ -123,6 +123,8 @@ class data_directory {
   const std::shared_ptr<compaction_room>& room() const { return room_; }
   // What was found damaged and made good by what is kept twice, in words for the operator; mostly nothing.
   const std::string& repaired() const { return repaired_; }
+  // The size of one memtable, which depends on the disk, the memory and the member.
+  std::size_t memtable_bytes() const { return memtable_bytes_; }
   // Other users of this machine may read what is in it, who are in no group of this process. Directories that this makes are
   // their owner's alone.
   bool is_open_to_others() const;
@@ -137,6 +139,7 @@ class data_directory {
   std::shared_ptr<ordered_store> log_files_;  // of log_
   std::shared_ptr<raft_log_store> log_;
   std::string repaired_;
+  std::size_t memtable_bytes_ = 0;
   std::shared_ptr<compaction_room> room_ = std::make_shared<compaction_room>();
 };
 

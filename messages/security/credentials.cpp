@@ -92,10 +92,9 @@ struct credentials::contents {
   context_handle make_context(const SSL_METHOD* method, STACK_OF(X509) * own, EVP_PKEY* key) {
     context_handle made(SSL_CTX_new(method));
     auto* context = made.get();
-    bool is_fine =
-        context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
-        SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION) == 1 &&
-        SSL_CTX_set_ciphersuites(context, cipher_suites) == 1;
+    bool is_fine = context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
+                   SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION) == 1 &&
+                   SSL_CTX_set_ciphersuites(context, cipher_suites) == 1;
     if (own != nullptr)
       is_fine =
           is_fine && SSL_CTX_use_certificate(context, sk_X509_value(own, 0)) == 1 && SSL_CTX_use_PrivateKey(context, key) == 1;

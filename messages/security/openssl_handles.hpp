@@ -1,4 +1,4 @@
-// Owning pointers to OpenSSL's objects, for the sources in this folder.
+// Owning pointers to OpenSSL's objects, and what else the sources in this folder share in using it.
 #pragma once
 
 #include <openssl/bio.h>

@@ -44,7 +44,8 @@ std::shared_ptr<const web_context> web_context::make(std::shared_ptr<const crede
   auto* context = made.get();
   STACK_OF(X509)* between = nullptr;
   const bool is_fine = context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
-                       SSL_CTX_set_cipher_list(context, older_ciphers) == 1 && SSL_CTX_set_ciphersuites(context, cipher_suites) == 1 &&
+                       SSL_CTX_set_cipher_list(context, older_ciphers) == 1 &&
+                       SSL_CTX_set_ciphersuites(context, cipher_suites) == 1 &&
                        SSL_CTX_use_certificate(context, SSL_CTX_get0_certificate(from)) == 1 &&
                        SSL_CTX_use_PrivateKey(context, SSL_CTX_get0_privatekey(from)) == 1 &&
                        SSL_CTX_get0_chain_certs(from, &between) == 1 && SSL_CTX_set1_chain(context, between) == 1;

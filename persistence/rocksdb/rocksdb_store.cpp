@@ -48,6 +48,8 @@ constexpr std::size_t erased_in_window = 1'024;
 
 // Written to the disk while a file grows, not when it is complete.
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
+// By default, RocksDB 7.8 makes a system call for each block that a compaction reads, and the compaction pauses after each.
+constexpr std::size_t read_piece_bytes = 256 << 10;
 
 // So many of the places of what was erased are measured at a time.
 constexpr std::size_t ranges_measured = 16;
@@ -482,6 +484,7 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.bytes_per_sync = synced_piece_bytes;
+  options.compaction_readahead_size = read_piece_bytes;
   if (settings.room) options.sst_file_manager = settings.room->files();
   // The rate at which writes begin to be delayed. By default RocksDB takes the rate limiter's, which is low at the start.
   options.delayed_write_rate = settings.kept == journal::none ? 512 << 20 : 16 << 20;

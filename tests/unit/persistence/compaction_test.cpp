@@ -5,6 +5,7 @@
 #include <rocksdb/perf_context.h>
 
 #include <atomic>
+#include <fstream>
 #include <future>
 #include <map>
 #include <numeric>
@@ -323,4 +324,26 @@ CAF_TEST(a seek does not read the large value before its key) {
   cursor->seek("ab");
   CAF_CHECK_EQUAL(std::string(cursor->key()), "z");
   CAF_CHECK_LESS(rocksdb::get_perf_context()->block_read_byte, 1000u);
+}
+
+CAF_TEST(a compaction reads many blocks with each system call) {
+  const auto reads = [] {
+    std::ifstream counters("/proc/self/io");
+    std::string name;
+    std::uint64_t count = 0;
+    while (name != "syscr:") CAF_REQUIRE(static_cast<bool>(counters >> name >> count));
+    return count;
+  };
+  const testing::temporary_directory directory;
+  const auto store = open_store(directory.path().string());
+  for (int table = 0; table < 2; ++table) {
+    const auto batch = store->make_batch();
+    for (int block = 0; block < 1000; ++block) batch->put(family::main, std::to_string(block), std::string(4096, 'v'));
+    CAF_REQUIRE(!store->write(*batch, sync::no));
+    CAF_REQUIRE(!store->flush());
+  }
+  const auto before = reads();
+  CAF_REQUIRE(!store->merge(merging::everything));
+  CAF_CHECK_EQUAL(store->table_files().size(), 1u);
+  CAF_CHECK_LESS(reads() - before, 200u);
 }

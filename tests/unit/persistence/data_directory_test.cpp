@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include "persistence/data_directory.hpp"
 #include "persistence/rocksdb/journal_end.hpp"
@@ -68,6 +69,22 @@ CAF_TEST(damaged data is put aside as a whole and its place is free) {
   while (!data_directory::delete_damaged(path())) continue;
   CAF_CHECK(!fs::exists(aside));
   CAF_CHECK_EQUAL(look(), "known");
+}
+
+CAF_TEST(five members have memtables of different sizes within the bounds of memory and disk) {
+  constexpr std::size_t mib = 1 << 20;
+  // Either of the two allows 1 MiB.
+  for (const auto& [reserve, memtable] : {std::pair{64 * mib, mib}, std::pair{32 * mib, 32 * mib}}) {
+    std::set<std::size_t> sizes;
+    for (id.node = node_id{1}; id.node <= node_id{5}; ++id.node) {
+      fs::remove_all(path());
+      const auto made = data_directory::open(path(), id, {}, reserve, nullptr, {}, {}, {.write_buffer_bytes = memtable});
+      sizes.insert(std::get<std::unique_ptr<data_directory>>(made)->memtable_bytes());
+    }
+    CAF_CHECK_EQUAL(sizes.size(), 5u);
+    CAF_CHECK_EQUAL(*sizes.begin(), mib / 4 * 3);
+    CAF_CHECK_EQUAL(*sizes.rbegin(), mib);
+  }
 }
 
 CAF_TEST(a crash while damaged data is put aside leaves its identity) {

@@ -117,6 +117,21 @@ CAF_TEST(a client without a certificate is served by both versions of TLS) {
   }
 }
 
+CAF_TEST(records that arrive together are all read at once and with the fastest cipher) {
+  for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
+    fixture one;
+    browser client(version);
+    CAF_REQUIRE(one.talk(client));
+    CAF_CHECK_EQUAL(SSL_get_cipher_bits(client.ssl.get(), nullptr), 128);
+    // Three records of the greatest length.
+    const std::string body(48 << 10, 'x');
+    SSL_write(client.ssl.get(), body.data(), static_cast<int>(body.size()));
+    std::vector<char> to_client;
+    CAF_CHECK(one.channel.open(client.go_on({}), one.said, to_client));
+    CAF_CHECK(one.said == std::string(request) + body);
+  }
+}
+
 CAF_TEST(older versions are refused) {
   browser client(TLS1_1_VERSION);
   // Otherwise it would not even ask.
