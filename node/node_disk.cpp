@@ -15,8 +15,10 @@ namespace kahuna::node {
 
 namespace {
 
-// The longest wait of the log for merges; less than an election timeout, since votes wait too.
+// The usual limit of the log's wait for merges; less than an election timeout, since votes wait too.
 constexpr std::chrono::milliseconds room_wait_max{250};
+// A node that might otherwise have to stop waits this many times as long.
+constexpr int pressed_wait_factor = 4;
 
 // A message for operators; empty: there is enough space.
 std::string trouble_of(const actors::disk_reading& disk) {
@@ -81,7 +83,9 @@ void running_node::implementation::spawn_disk_actors() {
           directory->data(), directory->log_files(), persistence::spare_file(options.data_dir), disk.get(), events.get()}));
   const auto await_room = [this] {
     const caf::scoped_actor asking(system);
-    asking->request(compactor, room_wait_max, actors::make_room{std::chrono::steady_clock::now() + room_wait_max})
+    const auto now = disk->last();
+    const auto wait = now.space.free_bytes < now.marks.reserve / 4 * 3 ? pressed_wait_factor * room_wait_max : room_wait_max;
+    asking->request(compactor, wait, actors::make_room{std::chrono::steady_clock::now() + wait})
         .receive([] {}, [](const caf::error&) {});
   };
   const auto device = std::make_shared<actors::monitored_log_device>(directory->log(), disk.get(), await_room);

@@ -54,6 +54,31 @@ std::uint64_t file_bytes_for(const sst_levels& levels, std::size_t level, const 
 
 }  // namespace
 
+std::optional<compaction_step> fitting_level0_step(const rocksdb::ColumnFamilyMetaData& now, const compaction_limits& limits) {
+  const auto& files = now.levels.at(0).files;
+  if (files.empty()) return std::nullopt;
+  compaction_step step{{}, 1, 0};
+  auto span = span_of(files.back());
+  auto needed = now.levels.at(1).size;
+  for (auto file = files.rbegin(); file != files.rend() && needed + file->size <= limits.step_bytes_max; ++file) {
+    needed += file->size;
+    span.add(*file);
+    step.files.push_back(file->name);
+  }
+  if (step.files.empty()) return std::nullopt;
+  step.file_bytes_max = file_bytes_for(now.levels, 1, span, needed, limits);
+  return step;
+}
+
+std::optional<compaction_step> fitting_level1_step(const rocksdb::ColumnFamilyMetaData& now, const compaction_limits& limits) {
+  for (const auto& file : now.levels.at(1).files) {
+    const auto needed = file.size + bytes_within(now.levels.at(2), span_of(file));
+    if (!file.being_compacted && needed <= limits.step_bytes_max)
+      return compaction_step{{file.name}, 2, file_bytes_for(now.levels, 2, span_of(file), needed, limits)};
+  }
+  return std::nullopt;
+}
+
 compaction_plan::compaction_plan(const rocksdb::ColumnFamilyMetaData& found, std::optional<key_range> range)
     : range_(std::move(range)) {
   for (const auto& level : found.levels)

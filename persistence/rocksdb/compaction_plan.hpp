@@ -30,6 +30,11 @@ struct compaction_step {
   std::uint64_t file_bytes_max = 0;
 };
 
+// These return a step only if it stays within the limits: the oldest files of level 0 into level 1, or one file of level 1 into
+// level 2.
+std::optional<compaction_step> fitting_level0_step(const rocksdb::ColumnFamilyMetaData& now, const compaction_limits& limits);
+std::optional<compaction_step> fitting_level1_step(const rocksdb::ColumnFamilyMetaData& now, const compaction_limits& limits);
+
 class compaction_plan {
  public:
   // `found`: the files at the start. `range`: merges only files with possible keys of it; nullopt: all.

@@ -1,6 +1,6 @@
 #include "persistence/rocksdb/level0_files.hpp"
 
-#include <algorithm>
+#include <chrono>
 #include <string>
 
 #include <rocksdb/metadata.h>
@@ -10,7 +10,9 @@ namespace kahuna::persistence {
 
 namespace {
 
-// RocksDB merges fewer files by itself soon enough; it slows writes down from 20 files on, and stops them from 36 on.
+// Writers may refill level 0 as fast as it is merged, and the caller has to free the log's space too.
+constexpr std::chrono::seconds turn_max{1};
+// RocksDB slows writes down from 20 files on, and stops them from 36 on.
 constexpr std::uint64_t files_watched = 8;
 constexpr const char* never = "1000000";
 
@@ -22,8 +24,9 @@ std::uint64_t count_of(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 }  // namespace
 
 void level0_files::relieve(const std::vector<rocksdb::ColumnFamilyHandle*>& families, std::uint64_t room) {
+  const auto until = std::chrono::steady_clock::now() + turn_max;
   for (auto* family : families)
-    while (relieve(family, room)) {
+    while (relieve(family, room) && std::chrono::steady_clock::now() < until) {
     }
 }
 
@@ -54,31 +57,42 @@ void level0_files::let_writes_wait(rocksdb::ColumnFamilyHandle* family, bool do_
 
 // Returns true if files were merged, and more may follow.
 bool level0_files::relieve(rocksdb::ColumnFamilyHandle* family, std::uint64_t room) {
-  if (count_of(db_, family) < files_watched) {
+  const auto count = count_of(db_, family);
+  const auto options = db_.GetOptions(family);
+  if (count < static_cast<std::uint64_t>(options.level0_file_num_compaction_trigger)) {
     let_writes_wait(family, true);
     return false;
   }
   rocksdb::ColumnFamilyMetaData found;
   db_.GetColumnFamilyMetaData(family, &found);
   const auto& newest = found.levels.at(0);
-  const auto below = found.levels.size() > 1 ? found.levels[1].size : 0;
-  let_writes_wait(family, newest.size + below <= room);
-  if (newest.size + below <= room) return false;
-  auto files = newest.files;
-  std::sort(files.begin(), files.end(), [](const auto& a, const auto& b) { return a.largest_seqno < b.largest_seqno; });
-  std::vector<std::string> oldest;
-  auto needed = below;
-  for (const auto& file : files) {
-    // Already being merged, or too large.
-    if (file.being_compacted || needed + file.size > room) break;
-    needed += file.size;
-    oldest.push_back(file.name);
+  const bool fits_whole = newest.size + found.levels.at(1).size <= room;
+  let_writes_wait(family, count < files_watched || fits_whole);
+  if (fits_whole || newest.files.empty() || newest.files.back().being_compacted) return false;
+  const compaction_limits limits{room, options.target_file_size_base};
+  if (shrink_level1(family, options.max_bytes_for_level_base, limits)) return true;
+  const auto step = fitting_level0_step(found, limits);
+  if (!step) return shrink_level1(family, 0, limits);
+  if (!merge(family, step)) return false;
+  while (shrink_level1(family, options.max_bytes_for_level_base, limits)) {
   }
-  if (oldest.empty()) return false;
+  return true;
+}
+
+// Merges one file into level 2, unless level 1 has at most `bytes_kept`. Returns true if it has done so.
+bool level0_files::shrink_level1(rocksdb::ColumnFamilyHandle* family, std::uint64_t bytes_kept,
+                                 const compaction_limits& limits) {
+  rocksdb::ColumnFamilyMetaData found;
+  db_.GetColumnFamilyMetaData(family, &found);
+  return found.levels.at(1).size > bytes_kept && merge(family, fitting_level1_step(found, limits));
+}
+
+bool level0_files::merge(rocksdb::ColumnFamilyHandle* family, const std::optional<compaction_step>& step) {
+  if (!step) return false;
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // uses that of the family
-  options.output_file_size_limit = db_.GetOptions(family).target_file_size_base;
-  const auto done = thread_.run([=, this] { return db_.CompactFiles(options, family, oldest, 1); });
+  options.output_file_size_limit = step->file_bytes_max;
+  const auto done = thread_.run([=, this] { return db_.CompactFiles(options, family, step->files, step->level); });
   return done && done->ok();
 }
 

@@ -2,14 +2,18 @@
 //
 // RocksDB merges all files of level 0 with those of level 1 that they overlap, and blocks writes while there are too many.
 // Without room to merge, it would block them forever. So this stops the blocking, and merges only the oldest files that fit.
+// RocksDB also keeps choosing the merge that does not fit over those of level 1, which is not compressed. So this moves files
+// of level 1 down as well.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include <rocksdb/db.h>
 
+#include "persistence/rocksdb/compaction_plan.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
 
 namespace kahuna::persistence {
@@ -23,6 +27,8 @@ class level0_files {
 
  private:
   bool relieve(rocksdb::ColumnFamilyHandle* family, std::uint64_t room);
+  bool shrink_level1(rocksdb::ColumnFamilyHandle* family, std::uint64_t bytes_kept, const compaction_limits& limits);
+  bool merge(rocksdb::ColumnFamilyHandle* family, const std::optional<compaction_step>& step);
   void let_writes_wait(rocksdb::ColumnFamilyHandle* family, bool do_wait);
   bool is_holding_up_writes() const;
 

@@ -231,6 +231,40 @@ CAF_TEST(erased entries of a busy log are merged on request) {
   CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] { return log.file_bytes() < mib && !log.is_merging(); }));
 }
 
+CAF_TEST(files are compressed step by step where the first two levels do not fit into the room) {
+  // The smaller room is below the usual size of level 1, which is 2 MiB here.
+  for (const auto room_bytes : {mib, 6 * mib}) {
+    const kahuna::testing::temporary_directory directory;
+    const auto room = std::make_shared<compaction_room>();
+    auto opened = open_rocksdb({.path = directory.path().string(),
+                                .kept = journal::none,
+                                .may_create = true,
+                                .write_buffer_bytes = 256 << 10,
+                                .room = room});
+    CAF_REQUIRE(opened.has_value());
+    auto& store = **opened;
+    const std::string value(100'000, 'v');
+    for (int file = 0; file < 130; ++file) {
+      room->allow(mib, mib);
+      const auto batch = store.make_batch();
+      for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
+      batch->put(family::main, "key" + std::to_string(file), value);
+      CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
+      store.compact_what_fits();
+    }
+    CAF_CHECK_GREATER(store.file_bytes(), 12 * mib);
+    CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] {
+      room->allow(room_bytes + mib, mib);
+      store.compact_what_fits();
+      return store.file_bytes() < 3 * mib;
+    }));
+    for (int file = 0; file < 130; ++file) {
+      const auto found = store.get(family::main, "key" + std::to_string(file));
+      CAF_CHECK(found.has_value() && *found == value);
+    }
+  }
+}
+
 CAF_TEST(writes do not wait for files that there is no room to merge) {
   const kahuna::testing::temporary_directory directory;
   const auto room = std::make_shared<compaction_room>();
