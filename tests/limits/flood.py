@@ -17,6 +17,7 @@ import itertools
 import json
 import multiprocessing
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -40,6 +41,7 @@ DISK_BYTES_TO_PAUSE, DISK_BYTES_MAX = 11 << 30, 15 << 30
 GREEDY_OPTIONS, GREEDY_BUCKET = ["--workload", "bucket", "--key-space", "100"], "b000000"
 INTERFACES = ["the HTTP API", "etcd's gateway", "the original API"]
 SLOWEST_SHOWN = 10
+EVENTS, EVENTS_SHOWN = re.compile(rb"\S+ \w+ \w+ [^=]*(disk|lead|connect)"), 30
 
 
 class SmallSet(NamedTuple):
@@ -190,6 +192,13 @@ def print_nodes(cluster: Cluster) -> None:
         print(f"{node.name}: at most {node.peak // MIB} MiB resident, under a cap of {node.cap // MIB} MiB")
 
 
+def print_events(cluster: Cluster, log_sizes: list[int]) -> None:
+    """Prints what may explain a change of the leader, from the logs after these sizes."""
+    lines = [line for node, size in zip(cluster.nodes, log_sizes) for line in node.log.read_bytes()[size:].splitlines()]
+    for line in sorted(filter(EVENTS.match, lines))[:EVENTS_SHOWN]:
+        print(" ", line[:140].decode(errors="replace"))
+
+
 def flood_with_requests(options: argparse.Namespace) -> list[str]:
     kinds = [kind for kind in expensive.kinds() if options.only in kind.name]
     with start_cluster(options, is_secured=False) as cluster:
@@ -197,6 +206,7 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
         wait_for("the leaders to come to rest", lambda: all(is_settled(f"http://127.0.0.1:{port}") for port in ports))
         expensive.fill(ports[0])
         changes_before, disk = election_count(cluster), 0
+        log_sizes = [node.log.stat().st_size for node in cluster.nodes]
         processes = multiprocessing.get_context("spawn")
         stop, results = processes.Event(), processes.Queue()
         processes.Process(target=set_small_keys, args=(ports, stop, results), daemon=True).start()
@@ -219,6 +229,7 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
             print(f"{name:44}", ", ".join(f"{count} {outcome}" for outcome, count in (+flood.outcomes[name]).most_common()) or "none ended")
         print()
         print_nodes(cluster)
+        print_events(cluster, log_sizes)
     print(f"disk: at most {disk // MIB} MiB for all nodes; the native sets paused for {flood.paused_seconds} s")
     print(f"new leaders and terms, over all partitions: {'unknown' if changes is None else changes}")
     p50, p99, longest = (1000 * sets[int(share * (len(sets) - 1))].seconds for share in (0.5, 0.99, 1))
