@@ -386,7 +386,7 @@ struct hosting_settled {
   std::uint64_t version = 0;
 };
 
-// main → cluster: how this node's disk does; once a second, and at once when it hangs or answers again.
+// main → cluster: how this node's disk does; once a second, and at once when it is late, hangs or answers again.
 struct pace_seen {
   pace_reading reading;
 };

@@ -21,20 +21,19 @@ std::string trouble_of(const pace_reading& pace, disk_verdict verdict) {
 }  // namespace
 
 void cluster_pace::tell_storage(const std::map<partition_id, raft_peer_handle>& peers) {
-  for (const auto& [partition, peer] : peers) tell_raft(self_, peer, raft::storage_state{is_hanging()});
+  for (const auto& [partition, peer] : peers)
+    tell_raft(self_, peer, raft::storage_state{reading_.is_hanging, reading_.is_late});
 }
 
 void cluster_pace::take(const pace_seen& seen) {
   const auto& state = self_->state;
-  reading_ = seen.reading;
+  if (!std::exchange(reading_, seen.reading).has_state_of(seen.reading)) tell_storage(state.members->wiring().raft_peers);
   std::vector<duration> others;
   for (const auto& [peer, condition] : state.peers.conditions()) others.emplace_back(condition.sync_us);
   const auto before = std::exchange(verdict_, compare_disks(reading_, std::move(others), verdict_));
   if (verdict_ == before) return;
   self_->send(self_, trouble_told{"pace of the disk", trouble_of(reading_, verdict_)});
-  if (is_hanging() == (before == disk_verdict::hanging)) return;
-  state.leaders->postpone_placing();
-  tell_storage(state.members->wiring().raft_peers);
+  if (is_hanging() != (before == disk_verdict::hanging)) state.leaders->postpone_placing();
 }
 
 // Treated like a node that comes or goes: leaderships do not return as soon as the disk responds.

@@ -231,7 +231,7 @@ class cluster_pace {
 
   bool is_hanging() const { return reading_.is_hanging; }
   void take(const pace_seen& seen);
-  // Tells replicas whether the disk hangs.
+  // Tells replicas whether the disk is late or hangs.
   void tell_storage(const std::map<partition_id, raft_peer_handle>& peers);
   // Must be called before `heard` replaces the node's previous condition.
   void note(const messages::node_condition& heard);

@@ -28,10 +28,12 @@ void disk_pace::look(const disk_places& seen, const sync_totals& syncs, duration
     place.seen = seen[i];
     place.age = is_same_call ? place.age + std::min(passed, options_.pause_max) : duration{};
     const bool is_thorough = (seen[i] & disk_place::is_thorough) != 0;
-    const bool is_late = place.age >= (is_thorough ? options_.thorough_max : options_.brief_max);
-    reading_.is_hanging = reading_.is_hanging || is_late;
-    if (is_late || !is_thorough) reading_.waited = std::max(reading_.waited, place.age);
+    const bool is_overdue = place.age >= (is_thorough ? options_.thorough_max : options_.brief_max);
+    reading_.is_hanging = reading_.is_hanging || is_overdue;
+    if (is_overdue || !is_thorough) reading_.waited = std::max(reading_.waited, place.age);
   }
+  // A late disk makes its leaders write. If every sync of a slow disk were late, those writes would never end.
+  reading_.is_late = reading_.waited >= std::max(options_.brief_max / 5, slow_from * reading_.sync_time);
   take_syncs(syncs, passed);
 }
 

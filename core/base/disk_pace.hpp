@@ -43,7 +43,9 @@ struct pace_reading {
   bool is_hanging = false;
   duration waited{};     // longest wait of a brief call or an overdue thorough one; 0: none
   duration sync_time{};  // recent average; 0: no sync yet
+  bool is_late = false;  // a brief call has taken a fifth of the time after which the disk hangs
 
+  bool has_state_of(const pace_reading& other) const { return is_hanging == other.is_hanging && is_late == other.is_late; }
   friend bool operator==(const pace_reading&, const pace_reading&) = default;
 };
 

@@ -131,11 +131,12 @@ class raft_core {
     bool is_prepared = false;
     bool is_asked = false;
   };
-  // Of a leader whose disk hangs: an entry by which it sees whether the others' do better.
+  // Of a leader whose disk is late or hangs: an entry by which it sees whether the others' do better.
   struct relief_sought {
     log_index index;
     instant asked_at;
     std::optional<duration> answered_after;  // by a majority without this replica
+    bool is_early = false;                   // appended before the disk was taken for hanging
   };
   struct leader_state {
     log_index no_op_index;
@@ -344,6 +345,7 @@ class raft_core {
   bool was_held_up_ = false;       // as of the last tick
   bool is_leaving_ = false;        // it does not campaign any more
   bool is_storage_hanging_ = false;
+  bool is_storage_late_ = false;
 
   bool is_state_unwritten_ = false;
   std::uint64_t last_write_number_ = 0;

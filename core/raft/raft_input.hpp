@@ -121,6 +121,7 @@ struct change_configuration {
 // Whether the disk under the log has left a write unanswered for so long that it is taken for hanging. Of the node: told where it changes.
 struct storage_state {
   bool is_hanging = false;
+  bool is_late = false;  // it may soon be taken for hanging
 };
 
 // Asks for a linearizable read [Ongaro14 §6.4]. Answered by `ready::reads`, as safe or as refused.

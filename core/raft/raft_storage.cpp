@@ -6,6 +6,9 @@
 // stopped, which needs no disk. If that fails it steps down, and the others elect another. While no majority answers, no
 // replica could take over: it leads on, and serves what needs no disk.
 //
+// Disks that stall together, such as the volumes of one storage server, may recover just after that entry, and the others would
+// then seem fast. So the leader makes the same test earlier, when its disk is only late, and the others must pass both.
+//
 // A replica whose disk hangs neither campaigns nor grants pre-votes: votes wait for the disk anyway.
 #include <utility>
 
@@ -16,30 +19,32 @@
 namespace kahuna::raft {
 
 void raft_core::take_storage_state(const storage_state& input) {
-  if (input.is_hanging == is_storage_hanging_) return;
-  is_storage_hanging_ = input.is_hanging;
-  if (auto* leading = std::get_if<leader_state>(&role_)) {
+  const bool has_stopped_hanging = std::exchange(is_storage_hanging_, input.is_hanging) && !input.is_hanging;
+  is_storage_late_ = input.is_late || input.is_hanging;
+  if (auto* leading = std::get_if<leader_state>(&role_); leading != nullptr && (has_stopped_hanging || !is_storage_late_)) {
     leading->relief.reset();
     leading->has_sought_relief = false;
   }
   // Replicas whose disks hung together must not campaign together.
-  if (!is_storage_hanging_ && now_ >= election_deadline_) restart_election_timer();
+  if (has_stopped_hanging && now_ >= election_deadline_) restart_election_timer();
 }
 
 // At each tick of a leader.
 void raft_core::seek_relief() {
   auto& leading = std::get<leader_state>(role_);
-  if (!is_storage_hanging_ || is_alone() || leading.handing_over || KAHUNA_PLANTED("raft.leads_on_without_a_disk")) return;
-  if (!leading.relief) {
+  if (!is_storage_late_ || is_alone() || leading.handing_over || KAHUNA_PLANTED("raft.leads_on_without_a_disk")) return;
+  const auto test_the_others = [&] {
     log_.append({state_.term, log_.last_index() + 1, entry_kind::no_op, {}});
-    leading.relief = relief_sought{log_.last_index(), now_, std::nullopt};
-    return;
-  }
+    leading.relief = relief_sought{log_.last_index(), now_, std::nullopt, !is_storage_hanging_};
+  };
+  if (!leading.relief) return test_the_others();
   auto& relief = *leading.relief;
   if (agreed_by_majority(log_index{}, [](const progress& follower) { return follower.match_index; }) < relief.index) return;
   if (!relief.answered_after) relief.answered_after = now_ - relief.asked_at;
   // If all disks are about as slow, another leader is no better.
-  if (now_ - relief.asked_at < 2 * *relief.answered_after) return;
+  if (!is_storage_hanging_ || now_ - relief.asked_at < 2 * *relief.answered_after) return;
+  // Their disks may have stalled since the early test.
+  if (relief.is_early) return test_the_others();
   leading.relief.reset();
   if (std::exchange(leading.has_sought_relief, true)) {
     KAHUNA_SOMETIMES("raft.leader_without_a_disk_steps_down");

@@ -49,13 +49,12 @@ void disk_latency_monitor::run() {
   auto last = std::chrono::steady_clock::now();
   for (int looks = 1; !stopped_.wait_for(lock, look_interval, [this] { return is_stopping_; }); ++looks) {
     const auto now = std::chrono::steady_clock::now();
-    const bool was_hanging = pace_.reading().is_hanging;
+    const auto before = pace_.reading();
     pace_.look(calls_.look(), calls_.syncs(), std::chrono::duration_cast<duration>(now - std::exchange(last, now)));
     const auto reading = pace_.reading();
-    const bool is_news = reading.is_hanging != was_hanging;
-    if (told_ && (is_news || looks % looks_between_news == 0)) told_(reading);
+    if (told_ && (!reading.has_state_of(before) || looks % looks_between_news == 0)) told_(reading);
     // Logs last and without the lock, since the log may have to wait for the same disk.
-    if (!is_news) {
+    if (reading.is_hanging == before.is_hanging) {
       if (reading.is_hanging) hung_for_ = reading.waited;
       continue;
     }

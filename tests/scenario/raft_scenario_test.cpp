@@ -21,6 +21,7 @@
 //   transfer NODE TO         TO 0: to whoever is best
 //   prepared NODE            the lease is given up, and nothing more will be proposed, for the first handover of which that was not said
 //   change NODE VOTERS [LEARNERS] [as CHANGE]   other members are asked for: 1,2,3; the change's number is 1 unless it is given
+//   late NODE                like hang, but its disk is not yet taken for hanging
 //   hang NODE                its disk hangs, and is taken for it: settle leaves its writes under way, until:
 //   answer NODE              it does what it is asked for again
 //   lost NODE PEER           NODE's connection to PEER broke
@@ -147,8 +148,9 @@ class scenario {
     else if (verb == "prepared") prepared(take_node(in));
     else if (verb == "change") change(in);
     else if (verb == "lost") lost(in);
-    else if (verb == "hang") tell_storage(take_node(in), true);
-    else if (verb == "answer") tell_storage(take_node(in), false);
+    else if (verb == "hang") tell_storage(take_node(in), {.is_hanging = true, .is_late = true});
+    else if (verb == "late") tell_storage(take_node(in), {.is_hanging = false, .is_late = true});
+    else if (verb == "answer") tell_storage(take_node(in), {});
     else if (verb == "crash") crash(in);
     else if (verb == "forget") take_node(in).drop();
     else if (verb == "busy") is_busy_ = true;
@@ -467,9 +469,9 @@ class scenario {
     drain(replica);
   }
 
-  void tell_storage(raft_replica& replica, bool is_hanging) {
-    is_hanging ? static_cast<void>(hanging_.insert(replica.id())) : static_cast<void>(hanging_.erase(replica.id()));
-    replica.step(raft::storage_state{is_hanging}, now_);
+  void tell_storage(raft_replica& replica, raft::storage_state storage) {
+    storage.is_late ? static_cast<void>(hanging_.insert(replica.id())) : static_cast<void>(hanging_.erase(replica.id()));
+    replica.step(storage, now_);
     drain(replica);
   }
 

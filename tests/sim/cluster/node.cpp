@@ -169,12 +169,12 @@ void node::answer_disk() {
 
 // As node/monitoring/disk_latency_monitor.cpp and actors/cluster/cluster_actor.cpp do it.
 void node::watch_disk() {
-  const bool was_hanging = disk_pace_.reading().is_hanging;
+  const auto before = disk_pace_.reading();
   disk_pace_.look(log_.calls(), {}, duration(board_.w.now() - std::exchange(disk_seen_at_, board_.w.now())));
-  const bool is_hanging = disk_pace_.reading().is_hanging;
-  if (is_hanging == was_hanging) return;
-  if (is_hanging) KAHUNA_SOMETIMES("disk.taken_for_hanging");
-  for (auto* r : replicas()) r->tell_raft(raft::storage_state{is_hanging});
+  const auto reading = disk_pace_.reading();
+  if (reading.has_state_of(before)) return;
+  if (reading.is_hanging) KAHUNA_SOMETIMES("disk.taken_for_hanging");
+  for (auto* r : replicas()) r->tell_raft(raft::storage_state{reading.is_hanging, reading.is_late});
 }
 
 void node::slow_disk_down(std::int64_t extra_us, std::int64_t length_us) {

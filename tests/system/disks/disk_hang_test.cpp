@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
@@ -23,20 +24,23 @@ constexpr milliseconds ends_within(7'000);  // 4 s on an idle machine
 
 class hanging_cluster {
  public:
-  explicit hanging_cluster(int count)
-      : nodes({.nodes = count}), library_(KAHUNA_FAILING_SYNC, {{"HANGING_SYNC_WHILE", switch_path().string()}}) {
+  explicit hanging_cluster(int count, const std::vector<std::string>& options = {})
+      : nodes({.nodes = count, .node_arguments = options}),
+        library_(KAHUNA_FAILING_SYNC, {{"HANGING_SYNC_WHILE", switch_path().string()}}) {
     nodes.start_all_and_wait();
   }
 
-  void hang(int node) {
-    const auto written = directory_.path() / "next";
-    std::ofstream(written) << '/' + nodes.node_name(node) + '/';
-    std::filesystem::rename(written, switch_path());
-  }
+  void hang(int node) { hang_paths_with('/' + nodes.node_name(node) + '/'); }
+  void hang_all() { hang_paths_with("/"); }
   void answer() { std::filesystem::remove(switch_path()); }
 
  private:
   std::filesystem::path switch_path() const { return directory_.path() / "syncs-hang"; }
+  void hang_paths_with(const std::string& part) {
+    const auto written = directory_.path() / "next";
+    std::ofstream(written) << part;
+    std::filesystem::rename(written, switch_path());
+  }
 
   temporary_directory directory_;
 
@@ -105,6 +109,25 @@ CAF_TEST(others lead while the disk of a leader hangs and it takes part again wh
   // Without another node a majority needs this one.
   nodes.kill(other);
   CAF_CHECK_EQUAL(failures_of(writer), "");
+}
+
+CAF_TEST(the leaders stay when all disks stall together and theirs recovers a little later) {
+  hanging_cluster c(3, {"--election-timeout", "1500"});
+  auto& nodes = c.nodes;
+  const auto terms = nodes.settled_terms();
+  const int leader = nodes.busiest_leader();
+  auto impatient = connect_or_fail(nodes.endpoints(), milliseconds(1'000));
+
+  c.hang_all();
+  CAF_CHECK(!impatient.set(set_of("key", "value")).has_value());
+  CAF_REQUIRE(eventually(timeout, [&] { return nodes.log(leader).find("disk hangs") != std::string::npos; }));
+  c.hang(leader);
+  std::this_thread::sleep_for(milliseconds(700));
+  c.answer();
+
+  auto writer = connect_or_fail(nodes.endpoints(), timeout);
+  CAF_CHECK_EQUAL(failures_of(writer), "");
+  CAF_CHECK(nodes.settled_terms() == terms);
 }
 
 CAF_TEST(a node can be stopped while its disk hangs and while it starts on such a disk) {

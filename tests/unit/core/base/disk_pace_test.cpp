@@ -42,6 +42,35 @@ CAF_TEST(a disk counts as hanging while a call does not end) {
   CAF_CHECK(d.pace.reading().waited == duration{});
 }
 
+CAF_TEST(a disk is late after a fifth of the time after which it hangs) {
+  disk d;
+  d.begin();
+  d.look(2);
+  CAF_CHECK(!d.pace.reading().is_late);
+  CAF_CHECK(!d.look());
+  CAF_CHECK(d.pace.reading().is_late);
+  d.end();
+  d.begin(disk_place::is_thorough);
+  d.look(20);
+  CAF_CHECK(!d.pace.reading().is_late);
+}
+
+CAF_TEST(the usual syncs of a slow disk soon stop being late) {
+  disk d;
+  d.syncs = {1000, milliseconds(1000)};
+  d.look();
+  int late_syncs = 0;
+  for (int i = 0; i < 200; ++i) {
+    d.begin();
+    d.look(6);
+    late_syncs += d.pace.reading().is_late ? 1 : 0;
+    d.end();
+    d.syncs = {d.syncs.count + 1, d.syncs.time + milliseconds(600)};
+  }
+  CAF_CHECK_GREATER(late_syncs, 0);
+  CAF_CHECK_LESS(late_syncs, 16);
+}
+
 CAF_TEST(many short calls are not taken for one that hangs) {
   disk d;
   for (int i = 0; i < 100; ++i) {
