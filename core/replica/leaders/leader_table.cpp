@@ -4,6 +4,7 @@ namespace kahuna::replica {
 
 leader_table::leader_table(std::uint32_t partitions) {
   for (std::uint32_t i = 0; i < partitions; ++i) leaders_.push_back({partition_id{i}, {}, no_node});
+  last_named_ = leaders_;
 }
 
 leader_table::change leader_table::take_own(const routing::partition_leader& word) {
@@ -30,7 +31,9 @@ std::vector<routing::partition_leader> leader_table::led_by(node_id node) const 
 
 leader_table::change leader_table::replace(routing::partition_leader& known, const routing::partition_leader& word) {
   if (word == known) return {};
-  const bool is_leader = word.leader != no_node && word.leader != known.leader;
+  auto& last_named = last_named_[word.partition.value];
+  const bool is_leader = word.leader != no_node && word.leader != known.leader && word != last_named;
+  if (word.leader != no_node) last_named = word;
   known = word;
   return {true, is_leader};
 }

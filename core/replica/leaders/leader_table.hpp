@@ -14,7 +14,7 @@ class leader_table {
 
   struct change {
     bool is_any = false;
-    bool is_leader = false;  // a new leader was named
+    bool is_leader = false;  // a new leader was named, and not only the last one again in its term
   };
   // Ignores reports of older terms. Requires a partition of the table.
   change take_own(const routing::partition_leader& word);
@@ -29,9 +29,10 @@ class leader_table {
   std::vector<routing::partition_leader> led_by(node_id node) const;
 
  private:
-  static change replace(routing::partition_leader& known, const routing::partition_leader& word);
+  change replace(routing::partition_leader& known, const routing::partition_leader& word);
 
   std::vector<routing::partition_leader> leaders_;
+  std::vector<routing::partition_leader> last_named_;  // also while no leader is known
 };
 
 }  // namespace kahuna::replica

@@ -37,6 +37,16 @@ CAF_TEST(the leader named by another node counts if its term is newer or none is
   CAF_CHECK(!table.take_heard({partition_id{2}, term_id{9}, n2}).is_any);
 }
 
+CAF_TEST(a leader that is found again is new only after an election) {
+  replica::leader_table table(2);
+  table.take_own(word(3, n1));
+  table.take_own(word(3, no_node));
+  const auto again = table.take_own(word(3, n1));
+  CAF_CHECK(again.is_any && !again.is_leader);
+  table.take_own(word(4, no_node));
+  CAF_CHECK(table.take_own(word(4, n1)).is_leader);
+}
+
 CAF_TEST(a replica that is gone does not lead any more) {
   replica::leader_table table(2);
   table.take_own(word(5, n1));
