@@ -31,6 +31,14 @@ std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Sta
   return std::exchange(result_, std::nullopt);
 }
 
+std::optional<rocksdb::Status> compaction_thread::compact(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                                                          const compaction_step& step) {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // uses that of the family
+  options.output_file_size_limit = step.file_bytes_max;
+  return run([&db, options, family, step] { return db.CompactFiles(options, family, step.files, step.level); });
+}
+
 bool compaction_thread::pause(std::chrono::milliseconds time) {
   std::unique_lock guard(lock_);
   return !changed_.wait_for(guard, time, [&] { return is_stopped_; });

@@ -11,7 +11,10 @@
 #include <optional>
 #include <thread>
 
+#include <rocksdb/db.h>
 #include <rocksdb/status.h>
+
+#include "persistence/rocksdb/compaction_plan.hpp"
 
 namespace kahuna::persistence {
 
@@ -27,6 +30,8 @@ class compaction_thread {
 
   // Returns the result of `call`. After stop(): nullopt; the call has not begun, or runs on until join() returns.
   std::optional<rocksdb::Status> run(std::function<rocksdb::Status()> call);
+  // Runs one step of a compaction in the same way.
+  std::optional<rocksdb::Status> compact(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const compaction_step& step);
   // Returns false as soon as stop() is called.
   bool pause(std::chrono::milliseconds time);
   // Whether a call is under way.

@@ -89,10 +89,7 @@ bool level0_files::shrink_level1(rocksdb::ColumnFamilyHandle* family, std::uint6
 
 bool level0_files::merge(rocksdb::ColumnFamilyHandle* family, const std::optional<compaction_step>& step) {
   if (!step) return false;
-  rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // uses that of the family
-  options.output_file_size_limit = step->file_bytes_max;
-  const auto done = thread_.run([=, this] { return db_.CompactFiles(options, family, step->files, step->level); });
+  const auto done = thread_.compact(db_, family, *step);
   return done && done->ok();
 }
 

@@ -427,10 +427,7 @@ class rocksdb_store final : public ordered_store {
       db_->GetColumnFamilyMetaData(family, &files);
       const auto step = steps.next(files, {std::min(family_options.max_compaction_bytes, room), family_options.target_file_size_base});
       if (!step) return std::nullopt;
-      rocksdb::CompactionOptions options;
-      options.compression = rocksdb::kDisableCompressionOption;  // the family's own
-      options.output_file_size_limit = step->file_bytes_max;
-      const auto done = compacting_.run([=, this] { return db_->CompactFiles(options, family, step->files, step->level); });
+      const auto done = compacting_.compact(*db_, family, *step);
       // Others merge some of these files, or have done so since they were looked up.
       const bool is_in_use = done && (done->IsAborted() || done->IsInvalidArgument());
       if (!is_in_use) {
