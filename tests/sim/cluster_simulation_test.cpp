@@ -252,6 +252,15 @@ CAF_TEST(no violation with seeds that nobody has seen) {
   if (!sums.empty()) tell(sums);
 }
 
+CAF_TEST(no violation while leaders with late disks test the others) {
+  plant_bug("");
+  const auto with_late_disks = [](cluster_options& options) {
+    options = cluster_options::drawn_from(first_seed_of_late_disks + options.seed);
+    return options.hang_interval_ms != 0;
+  };
+  CAF_CHECK_GREATER(run_adapted(120, with_late_disks, "disk.taken_for_late"), 60u);
+}
+
 CAF_TEST(the same seed gives the same run) {
   plant_bug("");
   std::size_t map_versions = 0;

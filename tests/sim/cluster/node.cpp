@@ -169,10 +169,16 @@ void node::answer_disk() {
 
 // As node/monitoring/disk_latency_monitor.cpp and actors/cluster/cluster_actor.cpp do it.
 void node::watch_disk() {
-  const auto before = disk_pace_.reading();
+  const auto read = [this] {
+    auto reading = disk_pace_.reading();
+    if (board_.w.options.seed < first_seed_of_late_disks) reading.is_late = false;
+    return reading;
+  };
+  const auto before = read();
   disk_pace_.look(log_.calls(), {}, duration(board_.w.now() - std::exchange(disk_seen_at_, board_.w.now())));
-  const auto reading = disk_pace_.reading();
+  const auto reading = read();
   if (reading.has_state_of(before)) return;
+  if (reading.is_late && !reading.is_hanging) KAHUNA_SOMETIMES("disk.taken_for_late");
   if (reading.is_hanging) KAHUNA_SOMETIMES("disk.taken_for_hanging");
   for (auto* r : replicas()) r->tell_raft(raft::storage_state{reading.is_hanging, reading.is_late});
 }

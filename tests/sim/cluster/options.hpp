@@ -18,6 +18,8 @@ inline constexpr std::int64_t machine_pause_us_max = 1'500'000;
 // The million seeds from here on all have transactions in one request, and most have partitions that change logs. Those before have
 // none, and of those after a third have.
 inline constexpr std::uint64_t first_seed_of_whole_transactions = 1'000'000;
+// From here on, replicas are told when their disk is late. Lower seeds stay as they are, since defects were found with them.
+inline constexpr std::uint64_t first_seed_of_late_disks = 2'000'000;
 
 struct cluster_options {
   std::uint64_t seed = 1;
