@@ -1,6 +1,5 @@
 #include "persistence/rocksdb/idle_priority.hpp"
 
-#include <linux/ioprio.h>
 #include <pthread.h>
 #include <sched.h>
 #include <sys/resource.h>
@@ -31,9 +30,11 @@ void set_policy(pid_t thread, int policy) {
 
 // Without a class of its own, an idle thread is also idle for the disk. The log's syncs may have to wait for its writes.
 void keep_io_class() {
-  if (IOPRIO_PRIO_CLASS(::syscall(SYS_ioprio_get, IOPRIO_WHO_PROCESS, 0)) != IOPRIO_CLASS_NONE) return;
+  // These numbers are from ioprio_set(2). Some releases of <linux/ioprio.h> do not compile as C++.
+  constexpr int one_thread = 1, class_shift = 13, no_class = 0, best_effort = 2;
+  if (::syscall(SYS_ioprio_get, one_thread, 0) >> class_shift != no_class) return;
   const int level = (::getpriority(PRIO_PROCESS, 0) + 20) / 5;  // as the kernel derives it
-  static_cast<void>(::syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_PRIO_VALUE(IOPRIO_CLASS_BE, level)));
+  static_cast<void>(::syscall(SYS_ioprio_set, one_thread, 0, best_effort << class_shift | level));
 }
 
 // nullopt: the thread has ended.
