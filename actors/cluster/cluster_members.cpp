@@ -115,7 +115,7 @@ void cluster_members::take_wiring(const cluster_wiring& wiring) {
   auto& state = self_->state;
   wiring_ = wiring;
   is_wired_ = true;
-  if (state.pace->is_hanging()) state.pace->tell_storage(wiring_.raft_peers);
+  state.pace->tell_storage(wiring_.raft_peers);
   for (const auto& m : state.settings.map.members) linked_[m.id] = m.address;
   state.leaders->postpone_placing();
   if (map_.version > state.settings.map.version) {
@@ -182,7 +182,7 @@ void cluster_members::take_replicas(const replicas_changed& news) {
   for (const auto& [partition, peer] : news.raft_peers)
     if (!wiring_.raft_peers.contains(partition)) made[partition] = peer;
   for (const auto& [partition, peer] : made) self_->send(peer, links_changed{wiring_.links});
-  if (state.pace->is_hanging()) state.pace->tell_storage(made);
+  state.pace->tell_storage(made);
   for (const auto& [partition, peer] : wiring_.raft_peers)
     if (!news.raft_peers.contains(partition)) state.leaders->forget_own(partition);
   wiring_.raft_peers = news.raft_peers;
