@@ -117,6 +117,10 @@ CAF_TEST(the run script shows what a user of a secured cluster may not do) {
   const int port = free_ports();
   const std::vector<std::string> command{"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--secure", "--bin", KAHUNA_BIN_DIR, "--data-dir",
                                          (directory.path() / "data").string(), "--port", std::to_string(port)};
+  // As if an earlier run had been interrupted before it added the user of this certificate.
+  const auto made = run({"/bin/bash", "-c", R"(mkdir "$1" && cd "$1" && "$0" certs node n1=127.0.0.1 && "$0" certs user reader)",
+                         KAHUNA_BIN_DIR "/kahuna-cli", (directory.path() / "data").string()}, "", milliseconds(60'000));
+  CAF_REQUIRE_EQUAL(made.status, 0);
   for (const std::string revision : {"r0", "r1"}) {
     const auto shown = run(command, "", milliseconds(60'000));
     CAF_MESSAGE(shown.output << shown.error);
