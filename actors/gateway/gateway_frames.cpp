@@ -244,7 +244,8 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
     } else if (!is_well_formed(request.origin)) {
       refuse(request, {errc::invalid_argument, "a request's origin needs a client, a number and tries above 0"});
     } else if (auto denied = rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt) {
-      refuse(request, std::move(*denied));
+      // Denied requests are load too, so they count toward the user's limits.
+      if (!refuse_beyond_limits(self, connection, *rights, request)) refuse(request, std::move(*denied));
     } else if ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
                refusal_now(state, request.op, "this node") || (has_too_much_unread && !goes_on_while_unread(request.op))) {
       refuse(request, {errc::overloaded, "this node is overloaded; retry after 50 ms"});

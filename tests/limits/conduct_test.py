@@ -416,6 +416,14 @@ class LimitedUser(WithNodes):
         caller.set("debt")
         succeeds(caller.ask(m.Call("", "/v3lockpb.Lock/Unlock", {(1, "key"): b"jobs/%x" % lease})))
 
+    def test_denied_requests_count(self) -> None:
+        cluster = self.start(is_secured=True)
+        caller = Http(cluster, "ann", cluster.add_user("ann"))
+        cluster.run("-e", "revoke write on all keys from ann")
+        cluster.run("user", "limit", "ann", "1KiB/s")
+        self.assertRegex(caller.set("k", b"x" * 100 * KIB).text, "^403 ")
+        self.assertRegex(caller.set("k").text, "^429 .*limit of 1KiB/s")
+
     def test_shell_lists_keys(self) -> None:
         cluster = self.start(["--partitions", "8"], is_secured=True)
         cluster.add_user("ann")
