@@ -44,6 +44,9 @@ result<memory_plan> plan_memory(const node_options& options, std::optional<std::
     plan.warning = "the container's limit is " + in_mib(*container_limit) + ", but the node needs a limit of " +
                    in_mib(needed / 4 * 5) + "; raise it" + or_lower;
     plan.total = needed;
+  } else if (container_limit && plan.total > *container_limit) {
+    plan.warning = "the container's limit is " + in_mib(*container_limit) + ", but --memory is " + in_mib(plan.total) +
+                   "; lower --memory, or raise the limit to " + in_mib(plan.total / 4 * 5);
   }
 
   const auto percent = [shared = plan.total - set_aside](std::size_t share) { return shared / 100 * share; };

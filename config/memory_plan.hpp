@@ -25,7 +25,7 @@ struct memory_plan {
   std::size_t native_unfinished = 0;        // half received; 0: 64 of the largest frames
   std::size_t native_answers = 256 << 20;   // unread
   std::size_t http = 1024 << 20;            // requests and answers at the http port
-  // Not empty: the container's limit is less than the node needs, as a sentence.
+  // Not empty: the container's limit is less than the node needs or than --memory, as a sentence.
   std::string warning{};
 };
 

@@ -68,6 +68,17 @@ CAF_TEST(without the option the container decides and a small one only gets a wa
   CAF_CHECK(small->warning.ends_with("needs a limit of 220MiB; raise it"));
 }
 
+CAF_TEST(a budget above the limit of the container gets a warning) {
+  node_options options;
+  options.memory_bytes = 1024 * mib;
+  CAF_CHECK_EQUAL(plan_memory(options, std::nullopt).value().warning, "");
+  CAF_CHECK_EQUAL(plan_memory(options, 1024 * mib).value().warning, "");
+  const auto plan = plan_memory(options, 640 * mib).value();
+  CAF_CHECK_EQUAL(plan.total, 1024 * mib);
+  CAF_CHECK_EQUAL(plan.warning,
+                  "the container's limit is 640MiB, but --memory is 1GiB; lower --memory, or raise the limit to 1280MiB");
+}
+
 CAF_TEST(the lowest limit of the control groups counts) {
   CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/\n"}, {"sys/fs/cgroup/memory.max", "671088640\n"}}), 640u);
   CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/\n"}, {"sys/fs/cgroup/memory.max", "max\n"}}), 0u);
