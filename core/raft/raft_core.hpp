@@ -52,6 +52,9 @@ struct raft_options {
   // A tick that comes so long after the one before it shows that this replica was held up itself, and has not read yet what others have
   // sent: it concludes nothing from their silence before the next tick. 0: never.
   duration held_up_min{};
+  // The longest time that a leader waits for its hanging disk after the others have stored the entry that tests them. They may
+  // have been down for long, which says nothing about the disks.
+  duration relief_grace_max = std::chrono::seconds(10);
   std::size_t inflight_pieces_max = 4;               // pieces of a snapshot read and not acknowledged, per follower
   std::size_t handed_bytes_max = 4 << 20;            // committed entries handed out and not yet reported applied
   std::size_t cached_log_bytes_max = 4 << 20;        // durable entries kept in memory

@@ -2,14 +2,15 @@
 //
 // The followers store and commit what such a leader appends, but it applies only what is durable here too, so it answers
 // nothing. When it is told that its disk hangs (storage_state), it appends an entry to test the others. Once a majority without
-// this replica has stored that entry, and the own disk has been silent for twice as long, the leader hands over as if it
-// stopped, which needs no disk. If that fails it steps down, and the others elect another. While no majority answers, no
-// replica could take over: it leads on, and serves what needs no disk.
+// this replica has stored that entry, and the own disk has been silent for twice as long or for `relief_grace_max` longer, the
+// leader hands over as if it stopped, which needs no disk. If that fails it steps down, and the others elect another. While no
+// majority answers, no replica could take over: it leads on, and serves what needs no disk.
 //
 // Disks that stall together, such as the volumes of one storage server, may recover just after that entry, and the others would
 // then seem fast. So the leader makes the same test earlier, when its disk is only late, and the others must pass both.
 //
 // A replica whose disk hangs neither campaigns nor grants pre-votes: votes wait for the disk anyway.
+#include <algorithm>
 #include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -42,7 +43,8 @@ void raft_core::seek_relief() {
   if (agreed_by_majority(log_index{}, [](const progress& follower) { return follower.match_index; }) < relief.index) return;
   if (!relief.answered_after) relief.answered_after = now_ - relief.asked_at;
   // If all disks are about as slow, another leader is no better.
-  if (!is_storage_hanging_ || now_ - relief.asked_at < 2 * *relief.answered_after) return;
+  const auto grace = std::min(*relief.answered_after, options_.relief_grace_max);
+  if (!is_storage_hanging_ || now_ - relief.asked_at < *relief.answered_after + grace) return;
   // Their disks may have stalled since the early test.
   if (relief.is_early) return test_the_others();
   leading.relief.reset();

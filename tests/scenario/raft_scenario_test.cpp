@@ -2,9 +2,10 @@
 // said. Run with KAHUNA_REWRITE=1 to write what is said now into the files; then read the difference line by line.
 //
 // Commands; nodes are numbers, times are milliseconds:
-//   group N[+M] [read_index|small|short|held_up]   a new group of N replicas on empty disks, at time 0, and M more that know nothing of it;
+//   group N[+M] [read_index|small|short|held_up|impatient]   a new group of N replicas on empty disks, at time 0, and M more that know nothing of it;
 //                            small: one entry an append; short: nothing is kept of the log that is not needed;
-//                            held_up: a tick that comes 150 ms after the one before it finds that the node was held up itself
+//                            held_up: a tick that comes 150 ms after the one before it finds that the node was held up itself;
+//                            impatient: a leader waits at most 100 ms for its disk after the others have passed its test
 //   tick NODE MS             time goes on by MS, and that node sees it
 //   wait MS                  time goes on, and nobody sees it
 //   elect NODE               that node's election timeout passes; messages and writes happen until all is quiet
@@ -180,6 +181,7 @@ class scenario {
     options.reads = mode == "read_index" ? raft::read_mode::read_index : raft::read_mode::lease;
     if (mode == "small") options.append_bytes_max = 1;
     if (mode == "held_up") options.held_up_min = options.election_timeout / 2;
+    if (mode == "impatient") options.relief_grace_max = std::chrono::milliseconds(100);
     if (mode == "short") options.log_bytes_kept = options.log_bytes_max = 0;
     std::vector<node_id> voters;
     for (std::uint32_t i = 1; i <= count; ++i) voters.push_back(node_id{i});
@@ -534,7 +536,8 @@ std::string first_difference(const std::string& expected, const std::string& fou
 
 CAF_TEST(raft groups say what their transcripts say) {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(KAHUNA_SCENARIOS)) files.push_back(entry.path());
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(KAHUNA_SCENARIOS))
+    if (entry.is_regular_file()) files.push_back(entry.path());
   std::sort(files.begin(), files.end());
   CAF_CHECK(files.size() >= 10);
   for (const auto& file : files) {
