@@ -46,12 +46,17 @@ struct sweep_tick {
 // the mailbox travels on together (docs/internals/architecture.md), and nothing waits for a timer.
 struct drain {};
 
-// gateway → partition, transaction_manager → its partition: operations, each with the sender's token as its origin.
+// gateway → partition, transaction_manager → the log that carries its partition: operations, each with the sender's token as its origin.
 struct client_operations {
   std::vector<kv::partition_request> requests;
   std::optional<partition_id> partition{};  // another than the receiver's own, which its log carries
   std::uint32_t passed_on = 0;              // how often, since the partition has changed its log
   std::shared_ptr<const memory_claim> held{};  // counts the large ones while this message exists
+};
+
+// gateway → the shared log: the operations of several partitions that it carries, in one message.
+struct carried_operations {
+  std::vector<client_operations> by_partition;
 };
 
 // A partition's note to itself: the pause of the requests that take long is over.
@@ -64,7 +69,7 @@ struct requesters_gone {
   std::optional<partition_id> partition{};  // as in client_operations
 };
 
-// transaction_manager → its partition: commit at several partitions in one entry, if one log carries them.
+// transaction_manager → the log that carries its partition: commit at several partitions in one entry, if one log carries them.
 struct joint_commit_asked {
   kv::joint_commit wanted;
 };
@@ -93,7 +98,7 @@ struct partition_replies {
   std::vector<kv::partition_reply> replies;
 };
 
-// partition → its transaction_manager: what concerns transactions that are anchored here, or hold something here.
+// The log that carries a partition → its transaction_manager: what concerns transactions that are anchored there, or hold something there.
 struct manager_update {
   kv::manager_news news;
 };
@@ -104,7 +109,7 @@ struct manager_requests {
   std::vector<kv::remote_request> requests;
 };
 
-// gateway → partition → its transaction_manager: the answers, by the manager's tokens.
+// gateway → transaction_manager: the answers, by the manager's tokens.
 struct manager_answers {
   std::vector<kv::partition_reply> replies;
 };
@@ -467,7 +472,7 @@ using partition_handle = caf::typed_actor<
     caf::reacts_to<requesters_gone>,    // but for those that waited for them
     caf::reacts_to<raft_events>,        // applies what is committed, follows changes of leadership
     caf::reacts_to<reads_judged>,       // answers them, or asks its raft_peer
-    caf::reacts_to<manager_answers>,    // passes them to its transaction_manager
+    caf::reacts_to<carried_operations>, // takes each as client_operations
     caf::reacts_to<snapshot_work>,      // reads its state for others, or takes another's
     caf::reacts_to<prepare_flush>, caf::reacts_to<data_flushed>,
     caf::reacts_to<joint_commit_asked>,
@@ -662,6 +667,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::everything_compacted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::make_room)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::room_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::client_operations)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::carried_operations)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::backlog_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::requesters_gone)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::joint_commit_asked)

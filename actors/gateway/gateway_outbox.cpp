@@ -84,13 +84,15 @@ void gateway_outbox::drain() {
   const auto& wiring = state.routes.wiring();
   is_drain_sent_ = false;
   reply_bytes_ = 0;
+  std::map<partition_handle, carried_operations> carried;
   for (auto& [partition, requests] : std::exchange(to_partitions_, {})) {
     auto held = claim_large(requests, mailed_);
     if (const auto* carrier = state.routes.carrier_of(partition))
-      self_->send(*carrier, client_operations{std::move(requests), partition, 0, std::move(held)});
+      carried[*carrier].by_partition.push_back({std::move(requests), partition, 0, std::move(held)});
     else
       self_->send(wiring.partitions.at(partition), client_operations{std::move(requests), {}, 0, std::move(held)});
   }
+  for (auto& [carrier, operations] : carried) self_->send(carrier, std::move(operations));
   // Must follow the requests above, which may include these.
   for (auto& [partition, origins] : std::exchange(dropped_, {}))
     if (const auto there = wiring.partitions.find(partition); there != wiring.partitions.end())
@@ -100,8 +102,7 @@ void gateway_outbox::drain() {
   for (auto& [peer, requests] : std::exchange(to_forward_, {}))
     self_->send(wiring.links.at(peer), forward_requests{std::move(requests)});
   for (auto& [partition, replies] : std::exchange(to_managers_, {}))
-    if (const auto manager = wiring.partitions.find(partition); manager != wiring.partitions.end())
-      self_->send(manager->second, manager_answers{std::move(replies)});
+    self_->send(managers_.at(partition), manager_answers{std::move(replies)});
   for (auto& [peer, replies] : std::exchange(to_return_, {}))
     if (const auto link = wiring.links.find(peer); link != wiring.links.end())
       self_->send(link->second, forward_replies{std::move(replies)});

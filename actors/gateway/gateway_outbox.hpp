@@ -6,11 +6,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
 
+#include "actors/interfaces.hpp"
 #include "actors/shared_memory_budget.hpp"
 #include "core/base/ids.hpp"
 #include "core/kv/txn/partition_request.hpp"
@@ -32,6 +34,8 @@ class gateway_outbox {
   void to_partition(partition_id partition, kv::partition_request&& request);
   // The partition may drop the waiting request with this token.
   void drop_waiting(partition_id partition, std::uint64_t token);
+  // Must be called before to_manager() for that partition. A new replica has a new manager.
+  void note_manager(partition_id partition, transaction_manager_handle manager) { managers_[partition] = std::move(manager); }
   void to_manager(partition_id manager, kv::partition_reply reply);
   // Drops messages to replicas that are not here.
   void to_raft_peers(node_id from, std::vector<messages::peer_envelope>& envelopes);
@@ -61,6 +65,7 @@ class gateway_outbox {
   std::map<node_id, std::vector<messages::forwarded_request>> to_forward_;
   std::map<node_id, std::vector<messages::forwarded_reply>> to_return_;
   std::map<partition_id, std::vector<kv::partition_reply>> to_managers_;
+  std::map<partition_id, transaction_manager_handle> managers_;
   std::vector<std::uint64_t> connections_with_replies_;  // their client_replies are not empty
 };
 

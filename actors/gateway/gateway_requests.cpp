@@ -258,6 +258,7 @@ std::optional<error> refusal_now(const gateway_state& state, const kv::operation
 
 void take_manager_requests(gateway_pointer self, manager_requests& asked) {
   auto& state = self->state;
+  state.outbox->note_manager(asked.manager, caf::actor_cast<transaction_manager_handle>(self->current_sender()));
   for (auto& request : asked.requests) {
     const local_manager from{asked.manager, request.token};
     if (auto why = refusal_now(state, request.op, "this node")) {

@@ -368,6 +368,10 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         take_operations(self, operations);
         settle(self);
       },
+      [=](carried_operations& carried) {
+        for (auto& operations : carried.by_partition) take_operations(self, operations);
+        settle(self);
+      },
       [=](const drain&) {
         self->state.is_drain_sent = false;
         finish_turn(self);
@@ -385,7 +389,6 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
           self->send(shared, std::move(asked));
         settle(self);
       },
-      [=](manager_answers& answers) { self->send(self->state.transaction_manager, std::move(answers)); },
       [=](raft_events& events) {
         auto& current = self->state;
         if (events.role && events.role->role == raft::role_kind::leader) current.settings.clock->begin();

@@ -15,8 +15,8 @@ using self_pointer = evaluating_pointer<transaction_manager_handle, transaction_
 void honour(self_pointer self) {
   auto& state = self->state;
   auto ready = state.core->take_ready();
-  if (!ready.own.empty()) self->send(state.partition, client_operations{std::move(ready.own)});
-  for (auto& wanted : ready.joint) self->send(state.partition, joint_commit_asked{std::move(wanted)});
+  if (!ready.own.empty()) self->send(state.carrier, client_operations{std::move(ready.own), state.settings.options.self});
+  for (auto& wanted : ready.joint) self->send(state.carrier, joint_commit_asked{std::move(wanted)});
   if (!ready.remote.empty()) self->send(state.gateway, manager_requests{state.settings.options.self, std::move(ready.remote)});
   if (!ready.replies.empty()) self->send(state.gateway, partition_replies{std::move(ready.replies)});
 }
@@ -48,10 +48,13 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
   auto& state = self->state;
   state.core = std::make_unique<kv::transaction_manager_core>(settings.options, prng(settings.seed));
   state.settings = std::move(settings);
-  state.partition = std::move(partition);
+  state.carrier = std::move(partition);
   state.gateway = std::move(gateway);
   return {
-      [=](manager_update& update) { step(self, std::move(update.news)); },
+      [=](manager_update& update) {
+        self->state.carrier = caf::actor_cast<partition_handle>(self->current_sender());
+        step(self, std::move(update.news));
+      },
       [=](manager_answers& answers) { step(self, kv::remote_answers{std::move(answers.replies)}); },
       [=](const drain&) {
         self->state.is_drain_sent = false;

@@ -27,7 +27,8 @@ struct transaction_manager_state {
 
   transaction_manager_settings settings;
   std::unique_ptr<kv::transaction_manager_core> core;
-  partition_handle partition;
+  // The log that has sent the last update. It carries the partition, or passes operations on to the log that does.
+  partition_handle carrier;
   gateway_handle gateway;
   bool is_drain_sent = false;
   bool is_turn_sent = false;

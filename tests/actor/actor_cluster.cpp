@@ -329,7 +329,7 @@ void actor_cluster::take_replies(int node, const partition_replies& replies) {
   }
 }
 
-void actor_cluster::ask_for_manager(int node, const manager_requests& asked) {
+void actor_cluster::ask_for_manager(int node, const manager_requests& asked, const transaction_manager_handle& manager) {
   auto& n = at(node);
   for (const auto& request : asked.requests) {
     const auto partition = *kv::partition_of(map_, request.op);
@@ -339,13 +339,13 @@ void actor_cluster::ask_for_manager(int node, const manager_requests& asked) {
     carried.issued_at = n.clock->now();
     carried.op = request.op;
     ask(node, to, partition, std::move(carried), n.clock->observed(), std::min<std::int64_t>(request.budget_ms, 1'000) * 1'000,
-        [this, node, life = n.life, manager = asked.manager, token = request.token](const answer& a) {
+        [this, node, life = n.life, manager, token = request.token](const answer& a) {
           auto& asking = at(node);
           if (!asking.is_up || asking.life != life) return;
           static_cast<void>(asking.clock->observe_remote(a.now));
           manager_answers answers;
           answers.replies.push_back({token, a.response});
-          caf::anon_send(asking.hosted[manager.value], std::move(answers));
+          caf::anon_send(manager, std::move(answers));
         });
   }
 }
@@ -369,7 +369,7 @@ gateway_handle actor_cluster::make_gateway(int node) {
           if (is_alive()) take_replies(node, replies);
         },
         [=, this](const manager_requests& asked) {
-          if (is_alive()) ask_for_manager(node, asked);
+          if (is_alive()) ask_for_manager(node, asked, caf::actor_cast<transaction_manager_handle>(self->current_sender()));
         },
         [=, this](const leaders_changed& news) {
           if (!is_ending_) note_leaders(node, news);

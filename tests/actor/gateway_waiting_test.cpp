@@ -59,7 +59,7 @@ partition_handle::behavior_type silent_partition(partition_handle::pointer self,
           [=](const requesters_gone& gone) { heard->take(gone); },
           [](const raft_events&) {},
           [](const reads_judged&) {},
-          [](const manager_answers&) {},
+          [](const carried_operations&) {},
           [](const snapshot_work&) {},
           [](const prepare_flush&) {},
           [](const data_flushed&) {},
@@ -165,6 +165,35 @@ CAF_TEST(a partition is told which waiting clients have disconnected) {
   CAF_CHECK(eventually(timeout,
                        [&] { return heard->has_gone(heard->request(0).origin) && heard->has_gone(heard->request(2).origin); }));
   CAF_CHECK(!heard->has_gone(heard->request(1).origin));
+}
+
+CAF_TEST(a transaction manager reaches the log that carries a partition and gets the answer directly) {
+  start();
+  const caf::scoped_actor log(sys, true);
+  const caf::scoped_actor manager(sys, true);
+  caf::anon_send(gateway, partition_carried{partition_id{0}, caf::actor_cast<partition_handle>(log)});
+  manager_requests asked{partition_id{0}, {}};
+  for (const std::uint64_t token : {7, 8}) {
+    auto& request = asked.requests.emplace_back();
+    request.token = token;
+    request.op = kv::get_request{.key = "k"};
+    request.budget_ms = 30'000;
+  }
+  manager->send(gateway, std::move(asked));
+  log->receive(
+      [&](const carried_operations& carried) {
+        CAF_REQUIRE_EQUAL(carried.by_partition.size(), 1u);
+        const auto& operations = carried.by_partition.front();
+        CAF_CHECK(operations.partition == partition_id{0});
+        CAF_REQUIRE_EQUAL(operations.requests.size(), 2u);
+        partition_replies replies;
+        replies.replies.push_back({operations.requests.back().origin, error{errc::not_leader, "no"}});
+        caf::anon_send(gateway, std::move(replies));
+      },
+      caf::after(timeout) >> [] { CAF_ERROR("the log has got nothing"); });
+  manager->receive([](const manager_answers& answers) { CAF_CHECK_EQUAL(answers.replies.at(0).origin, 8u); },
+                   caf::after(timeout) >> [] { CAF_ERROR("the manager has got nothing"); });
+  CAF_CHECK_EQUAL(heard->asked(), 0u);
 }
 
 CAF_TEST(waiting requests have a limit of their own) {
