@@ -39,12 +39,18 @@ COMMANDS_OF_LEVEL = {2: ["cluster compact", "cluster address n2 127.0.0.2:{n2}"]
                          "cluster transfer-leader 1 n1", "cluster transfer-leader 1 n2"]}
 COMMANDS_OF_LEVEL[5] = COMMANDS_OF_LEVEL[4] + ["lock job ex 1h", "set instance 1 session", "add instance 1", "keys instance",
                                                "begin", "require job 1", "set plain required", "commit"]
+COMMANDS_OF_LEVEL[6] = ['eval "LET n = GET @key SET copy n RETURN n" key=plain', 'atomic "add one 1" "add other -1"', "top once",
+                        "buckets", "cluster verify", *COMMANDS_OF_LEVEL[5], "user limit ann 500/s 5MiB/s", "user show ann"]
 # Data that a level has in addition to older ones, and the commands that show it.
 WRITES_OF_LEVEL = {4: ["lock job ex 876000h note 'night run'"]}
 READS_OF_LEVEL = {4: ["holders job", "watch by bucket bucket from 1 limit 4", "watch plain from 1 previous limit 3"]}
 # A key of a session, which is deleted when the shell ends.
 WRITES_OF_LEVEL[5] = WRITES_OF_LEVEL[4] + ["set instance here session", "add instances 1"]
 READS_OF_LEVEL[5] = READS_OF_LEVEL[4] + ["get instance at 0", "get instances"]
+# Kept answers of transactions in one request, a rate limit, and verifications in the mode records.
+WRITES_OF_LEVEL[6] = WRITES_OF_LEVEL[5] + ['eval "SET scripted @text RETURN [1, @text]" text=yes', 'atomic "add one 1" "add other -1"',
+                                           "user add ann with secret", "user limit ann 500/s 5MiB/s", "cluster verify"]
+READS_OF_LEVEL[6] = READS_OF_LEVEL[5] + ["get scripted", "get other", "user show ann"]
 
 PEER_MESSAGES = 20
 LARGEST_KEPT = 6000

@@ -33,7 +33,7 @@ unit_test(replica FOLDERS core/replica SOURCES ${support}/raft_replica.cpp DEPEN
 
 # It specializes a Boost template, which only the global namespace allows.
 set_source_files_properties(messages/codec_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-unit_test(messages FOLDERS messages SOURCES ../fuzz/message_samples.cpp DEPENDS messages connection)
+unit_test(messages FOLDERS messages SOURCES ../fuzz/message_samples.cpp DEPENDS messages connection core_replica)
 unit_test(json FOLDERS messages/json DEPENDS json)
 unit_test(security FOLDERS messages/security DEPENDS security)
 unit_test(persistence FOLDERS persistence SOURCES ${support}/process.cpp DEPENDS persistence TIMEOUT 180)

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "core/kv/mvcc/write_batch.hpp"
+#include "core/replica/logs/joint_entry.hpp"
 #include "messages/access_messages.hpp"
 #include "messages/codec/known_answers.hpp"
 #include "messages/connection/frame.hpp"
@@ -104,6 +105,26 @@ bool comes_back(const frame& f, format_level level) {
   return false;
 }
 
+void check_command(std::string_view payload, format_level level, std::map<std::string, int>& seen) {
+  if (replica::is_joint(payload)) {
+    const auto parts = replica::parts_of(payload);
+    CAF_REQUIRE(parts.has_value());
+    std::string again;
+    for (const auto& part : *parts) {
+      check_command(part.payload, level, seen);
+      replica::append_part(again, part);
+    }
+    CAF_CHECK(again == payload);
+    ++seen["joint entries"];
+  } else if (replica::is_leave(payload)) {
+    CAF_CHECK(replica::leave_payload(replica::members_of_leave(payload), replica::is_leave_with_keys(payload)) == payload);
+    ++seen["leaves"];
+  } else {
+    CAF_CHECK(comes_back<kv::write_batch>(payload, level));
+    ++seen["commands"];
+  }
+}
+
 // Entries and snapshots have formats of their own.
 void check_payloads(const frame& f, format_level level, std::map<std::string, int>& seen) {
   const auto sent = decode<peer_messages>(f.body);
@@ -112,8 +133,7 @@ void check_payloads(const frame& f, format_level level, std::map<std::string, in
     if (const auto* append = std::get_if<raft::append_request>(&envelope.body)) {
       for (const auto& entry : append->entries) {
         if (entry.kind == raft::entry_kind::command) {
-          CAF_CHECK(comes_back<kv::write_batch>(entry.payload.view(), level));
-          ++seen["commands"];
+          check_command(entry.payload.view(), level, seen);
         } else if (entry.kind == raft::entry_kind::configuration) {
           const auto members = raft::decode_configuration(entry.payload.view());
           CAF_CHECK(members && raft::encode_configuration(*members) == entry.payload);
@@ -157,6 +177,7 @@ CAF_TEST(frames of released programs are read and written as they were) {
   check_golden_frames(3, 22, 2);
   check_golden_frames(4, 24, 2);
   check_golden_frames(5, 27, 2);
+  check_golden_frames(6, 26, 3);
 }
 
 CAF_TEST(fields that a format level lacks are left out or converted) {
