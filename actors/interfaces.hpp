@@ -46,15 +46,15 @@ struct sweep_tick {
 // the mailbox travels on together (docs/internals/architecture.md), and nothing waits for a timer.
 struct drain {};
 
-// gateway → partition, transaction_manager → the log that carries its partition: operations, each with the sender's token as its origin.
+// transaction_manager → the log that carries its partition, and one log → another: operations, each with the sender's token as its origin.
 struct client_operations {
   std::vector<kv::partition_request> requests;
-  std::optional<partition_id> partition{};  // another than the receiver's own, which its log carries
+  std::optional<partition_id> partition{};  // nullopt: the receiver's own
   std::uint32_t passed_on = 0;              // how often, since the partition has changed its log
   std::shared_ptr<const memory_claim> held{};  // counts the large ones while this message exists
 };
 
-// gateway → the shared log: the operations of several partitions that it carries, in one message.
+// gateway → a log: the operations of the partitions that it carries, in one message.
 struct carried_operations {
   std::vector<client_operations> by_partition;
 };
@@ -105,7 +105,6 @@ struct manager_update {
 
 // transaction_manager → gateway: what it asks of other partitions, wherever they are led.
 struct manager_requests {
-  partition_id manager;
   std::vector<kv::remote_request> requests;
 };
 

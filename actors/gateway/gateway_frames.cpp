@@ -222,6 +222,15 @@ bool goes_on_while_unread(const kv::operation& op) {
   return !std::holds_alternative<kv::transaction_request>(op) && (!kv::may_take_long(op) || kv::is_surely_short(op));
 }
 
+// Returns why the request cannot succeed, however often it is repeated.
+std::optional<error> why_invalid(gateway_pointer self, const gateway_connection& connection, const client_rights* rights,
+                                 const messages::client_request& request) {
+  if (kv::is_internal(request.op)) return error{errc::invalid_argument, "only nodes may ask this"};
+  if (!is_well_formed(request.origin))
+    return error{errc::invalid_argument, "a request's origin needs a client, a number and tries above 0"};
+  return rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt;
+}
+
 complaint take(gateway_pointer self, gateway_connection& connection, messages::client_requests& body) {
   auto& state = self->state;
   const auto& settings = state.settings;
@@ -233,33 +242,36 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
   const auto* rights = rights_of(state, connection);
   const auto now = now_of(*self);
   for (auto& request : body.requests) {
+    if (state.is_stopping) {
+      refuse(request, {errc::unavailable, "this node is stopping; ask another"});
+      continue;
+    }
     const bool is_waiting = kv::wait_ms_of(request.op) != 0;
     const bool has_too_much_unread =
         connection.unread_bytes + connection.reply_bytes > settings.connection_unread_bytes_max ||
         (connection.unread_bytes != 0 && state.connections->unread_bytes() > settings.unread_bytes_max);
-    if (state.is_stopping) {
-      refuse(request, {errc::unavailable, "this node is stopping; ask another"});
-    } else if (kv::is_internal(request.op)) {
-      refuse(request, {errc::invalid_argument, "only nodes may ask this"});
-    } else if (!is_well_formed(request.origin)) {
-      refuse(request, {errc::invalid_argument, "a request's origin needs a client, a number and tries above 0"});
-    } else if (auto denied = rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt) {
-      // Denied requests are load too, so they count toward the user's limits.
-      if (!refuse_beyond_limits(self, connection, *rights, request)) refuse(request, std::move(*denied));
-    } else if ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
-               refusal_now(state, request.op, "this node") || (has_too_much_unread && !goes_on_while_unread(request.op))) {
+    auto invalid = why_invalid(self, connection, rights, request);
+    if (!invalid &&
+        ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
+         refusal_now(state, request.op, "this node") || (has_too_much_unread && !goes_on_while_unread(request.op)))) {
       refuse(request, {errc::overloaded, "this node is overloaded; retry after 50 ms"});
-    } else if (rights == nullptr || !refuse_beyond_limits(self, connection, *rights, request)) {
-      if (!is_waiting) ++connection.requests;
-      const client_connection asking{connection.number, request.sequence, request.attempt};
-      const auto client = take_origin(connection, request);
-      if (rights == nullptr) {
-        route(self, asking, client, std::move(request), routing::may_go::anywhere, now);
-      } else {
-        rights->make_own(request.op);
-        route(self, asking, rights->number_of(client), std::move(request), routing::may_go::anywhere, now,
-              lost_at_ms_of(state, *rights));
-      }
+      continue;
+    }
+    // Invalid requests are load too, so they count toward the user's limits.
+    if (rights != nullptr && refuse_beyond_limits(self, connection, *rights, request)) continue;
+    if (invalid) {
+      refuse(request, std::move(*invalid));
+      continue;
+    }
+    if (!is_waiting) ++connection.requests;
+    const client_connection asking{connection.number, request.sequence, request.attempt};
+    const auto client = take_origin(connection, request);
+    if (rights == nullptr) {
+      route(self, asking, client, std::move(request), routing::may_go::anywhere, now);
+    } else {
+      rights->make_own(request.op);
+      route(self, asking, rights->number_of(client), std::move(request), routing::may_go::anywhere, now,
+            lost_at_ms_of(state, *rights));
     }
   }
   return std::nullopt;

@@ -45,7 +45,7 @@ void gateway_outbox::drop_waiting(partition_id partition, std::uint64_t token) {
   want_drain();
 }
 
-void gateway_outbox::to_manager(partition_id manager, kv::partition_reply reply) {
+void gateway_outbox::to_manager(const transaction_manager_handle& manager, kv::partition_reply reply) {
   to_managers_[manager].push_back(std::move(reply));
   want_drain();
 }
@@ -87,10 +87,7 @@ void gateway_outbox::drain() {
   std::map<partition_handle, carried_operations> carried;
   for (auto& [partition, requests] : std::exchange(to_partitions_, {})) {
     auto held = claim_large(requests, mailed_);
-    if (const auto* carrier = state.routes.carrier_of(partition))
-      carried[*carrier].by_partition.push_back({std::move(requests), partition, 0, std::move(held)});
-    else
-      self_->send(wiring.partitions.at(partition), client_operations{std::move(requests), {}, 0, std::move(held)});
+    carried[state.routes.log_of(partition)].by_partition.push_back({std::move(requests), partition, 0, std::move(held)});
   }
   for (auto& [carrier, operations] : carried) self_->send(carrier, std::move(operations));
   // Must follow the requests above, which may include these.
@@ -101,8 +98,7 @@ void gateway_outbox::drain() {
     self_->send(wiring.raft_peers.at(partition), peer_input{std::move(input)});
   for (auto& [peer, requests] : std::exchange(to_forward_, {}))
     self_->send(wiring.links.at(peer), forward_requests{std::move(requests)});
-  for (auto& [partition, replies] : std::exchange(to_managers_, {}))
-    self_->send(managers_.at(partition), manager_answers{std::move(replies)});
+  for (auto& [manager, replies] : std::exchange(to_managers_, {})) self_->send(manager, manager_answers{std::move(replies)});
   for (auto& [peer, replies] : std::exchange(to_return_, {}))
     if (const auto link = wiring.links.find(peer); link != wiring.links.end())
       self_->send(link->second, forward_replies{std::move(replies)});

@@ -80,7 +80,7 @@ void answer_to(gateway_pointer self, const peer_node& peer, const gateway_reques
 
 void answer_to(gateway_pointer self, const local_manager& manager, const gateway_request&, kv::operation_response&& response,
                instant, instant) {
-  self->state.outbox->to_manager(manager.partition, {manager.token, std::move(response)});
+  self->state.outbox->to_manager(manager.actor, {manager.token, std::move(response)});
 }
 
 void answer_to(gateway_pointer, const no_requester&, const gateway_request&, const kv::operation_response&, instant, instant) {}
@@ -258,18 +258,17 @@ std::optional<error> refusal_now(const gateway_state& state, const kv::operation
 
 void take_manager_requests(gateway_pointer self, manager_requests& asked) {
   auto& state = self->state;
-  state.outbox->note_manager(asked.manager, caf::actor_cast<transaction_manager_handle>(self->current_sender()));
+  const auto manager = caf::actor_cast<transaction_manager_handle>(self->current_sender());
   for (auto& request : asked.requests) {
-    const local_manager from{asked.manager, request.token};
     if (auto why = refusal_now(state, request.op, "this node")) {
-      state.outbox->to_manager(from.partition, {from.token, std::move(*why)});
+      state.outbox->to_manager(manager, {request.token, std::move(*why)});
       continue;
     }
     messages::client_request forwarded;
     forwarded.issued_at = state.settings.clock->now();
     forwarded.budget_ms = request.budget_ms;
     forwarded.op = std::move(request.op);
-    route(self, from, 0, std::move(forwarded), routing::may_go::anywhere, now_of(*self));
+    route(self, local_manager{manager, request.token}, 0, std::move(forwarded), routing::may_go::anywhere, now_of(*self));
   }
 }
 

@@ -17,6 +17,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/interfaces.hpp"
 #include "core/access/load_meter.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/audit.hpp"
@@ -40,7 +41,7 @@ struct peer_node {  // its gateway forwarded the request
   std::uint64_t token = 0;  // that gateway's
 };
 struct local_manager {  // a transaction manager of this node
-  partition_id partition;
+  transaction_manager_handle actor;
   std::uint64_t token = 0;  // the manager's
 };
 struct no_requester {};  // the gateway itself, which ignores the answer

@@ -26,10 +26,10 @@ class gateway_routes {
   bool is_wired() const { return is_wired_; }                                         // no hello is accepted before
   const std::vector<routing::partition_leader>& leaders() const { return leaders_; }  // by partition
 
-  // The replica here that carries this partition in its log; nullptr: the partition has its own log.
-  const partition_handle* carrier_of(partition_id partition) const {
+  // Returns the replica here that carries this partition in its log. Requires that the node holds the partition.
+  const partition_handle& log_of(partition_id partition) const {
     const auto carrier = carriers_.find(partition);
-    return carrier == carriers_.end() ? nullptr : &carrier->second;
+    return carrier == carriers_.end() ? wiring_.partitions.at(partition) : carrier->second;
   }
   // The actor by which this node may lead the partition; nullptr: it has no replica.
   const raft_peer_handle* raft_peer_of(partition_id partition) const {

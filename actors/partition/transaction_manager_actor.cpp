@@ -17,7 +17,7 @@ void honour(self_pointer self) {
   auto ready = state.core->take_ready();
   if (!ready.own.empty()) self->send(state.carrier, client_operations{std::move(ready.own), state.settings.options.self});
   for (auto& wanted : ready.joint) self->send(state.carrier, joint_commit_asked{std::move(wanted)});
-  if (!ready.remote.empty()) self->send(state.gateway, manager_requests{state.settings.options.self, std::move(ready.remote)});
+  if (!ready.remote.empty()) self->send(state.gateway, manager_requests{std::move(ready.remote)});
   if (!ready.replies.empty()) self->send(state.gateway, partition_replies{std::move(ready.replies)});
 }
 

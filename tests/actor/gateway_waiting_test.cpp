@@ -54,12 +54,14 @@ class told {
 };
 
 partition_handle::behavior_type silent_partition(partition_handle::pointer self, std::shared_ptr<told> heard) {
-  return {[=](const client_operations& operations) { heard->take(operations); },
+  return {[](const client_operations&) {},
           [](const backlog_due&) {},
           [=](const requesters_gone& gone) { heard->take(gone); },
           [](const raft_events&) {},
           [](const reads_judged&) {},
-          [](const carried_operations&) {},
+          [=](const carried_operations& carried) {
+            for (const auto& operations : carried.by_partition) heard->take(operations);
+          },
           [](const snapshot_work&) {},
           [](const prepare_flush&) {},
           [](const data_flushed&) {},
@@ -172,7 +174,7 @@ CAF_TEST(a transaction manager reaches the log that carries a partition and gets
   const caf::scoped_actor log(sys, true);
   const caf::scoped_actor manager(sys, true);
   caf::anon_send(gateway, partition_carried{partition_id{0}, caf::actor_cast<partition_handle>(log)});
-  manager_requests asked{partition_id{0}, {}};
+  manager_requests asked;
   for (const std::uint64_t token : {7, 8}) {
     auto& request = asked.requests.emplace_back();
     request.token = token;
