@@ -58,7 +58,7 @@ inline constexpr nearby_writes data_store_writes{4, 4 + 1};
 // Of one of so many partitions of a node: the more there are, the nearer to each other are the keys of each.
 constexpr write_behind_limits write_behind_of(std::size_t partitions) {
   write_behind_limits limits;
-  limits.gathered_bytes_max = std::max((std::size_t{512} << 10) / std::max<std::size_t>(partitions, 1), limits.gathered_bytes_max);
+  limits.gathered_bytes_max = std::clamp<std::size_t>((2 << 20) / std::max<std::size_t>(partitions, 1), limits.gathered_bytes_max, 512 << 10);
   return limits;
 }
 
@@ -126,7 +126,7 @@ class data_store final : public kv::partition_store {
 
   data_store(std::shared_ptr<ordered_store> store, partition_id partition, fatal_handler fatal, const write_behind_limits& limits)
       : store_(std::move(store)), partition_(partition), fatal_(std::move(fatal)), unwritten_(store_, limits, fatal_), changes_(*store_, unwritten_, fatal_),
-        older_bytes_max_(2 * limits.gathered_bytes_max) {}
+        older_bytes_max_(std::min<std::size_t>(2 * limits.gathered_bytes_max, 64 << 10)) {}
 
   template <class T>
   std::string sealed(std::string_view key, const T& x) const {
@@ -166,7 +166,7 @@ class data_store final : public kv::partition_store {
   std::optional<applied_state> staged_;  // of the snapshot that is being staged, once it came
   write_behind unwritten_;
   change_list changes_;
-  std::size_t older_bytes_max_;  // read in a piece while older expiries are listed: less where a node has many partitions
+  std::size_t older_bytes_max_;  // read in a piece while older expiries are listed
   key_range erased_;                // that the store does not know of yet
   std::uint64_t erased_bytes_ = 0;  // in its files, about
   std::uint64_t replacements_ = 0;  // entries that removed only versions of keys without history
