@@ -38,4 +38,8 @@ void long_turns::end(milliseconds began, milliseconds now) {
   expected_until_.store(now + (is_one_of_several ? expected_after_several : expected_after_one), std::memory_order_relaxed);
 }
 
+void long_turns::announce(milliseconds now) {
+  if (!are_expected(now + expected_after_one)) expected_until_.store(now + expected_after_one, std::memory_order_relaxed);
+}
+
 }  // namespace kahuna::actors

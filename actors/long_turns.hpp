@@ -23,6 +23,9 @@ class long_turns {
   static void begin(milliseconds now);
   void end(milliseconds began, milliseconds now);
 
+  // For a turn that is known to be long before it begins.
+  void announce(milliseconds now);
+
   // For a thread that takes the long turns: where processors are short, the network thread comes first.
   static void lower_priority_of_this_thread();
 

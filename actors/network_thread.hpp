@@ -7,8 +7,10 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <thread>
+#include <utility>
 
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
@@ -58,6 +60,7 @@ class evaluating : public maybe_on_network_thread<Base> {
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t messages_max) override {
     constexpr std::size_t messages_between_looks = 4;
     const auto began = messages::turn_list::coarse_time();
+    if (may_block_ && may_block_()) long_turns_.announce(began);
     if (change_thread(began)) return caf::resumable::awaiting_message;
     long_turns::begin(began);
     for (std::size_t handled = messages_between_looks;; handled += messages_between_looks) {
@@ -70,6 +73,8 @@ class evaluating : public maybe_on_network_thread<Base> {
   }
 
   bool are_turns_long() const { return is_in_node_ && long_turns_.are_expected(messages::turn_list::coarse_time()); }
+  // `may_block` is asked before each turn.
+  void expect_long_turns_while(std::function<bool()> may_block) { may_block_ = std::move(may_block); }
 
  private:
   // Messages always wake the actor on the network's thread. Returns whether it was passed on to another thread.
@@ -87,6 +92,7 @@ class evaluating : public maybe_on_network_thread<Base> {
   // Simulations must not depend on real time.
   const bool is_in_node_ = static_cast<bool>(caf::get_if<bool>(&this->home_system().config(), on_network_thread_option));
   long_turns long_turns_;
+  std::function<bool()> may_block_;
 };
 
 template <class Handle, bool Always = false>

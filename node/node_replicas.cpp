@@ -47,6 +47,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.raft.metrics = &metrics;
   settings.raft.replica_states = replica_states;
   settings.metrics = &metrics;
+  settings.is_store_lagging = [data = directory->data().get()] { return data->is_held_up(); };
   settings.options.self = member.self;
   settings.options.bounds.value_bytes_max = options.max_value_size;
   settings.options.cache_bytes_max = share_of(memory.version_cache, partitions);

@@ -27,6 +27,13 @@ bool may_be_large_write(const kv::operation& op) {
   return ranges && std::ranges::any_of(*ranges, [](const kv::named_range& one) { return one.is_read && one.is_written; });
 }
 
+// Returns 0 for writes that are small or ephemeral.
+std::size_t large_stored_bytes(const client_operations& one) {
+  const auto& op = one.requests.front().op;
+  const auto bytes = kv::payload_bytes(op);
+  return bytes > small_bytes_max && kv::space_of(op) != kv::durability::ephemeral ? bytes : 0;
+}
+
 bool is_late(const client_operations& one, instant at) {
   const auto deadline = one.requests.front().deadline;
   return deadline != instant{} && at >= deadline;
@@ -53,20 +60,27 @@ void deferred_requests::take_from(client_operations& operations) {
   }
 }
 
-std::optional<client_operations> deferred_requests::next(instant now, std::size_t pending_bytes,
+std::optional<client_operations> deferred_requests::next(instant now, std::size_t pending_bytes, bool is_store_lagging,
                                                          std::vector<kv::partition_reply>& refused) {
   while (!writes_.empty() && is_late(writes_.front(), now + answer_time))
     refused.push_back({take_first(writes_).requests.front().origin,
                        error{errc::unavailable, "the node is busy with other large writes; retry"}});
   // The gateway has answered these.
   while (!reads_.empty() && is_late(reads_.front(), now)) reads_.pop_front();
+  const auto write =
+      is_store_lagging && now < paid_until_ ? std::ranges::find(writes_, 0U, large_stored_bytes) : writes_.begin();
   // Writes that leave nothing pending, such as ephemeral ones, must not keep the reads waiting.
-  if (!writes_.empty() && (reads_.empty() || !was_write_last_)) {
-    const auto bytes_max = std::max(pending_bytes_max, 2 * kv::payload_bytes(writes_.front().requests.front().op));
+  if (write != writes_.end() && (reads_.empty() || !was_write_last_)) {
+    const auto bytes_max = std::max(pending_bytes_max, 2 * kv::payload_bytes(write->requests.front().op));
     if (pending_bytes < bytes_max || now >= written_at_ + write_pause_max) {
+      if (is_store_lagging)
+        paid_until_ = std::max(paid_until_, now - write_pause_max) +
+                      duration(large_stored_bytes(*write) * 1'000'000 / lagging_bytes_a_second);
       written_at_ = now;
       was_write_last_ = true;
-      return take_first(writes_);
+      auto taken = std::move(*write);
+      writes_.erase(write);
+      return taken;
     }
   }
   was_write_last_ = false;

@@ -1,7 +1,8 @@
 // The requests that wait while a partition's turns are long, so that small writes and Raft's events pass them. Pure.
 //
 // Reads of single keys wait, because their values may be large or on disk. Large writes wait until the log has room: each one
-// in the log delays all later writes.
+// in the log delays all later writes. They also slow down while the store lags, so that it catches up before it blocks all
+// writes.
 #pragma once
 
 #include <chrono>
@@ -20,6 +21,8 @@ class deferred_requests {
   static constexpr std::size_t pending_bytes_max = 6 << 20;
   // After this time a write goes on without room, because the bytes may be pending for other reasons.
   static constexpr std::chrono::milliseconds write_pause_max{250};
+  // The rate of large writes while the store lags. Compactions write about ten times as much.
+  static constexpr std::size_t lagging_bytes_a_second = 1 << 20;
   // A write is refused this long before its deadline, so that the client learns that it was not applied.
   static constexpr std::chrono::milliseconds answer_time{100};
 
@@ -30,11 +33,13 @@ class deferred_requests {
 
   // Returns the next request to evaluate, if one may go on. Drops reads whose deadlines have passed, and adds the refusals of
   // late writes to `refused`.
-  std::optional<client_operations> next(instant now, std::size_t pending_bytes, std::vector<kv::partition_reply>& refused);
+  std::optional<client_operations> next(instant now, std::size_t pending_bytes, bool is_store_lagging,
+                                        std::vector<kv::partition_reply>& refused);
 
  private:
   std::deque<client_operations> reads_, writes_;  // with one request each
   instant written_at_{};
+  instant paid_until_{};  // by the writes that went on while the store lagged
   bool was_write_last_ = false;
 };
 

@@ -237,12 +237,11 @@ bool take_deferred(self_pointer self) {
   constexpr std::chrono::milliseconds time_max{5};
   auto& state = self->state;
   const auto& budget = state.settings.options.request_budget;
-  const bool is_held_up = state.settings.store->is_held_up();
   const auto end = now_of(*self) + time_max;
   partition_replies refused;
   for (auto now = now_of(*self); now < end; now = now_of(*self)) {
-    const auto pending_bytes = is_held_up ? std::numeric_limits<std::size_t>::max() : budget != nullptr ? budget->used() : 0;
-    auto next = state.deferred.next(now, pending_bytes, refused.replies);
+    const auto pending_bytes = budget != nullptr ? budget->used() : 0;
+    auto next = state.deferred.next(now, pending_bytes, state.settings.is_store_lagging(), refused.replies);
     if (!next) break;
     evaluate(self, *next);
   }
@@ -359,6 +358,8 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
                                              peers.cluster, std::move(peers.links));
   state.transaction_manager =
       self->spawn<caf::linked>(transaction_manager_actor, settings.manager, partition_handle(self), std::move(peers.gateway));
+  // A write that blocks on the network's thread would stop the heartbeats too.
+  self->expect_long_turns_while(settings.is_store_lagging);
   state.settings = std::move(settings);
   announce(state.raft_peer);
 

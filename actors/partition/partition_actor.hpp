@@ -37,6 +37,8 @@ struct partition_settings {
   transaction_manager_settings manager;
   kv::partition_store* store = nullptr;  // outlives the actor
   std::function<void(const raft::log_start&)> continue_after{};  // of the store (replica::carried_partition)
+  // Whether the store's flushes or compactions lag so far that it may soon block a write.
+  std::function<bool()> is_store_lagging = [] { return false; };
   node_clock* clock = nullptr;           // outlives the actor
   const shared_format_level* level = &newest_format_level;  // at which entries are written; outlives the actor
   event_log* events = nullptr;           // outlives the actor

@@ -12,8 +12,8 @@ namespace {
 
 // Writers may refill level 0 as fast as it is merged, and the caller has to free the log's space too.
 constexpr std::chrono::seconds turn_max{1};
-// RocksDB slows writes down from 20 files on, and stops them from 36 on.
 constexpr std::uint64_t files_watched = 8;
+static_assert(files_watched < level0_files::files_delaying);
 constexpr const char* never = "1000000";
 
 std::uint64_t count_of(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
@@ -41,9 +41,8 @@ bool level0_files::is_holding_up_writes() const {
 void level0_files::let_writes_wait(rocksdb::ColumnFamilyHandle* family, bool do_wait) {
   const bool are_waiting = !unbounded_.contains(family->GetID());
   if (do_wait == are_waiting && (do_wait || !is_holding_up_writes())) return;
-  const rocksdb::ColumnFamilyOptions usual;
-  const auto slowdown = do_wait ? std::to_string(usual.level0_slowdown_writes_trigger) : never;
-  const auto stop = do_wait ? std::to_string(usual.level0_stop_writes_trigger) : never;
+  const auto slowdown = do_wait ? std::to_string(files_delaying) : never;
+  const auto stop = do_wait ? std::to_string(files_blocking) : never;
   // SetOptions() waits for blocked writes. A failure is tried again a second later.
   const auto done = thread_.run([=, this] {
     return db_.SetOptions(family, {{"level0_slowdown_writes_trigger", slowdown}, {"level0_stop_writes_trigger", stop}});

@@ -20,6 +20,10 @@ namespace kahuna::persistence {
 
 class level0_files {
  public:
+  // RocksDB delays writes from the first number of files on, and blocks them from the second. A follower cannot slow its leader
+  // down, so it needs more leeway than RocksDB's default of 36 gives.
+  static constexpr int files_delaying = 20, files_blocking = 64;
+
   level0_files(rocksdb::DB& db, compaction_thread& thread) : db_(db), thread_(thread) {}
 
   // `room`: bytes that merging may take temporarily. Blocks while it merges; one thread at a time.

@@ -68,6 +68,9 @@ constexpr int compaction_pauses_max = 600;
 // Flushes and merges of all stores run on two threads each, so that neither the log nor the data waits for the other.
 constexpr int threads_of_each_kind = 2;
 
+// RocksDB stops writes when so many memtables of a family are full and not flushed.
+constexpr int memtables_max = 3;
+
 // Levels of the data's files that are not packed; 256 MiB and the newest files are on them.
 constexpr int young_levels = 2;
 
@@ -285,6 +288,7 @@ class rocksdb_store final : public ordered_store {
       settings_.calls->synced(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now() - began));
     if (!status.ok()) return error_of(status, settings_.path);
     if (rate_) rate_->note_stored(changes.batch().GetDataSize());
+    if (settings_.kept == journal::none) was_held_up_ = is_near_stall();
     if (changes.erased() != 0 && (erased_ += changes.erased()) >= erased_per_flush) {
       erased_ = 0;
       rocksdb::FlushOptions later;
@@ -361,6 +365,8 @@ class rocksdb_store final : public ordered_store {
 
   void compact_what_fits() override {
     if (settings_.room && !compacting_.is_stopped()) newest_.relieve(families_.all(), settings_.room->left());
+    // That may have brought back the limits of level 0.
+    was_held_up_ = is_near_stall();
   }
 
   bool is_merging() const override {
@@ -387,11 +393,18 @@ class rocksdb_store final : public ordered_store {
     return paths;
   }
 
-  bool is_held_up() const override {
-    return is_set(rocksdb::DB::Properties::kIsWriteStopped) || is_set(rocksdb::DB::Properties::kActualDelayedWriteRate);
-  }
+  // Takes RocksDB's lock only if the last look has found the store held up.
+  bool is_held_up() const override { return was_held_up_ && (was_held_up_ = is_near_stall()); }
 
  private:
+  // Too many files on level 0 first delay writes, but full memtables stop them without a warning.
+  bool is_near_stall() const {
+    using properties = rocksdb::DB::Properties;
+    std::uint64_t full = 0;
+    return is_set(properties::kIsWriteStopped) || is_set(properties::kActualDelayedWriteRate) ||
+           (db_->GetIntProperty(properties::kNumImmutableMemTable, &full) && full + 1 >= memtables_max);
+  }
+
   bool is_set(const std::string& property) const {
     std::uint64_t number = 0;
     return db_->GetIntProperty(property, &number) && number != 0;
@@ -448,6 +461,7 @@ class rocksdb_store final : public ordered_store {
   compaction_thread compacting_;
   level0_files newest_{*db_, compacting_};
   std::atomic<std::size_t> erased_{0};  // since a flush was asked for last
+  mutable std::atomic<bool> was_held_up_{true};
   mutable std::mutex erased_lock_;
   tombstone_space tombstone_space_;
 };
@@ -519,7 +533,9 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
     options.compression_per_level.push_back(rocksdb::kLZ4Compression);
   }
   options.write_buffer_size = settings.write_buffer_bytes;
-  options.max_write_buffer_number = 3;
+  options.max_write_buffer_number = memtables_max;
+  options.level0_slowdown_writes_trigger = level0_files::files_delaying;
+  options.level0_stop_writes_trigger = level0_files::files_blocking;
   options.target_file_size_base = buffers_a_file * settings.write_buffer_bytes;
   options.max_bytes_for_level_base = buffers_of_first_level * settings.write_buffer_bytes;
   options.max_compaction_bytes = files_merged_max * options.target_file_size_base;

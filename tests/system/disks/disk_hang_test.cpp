@@ -32,6 +32,7 @@ class hanging_cluster {
 
   void hang(int node) { hang_paths_with('/' + nodes.node_name(node) + '/'); }
   void hang_all() { hang_paths_with("/"); }
+  void hang_flushes() { hang_paths_with("/data/"); }
   void answer() { std::filesystem::remove(switch_path()); }
 
  private:
@@ -128,6 +129,26 @@ CAF_TEST(the leaders stay when all disks stall together and theirs recovers a li
   auto writer = connect_or_fail(nodes.endpoints(), timeout);
   CAF_CHECK_EQUAL(failures_of(writer), "");
   CAF_CHECK(nodes.settled_terms() == terms);
+}
+
+CAF_TEST(heartbeats go on while the storage engines block writes) {
+  hanging_cluster c(3, {"--memory", "256MiB"});
+  auto& nodes = c.nodes;
+  auto impatient = connect_or_fail(nodes.endpoints(), milliseconds(2'000));
+  // These values are too small to make a turn long.
+  const std::string value(32 << 10, 'x');
+  const auto is_blocked = [&](int node) { return nodes.log(node).find("disk hangs") != std::string::npos; };
+
+  c.hang_flushes();
+  int written = 0;
+  while (impatient.set(set_of("key" + std::to_string(written), value)).has_value()) CAF_REQUIRE_LESS(++written, 10'000);
+  CAF_REQUIRE(eventually(timeout, [&] { return is_blocked(1) || is_blocked(2) || is_blocked(3); }));
+  std::this_thread::sleep_for(milliseconds(4'000));
+  c.answer();
+
+  auto writer = connect_or_fail(nodes.endpoints(), timeout);
+  CAF_CHECK_EQUAL(failures_of(writer), "");
+  for (int node = 1; node <= 3; ++node) CAF_CHECK_EQUAL(nodes.log(node).find("connection is silent"), std::string::npos);
 }
 
 CAF_TEST(a node can be stopped while its disk hangs and while it starts on such a disk) {

@@ -39,13 +39,14 @@ struct fixture {
 
   std::string all_next(std::size_t pending_bytes) {
     std::string origins;
-    while (const auto next = deferred.next(now, pending_bytes, refused))
+    while (const auto next = deferred.next(now, pending_bytes, is_store_lagging, refused))
       origins += std::to_string(next->requests.front().origin);
     return origins;
   }
 
   deferred_requests deferred;
   instant now{5s};
+  bool is_store_lagging = false;
   std::vector<kv::partition_reply> refused;
 };
 
@@ -67,6 +68,27 @@ CAF_TEST(without room in the log reads go on and large writes trickle) {
   now += 1ms;
   CAF_CHECK_EQUAL(all_next(no_room), "2");
   CAF_CHECK_EQUAL(all_next(no_room - 1), "3");
+}
+
+CAF_TEST(while the store lags large writes go on at a rate of bytes) {
+  constexpr auto eighth = deferred_requests::lagging_bytes_a_second / 8;
+  is_store_lagging = true;
+  send({set_of(eighth), set_of(4 * eighth), set_of(eighth), set_of(eighth), set_of(eighth), kv::get_request{.key = "k"}});
+  CAF_CHECK_EQUAL(all_next(0), "162");
+  now += 350ms;
+  CAF_CHECK_EQUAL(all_next(0), "");
+  now += 50ms;
+  CAF_CHECK_EQUAL(all_next(0), "3");
+  is_store_lagging = false;
+  CAF_CHECK_EQUAL(all_next(0), "45");
+}
+
+CAF_TEST(small and ephemeral writes pass those that wait for a lagging store) {
+  auto ephemeral = std::get<kv::set_request>(set_of(1 << 20));
+  ephemeral.space = kv::durability::ephemeral;
+  is_store_lagging = true;
+  send({set_of(1 << 20), set_of(1 << 20), put_of(true), ephemeral});
+  CAF_CHECK_EQUAL(all_next(0), "134");
 }
 
 CAF_TEST(the log has room for two of the largest writes) {

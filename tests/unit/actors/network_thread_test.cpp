@@ -1,10 +1,12 @@
 #define CAF_SUITE network_thread
 #include "actors/network_thread.hpp"
 
+#include <atomic>
 #include <ctime>
 #include <thread>
 
 #include "caf/test/unit_test.hpp"
+#include "tests/support/eventually.hpp"
 
 using namespace kahuna::actors;
 using namespace std::chrono_literals;
@@ -41,6 +43,12 @@ busy_handle::behavior_type busy_actor(evaluating_pointer<busy_handle, busy_state
   }};
 }
 
+busy_handle::behavior_type blocking_actor(evaluating_pointer<busy_handle, busy_state> self,
+                                          const std::atomic<bool>* may_block) {
+  self->expect_long_turns_while([may_block] { return may_block->load(); });
+  return busy_actor(self);
+}
+
 }  // namespace
 
 CAF_TEST(long turns are expected for a while after one that has computed for long) {
@@ -65,6 +73,19 @@ CAF_TEST(long turns are expected for a while after one that has computed for lon
   CAF_CHECK(!turns.are_expected(22500ms));
 }
 
+CAF_TEST(announcing a long turn never shortens the time in which they are expected) {
+  long_turns turns;
+  turns.announce(1s);
+  CAF_CHECK(turns.are_expected(1499ms));
+  CAF_CHECK(!turns.are_expected(1500ms));
+  long_turns::begin(100s);
+  turns.announce(100s);
+  compute_for(2 * long_turns::processor_time_max);
+  turns.end(100s, 101s);
+  turns.announce(102s);
+  CAF_CHECK(turns.are_expected(110s));
+}
+
 CAF_TEST(an actor leaves the network thread after long turns) {
   small_machine config;
   caf::actor_system system(config);
@@ -78,4 +99,21 @@ CAF_TEST(an actor leaves the network thread after long turns) {
   for (int message = 0; message < 4; ++message) is_on_network_thread(0);
   for (int turn = 0; turn < 1000; ++turn) CAF_REQUIRE(!*is_on_network_thread(0));
   caf::anon_send_exit(busy, caf::exit_reason::user_shutdown);
+}
+
+CAF_TEST(an actor leaves the network thread before a turn that may block) {
+  std::atomic<bool> may_block{false};
+  small_machine config;
+  caf::actor_system system(config);
+  const auto blocking = system.spawn(blocking_actor, &may_block);
+  auto is_on_network_thread = caf::make_function_view(blocking);
+  CAF_CHECK(*is_on_network_thread(0));
+  may_block = true;
+  for (int turn = 0; turn < 2; ++turn) {
+    std::this_thread::sleep_for(long_turns::expected_after_one + 100ms);
+    CAF_CHECK(!*is_on_network_thread(0));
+  }
+  may_block = false;
+  CAF_CHECK(kahuna::testing::eventually(20s, [&] { return *is_on_network_thread(0); }));
+  caf::anon_send_exit(blocking, caf::exit_reason::user_shutdown);
 }

@@ -286,7 +286,7 @@ CAF_TEST(writes do not wait for files that there is no room to merge) {
     CAF_REQUIRE(!store.write(*batch, sync::no));
     CAF_REQUIRE(!store.flush());
   };
-  // RocksDB would block writes at 36 files on its first level, and this would never end.
+  // RocksDB would hold up writes from 20 files on its first level on.
   for (int file = 0; file < 60; ++file) {
     room->allow(mib, mib);
     add_file(file);
