@@ -28,13 +28,14 @@ class level0_files {
 
   // `room`: bytes that merging may take temporarily. Blocks while it merges; one thread at a time.
   void relieve(const std::vector<rocksdb::ColumnFamilyHandle*>& families, std::uint64_t room);
+  // Whether RocksDB delays or blocks writes now. Thread safe.
+  bool is_holding_up_writes() const;
 
  private:
   bool relieve(rocksdb::ColumnFamilyHandle* family, std::uint64_t room);
   bool shrink_level1(rocksdb::ColumnFamilyHandle* family, std::uint64_t bytes_kept, const compaction_limits& limits);
   bool merge(rocksdb::ColumnFamilyHandle* family, const std::optional<compaction_step>& step);
   void let_writes_wait(rocksdb::ColumnFamilyHandle* family, bool do_wait);
-  bool is_holding_up_writes() const;
 
   rocksdb::DB& db_;
   compaction_thread& thread_;

@@ -399,10 +399,9 @@ class rocksdb_store final : public ordered_store {
  private:
   // Too many files on level 0 first delay writes, but full memtables stop them without a warning.
   bool is_near_stall() const {
-    using properties = rocksdb::DB::Properties;
     std::uint64_t full = 0;
-    return is_set(properties::kIsWriteStopped) || is_set(properties::kActualDelayedWriteRate) ||
-           (db_->GetIntProperty(properties::kNumImmutableMemTable, &full) && full + 1 >= memtables_max);
+    return newest_.is_holding_up_writes() ||
+           (db_->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &full) && full + 1 >= memtables_max);
   }
 
   bool is_set(const std::string& property) const {
