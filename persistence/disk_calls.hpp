@@ -16,8 +16,8 @@ namespace kahuna::persistence {
 
 class disk_calls {
  public:
-  // brief: writes, syncs and reads of a few pages. thorough: writes much, or reads everything.
-  enum class kind : std::uint8_t { brief, thorough };
+  // A brief call writes, syncs or reads a few pages.
+  enum class kind : std::uint8_t { brief = 0, thorough = disk_place::is_thorough, buffered = disk_place::is_buffered };
 
   // Exists during a call. Nested calls belong to the outer one.
   class call {
@@ -28,9 +28,8 @@ class disk_calls {
       const auto before = place.load(std::memory_order_relaxed);
       if ((before & disk_place::is_under_way) != 0) return;
       place_ = &place;
-      const auto number = (before & ~disk_place::is_thorough) + disk_place::next_call;
-      place.store(number | disk_place::is_under_way | (what == kind::thorough ? disk_place::is_thorough : 0),
-                  std::memory_order_relaxed);
+      const auto number = before - before % disk_place::next_call + disk_place::next_call;
+      place.store(number | disk_place::is_under_way | static_cast<std::uint64_t>(what), std::memory_order_relaxed);
     }
     ~call() {
       if (place_ != nullptr)

@@ -37,7 +37,12 @@ class deferred_requests {
                                         std::vector<kv::partition_reply>& refused);
 
  private:
-  std::deque<client_operations> reads_, writes_;  // with one request each
+  struct waiting {
+    client_operations one;
+    std::size_t stored_bytes = 0;  // 0 for small and ephemeral writes
+  };
+
+  std::deque<waiting> reads_, writes_;
   instant written_at_{};
   instant paid_until_{};  // by the writes that went on while the store lagged
   bool was_write_last_ = false;

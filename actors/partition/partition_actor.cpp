@@ -232,25 +232,7 @@ void drop_from_backlog(partition_state& state, std::vector<std::uint64_t> origin
   });
 }
 
-// Evaluates deferred requests for a few milliseconds. Returns whether the time has run out.
-bool take_deferred(self_pointer self) {
-  constexpr std::chrono::milliseconds time_max{5};
-  auto& state = self->state;
-  const auto& budget = state.settings.options.request_budget;
-  const auto end = now_of(*self) + time_max;
-  partition_replies refused;
-  for (auto now = now_of(*self); now < end; now = now_of(*self)) {
-    const auto pending_bytes = budget != nullptr ? budget->used() : 0;
-    auto next = state.deferred.next(now, pending_bytes, state.settings.is_store_lagging(), refused.replies);
-    if (!next) break;
-    evaluate(self, *next);
-  }
-  if (!refused.replies.empty()) self->send(state.gateway, std::move(refused));
-  return now_of(*self) >= end;
-}
-
-void take_operations(self_pointer self, client_operations& operations) {
-  if (self->are_turns_long()) self->state.deferred.take_from(operations);
+void evaluate_or_backlog(self_pointer self, client_operations& operations) {
   auto& backlog = self->state.backlog;
   auto& all = operations.requests;
   if (all.empty()) return;
@@ -285,6 +267,28 @@ void take_operations(self_pointer self, client_operations& operations) {
   }
   evaluate_others();
   if (!refused.replies.empty()) self->send(self->state.gateway, std::move(refused));
+}
+
+void take_operations(self_pointer self, client_operations& operations) {
+  if (self->are_turns_long()) self->state.deferred.take_from(operations);
+  evaluate_or_backlog(self, operations);
+}
+
+// Evaluates deferred requests for a few milliseconds. Returns whether the time has run out.
+bool take_deferred(self_pointer self) {
+  constexpr std::chrono::milliseconds time_max{5};
+  auto& state = self->state;
+  const auto& budget = state.settings.options.request_budget;
+  const auto end = now_of(*self) + time_max;
+  partition_replies refused;
+  for (auto now = now_of(*self); now < end; now = now_of(*self)) {
+    const auto pending_bytes = budget != nullptr ? budget->used() : 0;
+    auto next = state.deferred.next(now, pending_bytes, state.settings.is_store_lagging(), refused.replies);
+    if (!next) break;
+    evaluate_or_backlog(self, *next);
+  }
+  if (!refused.replies.empty()) self->send(state.gateway, std::move(refused));
+  return now_of(*self) >= end;
 }
 
 void take_backlog(self_pointer self) {

@@ -13,11 +13,12 @@ struct range_fields {
   int first = 1;
   int range_end = 2;
   int previous = 0;  // set: the answer has the values before
+  int ignore_value = 0;
   bool is_read = false;
   bool is_written = false;
 };
 constexpr range_fields range_message{.is_read = true};
-constexpr range_fields put_message{.range_end = 0, .previous = 4, .is_written = true};
+constexpr range_fields put_message{.range_end = 0, .previous = 4, .ignore_value = 5, .is_written = true};
 constexpr range_fields delete_message{.previous = 3, .is_written = true};
 constexpr range_fields compare_message{.first = 3, .range_end = 64, .is_read = true};
 
@@ -28,6 +29,7 @@ bool add_range(std::string_view message, const range_fields& known, std::vector<
     if (fields.number() == known.first) found.first = fields.bytes();
     if (fields.number() == known.range_end) found.range_end = fields.bytes();
     if (fields.number() == known.previous && fields.value() != 0) found.is_read = true;
+    if (fields.number() == known.ignore_value && fields.value() != 0) found.keeps_value = true;
   }
   ranges.push_back(found);
   return fields.is_good();

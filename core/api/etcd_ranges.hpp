@@ -15,6 +15,7 @@ struct named_range {
   std::string_view range_end{};  // as in etcd: empty for the first key alone, a NUL byte for all keys from there on
   bool is_read = false;
   bool is_written = false;
+  bool keeps_value = false;  // a put that writes the key's present value again
 };
 
 // Includes operations of a txn that will not run. nullopt: the message does not belong to this method.

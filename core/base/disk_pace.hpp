@@ -17,7 +17,8 @@ namespace kahuna {
 namespace disk_place {
 inline constexpr std::uint64_t is_under_way = 1;
 inline constexpr std::uint64_t is_thorough = 2;  // writes much or reads everything: may take long
-inline constexpr std::uint64_t next_call = 4;    // added for each call
+inline constexpr std::uint64_t is_buffered = 4;  // writes to memory, and waits only if flushes or compactions lag
+inline constexpr std::uint64_t next_call = 8;    // added for each call
 }  // namespace disk_place
 using disk_places = std::array<std::uint64_t, 64>;
 
@@ -37,11 +38,14 @@ struct disk_pace_options {
   duration thorough_max = std::chrono::seconds(30);
   // A longer pause between looks means that the watcher did not run, which says nothing about the disk.
   duration pause_max = std::chrono::milliseconds(250);
+
+  // All replicas get the same writes, so their flushes usually lag together, and another leader would be no faster.
+  duration buffered_max() const { return 5 * brief_max; }
 };
 
 struct pace_reading {
   bool is_hanging = false;
-  duration waited{};     // longest wait of a brief call or an overdue thorough one; 0: none
+  duration waited{};     // longest wait of a call, but of a thorough one only if it is overdue; 0: none
   duration sync_time{};  // recent average; 0: no sync yet
   bool is_late = false;  // a brief call has taken a fifth of the time after which the disk hangs
 

@@ -34,6 +34,7 @@
 #include "persistence/rocksdb/idle_priority.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
 #include "persistence/rocksdb/info_log.hpp"
+#include "persistence/rocksdb/writeback.hpp"
 
 namespace kahuna::persistence {
 
@@ -281,7 +282,7 @@ class rocksdb_store final : public ordered_store {
     options.disableWAL = settings_.kept == journal::none;
     auto& changes = static_cast<rocksdb_batch&>(batch);
     if (!changes.failure().ok()) return error_of(changes.failure(), settings_.path);
-    const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
+    const disk_calls::call waiting(settings_.calls, options.disableWAL ? disk_calls::kind::buffered : disk_calls::kind::brief);
     const auto began = s == sync::yes ? std::chrono::steady_clock::now() : std::chrono::steady_clock::time_point();
     const auto status = db_->Write(options, &changes.batch());
     if (s == sync::yes && settings_.calls != nullptr)
@@ -494,6 +495,8 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.bytes_per_sync = synced_piece_bytes;
+  // Each piece waits for the one before it. Otherwise whole files queue up at a busy disk, and the log's syncs wait behind them.
+  options.strict_bytes_per_sync = can_wait_for_writeback(settings.path);
   options.compaction_readahead_size = read_piece_bytes;
   if (settings.room) options.sst_file_manager = settings.room->files();
   // The rate at which writes begin to be delayed. By default RocksDB takes the rate limiter's, which is low at the start.

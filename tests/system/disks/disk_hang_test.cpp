@@ -33,6 +33,7 @@ class hanging_cluster {
   void hang(int node) { hang_paths_with('/' + nodes.node_name(node) + '/'); }
   void hang_all() { hang_paths_with("/"); }
   void hang_flushes() { hang_paths_with("/data/"); }
+  void hang_flushes(int node) { hang_paths_with('/' + nodes.node_name(node) + "/data/"); }
   void answer() { std::filesystem::remove(switch_path()); }
 
  private:
@@ -64,6 +65,15 @@ std::string failures_of(client::client& writer) {
   for (const auto& answer : writer.set_many(writes_everywhere()))
     if (!answer) failures += answer.error().message + '\n';
   return failures;
+}
+
+// Returns once a write has waited for two seconds.
+void write_until_blocked(const cluster& nodes) {
+  auto impatient = connect_or_fail(nodes.endpoints(), milliseconds(2'000));
+  // These values are too small to make a turn long.
+  const std::string value(32 << 10, 'x');
+  int written = 0;
+  while (impatient.set(set_of("key" + std::to_string(written), value)).has_value()) CAF_REQUIRE_LESS(++written, 10'000);
 }
 
 std::string ready_text(const cluster& nodes, int node) {
@@ -134,14 +144,10 @@ CAF_TEST(the leaders stay when all disks stall together and theirs recovers a li
 CAF_TEST(heartbeats go on while the storage engines block writes) {
   hanging_cluster c(3, {"--memory", "256MiB"});
   auto& nodes = c.nodes;
-  auto impatient = connect_or_fail(nodes.endpoints(), milliseconds(2'000));
-  // These values are too small to make a turn long.
-  const std::string value(32 << 10, 'x');
   const auto is_blocked = [&](int node) { return nodes.log(node).find("disk hangs") != std::string::npos; };
 
   c.hang_flushes();
-  int written = 0;
-  while (impatient.set(set_of("key" + std::to_string(written), value)).has_value()) CAF_REQUIRE_LESS(++written, 10'000);
+  write_until_blocked(nodes);
   CAF_REQUIRE(eventually(timeout, [&] { return is_blocked(1) || is_blocked(2) || is_blocked(3); }));
   std::this_thread::sleep_for(milliseconds(4'000));
   c.answer();
@@ -149,6 +155,24 @@ CAF_TEST(heartbeats go on while the storage engines block writes) {
   auto writer = connect_or_fail(nodes.endpoints(), timeout);
   CAF_CHECK_EQUAL(failures_of(writer), "");
   for (int node = 1; node <= 3; ++node) CAF_CHECK_EQUAL(nodes.log(node).find("connection is silent"), std::string::npos);
+}
+
+CAF_TEST(a leader stays while its flushes lag and hands over when they hang) {
+  hanging_cluster c(3, {"--memory", "256MiB", "--partitions", "1", "--election-timeout", "500"});
+  auto& nodes = c.nodes;
+  const auto terms = nodes.settled_terms();
+  const int leader = nodes.busiest_leader();
+  auto writer = connect_or_fail(nodes.endpoints(), timeout);
+
+  c.hang_flushes(leader);
+  write_until_blocked(nodes);
+  CAF_CHECK_EQUAL(nodes.log(leader).find("disk hangs"), std::string::npos);
+  CAF_CHECK_GREATER(read_metrics(nodes.http_port(leader)).sum("kahuna_disk_wait_seconds"), 1.0);
+
+  CAF_CHECK_EQUAL(failures_of(writer), "");
+  CAF_CHECK_NOT_EQUAL(nodes.log(leader).find("disk hangs"), std::string::npos);
+  c.answer();
+  CAF_CHECK(nodes.settled_terms() != terms);
 }
 
 CAF_TEST(a node can be stopped while its disk hangs and while it starts on such a disk) {

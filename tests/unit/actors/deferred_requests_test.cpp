@@ -21,6 +21,13 @@ kv::operation put_of(bool prev_kv) {
   return kv::etcd_write_request{kv::etcd_method::put, protobuf::encode(etcd::put_request{.key = "k", .prev_kv = prev_kv})};
 }
 
+// Each put has a key of its own.
+kv::operation txn_of(int puts, const etcd::put_request& put) {
+  etcd::txn_request txn;
+  for (int i = 0; i < puts; ++i) txn.success.emplace_back().request_put.emplace(put).key = std::to_string(i);
+  return kv::etcd_write_request{kv::etcd_method::txn, protobuf::encode(txn)};
+}
+
 struct fixture {
   // The origins are the places in the list, from 1. Returns those that do not wait.
   std::string send(const std::vector<kv::operation>& all) {
@@ -29,7 +36,7 @@ struct fixture {
       auto& request = operations.requests.emplace_back();
       request.origin = operations.requests.size();
       request.op = op;
-      request.deadline = now + 1s;
+      request.deadline = now + timeout;
     }
     deferred.take_from(operations);
     std::string passed;
@@ -46,6 +53,7 @@ struct fixture {
 
   deferred_requests deferred;
   instant now{5s};
+  duration timeout = 1s;
   bool is_store_lagging = false;
   std::vector<kv::partition_reply> refused;
 };
@@ -89,6 +97,27 @@ CAF_TEST(small and ephemeral writes pass those that wait for a lagging store) {
   is_store_lagging = true;
   send({set_of(1 << 20), set_of(1 << 20), put_of(true), ephemeral});
   CAF_CHECK_EQUAL(all_next(0), "134");
+}
+
+CAF_TEST(a large txn waits for a lagging store however many keys it has) {
+  is_store_lagging = true;
+  CAF_CHECK_EQUAL(send({set_of(1 << 20), txn_of(100, {.value = std::string(10'000, 'v')}), txn_of(100, {.value = "v"})}), "3");
+  CAF_CHECK_EQUAL(all_next(0), "1");
+}
+
+CAF_TEST(puts that keep their values count as large writes) {
+  timeout = 1min;
+  is_store_lagging = true;
+  CAF_CHECK_EQUAL(send({txn_of(3, {.ignore_value = true}), txn_of(100, {.ignore_value = true}), set_of(1 << 20)}), "");
+  CAF_CHECK_EQUAL(all_next(0), "1");
+  now += 2'700ms;
+  CAF_CHECK_EQUAL(all_next(0), "");
+  now += 100ms;
+  CAF_CHECK_EQUAL(all_next(0), "2");
+  now += 3'900ms;
+  CAF_CHECK_EQUAL(all_next(0), "");
+  now += 100ms;
+  CAF_CHECK_EQUAL(all_next(0), "3");
 }
 
 CAF_TEST(the log has room for two of the largest writes) {

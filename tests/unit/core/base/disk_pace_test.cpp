@@ -17,7 +17,7 @@ struct disk {
   disk_pace pace{{}};
 
   void begin(std::uint64_t kind = 0) {
-    places[7] = (places[7] & ~disk_place::is_thorough) + disk_place::next_call + disk_place::is_under_way + kind;
+    places[7] = (places[7] / disk_place::next_call + 1) * disk_place::next_call + disk_place::is_under_way + kind;
   }
   void end() { places[7] &= ~disk_place::is_under_way; }
   bool look(int times = 1, duration passed = between_looks) {
@@ -87,6 +87,15 @@ CAF_TEST(calls that write much may take longer) {
   CAF_CHECK(d.pace.reading().waited == duration{});
   CAF_CHECK(d.look());
   CAF_CHECK(d.pace.reading().waited == milliseconds(30'000));
+}
+
+CAF_TEST(a write that waits for flushes may take four seconds longer) {
+  disk d;
+  d.begin(disk_place::is_buffered);
+  CAF_CHECK(!d.look(50));
+  CAF_CHECK(d.pace.reading().waited == milliseconds(4'900));
+  CAF_CHECK(d.pace.reading().is_late);
+  CAF_CHECK(d.look());
 }
 
 CAF_TEST(a disk does not count as hanging when the process was stopped) {
