@@ -29,8 +29,8 @@ void disk_pace::look(const disk_places& seen, const sync_totals& syncs, duration
     place.age = is_same_call ? place.age + std::min(passed, options_.pause_max) : duration{};
     const bool is_thorough = (seen[i] & disk_place::is_thorough) != 0;
     const bool is_buffered = (seen[i] & disk_place::is_buffered) != 0;
-    const auto age_max = is_thorough ? options_.thorough_max : is_buffered ? options_.buffered_max() : options_.brief_max;
-    const bool is_overdue = place.age >= age_max;
+    const auto extra = is_buffered ? options_.buffered_extra : duration{};
+    const bool is_overdue = place.age >= (is_thorough ? options_.thorough_max : options_.brief_max + extra);
     reading_.is_hanging = reading_.is_hanging || is_overdue;
     if (is_overdue || !is_thorough) reading_.waited = std::max(reading_.waited, place.age);
   }

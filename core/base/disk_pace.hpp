@@ -38,16 +38,16 @@ struct disk_pace_options {
   duration thorough_max = std::chrono::seconds(30);
   // A longer pause between looks means that the watcher did not run, which says nothing about the disk.
   duration pause_max = std::chrono::milliseconds(250);
-
-  // All replicas get the same writes, so their flushes usually lag together, and another leader would be no faster.
-  duration buffered_max() const { return 5 * brief_max; }
+  // A buffered call may take this much longer than a brief one. All replicas get the same writes, so their flushes usually lag
+  // together, and another leader would be no faster.
+  duration buffered_extra = std::chrono::seconds(4);
 };
 
 struct pace_reading {
   bool is_hanging = false;
   duration waited{};     // longest wait of a call, but of a thorough one only if it is overdue; 0: none
   duration sync_time{};  // recent average; 0: no sync yet
-  bool is_late = false;  // a brief call has taken a fifth of the time after which the disk hangs
+  bool is_late = false;  // `waited` has reached a fifth of `brief_max`
 
   bool has_state_of(const pace_reading& other) const { return is_hanging == other.is_hanging && is_late == other.is_late; }
   friend bool operator==(const pace_reading&, const pace_reading&) = default;
