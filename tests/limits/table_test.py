@@ -551,6 +551,11 @@ def user_requests(trial: Trial, _: Caller) -> None:
     refused_with_pause(trial, refusal)
     time.sleep(int(refusal.pause) / (1000 if caller.is_grpc or isinstance(caller, Native) else 1))
     succeeds(caller.set("paced"))
+    if isinstance(caller, Native):
+        # Denied requests count too.
+        caller.cluster.run("-e", f"revoke write on all keys from {caller.user}")
+        wait_for("a denial", lambda: caller.set("paced").text.startswith("permission_denied"))
+        trial.assertTrue(any(caller.set("paced").text.startswith("overloaded") for _ in range(20)))
 
 
 def exempt_requests(caller: Caller) -> list[Callable[[], Answer]]:

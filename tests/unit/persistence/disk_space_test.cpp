@@ -232,8 +232,9 @@ CAF_TEST(erased entries of a busy log are merged on request) {
 }
 
 CAF_TEST(files are compressed step by step where the first two levels do not fit into the room) {
-  // The smaller room is below the usual size of level 1, which is 2 MiB here.
-  for (const auto room_bytes : {mib, 6 * mib}) {
+  // The smaller room is below the usual size of level 1, which is 2 MiB here. It must hold one file, and RocksDB's own
+  // compactions make files of up to 1.2 MiB.
+  for (const auto room_bytes : {3 * mib / 2, 6 * mib}) {
     const kahuna::testing::temporary_directory directory;
     const auto room = std::make_shared<compaction_room>();
     auto opened = open_rocksdb({.path = directory.path().string(),
