@@ -163,6 +163,8 @@ CAF_TEST(a leader stays while its flushes lag and hands over when they hang) {
   const auto terms = nodes.settled_terms();
   const int leader = nodes.busiest_leader();
   auto writer = connect_or_fail(nodes.endpoints(), timeout);
+  // The first writes to the store make its column families, which may take as long as a flush.
+  for (int i = 0; i < 64; ++i) CAF_REQUIRE(writer.set(set_of("first", std::string(32 << 10, 'x'))).has_value());
 
   c.hang_flushes(leader);
   write_until_blocked(nodes);
