@@ -377,6 +377,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     }
     self.taken_bytes_ += count;
     self.session_->taken_bytes_ += count;
+    self.session_->ping_pace_.note_sent(count);
     if (self.outgoing_.empty() && self.has_ended_) {
       *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
       std::vector<nghttp2_nv> trailer;
@@ -492,6 +493,10 @@ struct http2_session::callbacks {
 
   static int frame_received(nghttp2_session*, const nghttp2_frame* frame, void* user) {
     auto& self = of(user);
+    if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
+      if (!self.answer_ping()) return NGHTTP2_ERR_CALLBACK_FAILURE;
+      self.unanswered_ping_ = std::to_array(frame->ping.opaque_data);
+    }
     const auto found = self.streams_.find(frame->hd.stream_id);
     if (found == self.streams_.end()) return 0;
     if (frame->hd.type == NGHTTP2_HEADERS) found->second->take_head();
@@ -545,6 +550,7 @@ http2_session::http2_session(http2_carrier& carrier) : carrier_(carrier) {
   nghttp2_option_set_no_http_messaging(option, 1);
   // Otherwise a connection keeps its last `streams_max` calls for their priorities, which gRPC does not use.
   nghttp2_option_set_no_closed_streams(option, 1);
+  nghttp2_option_set_no_auto_ping_ack(option, 1);
   const auto made = nghttp2_session_server_new2(&session_, all, this, option);
   nghttp2_option_del(option);
   nghttp2_session_callbacks_del(all);
@@ -571,7 +577,16 @@ void http2_session::dispatch() {
   for (const auto& [id, stream] : std::exchange(touched_, {})) stream->look();
 }
 
+bool http2_session::answer_ping() {
+  if (!unanswered_ping_) return true;
+  if (nghttp2_submit_ping(session_, NGHTTP2_FLAG_ACK, unanswered_ping_->data()) != 0) return false;
+  unanswered_ping_.reset();
+  ping_pace_.note_answer();
+  return true;
+}
+
 std::string http2_session::take_output(std::size_t bytes) {
+  if (ping_pace_.may_answer(unread_bytes_)) answer_ping();
   std::string out;
   const std::uint8_t* next = nullptr;
   while (out.size() < bytes) {
@@ -604,6 +619,7 @@ void http2_session::drain() {
 bool http2_session::has_only_unfinished_head() const { return streams_.size() == 1 && !streams_.begin()->second->has_head(); }
 
 void http2_session::look(clock::time_point now, const http2_times& times) {
+  ping_pace_.tick();
   if (unread_bytes_ == 0 || taken_bytes_ >= progress_bytes || progressed_at_ == clock::time_point{}) {
     progressed_at_ = now;
     taken_bytes_ = 0;

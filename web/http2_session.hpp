@@ -4,17 +4,20 @@
 // nghttp2 does frames, header compression and flow control. Other requests are told to use HTTP/1.1.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "core/base/memory_claim.hpp"
+#include "web/ping_pace.hpp"
 #include "web/request.hpp"
 #include "web/rpc_exchange.hpp"
 
@@ -87,6 +90,8 @@ class http2_session {
 
   void dispatch();
   void leave_all();
+  // Returns false if the caller has left too many answers unread.
+  bool answer_ping();
 
   http2_carrier& carrier_;
   nghttp2_session* session_ = nullptr;
@@ -97,6 +102,8 @@ class http2_session {
   std::size_t unread_bytes_ = 0;  // of all answers
   std::size_t taken_bytes_ = 0;   // of them, since the last progress
   clock::time_point progressed_at_{};
+  std::optional<std::array<std::uint8_t, 8>> unanswered_ping_;
+  ping_pace ping_pace_;
   bool is_draining_ = false;
 };
 

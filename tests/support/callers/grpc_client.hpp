@@ -11,6 +11,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace kahuna::testing {
 
@@ -52,6 +53,11 @@ struct grpc_client {
           told.error = error;
           return 0;
         });
+    nghttp2_session_callbacks_set_on_frame_recv_callback(all, [](nghttp2_session*, const nghttp2_frame* frame, void* user) {
+      if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0)
+        static_cast<grpc_client*>(user)->answered_pings.push_back(frame->ping.opaque_data[0]);
+      return 0;
+    });
     nghttp2_session_client_new(&session, all, this);
     nghttp2_session_callbacks_del(all);
     nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, nullptr, 0);
@@ -91,6 +97,11 @@ struct grpc_client {
     return nghttp2_submit_request(session, nullptr, head.data(), head.size(), &source, nullptr);
   }
 
+  void ping(std::uint8_t number) const {
+    const std::array<std::uint8_t, 8> data{number};
+    nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, data.data());
+  }
+
   std::string output() {
     std::string out;
     const std::uint8_t* next = nullptr;
@@ -101,6 +112,7 @@ struct grpc_client {
 
   nghttp2_session* session = nullptr;
   std::map<std::int32_t, grpc_answer> answers;
+  std::vector<int> answered_pings;
   std::deque<body> bodies;
 };
 

@@ -112,6 +112,46 @@ CAF_TEST(the parts of an answer are one message and count until they are read) {
   CAF_CHECK_EQUAL(budget->used(), 0u);
 }
 
+CAF_TEST(pings after many small messages wait for the next look or for a large message) {
+  const auto id = client.call("/s/M", framed("question"));
+  exchange();
+  const auto answered = [&] {
+    exchange();
+    return std::exchange(client.answered_pings, {});
+  };
+  const auto ping_after_message = [&](std::uint8_t number) {
+    calls[0]->send("small");
+    exchange();
+    CAF_CHECK_EQUAL(std::exchange(client.answers[id].body, {}), framed("small"));
+    client.ping(number);
+    return answered();
+  };
+  for (int i = 0; i < ping_pace::burst_max; ++i) CAF_CHECK(ping_after_message(1) == std::vector{1});
+  CAF_CHECK(ping_after_message(2).empty());
+  pass(1);
+  read_on();
+  CAF_CHECK(answered() == std::vector{2});
+
+  // No message has caused this ping.
+  client.ping(3);
+  CAF_CHECK(answered() == std::vector{3});
+
+  CAF_CHECK(ping_after_message(4).empty());
+  client.ping(5);
+  CAF_CHECK(answered() == std::vector({4, 5}));
+
+  CAF_CHECK(ping_after_message(6).empty());
+  calls[0]->send(std::string(ping_pace::large_bytes_min, 'v'));
+  CAF_CHECK(answered() == std::vector{6});
+  client.ping(7);
+  CAF_CHECK(answered() == std::vector{7});
+}
+
+CAF_TEST(a caller cannot pile up answers to pings) {
+  for (int i = 0; i < 2'000; ++i) client.ping(1);
+  CAF_CHECK(!session.receive(client.output()));
+}
+
 CAF_TEST(a door that listens at once gets the message before its end) {
   listens_at_once = true;
   client.call("/s/M", framed("question"));
