@@ -18,7 +18,7 @@ class page_writer {
 
   // A revision is split only if it is the first one of the page, and the cluster's level lets the rest be asked for.
   std::optional<error> add(std::int64_t revision, const log_revision& changed) {
-    const auto bytes_before = page_.message.size();
+    const auto bytes_before = message_.size();
     const std::size_t first = revision == asked_.from && asked_.position != 0 ? asked_.position - 1 : 0;
     for (auto at = first; at < changed.changes.size(); ++at) {
       const auto& change = changed.changes[at];
@@ -29,7 +29,7 @@ class page_writer {
         if (bytes_before == 0)
           page_.position = static_cast<std::uint32_t>(at + 1);
         else
-          page_.message.resize(bytes_before);
+          message_.resize(bytes_before);
         return std::nullopt;
       }
       if (auto damage = add(revision, change)) return damage;
@@ -38,11 +38,14 @@ class page_writer {
     return std::nullopt;
   }
 
-  bool is_full() const { return events_ >= limits_.events || page_.message.size() >= limits_.bytes; }
+  bool is_full() const { return events_ >= limits_.events || message_.size() >= limits_.bytes; }
 
   bool is_cut() const { return page_.is_cut; }
 
-  events_page take() { return std::move(page_); }
+  events_page take() {
+    page_.message = std::move(message_);
+    return std::move(page_);
+  }
 
  private:
   std::optional<error> add(std::int64_t revision, const logged_change& change) {
@@ -67,7 +70,7 @@ class page_writer {
       }
     }
     ++events_;
-    protobuf::writer to(page_.message);
+    protobuf::writer to(message_);
     to(11, "events", std::optional(std::move(told)));
     return std::nullopt;
   }
@@ -79,6 +82,7 @@ class page_writer {
   const bool may_split_ =
       asked_.position > 1 || (asked_.position == 1 && store_.level() >= kv::format_level_of_large_revisions);
   events_page page_;
+  std::string message_;
   std::size_t events_ = 0;
   std::size_t previous_bytes_ = 0;
 };
@@ -90,7 +94,9 @@ result<events_page> events_between(const kv::partition_store& store, const kv::e
   const change_log log(store);
   page_writer page(store, asked, from, limits);
   std::size_t looked_at = 0;
-  auto record = log.containing(from);
+  // A watch usually continues at the beginning of a record, which is found without a cursor.
+  auto record = log.beginning_at(from);
+  if (record && !*record) record = log.containing(from);
   for (auto revision = from; revision <= upto;) {
     if (!record) return record.error();
     if (!*record) return damaged(log_name);
@@ -109,6 +115,22 @@ result<events_page> events_between(const kv::partition_store& store, const kv::e
   auto whole = page.take();
   whole.upto = std::max(upto, from - 1);
   return whole;
+}
+
+result<events_page> last_events::read(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
+                                      std::int64_t upto) {
+  // Such a position refers to the request's own first revision.
+  if (asked.position > 1) return events_between(store, asked, from, upto);
+  auto selection = asked;
+  selection.from = from;
+  selection.until = 0;
+  selection.wait_ms = 0;
+  selection.watch = 0;
+  if (known_ && known_->selection == selection && known_->upto == upto) return known_->page;
+  forget();
+  auto page = events_between(store, selection, from, upto);
+  if (page) known_ = {std::move(selection), upto, *page};
+  return page;
 }
 
 }  // namespace kahuna::etcd

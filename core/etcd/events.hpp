@@ -3,7 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
+#include <optional>
 
 #include "core/api/etcd_operation.hpp"
 #include "core/etcd/stored_state.hpp"
@@ -18,9 +18,9 @@ struct events_limits {
 };
 
 struct events_page {
-  std::string message{};  // encoded events, as in watch_response
-  std::int64_t upto = 0;  // all events up to this revision are in the pages so far
-  bool is_cut = false;    // more may follow
+  shared_bytes message{};  // encoded events, as in watch_response
+  std::int64_t upto = 0;   // all events up to this revision are in the pages so far
+  bool is_cut = false;     // more may follow
   // Not 0: the events are only a part of revision `upto` + 1, and the rest begins at this position.
   std::uint32_t position = 0;
 };
@@ -29,5 +29,24 @@ struct events_page {
 // revision.
 result<events_page> events_between(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
                                    std::int64_t upto, const events_limits& limits = {});
+
+// Keeps the last page of events, so that watches of the same range share one reading and one copy of it.
+class last_events {
+ public:
+  // The same as events_between().
+  result<events_page> read(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
+                           std::int64_t upto);
+  // To be called whenever the store has changed, and regularly to free the page.
+  void forget() { known_.reset(); }
+
+ private:
+  struct reading {
+    kv::etcd_watch_request selection;
+    std::int64_t upto = 0;
+    events_page page;
+  };
+
+  std::optional<reading> known_;
+};
 
 }  // namespace kahuna::etcd

@@ -8,7 +8,6 @@
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/etcd/checks.hpp"
 #include "core/etcd/errors.hpp"
-#include "core/etcd/events.hpp"
 #include "core/kv/coordination/watch_table.hpp"
 
 namespace kahuna::etcd {
@@ -120,6 +119,7 @@ void state_machine::end(const error& why) {
   open_log_ = {};
   open_records_.clear();
   leases_.clear();
+  events_.forget();
   counts_ = {};
   sweep_under_way_ = 0;
 }
@@ -134,7 +134,7 @@ void state_machine::evaluate(const kv::partition_request& request, instant now) 
   evaluate_key_read(request, now);
 }
 
-kv::etcd_response state_machine::response(std::string message, std::int64_t revision) const {
+kv::etcd_response state_machine::response(shared_bytes message, std::int64_t revision) const {
   const auto replica = host_.view();
   return {std::move(message), revision, replica.term, replica.self, {}, 0};
 }
@@ -306,6 +306,7 @@ void state_machine::finish_batch(kv::write_batch& batch) {
 }
 
 void state_machine::take_applied(kv::proposal_number proposal) {
+  events_.forget();
   while (!under_way_.empty() && under_way_.front().proposal <= proposal) {
     const auto& entry = under_way_.front();
     applied_revision_ = entry.revision;
@@ -457,7 +458,7 @@ bool state_machine::tell(const waiting_watches::wait& asked, std::int64_t from) 
 
 // Returns false if there are no events to send.
 bool state_machine::answer_events(std::uint64_t origin, const kv::etcd_watch_request& asked, std::int64_t from) {
-  auto page = events_between(store_, asked, from, applied_revision_);
+  auto page = events_.read(store_, asked, from, applied_revision_);
   if (!page) {
     host_.reply_now(origin, page.error());
     return true;
@@ -515,6 +516,7 @@ void state_machine::refuse_watches(const error& why) {
 void state_machine::sweep(std::uint64_t now_ms, instant now) {
   // Sends events first that were applied during a handover: a wait that ends says that there were none.
   answer_due();
+  events_.forget();
   end_waits(now);
   end_silent_leases(now);
   move_floor(now_ms);

@@ -23,6 +23,7 @@
 
 #include "core/api/etcd_state.hpp"
 #include "core/etcd/evaluate.hpp"
+#include "core/etcd/events.hpp"
 #include "core/etcd/host.hpp"
 #include "core/etcd/range.hpp"
 #include "core/etcd/stored_state.hpp"
@@ -122,7 +123,7 @@ class state_machine {
   // Errors: those that etcd's clients know, data_corrupted.
   result<written> apply_write(const kv::etcd_write_request& asked, timestamp stamp, instant now);
   result<std::string> answer_range(const kv::etcd_read_request& asked, std::string& next);
-  kv::etcd_response response(std::string message, std::int64_t revision) const;
+  kv::etcd_response response(shared_bytes message, std::int64_t revision) const;
   bool answer_events(std::uint64_t origin, const kv::etcd_watch_request& asked, std::int64_t from);
   void answer_unchanged(const kv::partition_request& request, const kv::write_result& result, kv::operation_response answer,
                         instant now);
@@ -214,6 +215,7 @@ class state_machine {
   std::unordered_map<std::int64_t, lease> leases_;
   kv::session_expiry silence_;
   waiting_watches watches_;
+  last_events events_;
   count_memory counts_;
   kv::proposal_number sweep_under_way_ = 0;
   std::uint64_t history_age_ms_max_ = 0;

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "core/etcd/events.hpp"
 #include "core/etcd/state_machine.hpp"
 #include "core/kv/coordination/watch_table.hpp"
 #include "core/kv/mvcc/operations/changes.hpp"
@@ -94,9 +93,9 @@ bool state_machine::answer_changes(const waiting_watches::wait& asked, std::int6
     host_.reply_now(asked.origin, std::move(why));
     return true;
   };
-  const auto page = events_between(store_, asked.asked, from, applied_revision_);
+  const auto page = events_.read(store_, asked.asked, from, applied_revision_);
   if (!page) return refuse(page.error());
-  auto events = protobuf::decode<watch_response>(page->message);
+  auto events = protobuf::decode<watch_response>(page->message.view());
   if (!events) return refuse(damaged(log_name));
   stamp_reader stamps(store_);
   kv::changes_response told;

@@ -410,6 +410,30 @@ CAF_TEST(a watch is told all changes from its revision on) {
   CAF_CHECK_EQUAL(answer(later), "not_leader");
 }
 
+CAF_TEST(watches share a page of events only if they ask for the same events) {
+  done(put("a", "1"));
+  auto other = watch(3, 5'000);
+  other.watch = 6;
+  const auto first = ask(watch(3)), second = ask(other);
+  done(put("a", "2"));
+  CAF_CHECK_EQUAL(events(second), "a=2 c2 m3 v2 was 1");
+  CAF_CHECK(response(first).message.view().data() == response(second).message.view().data());
+
+  done(put("b", "1"));
+  const auto after_the_usual = [&](auto etcd_watch_request::* field, auto value) {
+    auto asked = watch(3, 0);
+    CAF_CHECK_EQUAL(events(ask(asked)), "a=2 c2 m3 v2 was 1, b=1 c4 m4 v1");
+    asked.*field = value;
+    return events(ask(asked));
+  };
+  CAF_CHECK_EQUAL(after_the_usual(&etcd_watch_request::with_previous, false), "a=2 c2 m3 v2, b=1 c4 m4 v1");
+  CAF_CHECK_EQUAL(after_the_usual(&etcd_watch_request::without_puts, true), "");
+  CAF_CHECK_EQUAL(after_the_usual(&etcd_watch_request::range_end, "b"), "a=2 c2 m3 v2 was 1");
+  CAF_CHECK_EQUAL(after_the_usual(&etcd_watch_request::first, "b"), "b=1 c4 m4 v1");
+  CAF_CHECK_EQUAL(after_the_usual(&etcd_watch_request::from, 4), "b=1 c4 m4 v1");
+  CAF_CHECK_EQUAL(after_the_usual(&etcd_watch_request::position, 2U), "b=1 c4 m4 v1");
+}
+
 // Found by simulation: the wait ended with nothing, up to the revision that it should have heard.
 CAF_TEST(a watch is told what was written during a cancelled handover) {
   const auto waiting = ask(watch(2, 1'000));
