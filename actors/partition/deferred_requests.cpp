@@ -35,9 +35,9 @@ std::optional<std::size_t> stored_bytes_of_large_write(const kv::operation& op) 
   const auto kept = static_cast<std::size_t>(std::ranges::count_if(*ranges, &kv::named_range::keeps_value));
   if (const auto bytes = large(write->message.size() + std::min(kept, kept_values_max) * kept_value_bytes)) return bytes;
   // A small write may return the value that it replaces. Requests that may take long have their own backlog.
-  const bool is_short = write->method == kv::etcd_method::put || kv::is_surely_short(op);
   const auto returns_value = [](const kv::named_range& one) { return one.is_read && one.is_written; };
-  return is_short && std::ranges::any_of(*ranges, returns_value) ? std::optional<std::size_t>(0) : std::nullopt;
+  if (std::ranges::none_of(*ranges, returns_value)) return std::nullopt;
+  return write->method == kv::etcd_method::put || kv::is_surely_short(op) ? std::optional<std::size_t>(0) : std::nullopt;
 }
 
 bool is_late(const client_operations& one, instant at) {

@@ -38,7 +38,8 @@ void make_room(std::string& buffer, std::size_t more, std::size_t frame_bytes) {
 void frame_reader::feed(const char* bytes, std::size_t count) {
   if (failure_) return;
   drop_taken();
-  make_room(buffer_, count, frame_bytes_);
+  // The read that ends a large frame may bring the beginning of the next one.
+  make_room(buffer_, count, frame_bytes_ < large_read_bytes_max ? frame_bytes_ : frame_bytes_ + large_read_bytes_max);
   buffer_.append(bytes, count);
 }
 
