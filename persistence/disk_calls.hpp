@@ -6,6 +6,7 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -28,12 +29,14 @@ class disk_calls {
       const auto before = place.load(std::memory_order_relaxed);
       if ((before & disk_place::is_under_way) != 0) return;
       place_ = &place;
+      this_threads_call = {place_, {}};
       const auto number = before - before % disk_place::next_call + disk_place::next_call;
       place.store(number | disk_place::is_under_way | static_cast<std::uint64_t>(what), std::memory_order_relaxed);
     }
     ~call() {
-      if (place_ != nullptr)
-        place_->store(place_->load(std::memory_order_relaxed) & ~disk_place::is_under_way, std::memory_order_relaxed);
+      if (place_ == nullptr) return;
+      place_->store(place_->load(std::memory_order_relaxed) & ~disk_place::is_under_way, std::memory_order_relaxed);
+      this_threads_call.place = nullptr;
     }
     call(const call&) = delete;
     call& operator=(const call&) = delete;
@@ -41,6 +44,15 @@ class disk_calls {
    private:
     std::atomic<std::uint64_t>* place_ = nullptr;
   };
+
+  // This thread has finished a read. The rest of its call counts as a new one, until all its reads have taken too long.
+  static void note_read(duration took) {
+    constexpr std::chrono::seconds reading_max{10};
+    auto& current = this_threads_call;
+    current.read_for += took;
+    if (current.place != nullptr && current.read_for <= reading_max)
+      current.place->fetch_add(disk_place::next_call, std::memory_order_relaxed);
+  }
 
   disk_places look() const {
     disk_places seen;
@@ -69,6 +81,12 @@ class disk_calls {
     return mine;
   }
 
+  struct running_call {
+    std::atomic<std::uint64_t>* place;  // nullptr: the thread is in no call
+    duration read_for;
+  };
+
+  static inline thread_local running_call this_threads_call{};
   std::array<place, std::tuple_size_v<disk_places>> places_;
   std::atomic<std::uint64_t> sync_us_{0};
   std::atomic<std::uint64_t> syncs_{0};

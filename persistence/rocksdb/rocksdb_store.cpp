@@ -51,6 +51,8 @@ constexpr std::size_t erased_in_window = 1'024;
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
 // By default, RocksDB 7.8 makes a system call for each block that a compaction reads, and the compaction pauses after each.
 constexpr std::size_t read_piece_bytes = 256 << 10;
+// A file's buffer of this size stays in the processor's cache, and larger blocks are written without a copy.
+constexpr std::size_t written_piece_bytes = 256 << 10;
 
 // So many of the places of what was erased are measured at a time.
 constexpr std::size_t ranges_measured = 16;
@@ -124,6 +126,16 @@ class compaction_listener final : public rocksdb::EventListener {
 
   std::atomic<int> begun_{0};
   std::atomic<std::chrono::steady_clock::time_point> ended_at_{};
+};
+
+// One step of a cursor reads all erased values on its way, until they are compacted. After the history of large values was collected, that
+// takes seconds on a healthy disk. So the time limit for a hanging disk applies to each read of a file, and not to the step.
+class read_listener final : public rocksdb::EventListener {
+ public:
+  bool ShouldBeNotifiedOnFileIO() override { return true; }
+  void OnFileReadFinish(const rocksdb::FileOperationInfo& read) override {
+    disk_calls::note_read(std::chrono::duration_cast<duration>(read.duration));
+  }
 };
 
 class nearby_prefix final : public rocksdb::SliceTransform {
@@ -498,9 +510,11 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   // Each piece waits for the one before it. Otherwise whole files queue up at a busy disk, and the log's syncs wait behind them.
   options.strict_bytes_per_sync = can_wait_for_writeback(settings.path);
   options.compaction_readahead_size = read_piece_bytes;
+  options.writable_file_max_buffer_size = written_piece_bytes;
   if (settings.room) options.sst_file_manager = settings.room->files();
   // The rate at which writes begin to be delayed. By default RocksDB takes the rate limiter's, which is low at the start.
   options.delayed_write_rate = settings.kept == journal::none ? 512 << 20 : 16 << 20;
+  if (settings.calls != nullptr) options.listeners.push_back(std::make_shared<read_listener>());
   if (settings.damaged) options.listeners.push_back(std::make_shared<damage_listener>(settings.path, settings.damaged));
   return options;
 }
