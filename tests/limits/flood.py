@@ -273,7 +273,8 @@ def flood_by_user(options: argparse.Namespace) -> list[str]:
         before = modest_rate()
         began = time.monotonic()
         greedy = subprocess.Popen([*cluster.command("kahuna-bench", "greedy"), *GREEDY_OPTIONS, "--concurrency", str(options.callers),
-                                   "--duration", str(2 * int(options.seconds) + 300)], stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
+                                   "--duration", str(2 * int(options.seconds) + 300)], stdout=subprocess.DEVNULL,
+                                  preexec_fn=end_with_parent)
         cleanup.callback(greedy.wait)
         cleanup.callback(greedy.kill)
         wait_for("top to name the user and the bucket", is_named)
