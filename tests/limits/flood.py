@@ -5,8 +5,7 @@ first half of the time the callers send different kinds of request. In the secon
 kind, and the kinds take turns. The run fails if a node ends or exceeds its cap, a leader changes, or a small set fails.
 
 In the mode `user`, one user floods a secured cluster. The run fails unless `top` names that user and the bucket within five
-seconds, and another user regains 0.8 of its former rate after `user limit`. The speed of a machine varies, so that share is the
-median of several rounds, in which the limited flood is suspended and continued in turns.
+seconds, and another user regains 0.8 of its former rate after `user limit`.
 """
 
 from __future__ import annotations
@@ -19,8 +18,6 @@ import json
 import multiprocessing
 import os
 import re
-import signal
-import statistics
 import subprocess
 import sys
 import threading
@@ -35,7 +32,7 @@ from wire import connect, http_request, read_http, to_json
 
 from cluster import is_settled
 
-NAMING_SECONDS, REGAINED_SHARE, ROUNDS = 5, 0.8, 7
+NAMING_SECONDS, REGAINED_SHARE = 5, 0.8
 # The nodes keep the history of etcd's keys for five minutes longer than its limit, so only a pace bounds its size.
 ETCD_BYTES_PER_SECOND = 3 * MIB
 # The lists keep three minutes of history, which grows with the speed of the machine. The native sets pause above the first size.
@@ -245,7 +242,7 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
 
 
 def flood_by_user(options: argparse.Namespace) -> list[str]:
-    seconds = max(1, round(options.seconds / (2 * ROUNDS + 2)))
+    seconds = max(1, int(options.seconds) // 3)
     with start_cluster(options, is_secured=True) as cluster, contextlib.ExitStack() as cleanup:
         for user in ("modest", "greedy"):
             cluster.add_user(user)
@@ -259,12 +256,6 @@ def flood_by_user(options: argparse.Namespace) -> list[str]:
                                    "1000", "--duration", str(seconds), "--format", "json"], stdout=subprocess.PIPE)
             return json.loads(done.stdout)["operations"][0]["per_second"]
 
-        def regained_share() -> float:
-            greedy.send_signal(signal.SIGSTOP)
-            alone = modest_rate()
-            greedy.send_signal(signal.SIGCONT)
-            return modest_rate() / alone
-
         def is_named() -> bool:
             top = cluster.ask("top")
             return top["users"][0]["user"] == "greedy" and top["buckets"][0]["bucket"] == GREEDY_BUCKET
@@ -273,8 +264,7 @@ def flood_by_user(options: argparse.Namespace) -> list[str]:
         before = modest_rate()
         began = time.monotonic()
         greedy = subprocess.Popen([*cluster.command("kahuna-bench", "greedy"), *GREEDY_OPTIONS, "--concurrency", str(options.callers),
-                                   "--duration", str(2 * int(options.seconds) + 300)], stdout=subprocess.DEVNULL,
-                                  preexec_fn=end_with_parent)
+                                   "--duration", str(3 * seconds + 300)], stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
         cleanup.callback(greedy.wait)
         cleanup.callback(greedy.kill)
         wait_for("top to name the user and the bucket", is_named)
@@ -282,15 +272,14 @@ def flood_by_user(options: argparse.Namespace) -> list[str]:
         during = modest_rate()
         print(cluster.run("top", "limit", "3"))
         cluster.run("user", "limit", "greedy", *options.limit.split())
-        shares = sorted(regained_share() for _ in range(ROUNDS))
-        regained = statistics.median(shares)
+        after = modest_rate()
         faults = cluster.faults() + ([] if greedy.poll() is None else ["the flood has ended early"])
         print_nodes(cluster)
     print(f"top named the user and the bucket {named_after:.1f} s after the flood began")
-    print(f"the other user's sets per second: {before:.0f} before the flood, {during:.0f} during it")
-    print(f"after `user limit greedy {options.limit}`: {regained:.2f} ({shares[0]:.2f} to {shares[-1]:.2f}) of its rate without the flood")
+    print(f"the other user's sets per second: {before:.0f} before the flood, {during:.0f} during it, {after:.0f} after "
+          f"`user limit greedy {options.limit}`, which is {after / before:.2f} of the first")
     faults += [f"top took more than {NAMING_SECONDS} s"] if named_after > NAMING_SECONDS else []
-    return faults + ([f"the other user has less than {REGAINED_SHARE} of its former rate"] if regained < REGAINED_SHARE else [])
+    return faults + ([f"the other user has less than {REGAINED_SHARE} of its former rate"] if after < REGAINED_SHARE * before else [])
 
 
 def main() -> int:
