@@ -38,8 +38,6 @@ struct raft_options {
   duration heartbeat_interval = std::chrono::milliseconds(50);
   // Elections start at random between 1 and 2 times this.
   duration election_timeout = std::chrono::milliseconds(300);
-  // False: elections after a leader's silence are timed as in earlier releases, with which many simulated runs were chosen.
-  bool hastens_elections = true;
   // A lease is this much shorter than the election timeout: what two steady clocks may drift apart within it.
   duration lease_drift_bound = std::chrono::milliseconds(30);
   read_mode reads = read_mode::read_index;

@@ -29,7 +29,7 @@ raft_core::turn raft_core::turn_of(node_id follower) const {
 // Between one and two timeouts from now. Replicas that take turns use the first half of their parts of that time.
 void raft_core::restart_election_timer() {
   const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
-  const auto [number, count] = options_.hastens_elections ? turn_of(self_) : turn{};
+  const auto [number, count] = turn_of(self_);
   const auto earliest = timeout + timeout * number / count;
   election_deadline_ = now_ + duration(dice_.between(earliest, earliest + (count == 1 ? timeout : timeout / count / 2)));
 }
@@ -73,7 +73,7 @@ void raft_core::become_leader() {
 
 // The leader may have paused because its last heartbeat, or the answer, was lost. So a follower repeats its answer while it is bound.
 void raft_core::remind_silent_leader() {
-  if (!options_.hastens_elections || leader() == no_node) return;
+  if (leader() == no_node) return;
   const auto silence = now_ - leader_heard_at_;
   if (silence > options_.remind_after() && silence < options_.election_timeout) acknowledge_state(leader(), {});
 }
@@ -104,7 +104,7 @@ void raft_core::take_connection_lost(node_id peer) {
 // This follower has refused the pre-vote of the one before it, which lacks entries or has lost the leader sooner. It campaigns
 // at the first tick at which it is not bound any more. Not at once: it may have been held up, or the other may win without it.
 void raft_core::take_turn_of(node_id refused) {
-  if (!options_.hastens_elections || role() != role_kind::follower || leader() == no_node || refused == leader()) return;
+  if (role() != role_kind::follower || leader() == no_node || refused == leader()) return;
   if (turn_of(self_).number != turn_of(refused).number + 1) return;
   KAHUNA_SOMETIMES("raft.turn_passed_on");
   election_deadline_ = std::min(election_deadline_, leader_heard_at_ + options_.election_timeout);

@@ -196,7 +196,7 @@ void raft_core::pause_if_unanswered() {
   auto& leading = std::get<leader_state>(role_);
   const auto is_in_step = [](const auto& entry) { return entry.second.sending == progress::mode::replicate; };
   const bool is_unanswered = leading.confirmed_round < leading.round && now_ - majority_heard_at() > options_.pause_after();
-  if (!options_.hastens_elections || !is_unanswered || !std::ranges::all_of(leading.followers, is_in_step)) {
+  if (!is_unanswered || !std::ranges::all_of(leading.followers, is_in_step)) {
     leading.paused_at.reset();
   } else if (!leading.paused_at) {
     KAHUNA_SOMETIMES("raft.unanswered_leader_pauses");

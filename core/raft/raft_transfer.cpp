@@ -77,7 +77,7 @@ void raft_core::end_transfer() {
 // and would wait for another election timeout.
 void raft_core::name_successor() {
   const auto& leading = std::get<leader_state>(role_);
-  if (!options_.hastens_elections || now_ < leading.lease_until || has_epoch_ended()) return;
+  if (now_ < leading.lease_until || has_epoch_ended()) return;
   auto to = no_node;
   auto furthest = leading.no_op_index - 1;
   for (const auto& [node, follower] : leading.followers) {

@@ -6,7 +6,7 @@ kahuna_test(actor_replica_group
 kahuna_test(actor_simulation
   SOURCES actor_simulation_test.cpp actor_cluster.cpp
     ../sim/cluster/clients/append_client.cpp ../sim/cluster/clients/client.cpp ../sim/cluster/clients/exchange.cpp
-    ../sim/cluster/history.cpp ../sim/cluster/network.cpp ../sim/cluster/options.cpp ../sim/cluster/world.cpp
+    ../sim/cluster/history.cpp ../sim/cluster/network.cpp ../sim/cluster/choices.cpp ../sim/cluster/options.cpp ../sim/cluster/world.cpp
   DEPENDS checkers actors LINK CAF::io PRECOMPILE_CAF LABELS actor TIMEOUT 180)
 # Users and rights on three nodes, and at a gateway.
 kahuna_test(actor_access

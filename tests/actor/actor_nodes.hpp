@@ -139,7 +139,7 @@ inline void start_actors(actor_node& n, caf::actor_system& sys, const routing::p
     settings.manager.clock = n.clock.get();
     settings.manager.seed = dice.next();
     settings.manager.options = {settings.raft.partition, routing::slices_of(map)};
-    settings.manager.options.may_commit_jointly = given.may_share_log;
+    settings.manager.options.may_commit_jointly = true;
     settings.events = given.events;
     settings.level = given.level;
     settings.snapshot_piece_bytes = given.snapshot_piece_bytes;

@@ -27,7 +27,8 @@ if(KAHUNA_UNITY)
     ${PROJECT_SOURCE_DIR}/client/history_pin.cpp ${PROJECT_SOURCE_DIR}/client/internal/watch_core.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
-add_executable(kahuna-sim kahuna_sim.cpp all_cores.cpp)
+set_source_files_properties(first_seeds.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_FIRST_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/first_seeds.txt")
+add_executable(kahuna-sim kahuna_sim.cpp all_cores.cpp first_seeds.cpp)
 target_link_libraries(kahuna-sim PRIVATE kahuna_cluster_simulation Boost::program_options)
 set_target_properties(kahuna-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 kahuna_test(sim_cluster
@@ -35,6 +36,6 @@ kahuna_test(sim_cluster
 
 # With planted defects, which must be found.
 kahuna_test(sim_planted_cluster
-  SOURCES planted_cluster_test.cpp all_cores.cpp LINK kahuna_cluster_simulation LABELS sim TIMEOUT 600)
+  SOURCES planted_cluster_test.cpp all_cores.cpp first_seeds.cpp LINK kahuna_cluster_simulation LABELS sim TIMEOUT 600)
 # They take all cores.
 set_tests_properties(sim_cluster sim_planted_cluster PROPERTIES PROCESSORS 4)

@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <functional>
 #include <map>
 #include <random>
 #include <set>
 #include <sstream>
+#include <stdexcept>
 #include <string>
 
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -23,9 +23,7 @@ using namespace kahuna::testing;
 
 namespace {
 
-constexpr std::uint64_t fixed_seeds = 800;
-// These follow, from first_seed_of_whole_transactions on.
-constexpr std::uint64_t seeds_of_whole_transactions = 120;
+constexpr std::uint64_t fixed_seeds = 1'000;
 
 // Seconds of fresh seeds. None by default, so that the result depends on the code alone.
 std::chrono::seconds fresh_for() {
@@ -94,6 +92,8 @@ const char* const rare_cases[] = {
     "raft.start_finds_a_joint_configuration",
     "raft.start_finds_an_obsolete_log",
     "raft.taken_in_again_before_it_is_forgotten",
+    "raft.turn_passed_on",
+    "raft.unanswered_leader_pauses",
     "raft.vote_refused_within_a_lease",
     "raft.write_under_way_clipped",
     "read.answer_to_an_earlier_question",
@@ -143,7 +143,7 @@ std::string run(std::uint64_t seed, totals& sums) {
   sums["resets told"] += result.resets_told;
   sums["revisions of etcd"] += result.etcd_revisions;
   if (result.violation.empty()) return "";
-  return options.describe() + "\n  " + result.violation + "\n  again: kahuna-sim --seed " + std::to_string(seed) + '\n';
+  return options.describe() + "\n  " + result.violation + "\n  again: " + options.command() + '\n';
 }
 
 void tell(const totals& sums) {
@@ -156,11 +156,10 @@ void tell(const totals& sums) {
 // empty line what is wrong.
 totals run_fixed_seeds(std::set<std::string>& cases) {
   constexpr std::uint64_t seeds_of_job = 20;
-  const auto outcomes = run_on_all_cores((fixed_seeds + seeds_of_whole_transactions) / seeds_of_job, [](std::size_t job) {
+  const auto outcomes = run_on_all_cores(fixed_seeds / seeds_of_job, [](std::size_t job) {
     totals sums;
     std::string wrong;
-    const auto before = job * seeds_of_job + (job * seeds_of_job < fixed_seeds ? 0 : first_seed_of_whole_transactions - fixed_seeds);
-    for (std::uint64_t i = 1; i <= seeds_of_job; ++i) wrong += run(before + i, sums);
+    for (std::uint64_t i = 1; i <= seeds_of_job; ++i) wrong += run(job * seeds_of_job + i, sums);
     std::string report;
     for (const auto& [name, count] : sums) report += std::to_string(count) + ' ' + name + '\n';
     for (const auto& [name, count] : cases_reached()) report += "case " + name + '\n';
@@ -182,17 +181,16 @@ totals run_fixed_seeds(std::set<std::string>& cases) {
   return sums;
 }
 
-// Runs the first seeds whose options `adapt` takes and changes, and returns in how many of them this case was reached.
-std::size_t run_adapted(std::size_t seeds, const std::function<bool(cluster_options&)>& adapt, const std::string& wanted_case) {
+// Runs the first seeds with these choices, and returns in how many of them this case was reached.
+std::size_t run_with(std::size_t seeds, const std::string& given, const std::string& wanted_case) {
   if (const char* more = std::getenv("KAHUNA_SIM_SEEDS")) seeds = std::strtoull(more, nullptr, 10);
   std::vector<cluster_options> chosen;
-  for (std::uint64_t seed = 1; chosen.size() < seeds; ++seed)
-    if (auto options = cluster_options::drawn_from(seed); adapt(options)) chosen.push_back(std::move(options));
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) chosen.push_back(cluster_options::drawn_from(seed, given));
   const auto outcomes = run_on_all_cores(chosen.size(), [&](std::size_t job) {
     const auto count = [&] { return cases_reached().contains(wanted_case) ? cases_reached().at(wanted_case) : 0; };
     const auto before = count();
     const auto violation = run_cluster_simulation(chosen[job]).violation;
-    if (!violation.empty()) return chosen[job].describe() + "\n  " + violation;
+    if (!violation.empty()) return chosen[job].describe() + "\n  " + violation + "\n  again: " + chosen[job].command();
     return count() != before ? wanted_case : "";
   });
   std::size_t reached = 0;
@@ -214,7 +212,7 @@ CAF_TEST(no violation whatever fails and every rare case is reached) {
   auto sums = run_fixed_seeds(cases);
   tell(sums);
   const auto seeds = sums["seeds"];
-  CAF_CHECK_EQUAL(seeds, fixed_seeds + seeds_of_whole_transactions);
+  CAF_CHECK_EQUAL(seeds, fixed_seeds);
   // The faults must leave room for what they are to disturb.
   CAF_CHECK(sums["operations"] > 100 * seeds);
   CAF_CHECK(sums["transactions"] > 20 * seeds);
@@ -234,13 +232,25 @@ CAF_TEST(no violation whatever fails and every rare case is reached) {
     if (!cases.contains(name)) CAF_ERROR("never reached: " << name);
 }
 
-// Which of the fresh ones had found something, once.
-CAF_TEST(no violation with seeds that had one) {
-  plant_bug("");
-  totals sums;
-  constexpr std::uint64_t seeds[] = {3979, 10770, 42356927695928, 101808243081589};
-  for (const auto seed : seeds) CAF_CHECK_EQUAL(run(seed, sums), "");
-  tell(sums);
+CAF_TEST(a given choice changes no other one) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    auto drawn = cluster_options::drawn_from(seed);
+    drawn.loss_percent = 77;
+    drawn.stall_percent = 0;
+    CAF_CHECK_EQUAL(cluster_options::drawn_from(seed, "loss=77 stalls=0").describe(), drawn.describe());
+    CAF_CHECK_GREATER(cluster_options::drawn_from(seed, "crashes").crash_interval_ms, 0);
+  }
+}
+
+CAF_TEST(a choice that the run does not have is refused) {
+  for (const auto* given : {"crushes", "loss=many", "loss=", "fixed zones", "lease rounds", "loss=1 loss=2"}) {
+    try {
+      cluster_options::drawn_from(1, given);
+      CAF_ERROR("accepted: " << given);
+    } catch (const std::invalid_argument& refusal) {
+      CAF_MESSAGE(refusal.what());
+    }
+  }
 }
 
 CAF_TEST(no violation with seeds that nobody has seen) {
@@ -254,19 +264,15 @@ CAF_TEST(no violation with seeds that nobody has seen) {
 
 CAF_TEST(no violation while leaders with late disks test the others) {
   plant_bug("");
-  const auto with_late_disks = [](cluster_options& options) {
-    options = cluster_options::drawn_from(first_seed_of_late_disks + options.seed);
-    return options.hang_interval_ms != 0;
-  };
-  CAF_CHECK_GREATER(run_adapted(120, with_late_disks, "disk.taken_for_late"), 60u);
+  CAF_CHECK_GREATER(run_with(120, "hangs", "disk.taken_for_late"), 60u);
 }
 
 CAF_TEST(the same seed gives the same run) {
   plant_bug("");
   std::size_t map_versions = 0;
-  for (const std::uint64_t seed : {5, 29, 77, 131}) {
-    const auto one = run_cluster_simulation(cluster_options::drawn_from(seed));
-    const auto other = run_cluster_simulation(cluster_options::drawn_from(seed));
+  for (const auto* given : {"members", "logs whole", "coordination", "etcd"}) {
+    const auto one = run_cluster_simulation(cluster_options::drawn_from(5, given));
+    const auto other = run_cluster_simulation(cluster_options::drawn_from(5, given));
     map_versions = std::max(map_versions, one.map_versions);
     CAF_CHECK_EQUAL(one.digest, other.digest);
     CAF_CHECK_EQUAL(one.operations, other.operations);
@@ -277,24 +283,18 @@ CAF_TEST(the same seed gives the same run) {
 
 CAF_TEST(the replication factor changes among the other changes of members) {
   plant_bug("");
-  const auto adapt = [](cluster_options& options) { return options.changes_factor = options.has_members() && options.member_interval_ms != 0; };
-  CAF_CHECK_GREATER(run_adapted(120, adapt, "members.factor_set"), 20u);
+  CAF_CHECK_GREATER(run_with(120, "members member_changes factor", "members.factor_set"), 20u);
 }
 
 CAF_TEST(a verification finds no difference between sound replicas) {
   plant_bug("");
-  const auto adapt = [](cluster_options& options) {
-    options.mode_clients = 1;
-    return options.verifies = options.nodes > 1;
-  };
-  CAF_CHECK_GREATER(run_adapted(40, adapt, "verification.digests_compared"), 20u);
+  const std::string verified = "operator verifications";
+  CAF_CHECK_GREATER(run_with(40, verified, "verification.digests_compared"), 20u);
 
   plant_bug("verification.of_a_replayed_entry");
   std::uint64_t seed = 1;
-  for (; seed <= 400; ++seed) {
-    auto options = cluster_options::drawn_from(seed);
-    if (adapt(options) && run_cluster_simulation(options).violation.starts_with("a verification finds a difference")) break;
-  }
+  for (; seed <= 400; ++seed)
+    if (run_cluster_simulation(cluster_options::drawn_from(seed, verified)).violation.starts_with("a verification finds a difference")) break;
   plant_bug("");
   CAF_MESSAGE("the planted bug is caught at seed " << seed);
   CAF_CHECK_LESS_OR_EQUAL(seed, 400u);

@@ -3,6 +3,7 @@
 #include <boost/program_options.hpp>
 #include <chrono>
 #include <iostream>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "tests/sim/all_cores.hpp"
 #include "tests/sim/cluster_bugs.hpp"
 #include "tests/sim/cluster/cluster_simulation.hpp"
+#include "tests/sim/first_seeds.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -54,8 +56,7 @@ struct totals {
   double virtual_seconds = 0;
 };
 
-void run(std::uint64_t seed, const std::string& bug, bool is_told, totals& sums) {
-  const auto options = cluster_options::drawn_from(seed);
+void run(const cluster_options& options, const std::string& bug, bool is_told, totals& sums) {
   if (is_told) std::cout << options.describe() << std::endl;
   const auto result = run_cluster_simulation(options);
   ++sums.seeds;
@@ -76,23 +77,24 @@ void run(std::uint64_t seed, const std::string& bug, bool is_told, totals& sums)
               << " transactions, " << result.terms_led << " terms led, " << result.states_compared << " states compared, map version " << result.map_versions << std::endl;
   if (result.violation.empty()) return;
   ++sums.violations;
-  std::cout << "VIOLATION " << options.describe() << "\n  " << result.violation << "\n  again: kahuna-sim --seed " << seed
+  std::cout << "VIOLATION " << options.describe() << "\n  " << result.violation << "\n  again: " << options.command()
             << (bug.empty() ? "" : " --bug " + bug) << std::endl;
 }
 
-int run_all(const po::variables_map& given, const std::string& bug) {
+int run_all(const po::variables_map& given, const std::string& bug, const std::string& choices) {
   totals sums;
+  const auto options = [&](std::uint64_t seed) { return cluster_options::drawn_from(seed, choices); };
   const auto began = steady::now();
   const auto seconds = [&] { return std::chrono::duration<double>(steady::now() - began).count(); };
   if (given.contains("seed")) {
-    run(given["seed"].as<std::uint64_t>(), bug, true, sums);
+    run(options(given["seed"].as<std::uint64_t>()), bug, true, sums);
   } else if (given.contains("seeds")) {
     const auto seeds = parse_range(given["seeds"].as<std::string>());
-    for (auto seed = seeds.first; seed <= seeds.last; ++seed) run(seed, bug, false, sums);
+    for (auto seed = seeds.first; seed <= seeds.last; ++seed) run(options(seed), bug, false, sums);
   } else {
     const auto first = std::uint64_t{std::random_device{}()} << 16;
     std::cout << "seeds from " << first << " on" << std::endl;
-    for (auto seed = first; seconds() < 60.0 * given["minutes"].as<double>(); ++seed) run(seed, bug, false, sums);
+    for (auto seed = first; seconds() < 60.0 * given["minutes"].as<double>(); ++seed) run(options(seed), bug, false, sums);
   }
   std::cout << sums.seeds << " seeds in " << seconds() << " s (" << static_cast<double>(sums.seeds) / seconds() << " a second, "
             << sums.virtual_seconds << " virtual seconds): " << sums.operations << " operations, " << sums.transactions << " transactions, "
@@ -105,39 +107,40 @@ int run_all(const po::variables_map& given, const std::string& bug) {
   return sums.violations == 0 ? 0 : 1;
 }
 
-// Of each defect the seed of the range that finds it in the least time, among the first few that do: where its search may begin
-// (cluster_bugs.hpp).
-int find_bugs(range seeds, const std::string& only) {
+// Searches the seeds for each defect, or for one, and rewrites the file of first seeds.
+int find_bugs(range seeds, const std::string& only, const std::optional<std::string>& given) {
   std::vector<planted_defect> bugs;
-  for (const auto& bug : cluster_bugs)
+  for (auto bug : cluster_bugs) {
+    if (given) bug.provoked_by = given->c_str();
     if (only.empty() || only == bug.name) bugs.push_back(bug);
+  }
   const auto outcomes = run_on_all_cores(bugs.size(), [&](std::size_t number) {
-    const auto& bug = bugs[number];
+    // Several finds show how long a search will take after the next change of the code.
     constexpr int enough = 3;
-    int found = 0;
-    std::uint64_t runs = 0;
-    std::uint64_t best = 0;
-    double least_ms = 1e9;
-    for (auto seed = seeds.first; seed <= seeds.last && found < enough; ++seed) {
-      const auto options = cluster_options::drawn_from(seed);
-      if (!bug.may_show_in(options)) continue;
-      ++runs;
-      plant_bug(bug.name);
-      const auto began = steady::now();
+    std::vector<std::uint64_t> found;
+    auto seed = seeds.first;
+    for (; seed <= seeds.last && found.size() < enough; ++seed) {
+      const auto options = cluster_options::drawn_from(seed, bugs[number].provoked_by);
+      plant_bug(bugs[number].name);
       const bool is_caught = !run_cluster_simulation(options).violation.empty();
-      const auto ms = std::chrono::duration<double, std::milli>(steady::now() - began).count();
       plant_bug("");
-      if (!is_caught || !run_cluster_simulation(options).violation.empty()) continue;
-      ++found;
-      if (ms < least_ms) best = seed;
-      least_ms = std::min(least_ms, ms);
+      if (is_caught && run_cluster_simulation(options).violation.empty()) found.push_back(seed);
     }
-    if (found == 0) return "not found by " + std::to_string(runs) + " runs";
-    return "seed " + std::to_string(best) + " in " + std::to_string(static_cast<int>(least_ms)) + " ms; found by " + std::to_string(found) +
-           " of " + std::to_string(runs) + " runs";
+    std::cout << bugs[number].name << ": found by " << found.size() << " of " << seed - seeds.first << " runs" << std::endl;
+    return found.empty() ? std::string() : std::to_string(found.front());
   });
-  for (std::size_t i = 0; i < bugs.size(); ++i) std::cout << bugs[i].name << ": " << outcomes[i].report << outcomes[i].failure << '\n';
-  return 0;
+  auto first_seeds = read_first_seeds();
+  int status = 0;
+  for (std::size_t i = 0; i < bugs.size(); ++i) {
+    if (!outcomes[i].report.empty()) {
+      first_seeds[bugs[i].name] = std::stoull(outcomes[i].report);
+      continue;
+    }
+    std::cout << bugs[i].name << " was not found; give its row other choices, or write a unit test. " << outcomes[i].failure << '\n';
+    status = 1;
+  }
+  if (!given) write_first_seeds(first_seeds);
+  return status;
 }
 
 }  // namespace
@@ -146,8 +149,9 @@ int main(int argc, char** argv) {
   po::options_description known("kahuna-sim runs whole clusters under faults, each from a seed");
   known.add_options()("help", "shows this")("seed", po::value<std::uint64_t>(), "runs this seed, and tells what it drew")(
       "seeds", po::value<std::string>(), "A..B: runs these")("minutes", po::value<double>()->default_value(1), "runs fresh seeds for so long")(
-      "bug", po::value<std::string>()->default_value(""), "with this defect planted")("list-bugs", "names the defects that can be planted")(
-      "find-bugs", "tells for each of them, or for that of --bug, which of --seeds finds it soonest")("cases", "tells how often each rare case was reached");
+      "bug", po::value<std::string>()->default_value(""), "with this defect planted, and the choices that provoke it")(
+      "with", po::value<std::string>(), "makes these choices, such as 'members logs loss=5 crashes=0'")("list-bugs", "names the defects that can be planted")(
+      "find-bugs", "searches --seeds for each of them, or for that of --bug, and without --with rewrites first_seeds.txt")("cases", "tells how often each rare case was reached");
   try {
     po::variables_map given;
     po::store(po::parse_command_line(argc, argv, known), given);
@@ -161,11 +165,20 @@ int main(int argc, char** argv) {
       return 0;
     }
     const auto bug = given["bug"].as<std::string>();
-    if (given.contains("find-bugs")) return find_bugs(parse_range(given.contains("seeds") ? given["seeds"].as<std::string>() : "1..6000"), bug);
+    const auto choices = given.contains("with") ? std::optional(given["with"].as<std::string>()) : std::nullopt;
+    const auto* listed = std::ranges::find(cluster_bugs, bug, [](const planted_defect& row) { return std::string(row.name); });
+    const bool is_listed = listed != std::end(cluster_bugs);
+    if (given.contains("find-bugs")) {
+      if (!bug.empty() && !is_listed) throw po::error("there is no defect '" + bug + "'; see --list-bugs");
+      return find_bugs(given.contains("seeds") ? parse_range(given["seeds"].as<std::string>()) : range{1, searched_seeds_max}, bug, choices);
+    }
     plant_bug(bug);
-    return run_all(given, bug);
+    return run_all(given, bug, choices.value_or(is_listed ? listed->provoked_by : ""));
   } catch (const po::error& wrong) {
     std::cerr << wrong.what() << '\n' << known;
+    return 2;
+  } catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
     return 2;
   }
 }

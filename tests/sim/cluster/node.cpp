@@ -169,14 +169,9 @@ void node::answer_disk() {
 
 // As node/monitoring/disk_latency_monitor.cpp and actors/cluster/cluster_actor.cpp do it.
 void node::watch_disk() {
-  const auto read = [this] {
-    auto reading = disk_pace_.reading();
-    if (board_.w.options.seed < first_seed_of_late_disks) reading.is_late = false;
-    return reading;
-  };
-  const auto before = read();
+  const auto before = disk_pace_.reading();
   disk_pace_.look(log_.calls(), {}, duration(board_.w.now() - std::exchange(disk_seen_at_, board_.w.now())));
-  const auto reading = read();
+  const auto reading = disk_pace_.reading();
   if (reading.has_state_of(before)) return;
   if (reading.is_late && !reading.is_hanging) KAHUNA_SOMETIMES("disk.taken_for_late");
   if (reading.is_hanging) KAHUNA_SOMETIMES("disk.taken_for_hanging");
@@ -297,7 +292,7 @@ void node::reply(std::uint64_t origin, kv::operation_response response) {
   if (!partition) return;
   const auto leader = leader_of(*partition);
   board_.reply(number_, origin,
-               {std::move(response), clock_->now(), era == eras_.end() ? term_id{} : era->second, leader.leader, leader.term,
+               {std::move(response), clock_->told_to_nodes(), era == eras_.end() ? term_id{} : era->second, leader.leader, leader.term,
                 board_.w.options.has_members() ? members_->map() : nullptr});
 }
 

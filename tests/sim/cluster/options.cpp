@@ -3,109 +3,194 @@
 #include <algorithm>
 #include <sstream>
 
-#include "core/base/prng.hpp"
+#include "tests/sim/cluster/choices.hpp"
 
 namespace kahuna::testing {
 
-// Each kind of fault is left out of many runs, so that what it hides is seen [Groce12]. Some runs are of a kind: leaderships that
-// are cut short again and again, with few entries in a message, which is how entries of older terms come to be replicated late.
-cluster_options cluster_options::drawn_from(std::uint64_t seed) {
-  prng dice(seed * 0x9e3779b97f4a7c15ull + 1);
-  cluster_options o;
-  o.seed = seed;
-  const auto draw = [&](std::uint64_t low, std::uint64_t high) { return static_cast<int>(dice.between(low, high)); };
-  const auto maybe = [&](std::uint64_t of_four, int value) { return dice.chance(of_four, 4) ? value : 0; };
-  o.nodes = dice.chance(1, 4) ? 5 : 3;
-  o.partitions = draw(1, 3);
-  o.reads = dice.chance(1, 3) ? raft::read_mode::read_index : raft::read_mode::lease;
-  o.tick_ms = dice.chance(1, 2) ? 50 : draw(10, 50);
-  o.has_small_bounds = dice.chance(3, 4);
-  o.checkpoint_entries = dice.chance(1, 3) ? 1 << 10 : draw(2, 40);
-  o.register_clients = draw(2, 6);
-  o.append_clients = draw(0, 4);
-  o.keys = draw(1, 6);
-  o.ephemeral_percent = maybe(2, draw(5, 60));
-  o.optimistic_percent = dice.chance(1, 4) ? 0 : dice.chance(1, 3) ? 100 : 50;
-  o.think_ms_max = dice.chance(1, 3) ? draw(1, 5) : draw(5, 80);
-  o.attempt_ms = dice.chance(1, 2) ? 300 : draw(100, 1'200);
+namespace {
 
-  o.delay_ms_max = dice.chance(1, 5) ? draw(20, 120) : draw(1, 10);
-  // Long enough for a question to be answered.
-  o.attempt_ms = std::max(o.attempt_ms, 5 * o.delay_ms_max);
-  o.loss_percent = maybe(2, draw(1, 12));
-  o.double_percent = maybe(2, draw(1, 20));
-  // A late acknowledgement is what a read may wrongly take for one of its own round.
-  o.late_percent = maybe(o.reads == raft::read_mode::read_index ? 3 : 1, draw(1, 8));
-  o.slow_interval_ms = maybe(1, draw(300, 3'000));
-  o.cut_interval_ms = maybe(3, draw(200, 2'000));
-  o.disk_ms_max = dice.chance(1, 4) ? draw(10, 80) : draw(1, 6);
-  o.stall_percent = maybe(1, draw(1, 10));
-  o.sync_error_per_10k = maybe(1, draw(1, 40));
-  o.flush_interval_ms = maybe(3, draw(50, 1'000));
-  // chrony slews by a twelfth at most.
-  o.drift_percent = maybe(2, draw(1, 8));
-  o.skew_ms_max = maybe(2, draw(1, 400));
-  o.jump_interval_ms = maybe(1, draw(200, 3'000));
-  o.crash_interval_ms = maybe(3, draw(200, 3'000));
-  o.pause_interval_ms = maybe(2, draw(200, 3'000));
-  o.transfer_interval_ms = maybe(2, draw(200, 2'000));
-  o.strike_percent = maybe(1, draw(20, 90));
-  if (dice.chance(1, 5)) {
-    o.nodes = 3;
-    o.partitions = draw(1, 2);
-    o.strike_percent = draw(60, 95);
-    o.has_small_bounds = true;
-    o.think_ms_max = draw(1, 5);
-    o.delay_ms_max = draw(1, 4);
-    o.loss_percent = maybe(2, draw(1, 10));
-    o.cut_interval_ms = o.transfer_interval_ms = o.pause_interval_ms = 0;
+// Each kind of fault is left out of many runs, so that what it hides is seen [Groce12].
+class option_drawer {
+ public:
+  option_drawer(cluster_options& options, choices& choose) : o_(options), choose_(choose) {}
+
+  void draw() {
+    draw_kind();
+    draw_cluster();
+    draw_clients();
+    draw_network();
+    draw_disks();
+    draw_clocks();
+    draw_failures();
+    if (kind_ == "members") draw_members();
+    if (changes_logs_) draw_logs();
+    if (choose_.has("coordination", is_plain_ ? 0 : 1, 4)) draw_coordination();
+    draw_operators();
+    if (choose_.has("etcd", is_plain_ ? 0 : 1, 12)) draw_etcd();
   }
-  o.forget_percent = maybe(2, draw(1, 60));
-  if (dice.chance(2, 5)) o.draw_members(dice);
-  o.dies_at_points = dice.chance(1, 3);
-  o.unwritten_bytes = dice.chance(1, 4) ? 64 << 10 : draw(1, 4'000);
-  if (!o.has_members() && dice.chance(1, 3)) {
-    o.lock_clients = draw(1, 3);
-    o.wrong_clocks = draw(0, static_cast<std::uint64_t>(o.nodes - 1) / 2);
-    o.jump_interval_ms = draw(100, 2'000);
-    o.skew_ms_max = std::min(o.skew_ms_max, 50);
+
+ private:
+  // The choices on which the ranges of others depend.
+  void draw_kind() {
+    kind_ = choose_.one_of({{"members", 10}, {"fixed", 7}, {"wrong_clocks", 5}, {"formed_anew", 2}, {"replaced_founder", 1}});
+    o_.is_formed_anew = kind_ == "formed_anew";
+    o_.replaces_founder = kind_ == "replaced_founder";
+    o_.reads = choose_.one_of({{"lease", 1}, {"rounds", 1}}) == "lease" ? raft::read_mode::lease : raft::read_mode::read_index;
+    is_plain_ = choose_.has("plain", 0, 1);
+    o_.whole_clients = choose_.sometimes("whole", unless(is_plain_, {1, 3}), 1, 4);
+    changes_logs_ = choose_.has("logs", is_plain_ ? 0 : 1, o_.whole_clients != 0 ? 2 : 4);
+    if (changes_logs_) o_.move_strike_percent = choose_.sometimes("move_strikes", {1, 2}, 2, 30);
+    is_calm_ = choose_.has("calm", o_.move_strike_percent != 0 ? 2 : 0, 3);
+    is_struck_ = choose_.has("struck", is_plain_ ? 0 : 1, 5);
+    if (!changes_logs_) return;
+    o_.only_replaces = kind_ == "members" && choose_.has("only_replaces", 2, 3);
   }
-  o.hang_interval_ms = maybe(1, draw(300, 3'000));
-  o.hangs_at_the_end = dice.chance(1, 3);
-  o.full_interval_ms = maybe(1, draw(300, 2'000));
-  if (dice.chance(1, 4)) o.draw_coordination(dice);
-  if (o.reads == raft::read_mode::read_index) o.machine_pause_interval_ms = maybe(2, draw(200, 3'000));
-  if (!o.has_members() && o.lock_clients == 0 && dice.chance(1, 5)) {
-    o.is_formed_anew = true;
-    o.hangs_at_the_end = false;  // so many nodes are up only at the very end that one may be missing
+
+  void draw_cluster() {
+    o_.nodes = choose_.number("nodes", choose_.has("five_nodes", is_struck_ ? 0 : 1, 4) ? 5 : 3);
+    o_.partitions = choose_.number("partitions", changes_logs_ ? 2 : 1, is_struck_ ? 2 : 3);
+    o_.tick_ms = choose_.number("tick", choose_.has("short_ticks", 1, 2) ? 10 : 50, 50);
+    o_.has_small_bounds = choose_.has("small_bounds", is_struck_ ? 4 : 3, 4);
+    o_.checkpoint_entries = choose_.has("checkpoints", 2, 3) ? choose_.number("checkpoints", 2, 40) : 1 << 10;
+    o_.unwritten_bytes = choose_.has("unwritten", 3, 4) ? choose_.number("unwritten", 1, 4'000) : 64 << 10;
   }
-  // By a die of its own, so that all other runs stay as they are.
-  constexpr std::uint64_t other_die = 0x6d6f6465;
-  o.mode_clients = prng(seed ^ other_die).chance(1, 15) ? 1 : 0;
-  constexpr std::uint64_t disk_die = 0x6469736b;
-  const bool loses_disk = prng(seed ^ disk_die).chance(1, 8);
-  o.loses_joining = loses_disk && o.member_interval_ms != 0;
-  if (loses_disk && !o.has_members() && !o.is_formed_anew && o.lock_clients == 0) {
-    o.replaces_founder = true;
-    o.hangs_at_the_end = false;  // one node may be gone by then
+
+  void draw_clients() {
+    o_.register_clients = choose_.number("register_clients", 2, 6);
+    o_.append_clients = choose_.number("append_clients", o_.whole_clients != 0 ? 1 : 0, 4);
+    o_.keys = choose_.number("keys", 1, 6);
+    // Ephemeral keys keep a partition in its log while another node leads the shared one.
+    o_.ephemeral_percent = choose_.sometimes("ephemeral", {1, 2}, 5, 60);
+    const auto locking = choose_.one_of({{"pessimistic", 1}, {"optimistic", 1}, {"both_modes", 2}});
+    o_.optimistic_percent = locking == "pessimistic" ? 0 : locking == "optimistic" ? 100 : 50;
+    o_.think_ms_max = choose_.has("hasty", is_struck_ ? 3 : 1, 3) ? choose_.number("think", 1, 5) : choose_.number("think", 5, 80);
+    o_.attempt_ms = choose_.has("attempts", 1, 2) ? choose_.number("attempts", 100, 1'200) : 300;
+    o_.forget_percent = choose_.sometimes("forget", {1, 2}, 1, 60);
   }
-  constexpr std::uint64_t die_of_backups = 0x6261636b;
-  if (!o.has_coordination() && !o.has_introductions() && prng(seed ^ die_of_backups).chance(1, 12))
-    o.backup_clients = o.watch_clients = o.session_clients = 1;
-  constexpr std::uint64_t die_of_etcd = 0x65746364;
-  if (prng own(seed ^ die_of_etcd); own.chance(1, 12)) o.draw_etcd(own);
-  prng log_dice(seed ^ 0x6c6f6773);
-  if (o.partitions > 1 && log_dice.chance(1, 3)) o.draw_logs(log_dice);
-  prng whole_dice(seed ^ 0x77686f6c65);
-  const auto million = seed / first_seed_of_whole_transactions;
-  if (million == 0 || (million > 1 && !whole_dice.chance(1, 3))) return o;
-  o.whole_clients = static_cast<int>(whole_dice.between(1, 4));
-  o.append_clients = std::max(o.append_clients, 1);
-  if (million == 1 && o.log_interval_ms == 0 && whole_dice.chance(4, 5)) {
-    o.partitions = std::max(o.partitions, 2);
-    o.draw_logs(whole_dice);
+
+  void draw_network() {
+    const bool is_far = choose_.has("far", is_struck_ ? 0 : 1, 5);
+    o_.delay_ms_max = is_far ? choose_.number("delay", 20, 120) : choose_.number("delay", 1, is_struck_ ? 4 : 10);
+    // Long enough for a question to be answered.
+    o_.attempt_ms = std::max(o_.attempt_ms, 5 * o_.delay_ms_max);
+    o_.loss_percent = choose_.sometimes("loss", {1, 2}, 1, 12);
+    o_.double_percent = choose_.sometimes("doubled", {1, 2}, 1, 20);
+    // A late acknowledgement is what a read may wrongly take for one of its own round.
+    o_.late_percent = choose_.sometimes("late", {has_leases() ? 1 : 3, 4}, 1, 8);
+    o_.slow_interval_ms = choose_.sometimes("slow_links", unless(is_calm_, {1, 4}), 300, 3'000);
+    o_.cut_interval_ms = choose_.sometimes("cuts", unless(is_calm_ || is_struck_, {3, 4}), 200, 2'000);
   }
-  return o;
+
+  void draw_disks() {
+    o_.disk_ms_max = choose_.has("slow_disks", 1, 4) ? choose_.number("disk", 10, 80) : choose_.number("disk", 1, 6);
+    o_.stall_percent = choose_.sometimes("stalls", unless(is_calm_, {1, 4}), 1, 10);
+    o_.sync_error_per_10k = choose_.sometimes("sync_errors", unless(is_calm_, {1, 4}), 1, 40);
+    // Without flushes, a new replica gets the whole shared log, also what belongs to partitions that have left it since.
+    o_.flush_interval_ms = choose_.sometimes("flushes", {3, o_.only_replaces ? 8 : 4}, 50, 1'000);
+    o_.hang_interval_ms = choose_.sometimes("hangs", unless(is_calm_, {1, 4}), 300, 3'000);
+    // In these runs, one node may be missing until the very end.
+    o_.hangs_at_the_end = !o_.is_formed_anew && !o_.replaces_founder && choose_.has("final_hang", 1, 3);
+    o_.full_interval_ms = choose_.sometimes("full_disks", {1, 4}, 300, 2'000);
+  }
+
+  void draw_clocks() {
+    // chrony slews by a twelfth at most.
+    o_.drift_percent = choose_.sometimes("drift", {1, 2}, 1, 8);
+    o_.skew_ms_max = choose_.sometimes("skew", {1, 2}, 1, 400);
+    o_.jump_interval_ms = choose_.sometimes("jumps", {1, 4}, 200, 3'000);
+    if (kind_ != "wrong_clocks") return;
+    o_.lock_clients = choose_.number("lock_clients", 1, 3);
+    o_.wrong_clocks = choose_.number("clocks_off", 0, (o_.nodes - 1) / 2);
+    o_.jump_interval_ms = choose_.number("jumps", 100, 2'000);
+    o_.skew_ms_max = std::min(o_.skew_ms_max, 50);
+  }
+
+  void draw_failures() {
+    o_.crash_interval_ms = choose_.sometimes("crashes", unless(is_calm_, {3, 4}), 200, 3'000);
+    o_.pause_interval_ms = choose_.sometimes("pauses", unless(is_calm_ || is_struck_, {1, 2}), 200, 3'000);
+    if (!has_leases()) o_.machine_pause_interval_ms = choose_.sometimes("machine_pauses", unless(is_calm_, {1, 2}), 200, 3'000);
+    o_.transfer_interval_ms = choose_.sometimes("transfers", unless(is_struck_, {1, 2}), 200, 2'000);
+    o_.strike_percent = choose_.sometimes("strikes", unless(is_calm_, {is_struck_ ? 4 : 1, 4}), is_struck_ ? 60 : 20, 95);
+    o_.dies_at_points = choose_.has("deaths_at_points", 1, 3);
+  }
+
+  void draw_members() {
+    o_.replication = choose_.has("few_replicas", 1, 6) ? choose_.number("replicas", 1, 2) : choose_.number("replicas", 3);
+    o_.nodes = choose_.number("nodes", o_.replication, o_.replication + (o_.only_replaces ? 0 : 2));
+    if (o_.only_replaces) {
+      o_.member_interval_ms = choose_.number("member_changes", 500, 2'500);
+    } else {
+      o_.member_interval_ms = choose_.sometimes("member_changes", {3, 4}, 50, 1'000);
+      o_.zone_interval_ms = choose_.sometimes("zones", {o_.member_interval_ms == 0 ? 3 : 2, 3}, 30, 500);
+    }
+    o_.silence_ms = choose_.has("impatient", 1, 2) ? choose_.number("impatient", 100, 1'000) : 10'000;
+    if (o_.member_interval_ms == 0) return;
+    o_.loses_joining = choose_.has("lost_joiners", 1, 8);
+    o_.changes_factor = choose_.has("factor", 1, 6);
+  }
+
+  void draw_logs() {
+    o_.log_interval_ms = choose_.number("logs", o_.only_replaces ? 150 : 30, is_calm_ ? 300 : 800);
+    o_.lag_interval_ms = choose_.sometimes("lagging_disks", {1, 2}, 50, 600);
+    if (choose_.has("short_logs", 1, 3)) o_.log_bytes_max = choose_.number("short_logs", 1'000, 5'000);
+    o_.disagrees_on_logs = choose_.has("disagreement", 1, 4);
+  }
+
+  void draw_coordination() {
+    o_.watch_clients = choose_.sometimes("watches", {2, 3}, 1, 3);
+    o_.session_clients = choose_.sometimes("sessions", {1, 2}, 1, 3);
+    o_.claim_clients = choose_.sometimes("claims", {o_.has_coordination() ? 1 : 2, 2}, 2, 5);
+    o_.count_clients = choose_.sometimes("counts", {1, 3}, 1, 3);
+    if (o_.claim_clients != 0) o_.lock_programs = choose_.sometimes("lock_programs", {1, 2}, 1, 2);
+    o_.ephemeral_programs = choose_.sometimes("ephemeral_programs", {2, 5}, 1, 2);
+    if (o_.watch_clients != 0) o_.revisions_max = choose_.sometimes("revisions", {1, 10}, 1, 3);
+    if (o_.revisions_max == 0) return;
+    // Nothing is collected sooner than 15 s after it was superseded.
+    o_.faults_ms = 22'000;
+    // The other runs see what is collected without readers.
+    if (o_.revisions_max > 1 && o_.full_interval_ms == 0) o_.moment_readers = 2;
+  }
+
+  void draw_operators() {
+    if (choose_.has("operator", is_plain_ ? 0 : 1, 10)) {
+      o_.mode_clients = 1;
+      o_.verifies = choose_.one_of({{"modes", 2}, {"verifications", 1}}) == "verifications";
+    }
+    if (!o_.has_coordination() && !o_.has_introductions() && choose_.has("backups", is_plain_ ? 0 : 1, 12))
+      o_.backup_clients = o_.watch_clients = o_.session_clients = 1;
+  }
+
+  void draw_etcd() {
+    o_.etcd_writers = choose_.number("etcd", 1, 4);
+    o_.etcd_lease_holders = choose_.sometimes("etcd_leases", {2, 3}, 1, 2);
+    o_.etcd_watchers = choose_.sometimes("etcd_watches", {2, 3}, 1, 2);
+  }
+
+  bool has_leases() const { return o_.reads == raft::read_mode::lease; }
+  static choices::odds unless(bool is_excluded, choices::odds usual) { return is_excluded ? choices::odds{0, 1} : usual; }
+
+  cluster_options& o_;
+  choices& choose_;
+  std::string_view kind_;
+  // Leaderships are cut short again and again, with few entries in a message. That is how entries of older terms are replicated late.
+  bool is_struck_ = false;
+  bool changes_logs_ = false;
+  // Only the clients of keys and transactions run, unless others are given. Such runs are quick, and are made only on request.
+  bool is_plain_ = false;
+  // Nodes and links hardly fail. Most runs with strikes after moves are calm, because partitions leave a log only while all voters answer.
+  bool is_calm_ = false;
+};
+
+}  // namespace
+
+cluster_options cluster_options::drawn_from(std::uint64_t seed, std::string_view given) {
+  cluster_options options;
+  options.seed = seed;
+  options.given = given;
+  choices choose(seed, given);
+  option_drawer(options, choose).draw();
+  choose.require_all_used();
+  return options;
 }
 
 // Nothing befalls it but crashes, for terms as high as they may be.
@@ -120,61 +205,8 @@ cluster_options cluster_options::former() const {
   return o;
 }
 
-void cluster_options::draw_members(prng& dice) {
-  const auto draw = [&](std::uint64_t low, std::uint64_t high) { return static_cast<int>(dice.between(low, high)); };
-  replication = dice.chance(1, 6) ? draw(1, 2) : 3;
-  nodes = replication + draw(0, 2);
-  member_interval_ms = dice.chance(3, 4) ? draw(50, 1'000) : 0;
-  zone_interval_ms = dice.chance(2, 3) || member_interval_ms == 0 ? draw(30, 500) : 0;
-  silence_ms = dice.chance(1, 2) ? 10'000 : draw(100, 1'000);
-}
-
-void cluster_options::draw_logs(prng& dice) {
-  const auto draw = [&](std::uint64_t low, std::uint64_t high) { return static_cast<int>(dice.between(low, high)); };
-  log_interval_ms = draw(30, 800);
-  if (dice.chance(1, 2)) move_strike_percent = draw(2, 30);
-  if (dice.chance(1, 2)) lag_interval_ms = draw(50, 600);
-  // Ephemeral keys keep a partition in its log while another node leads the shared one.
-  ephemeral_percent = dice.chance(1, 2) ? draw(10, 60) : 0;
-  // Other faults do so too: partitions leave only while all voters answer.
-  if (move_strike_percent != 0 && dice.chance(2, 3)) {
-    log_interval_ms = draw(30, 300);
-    crash_interval_ms = pause_interval_ms = machine_pause_interval_ms = cut_interval_ms = slow_interval_ms = hang_interval_ms = 0;
-    strike_percent = stall_percent = sync_error_per_10k = 0;
-  }
-  if (dice.chance(1, 3)) log_bytes_max = draw(1'000, 5'000);
-  disagrees_on_logs = dice.chance(1, 4);
-  if (!has_members() || !dice.chance(2, 3)) return;
-  only_replaces = true;
-  nodes = replication;
-  log_interval_ms = std::max(log_interval_ms, 150);
-  member_interval_ms = draw(500, 2'500);
-  zone_interval_ms = 0;
-  // A new replica gets the whole shared log, also what belongs to partitions that have left it since.
-  if (dice.chance(1, 2)) flush_interval_ms = 0;
-}
-
-void cluster_options::draw_coordination(prng& dice) {
-  const auto draw = [&](std::uint64_t low, std::uint64_t high) { return static_cast<int>(dice.between(low, high)); };
-  watch_clients = dice.chance(2, 3) ? draw(1, 3) : 0;
-  session_clients = dice.chance(1, 2) ? draw(1, 3) : 0;
-  claim_clients = dice.chance(1, 2) || !has_coordination() ? draw(2, 5) : 0;
-  count_clients = dice.chance(1, 3) ? draw(1, 3) : 0;
-  if (claim_clients != 0 && dice.chance(1, 2)) lock_programs = draw(1, 2);
-  if (dice.chance(2, 5)) ephemeral_programs = draw(1, 2);
-  if (watch_clients == 0 || !dice.chance(1, 10)) return;
-  // Nothing is collected sooner than 15 s after it was superseded.
-  revisions_max = draw(1, 3);
-  // The other runs see what is collected without readers.
-  if (revisions_max > 1 && full_interval_ms == 0) moment_readers = 2;
-  faults_ms = 22'000;
-}
-
-void cluster_options::draw_etcd(prng& dice) {
-  const auto draw = [&](std::uint64_t low, std::uint64_t high) { return static_cast<int>(dice.between(low, high)); };
-  etcd_writers = draw(1, 4);
-  etcd_lease_holders = draw(0, 2);
-  etcd_watchers = draw(0, 2);
+std::string cluster_options::command() const {
+  return "kahuna-sim --seed " + std::to_string(seed) + (given.empty() ? "" : " --with '" + given + '\'');
 }
 
 std::string cluster_options::describe() const {
@@ -197,6 +229,8 @@ std::string cluster_options::describe() const {
         << faults_ms << " ms";
   if (etcd_writers != 0)
     out << "; etcd's clients: " << etcd_writers << " write, " << etcd_lease_holders << " hold leases, " << etcd_watchers << " watch";
+  if (verifies) out << "; replicas are verified";
+  if (changes_factor) out << "; the replication factor changes";
   if (is_formed_anew) out << "; formed anew";
   if (replaces_founder) out << "; a founder's disk is replaced";
   if (loses_joining) out << "; joining nodes lose their disks";

@@ -3,8 +3,8 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
-#include "core/base/prng.hpp"
 #include "core/raft/raft_core.hpp"
 
 namespace kahuna::testing {
@@ -15,14 +15,9 @@ inline constexpr std::int64_t wrong_by_ms_max = 3 * 3'600'000;
 // For how long a machine stands still at most.
 inline constexpr std::int64_t machine_pause_us_max = 1'500'000;
 
-// The million seeds from here on all have transactions in one request, and most have partitions that change logs. Those before have
-// none, and of those after a third have.
-inline constexpr std::uint64_t first_seed_of_whole_transactions = 1'000'000;
-// From here on, replicas are told when their disk is late. Lower seeds stay as they are, since defects were found with them.
-inline constexpr std::uint64_t first_seed_of_late_disks = 2'000'000;
-
 struct cluster_options {
   std::uint64_t seed = 1;
+  std::string given;  // the choices that were not left to the seed
   int nodes = 3;
   int partitions = 2;
   raft::read_mode reads = raft::read_mode::lease;
@@ -128,14 +123,11 @@ struct cluster_options {
   cluster_options former() const;
   bool has_coordination() const { return watch_clients + session_clients + claim_clients + count_clients + ephemeral_programs != 0; }
 
-  static cluster_options drawn_from(std::uint64_t seed);
+  // `given` makes some of the choices (choices.hpp). Throws std::invalid_argument if it names one that this run does not have.
+  static cluster_options drawn_from(std::uint64_t seed, std::string_view given = {});
   std::string describe() const;
-
- private:
-  void draw_members(prng& dice);
-  void draw_logs(prng& dice);
-  void draw_coordination(prng& dice);
-  void draw_etcd(prng& dice);
+  // The command that repeats this run.
+  std::string command() const;
 };
 
 }  // namespace kahuna::testing

@@ -19,8 +19,6 @@ constexpr std::uint64_t compared_every = 32;
 raft::raft_options options_of(const cluster_options& given) {
   raft::raft_options options;
   options.reads = given.reads;
-  // Lower seeds are to stay as they are: planted defects and rare cases were found with them.
-  options.hastens_elections = given.seed >= first_seed_of_whole_transactions;
   // As node/node_settings.cpp has them.
   options.lease_drift_bound = options.election_timeout / 5;
   options.held_up_min = options.election_timeout / 2;
@@ -37,10 +35,10 @@ raft::raft_options options_of(const cluster_options& given) {
   return options;
 }
 
-// With joint commits only where partitions can share a log, so that other runs stay as they are.
+// As node/node_replicas.cpp has them.
 kv::manager_options manager_options_of(partition_id id, const cluster_options& given) {
   kv::manager_options options{id, {static_cast<std::uint32_t>(given.partitions)}};
-  options.may_commit_jointly = given.log_interval_ms != 0;
+  options.may_commit_jointly = true;
   return options;
 }
 
@@ -337,8 +335,6 @@ void replica::settle_partition() {
 }
 
 void replica::honour_partition() {
-  // A stamp advances the node's clock, and other runs are to stay as they are.
-  if (joint_commits_.empty() && world_.options.whole_clients == 0) return honour(driver_->take_ready());
   honour(driver_->finish_turn(std::exchange(joint_commits_, {}), host_.stamp(), host_.steady_now()));
   if (driver_->needs_turn()) send(to_partition_, [this] { honour_partition(); });
 }

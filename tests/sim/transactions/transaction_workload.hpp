@@ -112,7 +112,6 @@ class transaction_workload {
   void end_try(const one_try& t, const std::optional<try_answer>& answer);
   void end_request(retried_request& request);
 
-  // Draws nothing for 0, so that an option that is off leaves a seed's run as it is.
   bool happens(int percent);
   void note_wrong(const std::string& what);
   std::string random_key();
