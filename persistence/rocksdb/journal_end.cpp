@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <istream>
 #include <string>
 
 #include "persistence/record.hpp"
@@ -96,6 +97,21 @@ std::optional<std::size_t> end_of_journal(std::string_view file) {
   for (auto at = next_header(end) + 1; at < last_byte; ++at)
     if (const auto found = record_at(file, at); found && batches.may_be_behind_next(*found, at - end)) return std::nullopt;
   return end;
+}
+
+std::uint64_t end_of_records(std::istream& file) {
+  std::uint64_t end = 0;
+  std::string buffer(block_bytes, '\0');
+  for (std::uint64_t begin = 0;; begin += block_bytes) {
+    file.read(buffer.data(), block_bytes);
+    const std::string_view block(buffer.data(), static_cast<std::size_t>(file.gcount()));
+    for (std::size_t at = 0; at <= block_bytes - header_bytes;) {
+      const auto found = record_at(block, at);
+      if (!found) return end;
+      at = found->end;
+      end = begin + at;
+    }
+  }
 }
 
 }  // namespace kahuna::persistence

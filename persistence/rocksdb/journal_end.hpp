@@ -11,6 +11,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <iosfwd>
 #include <optional>
 #include <string_view>
 
@@ -20,5 +22,8 @@ namespace kahuna::persistence {
 // one is begun, so a torn one was promised to nobody. Whether the last one was torn or damaged after its sync can't be told from the file (raft_log_store.hpp:
 // `log.synced` knows). Nothing: the journal is damaged, since a batch begins after what is not whole.
 std::optional<std::size_t> end_of_journal(std::string_view file);
+
+// Returns the end of the last whole record before the first one that is not whole. A MANIFEST has the blocks and records of a journal.
+std::uint64_t end_of_records(std::istream& file);
 
 }  // namespace kahuna::persistence

@@ -16,6 +16,7 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
@@ -33,6 +34,7 @@
 #include "persistence/rocksdb/compaction_thread.hpp"
 #include "persistence/rocksdb/idle_priority.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
+#include "persistence/rocksdb/manifest_files.hpp"
 #include "persistence/rocksdb/info_log.hpp"
 #include "persistence/rocksdb/writeback.hpp"
 
@@ -591,6 +593,12 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   options.rate_limiter = rate;
   if (rate) options.listeners.push_back(rate->stall_listener());
   if (rate && idle_priority::is_available()) options.listeners.push_back(std::make_shared<idle_priority>([rate] { return rate->may_yield(); }));
+  if (auto failure = cut_manifest(settings.path)) return *failure;
+  if (settings.kept == journal::own)
+    if (auto failure = cut_journals(settings.path)) return *failure;
+  auto environment = rocksdb::NewCompositeEnv(
+      manifest_file_system(settings.kept == journal::own ? journal_file_system() : rocksdb::FileSystem::Default()));
+  options.env = environment.get();
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {
     // Where it fails opening says why.
@@ -602,12 +610,6 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const auto i : families) descriptors.emplace_back(family_names[i], family_options(settings));
   std::vector<rocksdb::ColumnFamilyHandle*> opened;
-  std::unique_ptr<rocksdb::Env> environment;
-  if (settings.kept == journal::own) {
-    if (auto failure = cut_journals(settings.path)) return *failure;
-    environment = rocksdb::NewCompositeEnv(journal_file_system());
-    options.env = environment.get();
-  }
   rocksdb::DB* db = nullptr;
   const auto status = rocksdb::DB::Open(options, settings.path, descriptors, &opened, &db);
   // Also an I/O error is damage where files are missing that the store's own records name.

@@ -44,8 +44,8 @@ struct rocksdb_settings {
   damage_handler damaged = nullptr;  // none: the store takes no writes after such damage
 };
 
-// Opens the store, which nobody else may do at the time. Forgiven is only that the last batch of a journal is not whole, as a crash leaves it that comes before its
-// sync; that one which was synced is missing has to be noticed by whoever wrote it.
+// Opens the store, which nobody else may do at the time. It accepts a torn last batch of a journal, and a torn end of the MANIFEST
+// that had not been synced. The writer has to notice if a synced batch is missing.
 // Errors: data_corrupted (damaged, or not there and may not be created), unavailable (can't be read or written).
 result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& settings);
 
