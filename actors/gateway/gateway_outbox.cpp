@@ -109,7 +109,9 @@ void gateway_outbox::drain() {
     // The next batch is probably as long.
     connection->replies.replies.reserve(std::min(replies.replies.size(), replies_reserved_max));
     connection->reply_bytes = 0;
-    replies.now = state.settings.clock->now();
+    // Before time has begun here, now() is the last stamp from before the restart, and a client would date its next writes by
+    // that.
+    replies.now = state.settings.clock->told_to_nodes();
     messages::send_in_batches(replies, &messages::client_replies::replies, [&](const messages::client_replies& batch) {
       state.connections->send(*connection, messages::frame_kind::client_replies, batch);
     });

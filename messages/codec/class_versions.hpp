@@ -38,7 +38,7 @@ BOOST_CLASS_VERSION(kahuna::kv::key_change, 1)
 BOOST_CLASS_VERSION(kahuna::kv::delete_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::extend_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::write_result, 2)
-BOOST_CLASS_VERSION(kahuna::kv::write_batch, 1)
+BOOST_CLASS_VERSION(kahuna::kv::write_batch, 2)
 BOOST_CLASS_VERSION(kahuna::kv::version, 1)
 BOOST_CLASS_VERSION(kahuna::kv::listed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::observed_key, 1)
@@ -89,9 +89,9 @@ template <>
 inline constexpr std::array<growth, 2> growths_of<kv::write_request>{{{1, 3}, {3, 4}}};
 template <>
 inline constexpr std::array<growth, 4> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}, {6, 16}}};
-// Sessions and locks.
+// Sessions and locks; the time in which a partition has not served.
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::write_batch>{{{1, 0}, {4, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::write_batch>{{{1, 0}, {4, 1}, {7, 2}}};
 // Locks that a transaction requires, by their tokens.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::observed_key>{{{1, 0}, {5, 1}}};

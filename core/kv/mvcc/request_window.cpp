@@ -82,12 +82,14 @@ std::vector<window_update> request_window::as_updates() const {
   return all;
 }
 
-void request_window::apply(const std::vector<window_update>& updates, timestamp stamp) {
+bool request_window::apply(const std::vector<window_update>& updates, timestamp stamp, std::uint64_t unserved_ms) {
+  bool are_all_new = true;
   for (const auto& update : updates) {
-    take(update.client, update.floor, update.results, stamp);
+    are_all_new &= take(update.client, update.floor, update.results, stamp);
     changed_.push_back(update.client);
   }
-  forget_overdue(stamp, forgotten_per_entry_max + (clients() > few_clients ? 2 * updates.size() : 0));
+  forget_overdue(stamp, unserved_ms, forgotten_per_entry_max + (clients() > few_clients ? 2 * updates.size() : 0));
+  return are_all_new;
 }
 
 window_changes request_window::take_changes() {
@@ -105,9 +107,10 @@ window_changes request_window::take_changes() {
 }
 
 void request_window::note(std::uint64_t client, std::uint64_t floor, const write_result& result, timestamp stamp,
-                          std::size_t clients_max) {
-  take(client, floor, {result}, stamp);
-  forget_overdue(stamp, forgotten_per_entry_max);
+                          std::size_t clients_max, std::uint64_t unserved_ms) {
+  const bool is_new = take(client, floor, {result}, stamp);
+  KAHUNA_CHECK(is_new, client, result.sequence);
+  forget_overdue(stamp, unserved_ms, forgotten_per_entry_max);
   if (clients() > clients_max) {
     forgotten_below_ms_ = unix_ms(by_activity_.begin()->first) + activity_resolution_ms + clock_margin_ms;
     forget_oldest();
@@ -115,7 +118,7 @@ void request_window::note(std::uint64_t client, std::uint64_t floor, const write
   changed_.clear();
 }
 
-void request_window::take(std::uint64_t client, std::uint64_t floor, const std::vector<write_result>& new_results,
+bool request_window::take(std::uint64_t client, std::uint64_t floor, const std::vector<write_result>& new_results,
                           timestamp stamp) {
   const auto [place, is_new] = clients_.try_emplace(client);
   auto& window = place->second;
@@ -129,9 +132,14 @@ void request_window::take(std::uint64_t client, std::uint64_t floor, const std::
   window.floor = std::max(window.floor, floor);
   auto& results = window.results;
   results_ -= results.size();
+  bool are_all_new = true;
   for (const auto& result : new_results) {
-    const auto place = std::lower_bound(results.begin(), results.end(), result.sequence, by_sequence);
-    KAHUNA_CHECK(place == results.end() || place->sequence != result.sequence, client, result.sequence);
+    auto place = std::lower_bound(results.begin(), results.end(), result.sequence, by_sequence);
+    if (place != results.end() && place->sequence == result.sequence) {
+      are_all_new = false;
+      receipt_bytes_ -= place->receipt.size();
+      place = results.erase(place);
+    }
     results.insert(place, result);
     receipt_bytes_ += result.receipt.size();
   }
@@ -139,10 +147,11 @@ void request_window::take(std::uint64_t client, std::uint64_t floor, const std::
   for (auto result = results.begin(); result != kept; ++result) receipt_bytes_ -= result->receipt.size();
   results.erase(results.begin(), kept);
   results_ += results.size();
+  return are_all_new;
 }
 
-void request_window::forget_overdue(timestamp stamp, std::size_t most) {
-  for (std::size_t i = 0; i < most && has_overdue(stamp); ++i) forget_oldest();
+void request_window::forget_overdue(timestamp stamp, std::uint64_t unserved_ms, std::size_t most) {
+  for (std::size_t i = 0; i < most && has_overdue(stamp, unserved_ms); ++i) forget_oldest();
 }
 
 void request_window::forget_oldest() {

@@ -3,8 +3,8 @@
 //
 // Part of the replicated state: changed only by applying log entries, and the same on every replica at the same index.
 // Bounded: a client's answered requests are forgotten (its floor says which), and a client that was not heard of for
-// `retention` is forgotten whole. A request older than that is refused before it gets here (partition_core), so that
-// forgetting never lets one be applied twice.
+// `retention` of service (served_time.hpp) is forgotten whole. A request older than that is refused before it gets here
+// (partition_core), so that forgetting never lets one be applied twice.
 //
 // Memory holds the answers of recent clients only. Of the others it holds 16 bytes each, for forgetting them in order; their answers
 // are in the store, from where recall() brings them back. Which answers are in memory differs between replicas, and changes no result.
@@ -58,9 +58,9 @@ class request_window {
   std::size_t results_of(std::uint64_t client, std::uint64_t floor) const;
   // Of all clients in memory.
   std::size_t results() const { return results_; }
-  // Whether the next entry, at this stamp, will forget somebody.
-  bool has_overdue(timestamp stamp) const {
-    return !by_activity_.empty() && unix_ms(by_activity_.begin()->first) + retention_ms < unix_ms(stamp);
+  // Whether the next entry, with this stamp and this write_batch::unserved_ms, will forget somebody.
+  bool has_overdue(timestamp stamp, std::uint64_t unserved_ms = 0) const {
+    return !by_activity_.empty() && unix_ms(by_activity_.begin()->first) + retention_ms + unserved_ms < unix_ms(stamp);
   }
   std::size_t clients() const { return by_activity_.size(); }
   bool has_client(std::uint64_t client) const { return clients_.contains(client); }
@@ -69,18 +69,21 @@ class request_window {
 
   // The same for a window that is stored nowhere: that of ephemeral keys, one write at a time. Beyond `clients_max` the client
   // that was silent longest is forgotten early.
-  void note(std::uint64_t client, std::uint64_t floor, const write_result& result, timestamp stamp, std::size_t clients_max);
+  void note(std::uint64_t client, std::uint64_t floor, const write_result& result, timestamp stamp, std::size_t clients_max,
+            std::uint64_t unserved_ms = 0);
   // Whether a request that was first sent then may be one of a client that was forgotten early.
   bool may_have_forgotten(timestamp issued_at) const { return unix_ms(issued_at) < forgotten_below_ms_; }
 
-  void apply(const std::vector<window_update>& updates, timestamp stamp);
+  // Returns false if a result has replaced one with its number. That happens only at a follower, whose leader has heard of
+  // format level 7 later and has forgotten the client sooner.
+  bool apply(const std::vector<window_update>& updates, timestamp stamp, std::uint64_t unserved_ms = 0);
 
   // What apply() has changed since this was called last.
   window_changes take_changes();
 
  private:
-  void take(std::uint64_t client, std::uint64_t floor, const std::vector<write_result>& results, timestamp stamp);
-  void forget_overdue(timestamp stamp, std::size_t most);
+  bool take(std::uint64_t client, std::uint64_t floor, const std::vector<write_result>& results, timestamp stamp);
+  void forget_overdue(timestamp stamp, std::uint64_t unserved_ms, std::size_t most);
   void forget_oldest();
   void count(const client_window& window, bool is_added);
 

@@ -14,6 +14,7 @@
 #include "core/api/request_digest.hpp"
 #include "core/api/version.hpp"
 #include "core/base/fields.hpp"
+#include "core/base/format_level.hpp"
 
 namespace kahuna::kv {
 
@@ -129,6 +130,8 @@ struct session_changes {
   KAHUNA_FIELDS(session_changes, parts, holds, forgotten)
 };
 
+inline constexpr format_level format_level_of_served_time = 7;
+
 struct write_batch {
   timestamp stamp;  // the highest commit timestamp in it; rises from batch to batch of a partition
   std::vector<mutation> mutations;
@@ -138,6 +141,7 @@ struct write_batch {
   std::uint64_t collected_below_ms = 0;
   transaction_changes transactions;
   std::optional<session_changes> sessions{};
+  std::uint64_t unserved_ms = 0;  // the request window remembers its clients so much longer (served_time.hpp)
 
   friend bool operator==(const write_batch&, const write_batch&) = default;
 
@@ -145,6 +149,7 @@ struct write_batch {
   void serialize(Archive& archive, unsigned class_version) {
     archive& stamp& mutations& windows& removals& collected_below_ms& transactions;
     if (class_version >= 1) archive& sessions;
+    if (class_version >= 2) archive& unserved_ms;
   }
 };
 

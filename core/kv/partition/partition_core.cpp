@@ -245,7 +245,12 @@ bool partition_core::recall_clients(const write_batch& batch) {
 
 void partition_core::apply_batch(log_index index, const write_batch& batch) {
   const auto stamp = std::max(store_.applied_stamp(), batch.stamp);
-  window_.apply(batch.windows, stamp);
+  // Raft's own entries have no stamp, and do not say for how long the partition has served. They forget nobody, unless replicas of
+  // older releases do.
+  if (batch.stamp != timestamp{} || store_.level() < format_level_of_served_time) {
+    const bool are_results_new = window_.apply(batch.windows, stamp, batch.unserved_ms);
+    KAHUNA_CHECK(are_results_new || !is_serving(), index, describe());
+  }
   const auto collected_below_ms = std::max(store_.collected_below_ms(), batch.collected_below_ms);
   transactions_.apply(batch.transactions);
   if (batch.sessions) sessions_.apply(*batch.sessions);
@@ -257,6 +262,7 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
   if (!batch.mutations.empty()) history_.note_written();
   applied_index_ = index;
   clock_.observe(stamp);
+  served_.note(unix_ms(clock_.last()));
   ready_.applied = index;
   feed_.took_applied(batch);
   take_applied_mode(batch);
@@ -292,6 +298,8 @@ void partition_core::sweep(timestamp stamp, instant now) {
   go_on_verifying();
   if (!is_serving()) return;
   clock_.observe(stamp);
+  // While proposals wait, their application shows that the partition serves: the disk may hang.
+  if (proposals_.empty()) served_.note(unix_ms(clock_.last()));
   participant_.sweep(unix_ms(clock_.last()), now);
   stamp_ = clock_.last();
   expired_ms_ = 0;

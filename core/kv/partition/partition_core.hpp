@@ -50,6 +50,7 @@
 #include "core/kv/partition/partition_options.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/mvcc/request_window.hpp"
+#include "core/kv/mvcc/served_time.hpp"
 #include "core/kv/coordination/session_manager.hpp"
 #include "core/kv/mvcc/replicated_transactions.hpp"
 #include "core/kv/mvcc/persistent_space.hpp"
@@ -191,6 +192,7 @@ class partition_core final : private etcd::host {
   std::optional<error> admit(const partition_request& request) const;
   bool is_overfull() const;
   std::optional<error> admit_to_window(const request_window& window, const partition_request& request) const;
+  std::uint64_t unserved_ms(timestamp stamp) const;
   // What adds data where no majority has room for it, and what the mode refuses. To be asked only of what was not done before.
   std::optional<error> admit_to_disk(const partition_request& request) const override;
   std::optional<error> admit_to_window(const partition_request& request) const override { return admit_to_window(window_, request); }
@@ -290,6 +292,7 @@ class partition_core final : private etcd::host {
   history_hold held_;
   persistent_space persistent_;
   request_window window_;
+  served_time served_{request_window::retention_ms};
 
   ephemeral_space ephemeral_;
   term_id ephemeral_from_;           // see ephemeral_keys_from()

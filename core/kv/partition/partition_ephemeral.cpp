@@ -47,7 +47,8 @@ void partition_core::write_ephemeral(const partition_request& request, const std
   // As with persistent keys, the refusal of a retry must also hold for attempts that are still on their way.
   result.digest = request.digest;
   if (is_accepted || request.attempt > 1)
-    ephemeral_window_.note(request.client, request.floor, result, stamp_, options_.ephemeral_window_clients_max);
+    ephemeral_window_.note(request.client, request.floor, result, stamp_, options_.ephemeral_window_clients_max,
+                           unserved_ms(stamp_));
   reply_when_read_is_safe(waiting_reply(request.origin, std::move(response), is_accepted), now);
 }
 

@@ -128,9 +128,14 @@ std::optional<error> partition_core::admit_to_window(const request_window& windo
                                : std::min(options_.window_clients_max, request_window::few_clients);
   const bool is_full = window.results() >= options_.window_results_max ||
                        (!is_known && window.clients() + clients_under_way_.size() >= clients_max);
-  if (!is_client_full && (!is_full || window.has_overdue(clock_.last()))) return std::nullopt;
+  if (!is_client_full && (!is_full || window.has_overdue(clock_.last(), unserved_ms(clock_.last())))) return std::nullopt;
   return error{errc::overloaded, "partition " + std::to_string(id_.value) +
                                      " remembers too many answers that clients have not confirmed; retry after 1000 ms"};
+}
+
+// Below that level the entry would not carry it to the followers.
+std::uint64_t partition_core::unserved_ms(timestamp stamp) const {
+  return store_.level() >= format_level_of_served_time ? served_.unserved_ms(unix_ms(stamp)) : 0;
 }
 
 std::optional<error> partition_core::admit_to_disk(const partition_request& request) const {
@@ -413,6 +418,7 @@ void partition_core::make_room(std::size_t bytes) {
 void partition_core::close_batch() {
   if (!open_batch_) return;
   etcd_->finish_batch(*open_batch_);
+  open_batch_->unserved_ms = unserved_ms(open_batch_->stamp);
   proposals_.back().batch = open_batch_;
   proposals_.back().bytes = open_batch_bytes_;
   proposed_bytes_ += open_batch_bytes_;

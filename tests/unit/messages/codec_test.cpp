@@ -455,6 +455,10 @@ CAF_TEST(the bytes of changes and sessions and locks are what they were) {
   const std::string sessions = "01" "00" "01" "004d904eac02882790030401" "06" "01" "004d016bac02" "01" "4e";
   CAF_CHECK_EQUAL(hex(encode(batch_with_sessions(), 3)), "00" + without);
   CAF_CHECK_EQUAL(hex(encode(batch_with_sessions(), 4)), "01" + without + sessions);
+  auto after_outage = batch_with_sessions();
+  after_outage.unserved_ms = 300;
+  CAF_CHECK_EQUAL(hex(encode(after_outage, 6)), "01" + without + sessions);
+  CAF_CHECK_EQUAL(hex(encode(after_outage, 7)), "02" + without + sessions + "ac02");
 }
 
 CAF_TEST(the bytes by which a member acts for a user are what they were) {

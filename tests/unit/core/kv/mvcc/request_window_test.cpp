@@ -52,6 +52,14 @@ CAF_TEST(a client that was not heard of for the retention is forgotten) {
   CAF_CHECK_EQUAL(changes.replaced[0].results.size(), 2u);
 }
 
+CAF_TEST(a result replaces one with its number that the leader had forgotten) {
+  request_window window;
+  CAF_CHECK(window.apply({{1, 1, {{1, true, 0, {}}}}}, at_ms(1)));
+  CAF_CHECK(!window.apply({{1, 1, {{1, true, 7, {}}}}}, at_ms(2)));
+  CAF_CHECK_EQUAL(window.lookup(1, 1).result.revision, 7);
+  CAF_CHECK_EQUAL(window.results(), 1u);
+}
+
 CAF_TEST(a window that was stored and loaded answers the same) {
   request_window window;
   prng dice(5);

@@ -238,12 +238,13 @@ CAF_TEST(a full window lets in whoever makes room) {
   for (std::uint64_t client = 2; client <= 3; ++client) static_cast<void>(ask(set("k", "v"), client, 5, 1));
   commit();
   CAF_CHECK_EQUAL(answer(ask(set("k", "v"), 9, 5, 1)), "overloaded");
+  while (wall <= wall_ms + request_window::retention_ms) step(kv::sweep{timestamp_at(wall += 1000)});
   partition_request request;
   request.origin = 9000;
   request.client = 9;
   request.sequence = 5;
   request.floor = 1;
-  request.issued_at = timestamp_at(wall_ms + 2 * request_window::retention_ms);
+  request.issued_at = timestamp_at(wall);
   request.op = set("k", "v");
   operations work;
   work.stamp = request.issued_at;

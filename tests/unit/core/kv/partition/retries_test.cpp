@@ -35,6 +35,18 @@ struct retries_fixture : participant_fixture {
     return std::get<transaction_status>(std::get<participant_response>(replies.at(origin)));
   }
 
+  void serve_for(std::uint64_t ms) {
+    for (const auto end = wall + ms; wall < end;) step(sweep{timestamp_at(wall += 1'000)});
+  }
+
+  // Another client writes, and then client 1 repeats its first write as a try by HTTP does: with the present time.
+  std::string answer_to_retry() {
+    done(set("other", "v"), ++other_client, 1);
+    return done(set("k", "v"), 1, 1);
+  }
+
+  std::uint64_t other_client = 100;
+
   static partition_options nothing_in_memory() {
     partition_options options;
     options.window_bytes_max = 0;
@@ -135,13 +147,67 @@ CAF_TEST(answers that have left memory are found again) {
 CAF_TEST(a forgotten client does not come back from the store) {
   restart(nothing_in_memory());
   done(set("k", "v"), 1, 1);
-  wall += 2'000;
+  serve_for(2'000);
   done(set("k", "v"), 2, 1);
   core->checkpoint();
-  wall += request_window::retention_ms - 1'000;
+  serve_for(request_window::retention_ms - 1'000);
   done(set("k", "v"), 3, 1);
   CAF_CHECK_EQUAL(core->look().window_clients, 2u);
   CAF_CHECK_EQUAL(done(set("k", "other"), 1, 1), "set r3");
+}
+
+CAF_TEST(a retry is recognized after any outage for as long as without one) {
+  CAF_CHECK_EQUAL(done(set("k", "v"), 1, 1), "set r0");
+  serve_for(100'000);
+  CAF_MESSAGE("the process is paused");
+  wall += 3'600'000;
+  serve_for(1'000);
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r0");
+  CAF_MESSAGE("the partition has no leader");
+  follow(term.value + 1);
+  serve_for(600'000);
+  lead_in(term.value + 1);
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r0");
+  CAF_MESSAGE("the disk hangs while clients write");
+  for (int i = 0; i < 600; ++i) {
+    ask(set("other", "v"), ++other_client, 1);
+    serve_for(1'000);
+  }
+  commit();
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r0");
+  serve_for(190'000);
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r0");
+  serve_for(10'000);
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r1");
+}
+
+CAF_TEST(a retry is recognized after restarts at which the time leaps) {
+  CAF_CHECK_EQUAL(done(set("k", "v"), 1, 1), "set r0");
+  for (int round = 0; round < 3; ++round) {
+    wall += 600'000;
+    restart();
+    CAF_CHECK_EQUAL(answer_to_retry(), "set r0");
+    if (round == 1) core->checkpoint();
+  }
+  serve_for(request_window::retention_ms - 5'000);
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r0");
+  serve_for(5'000);
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r1");
+}
+
+CAF_TEST(an ephemeral retry is recognized after a pause of its leader) {
+  CAF_CHECK_EQUAL(done(ephemeral(set("k", "v")), 1, 1), "set r0");
+  wall += 600'000;
+  done(ephemeral(set("other", "v")), 2, 1);
+  CAF_CHECK_EQUAL(done(ephemeral(set("k", "v")), 1, 1), "set r0");
+}
+
+CAF_TEST(below format level 7 a leader forgets when its followers do) {
+  const shared_format_level older(6);
+  store->write_at(older);
+  CAF_CHECK_EQUAL(done(set("k", "v"), 1, 1), "set r0");
+  wall += 600'000;
+  CAF_CHECK_EQUAL(answer_to_retry(), "set r1");
 }
 
 CAF_TEST(no new client is refused under steady load and the window stops growing) {
