@@ -24,8 +24,7 @@ std::string running_node::implementation::metrics_text() {
                              {{"partitions", partition_budget->used(), partition_budget->bytes_max()},
                               {"transactions", transaction_budget->used(), transaction_budget->bytes_max()},
                               {"http", http_budget->used(), http_budget->bytes_max()}},
-                             {checker ? checker->bytes_read() : 0, checker ? checker->finished_ms() : 0, damages->found().has_value(),
-                              replaced_ms}};
+                             {checker.bytes_read(), checker.finished_ms(), damages->found().has_value(), replaced_ms}};
   return metrics.text(known->map, pace.reading(), &reading);
 }
 

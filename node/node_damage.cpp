@@ -16,13 +16,11 @@ constexpr int quiet_looks = 10;                    // before the log says why th
 
 void running_node::implementation::begin_checking_files() {
   if (options.file_check_interval_ms == 0) return;
-  checker =
-      std::make_unique<file_checker>(std::vector{directory->data(), directory->log_files()},
-                                     std::chrono::milliseconds(options.file_check_interval_ms), [this](const error& damage) {
-                                       if (!damages->found())
-                                         events->write(severity::error, "damaged file", {{"reason", damage.message}});
-                                       damages->note(damage.message);
-                                     });
+  const std::chrono::milliseconds pause(options.file_check_interval_ms);
+  checker.begin({directory->data(), directory->log_files()}, pause, [this](const error& damage) {
+    if (!damages->found()) events->write(severity::error, "damaged file", {{"reason", damage.message}});
+    damages->note(damage.message);
+  });
 }
 
 void running_node::implementation::stay(const std::string& reason) {

@@ -20,7 +20,7 @@ void running_node::implementation::stop_actors() {
   if (disk) disk->tell(nullptr);
   http.reset();
   pace.tell(nullptr);
-  if (checker) checker->stop();
+  checker.stop();
   if (gateway) caf::anon_send(gateway, actors::stop{});
   if (cluster) caf::anon_send(cluster, actors::stop{});
   // Before wire(), nothing else stops these actors.

@@ -153,7 +153,7 @@ struct running_node::implementation {
   routing::disk_budget budget;  // depends on the size of the disk at the start
 
   std::unique_ptr<persistence::data_directory> directory;
-  std::unique_ptr<file_checker> checker;  // none if the check is switched off
+  file_checker checker;
   // Stores of replicas that no replica_host took over, because the start failed: their actors use them until they end.
   std::vector<std::unique_ptr<persistence::data_store>> stores_left;
   std::vector<std::unique_ptr<raft::log_reader>> readers_left;

@@ -75,6 +75,14 @@ groups:
           summary: "{{ $labels.job }}: no other node reaches {{ $labels.node }}"
           description: "Bring it back before a second one goes, or replace it: kahuna-cli cluster replace"
 
+      # An upgrade restarts a node once or twice. Nodes of version 0.1.0 do not have this metric.
+      - alert: KahunaNodeRestarts
+        expr: changes(process_start_time_seconds{job=~"kahuna.*"}[30m]) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has restarted {{ $value }} times in 30 minutes"
+          description: "Find out why it ends: journalctl -u kahuna-node, and journalctl -k for a lack of memory"
+
       # A node usually replaces damaged data between two scrapes, so KahunaDataDamaged may never fire for it.
       - alert: KahunaDataReplaced
         expr: time() - (kahuna_data_replaced_timestamp_seconds > 0) < 86400
@@ -134,7 +142,16 @@ groups:
           summary: "{{ $labels.job }}: {{ $labels.instance }} may soon open no more files, and refuse connections"
           description: "Raise the limit: LimitNOFILE in its systemd unit"
 
-      # Never fires before the first backup. Backups at intervals below 20 minutes may be late by an hour.
+      # Only the leader of partition 0 knows of backups. A standby has the backups of its first cluster.
+      - alert: KahunaNoBackup
+        expr: max by (job) (kahuna_backup_timestamp_seconds) == 0 unless on (job) max by (job) (kahuna_partition_mode) == 3
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the cluster has never been backed up"
+          description: "Schedule backups, or find out why they fail: systemctl status kahuna-backup"
+
+      # Backups at intervals below 20 minutes may be late by an hour.
       - alert: KahunaBackupOld
         expr: |
           time() - (max by (job) (kahuna_backup_timestamp_seconds) > 0)

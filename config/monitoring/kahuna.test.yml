@@ -273,7 +273,7 @@ tests:
       - { eval_time: 4m50s, expr: *firing, exp_samples: [] }
       - { eval_time: 5m10s, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaFewFilesLeft", severity="warning"}', value: 1 }] }
 
-  - name: "a backup a day and one a minute stop, and where there never was one all is silent"
+  - name: "a backup a day and one a minute stop"
     interval: 1m
     input_series:
       - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-day", instance="n1"}', values: '1x6000' }
@@ -281,12 +281,34 @@ tests:
       - { series: 'kahuna_backup_interval_seconds{job="kahuna-day", instance="n1"}', values: '86400x6000' }
       - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-minute", instance="n1"}', values: '1x6000' }
       - { series: 'kahuna_backup_interval_seconds{job="kahuna-minute", instance="n1"}', values: '60x6000' }
-      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-none", instance="n1"}', values: '0x6000' }
-      - { series: 'kahuna_backup_interval_seconds{job="kahuna-none", instance="n1"}', values: '0x6000' }
     promql_expr_test:
       - { eval_time: 60m, expr: *firing, exp_samples: [] }
       - { eval_time: 63m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaBackupOld", severity="warning"}', value: 1 }] }
       - { eval_time: 4325m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaBackupOld", severity="warning"}', value: 2 }] }
+
+  - name: "a cluster gets its first backup after 70 minutes, and a standby needs none"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna", instance="n1"}', values: '0x70 4260+60x10' }
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna", instance="n2"}', values: '0x80' }
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-standby", instance="n1"}', values: '0x80' }
+      - { series: 'kahuna_partition_mode{job="kahuna-standby", instance="n1", partition="0"}', values: '3x80' }
+      - { series: 'kahuna_standby_lag_seconds{job="kahuna-standby", instance="n1"}', values: '30x80' }
+    promql_expr_test:
+      - { eval_time: 59m, expr: *firing, exp_samples: [] }
+      - { eval_time: 61m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaNoBackup", severity="warning"}', value: 1 }] }
+      - { eval_time: 72m, expr: *firing, exp_samples: [] }
+
+  - name: "a node restarts every four minutes, another one twice, and so does a program that is not Kahuna"
+    interval: 1m
+    input_series:
+      - { series: 'process_start_time_seconds{job="kahuna", instance="n1"}', values: '0x2 _ 240x2 _ 480x2 _ 720x50' }
+      - { series: 'process_start_time_seconds{job="kahuna", instance="n2"}', values: '0x3 240x3 480x50' }
+      - { series: 'process_start_time_seconds{job="other", instance="n1"}', values: '0+60x60' }
+    promql_expr_test:
+      - { eval_time: 11m, expr: *firing, exp_samples: [] }
+      - { eval_time: 13m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaNodeRestarts", severity="warning"}', value: 1 }] }
+      - { eval_time: 35m, expr: *firing, exp_samples: [] }
 
   - name: "a node is open to other machines, another one is meant to be, and a third one is not"
     interval: 1m

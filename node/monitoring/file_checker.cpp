@@ -11,15 +11,18 @@
 
 namespace kahuna::node {
 
-file_checker::file_checker(std::vector<std::shared_ptr<persistence::ordered_store>> stores, std::chrono::milliseconds pause,
-                           persistence::damage_handler damaged)
-    : stores_(std::move(stores)), damaged_(std::move(damaged)), thread_([this, pause] {
-        for (auto next = std::min(pause, first_pause_max); wait(next); next = pause) check_all();
-      }) {}
-
 file_checker::~file_checker() {
   stop();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
+}
+
+void file_checker::begin(std::vector<std::shared_ptr<persistence::ordered_store>> stores, std::chrono::milliseconds pause,
+                         persistence::damage_handler damaged) {
+  stores_ = std::move(stores);
+  damaged_ = std::move(damaged);
+  thread_ = std::thread([this, pause] {
+    for (auto next = std::min(pause, first_pause_max); wait(next); next = pause) check_all();
+  });
 }
 
 void file_checker::stop() {

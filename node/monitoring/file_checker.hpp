@@ -23,13 +23,15 @@ class file_checker {
   // A node that restarts often must get to its first round all the same.
   static constexpr std::chrono::milliseconds first_pause_max = std::chrono::minutes(1);
 
-  // `pause`: between two rounds. `damaged` is called on the checker's thread, for the first damaged file of a round.
-  file_checker(std::vector<std::shared_ptr<persistence::ordered_store>> stores, std::chrono::milliseconds pause,
-               persistence::damage_handler damaged);
+  // Other threads may read its figures before it begins.
+  file_checker() = default;
   ~file_checker();
   file_checker(const file_checker&) = delete;
   file_checker& operator=(const file_checker&) = delete;
 
+  // `pause`: between two rounds. `damaged` is called on the checker's thread, for the first damaged file of a round.
+  void begin(std::vector<std::shared_ptr<persistence::ordered_store>> stores, std::chrono::milliseconds pause,
+             persistence::damage_handler damaged);
   // Ends the thread soon, without waiting for it.
   void stop();
 
@@ -43,14 +45,14 @@ class file_checker {
   void check_all();
   std::optional<error> check(const persistence::ordered_store& store, const std::string& path);
 
-  const std::vector<std::shared_ptr<persistence::ordered_store>> stores_;
-  const persistence::damage_handler damaged_;
+  std::vector<std::shared_ptr<persistence::ordered_store>> stores_;
+  persistence::damage_handler damaged_;
   std::atomic<std::uint64_t> bytes_read_{0};
   std::atomic<std::uint64_t> finished_ms_{0};
   std::mutex mutex_;
   std::condition_variable stopped_;
   bool is_stopping_ = false;
-  std::thread thread_;  // last: it uses the others
+  std::thread thread_;
 };
 
 }  // namespace kahuna::node

@@ -241,6 +241,9 @@ void read_integrity(std::vector<MetricFamily>& out, const node_reading& reading)
   }
 }
 
+// Taken when the program is loaded, so that a later step of the clock does not look like a restart.
+const std::chrono::duration<double> process_start_time = std::chrono::system_clock::now().time_since_epoch();
+
 void read_process(std::vector<MetricFamily>& out) {
   std::size_t pages = 0, resident = 0;
   std::ifstream("/proc/self/statm") >> pages >> resident;
@@ -256,6 +259,7 @@ void read_process(std::vector<MetricFamily>& out) {
       .add(static_cast<double>(resident) * static_cast<double>(::sysconf(_SC_PAGESIZE)));
   family_builder(out, "process_cpu_seconds_total", "CPU time, user and system.", MetricType::Counter)
       .add(seconds(used.ru_utime) + seconds(used.ru_stime));
+  family_builder(out, "process_start_time_seconds", "Unix time at which the process started.", MetricType::Gauge).add(process_start_time.count());
   family_builder(out, "process_open_fds", "Open file descriptors.", MetricType::Gauge).add(static_cast<double>(descriptors));
   family_builder(out, "process_max_fds", "How many file descriptors may be open.", MetricType::Gauge)
       .add(static_cast<double>(messages::open_files_max()));

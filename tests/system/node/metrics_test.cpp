@@ -70,6 +70,10 @@ CAF_TEST(what was asked is counted by kind and durability and result) {
   CAF_CHECK_GREATER(sum(nodes, "kahuna_mailbox_depth_count", {"actor=\"raft_peer\""}), 0.0);
   CAF_CHECK_GREATER(sum(nodes, "process_resident_memory_bytes"), 3e6);
   CAF_CHECK_GREATER(sum(nodes, "process_open_fds"), 30.0);
+  const auto started = read_metrics(nodes.http_port(1)).sum("process_start_time_seconds");
+  const auto uptime = std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count() - started;
+  CAF_CHECK(uptime > 0 && uptime < 360);
+  CAF_CHECK_EQUAL(read_metrics(nodes.http_port(1)).sum("process_start_time_seconds"), started);
 }
 
 CAF_TEST(the page is well formed and shows the replicas of the node) {
