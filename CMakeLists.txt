@@ -10,7 +10,7 @@ if(PROJECT_IS_TOP_LEVEL)
   set(KAHUNA_UNITY OFF CACHE STRING
     "Compile in few pieces, which is quicker for everything and slower after a change: OFF, ON for the libraries, ALL for the tests too")
   set(KAHUNA_PROGRAM_VERSION "${PROJECT_VERSION}" CACHE STRING "What the programs call their version; packages give theirs")
-  option(KAHUNA_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+  set(KAHUNA_SANITIZE OFF CACHE STRING "ON for AddressSanitizer and UndefinedBehaviorSanitizer, THREAD for ThreadSanitizer")
   option(KAHUNA_FUZZ "Build the fuzz targets, and everything with libFuzzer's coverage; needs clang and KAHUNA_SANITIZE" OFF)
 endif()
 

@@ -16,6 +16,10 @@ packages=(
   node-mithril node-diff
 )
 
+# The exit status of a script or test that can't run on this machine. CTest and `scripts/test everything` report it as skipped.
+# shellcheck disable=SC2034  # The other scripts use it.
+status_skipped=77
+
 # Prints the comment at the beginning of the script.
 usage() { awk 'NR > 1 && !/^#/ { exit } NR > 1 { sub(/^# ?/, ""); print }' "$script"; }
 
@@ -78,7 +82,7 @@ configure() {
   local preset=$1 output
   shift
   # A first build compiles in few pieces, which is quicker (CONTRIBUTING.md).
-  if [[ $preset == @(dev|release) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
+  if [[ $preset == @(dev|release|asan|clang) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
   output=$(cmake --preset "$preset" "$@" 2>&1) || { printf '%s\n' "$output" >&2; tell_requirements; die 1 "configuring failed"; }
 }
 

@@ -79,7 +79,7 @@ function(kahuna_test_entry name timeout labels)
   add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/run_suite.sh ${CMAKE_BINARY_DIR}/tests/${arg_PROGRAM} -r ${timeout}
     ${arg_ARGUMENTS})
   # Those that may take long begin first, so that none of them is left over at the end.
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ctest_timeout} COST ${timeout} PROCESSORS 2 LABELS "${labels}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${ctest_timeout} COST ${timeout} PROCESSORS 2 LABELS "${labels}" SKIP_RETURN_CODE 77)
 endfunction()
 
 # The checkers of histories, compiled once. A program that uses a checker links the libraries that this checker needs.
@@ -91,9 +91,7 @@ foreach(folder fuzz unit scenario sim actor system clients manual limits)
   add_subdirectory(${folder})
 endforeach()
 
-# Optional, as Debian's package with promtool also installs a service; scripts/test package has it.
-find_program(PROMTOOL promtool)
-if(PROMTOOL)
-  add_test(NAME monitoring_rules COMMAND ${PROJECT_SOURCE_DIR}/tests/package/check_monitoring.py ${PROMTOOL})
-  set_tests_properties(monitoring_rules PROPERTIES LABELS unit)
-endif()
+# scripts/test unpacks promtool there.
+add_test(NAME monitoring_rules
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/package/check_monitoring.py ${PROJECT_SOURCE_DIR}/build/prometheus/usr/bin/promtool)
+set_tests_properties(monitoring_rules PROPERTIES LABELS long SKIP_RETURN_CODE 77)

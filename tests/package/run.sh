@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests the packages in a separate Debian 12: installed, run by the unit's command, upgraded under load, removed and purged; the library fetched by
-# its git URL, and found installed; the container; config/monitoring/. `scripts/test package` runs it, as root.
+# its git URL, and found installed; the units under systemd; the container; config/monitoring/.
+# `scripts/test package` runs it, as root.
 #
 #   tests/package/run.sh [DIRECTORY]
 #
@@ -17,6 +18,11 @@ root=$work/root
 
 passed=0
 failed=0
+skipped=0
+skip() {
+  ((++skipped))
+  echo "skipped: $1" >&2
+}
 # `check WHAT COMMAND…`: runs in this shell, because some checks start processes that later ones use.
 check() {
   local what=$1
@@ -34,8 +40,8 @@ check() {
 # --- Outside: steps that need the network.
 
 prepare() {
-  ((EUID == 0)) || die 2 "this installs packages into a root directory of its own: run it as root"
-  install_packages mmdebstrap git iproute2 socat python3 buildah
+  ((EUID == 0)) || die "$status_skipped" "this installs packages into a root directory of its own: run it as root"
+  install_packages mmdebstrap git iproute2 socat python3 buildah procps systemd-container
   local built=${1:-build/package} package names=()
   [[ -n ${1:-} ]] || scripts/package >&2
   mkdir -p "$work"
@@ -47,7 +53,7 @@ prepare() {
   for package in "$work"/packages/*.deb; do
     mapfile -t -O "${#names[@]}" names < <(dpkg-deb -f "$package" Depends | tr ',' '\n' | sed 's/^ *//; s/[ |(:].*//' | grep -v '^$')
   done
-  names+=(g++ cmake ninja-build git ca-certificates pkg-config libxxhash-dev systemd prometheus)
+  names+=(g++ cmake ninja-build git ca-certificates pkg-config libxxhash-dev systemd systemd-sysv dbus prometheus)
   local wanted
   mapfile -t names < <(printf '%s\n' "${names[@]}" | sort -u)
   wanted=$(IFS=,; echo "${names[*]}")
@@ -70,7 +76,7 @@ build_container() {
     "${buildah[@]}" build --isolation chroot --build-arg BASE=localhost/base -t localhost/kahuna -f Containerfile "$work/packages" &&
       container=$("${buildah[@]}" from localhost/kahuna) && "${buildah[@]}" run --isolation chroot "$container" -- kahuna-node --version
   else
-    echo "buildah is not permitted here"
+    skip "buildah is not permitted here, so the Containerfile's commands run without it" 2>"$work/container"
     cp -a "$base" "$work/containers" && cp "$work"/packages/kahuna-*.deb "$work/containers/tmp" &&
       sed -n 's/^RUN //p' Containerfile | chroot "$work/containers" sh -e && chroot --userspec=4870:4870 "$work/containers" kahuna-node --version
   fi
@@ -205,7 +211,7 @@ run_checks() {
   check "the data directory is the node's alone" data_is_the_nodes_alone
   check "manual pages" manual_is_there
   check "bash completes by the shell's own table" completes
-  check "systemd accepts the unit" in_root systemd-analyze verify --man=no kahuna-node.service
+  check "systemd accepts the units" in_root systemd-analyze verify --man=no kahuna-node.service kahuna-backup.{service,timer}
   check "systemd rates the unit's protection 2.0 or better" in_root systemd-analyze security --offline=yes --threshold=20 kahuna-node.service
   check "the unit's command serves, and says so" start_node
   check "a value is set" cli set greeting hello
@@ -236,13 +242,15 @@ case ${1:-} in
   --inside) run_checks ;;
   *)
     prepare "$@"
-    rm -f "$work/counts" "$work/fetched"
+    rm -f "$work/counts" "$work/fetched" "$work/container"
     unshare --mount --net --pid --fork --kill-child --mount-proc bash "$top/tests/package/run.sh" --inside
     # shellcheck source=/dev/null
     source "$work/counts"
+    source tests/package/services.sh
+    check_services
     check "the Containerfile makes an image" build_container
     rm -rf "$root" "$work/containers" "$work/next"
-    cat "$work/fetched" >&2 || true
-    echo "$passed passed, $failed failed"
+    cat "$work/fetched" "$work/container" >&2 2>/dev/null || true
+    echo "$passed passed, $failed failed, $skipped skipped"
     ((failed == 0)) ;;
 esac

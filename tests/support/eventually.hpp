@@ -11,7 +11,7 @@ namespace kahuna::testing {
 using steady_clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef KAHUNA_SANITIZED
 inline constexpr bool is_sanitized = true;
 #else
 inline constexpr bool is_sanitized = false;

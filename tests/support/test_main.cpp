@@ -3,9 +3,14 @@
 #include <cstdio>
 #include <filesystem>
 #include <iostream>
+#include <regex>
 #include <string>
 #include <vector>
 
+// Without this macro, the framework takes the filters of a clang build for whole names, and a filter that matches nothing passes.
+#if defined(__clang__) && !defined(_LIBCPP_VERSION)
+#define _LIBCPP_VERSION 1
+#endif
 #define CAF_TEST_NO_MAIN
 #include "caf/test/unit_test_impl.hpp"
 

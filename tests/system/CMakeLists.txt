@@ -8,6 +8,7 @@ add_library(kahuna_system_support STATIC
   ${CMAKE_SOURCE_DIR}/tests/support/cluster/metrics_page.cpp
   ${CMAKE_SOURCE_DIR}/tests/support/cluster/network_lab.cpp
   ${CMAKE_SOURCE_DIR}/tests/support/cluster/partition_probe.cpp
+  ${CMAKE_SOURCE_DIR}/tests/support/cluster/powered_disk.cpp
   ${CMAKE_SOURCE_DIR}/tests/support/preload/preload.cpp
   ${CMAKE_SOURCE_DIR}/tests/support/process.cpp
   ${CMAKE_SOURCE_DIR}/tests/support/loads/recorded_load.cpp
@@ -33,6 +34,18 @@ foreach(name changed_clock failing_network failing_sync)
   target_link_libraries(kahuna_${name} PRIVATE ${CMAKE_DL_LIBS})
 endforeach()
 
+# Without libfuse, system_power_cut is skipped.
+find_path(FUSE_INCLUDE_DIR fuse.h PATH_SUFFIXES fuse3)
+find_library(FUSE_LIBRARY fuse3)
+if(FUSE_INCLUDE_DIR AND FUSE_LIBRARY)
+  add_executable(volatile_cache ${CMAKE_SOURCE_DIR}/tests/support/cluster/volatile_cache.cpp)
+  target_include_directories(volatile_cache SYSTEM PRIVATE ${FUSE_INCLUDE_DIR})
+  target_link_libraries(volatile_cache PRIVATE kahuna_core_base ${FUSE_LIBRARY})
+  set_target_properties(volatile_cache PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+else()
+  add_custom_target(volatile_cache)
+endif()
+
 # A CTest entry for some cases of a suite, and the target of the same name that builds what it runs. `arg_…` are those of system_test().
 function(system_entry entry suite timeout label is_alone)
   kahuna_test_entry(${entry} ${timeout} ${label} PROGRAM ${suite} ARGUMENTS ${ARGN})
@@ -53,13 +66,14 @@ endfunction()
 #   DEFAULT_EXCEPT CASES  All cases but these have the label `system`.
 #   ALONE                 The long cases measure times or rates, so no other test runs meanwhile.
 #   BESIDE CASES          These cases of such a suite measure nothing, and are system_NAME_beside.
+#   RELEASED CASES        These cases run released programs. They are system_NAME_released, with the label `upgrade`.
 #   LIGHT                 It uses less than half a processor, and counts as one of CTest's.
 #   SOURCES, LINK, DEFINITIONS, PRELOAD, RUNS  What it needs; RUNS names programs other than the node and the shell.
 #
 # CASES are parts of names, separated by |. With KAHUNA_UNITY=ALL each suite is a link to one of two programs, system_tests and
 # long_tests, which run the suite that they are called by (test_main.cpp).
 function(system_test name timeout)
-  cmake_parse_arguments(arg "ALONE;LIGHT" "DEFAULT;DEFAULT_EXCEPT;BESIDE;PRELOAD" "SOURCES;LINK;DEFINITIONS;RUNS" ${ARGN})
+  cmake_parse_arguments(arg "ALONE;LIGHT" "DEFAULT;DEFAULT_EXCEPT;BESIDE;RELEASED;PRELOAD" "SOURCES;LINK;DEFINITIONS;RUNS" ${ARGN})
   set(suite system_${name})
   file(GLOB source */${name}_test.cpp)
   if(arg_PRELOAD)
@@ -86,7 +100,7 @@ function(system_test name timeout)
   add_dependencies(${suite} kahuna-node kahuna-cli ${arg_RUNS})
 
   # A filter that matches nothing would pass.
-  string(REPLACE "|" ";" cases "${arg_DEFAULT}|${arg_DEFAULT_EXCEPT}|${arg_BESIDE}")
+  string(REPLACE "|" ";" cases "${arg_DEFAULT}|${arg_DEFAULT_EXCEPT}|${arg_BESIDE}|${arg_RELEASED}")
   list(REMOVE_ITEM cases ALL)
   foreach(case ${cases})
     file(STRINGS ${source} found REGEX "^CAF_TEST\\(.*${case}")
@@ -106,6 +120,9 @@ function(system_test name timeout)
   elseif(arg_BESIDE)
     system_entry(${suite} ${suite} ${timeout} long ${arg_ALONE} -T "${arg_BESIDE}")
     system_entry(${suite}_beside ${suite} ${timeout} long FALSE -t "${arg_BESIDE}")
+  elseif(arg_RELEASED)
+    system_entry(${suite} ${suite} ${timeout} long ${arg_ALONE} -T "${arg_RELEASED}")
+    system_entry(${suite}_released ${suite} ${timeout} upgrade ${arg_ALONE} -t "${arg_RELEASED}")
   else()
     system_entry(${suite} ${suite} ${timeout} long ${arg_ALONE})
   endif()
@@ -149,7 +166,7 @@ system_test(coordination 240 ALONE LIGHT
 system_test(rolling_restart 120 LIGHT)
 system_test(http_rules 120)
 system_test(service 60 ALONE LINK kahuna_node)
-system_test(upgrade 240 ALONE)
+system_test(upgrade 240 ALONE RELEASED "node by node|keys from before the upgrade|released clients")
 system_test(membership 180 LIGHT)
 system_test(shared_log 60 ALONE LINK kahuna_backup)
 system_test(bad_addresses 90 LINK kahuna_persistence)
@@ -170,6 +187,7 @@ system_test(links 180 ALONE LIGHT BESIDE "while links are cut")
 system_test(full_disk 180 ALONE)
 system_test(disk_faults 240 ALONE PRELOAD failing_sync)
 system_test(disk_hang 120 ALONE PRELOAD failing_sync)
+system_test(power_cut 240 PRELOAD failing_sync RUNS volatile_cache)
 system_test(clock 120 ALONE PRELOAD changed_clock)
 system_test(connections 180 ALONE PRELOAD failing_network)
 system_test(http_port 120 ALONE PRELOAD failing_network LINK kahuna_node)
@@ -185,12 +203,16 @@ system_test(security_refusals 120 ALONE RUNS kahuna-bench)
 system_test(security_revocation 120 ALONE)
 system_test(security_logins 120 ALONE)
 system_test(audit_log 60)
-system_test(security_upgrade 120 ALONE)
+system_test(security_upgrade 120 ALONE RELEASED "as it is upgraded|understand each other")
 system_test(security_many 90 ALONE)
 system_test(client_library 240 RUNS examples
   DEFINITIONS KAHUNA_CMAKE="${CMAKE_COMMAND}" KAHUNA_CXX="${CMAKE_CXX_COMPILER}"
     # A sanitized library needs a sanitized program.
-    KAHUNA_EXTERNAL_FLAGS="$<$<BOOL:${KAHUNA_SANITIZE}>:-fsanitize=address,undefined>")
+    KAHUNA_EXTERNAL_FLAGS="${kahuna_sanitizer_flag}")
+
+# These long tests keep many threads busy, and measure no times, so they also run under the sanitizers.
+set_property(TEST system_transaction_faults system_watch_beside system_membership system_crash system_backup_long system_http_retries_long
+  system_etcd_long system_integrity system_rolling_restart system_audit_log system_bucket APPEND PROPERTY LABELS threads)
 
 if(KAHUNA_UNITY STREQUAL "ALL")
   foreach(program system_tests long_tests)

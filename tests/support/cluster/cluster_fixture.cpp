@@ -25,10 +25,29 @@ namespace {
 // The smallest disk on which the stores have their normal sizes. It is nearly full below 4 GiB, however large the real one is.
 const environment_setting disk_size("KAHUNA_TEST_DISK_GIB", "20");
 
+// Both ways of running partitions, whatever machine this is. With KAHUNA_TEST_THREADS=N, most nodes have N threads.
+std::string partition_threads_of(int node) {
+  if (const char* given = std::getenv("KAHUNA_TEST_THREADS")) return node % 3 == 0 ? "0" : given;
+  return node % 2 == 0 ? "2" : "0";
+}
+
 }  // namespace
 
-std::string node_program() { return std::string(KAHUNA_BIN_DIR) + "/kahuna-node"; }
-std::string cli_program() { return std::string(KAHUNA_BIN_DIR) + "/kahuna-cli"; }
+bool has_test_hooks_or_skip() {
+#ifdef KAHUNA_FAULT_POINTS
+  if (std::getenv("KAHUNA_BIN") == nullptr) return true;
+#endif
+  std::puts("  -> skipped: only the programs of a debug build have fault points and planted defects");
+  return false;
+}
+
+std::string programs_folder() {
+  const char* given = std::getenv("KAHUNA_BIN");
+  return given != nullptr ? std::filesystem::absolute(given).string() : KAHUNA_BIN_DIR;
+}
+
+std::string node_program() { return programs_folder() + "/kahuna-node"; }
+std::string cli_program() { return programs_folder() + "/kahuna-cli"; }
 
 std::map<std::string, int> cluster_view::led() const {
   std::map<std::string, int> counts;
@@ -85,8 +104,7 @@ std::vector<std::string> cluster::command(int node) {
                                  "--listen", endpoint(node),
                                  "--http", host(node) + ':' + std::to_string(http_port(node)),
                                  "--data-dir", data_directory(node).string(),
-                                 // Both ways of running partitions, whatever machine this is.
-                                 "--partition-threads", node % 2 == 0 ? "2" : "0"};
+                                 "--partition-threads", partition_threads_of(node)};
   if (at(node).is_founder) {
     words.insert(words.end(), {"--initial-cluster", initial_cluster()});
   } else {

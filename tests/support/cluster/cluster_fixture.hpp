@@ -15,9 +15,12 @@ namespace kahuna::testing {
 
 class certificates;
 
-// The paths of the programs under test.
+// The paths of the programs under test. They are this build's, unless KAHUNA_BIN names the folder of others.
+std::string programs_folder();
 std::string node_program();
 std::string cli_program();
+// Whether these programs have fault points and planted defects. If not, it reports a skipped case.
+bool has_test_hooks_or_skip();
 
 struct cluster_options {
   int nodes = 3;

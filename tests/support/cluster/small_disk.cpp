@@ -14,12 +14,15 @@
 
 namespace kahuna::testing {
 
-std::unique_ptr<small_disk> small_disk::mount(const std::filesystem::path& directory, std::size_t bytes) {
-  // Once a program: what it mounts from here on nobody else sees.
+bool enter_mount_namespace() {
   static const bool is_apart = ::unshare(CLONE_NEWNS) == 0 && ::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
+  return is_apart;
+}
+
+std::unique_ptr<small_disk> small_disk::mount(const std::filesystem::path& directory, std::size_t bytes) {
   std::filesystem::create_directories(directory);
   const auto options = "size=" + std::to_string(bytes);
-  if (!is_apart || ::mount("none", directory.c_str(), "tmpfs", 0, options.c_str()) != 0) {
+  if (!enter_mount_namespace() || ::mount("none", directory.c_str(), "tmpfs", 0, options.c_str()) != 0) {
     std::puts("  -> skipped: mounting needs a privilege that is missing here");
     return nullptr;
   }

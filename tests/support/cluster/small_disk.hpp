@@ -7,6 +7,9 @@
 
 namespace kahuna::testing {
 
+// From the first call on, no other program sees what this one mounts. Returns false where the privilege is missing.
+bool enter_mount_namespace();
+
 class small_disk {
  public:
   // Mounted on the directory, which is made. Nothing, and a message, where the privilege is missing. The mount is seen by the calling thread and by what

@@ -5,7 +5,8 @@
 // node may not go on.
 //
 // While the file exists that the environment names in HANGING_SYNC_WHILE, they do not return for files whose path contains what that file
-// says. With SLOW_SYNC_WHILE they take 200 ms instead.
+// says. With SLOW_SYNC_WHILE they take 200 ms instead. With SKIPPED_SYNC_WHILE they succeed and do nothing. With ANNOUNCED_SYNC_WHILE
+// they first write a byte to the pipe ANNOUNCED_SYNC_TO.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -48,6 +49,14 @@ bool is_named_by(const char* variable, int descriptor) {
   return has_in_path(descriptor, of);
 }
 
+void announce() {
+  const char* name = std::getenv("ANNOUNCED_SYNC_TO");
+  const int pipe = name == nullptr ? -1 : ::open(name, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+  if (pipe < 0) return;
+  [[maybe_unused]] const auto written = ::write(pipe, "s", 1);
+  ::close(pipe);
+}
+
 using sync_function = int (*)(int);
 
 int sync_or_fail(const char* name, int descriptor) {
@@ -57,6 +66,8 @@ int sync_or_fail(const char* name, int descriptor) {
   }
   while (is_named_by("HANGING_SYNC_WHILE", descriptor)) ::poll(nullptr, 0, 10);
   if (is_named_by("SLOW_SYNC_WHILE", descriptor)) ::poll(nullptr, 0, 200);
+  if (is_named_by("ANNOUNCED_SYNC_WHILE", descriptor)) announce();
+  if (is_named_by("SKIPPED_SYNC_WHILE", descriptor)) return 0;
   return reinterpret_cast<sync_function>(::dlsym(RTLD_NEXT, name))(descriptor);
 }
 

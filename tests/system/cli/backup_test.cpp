@@ -574,7 +574,7 @@ CAF_TEST(the memory of undo and of restores from a pipe does not grow with the k
 
 CAF_TEST(the commands of the manual keep encrypted copies and restore them) {
   if (run({"/bin/sh", "-c", "command -v age && command -v rclone"}).status != 0) {
-    CAF_MESSAGE("skipped, because age or rclone is not installed");
+    CAF_MESSAGE("skipped: age or rclone is not installed");
     return;
   }
   const temporary_directory folder;
@@ -582,9 +582,9 @@ CAF_TEST(the commands of the manual keep encrypted copies and restore them) {
   const auto blocks = commands_of_section("Keeping encrypted copies");
   CAF_REQUIRE_EQUAL(blocks.size(), 5u);
   const auto shell = [&](const served& at, const std::string& commands) {
-    const auto setting = "set -e; cd " + top + "; export PATH=" KAHUNA_BIN_DIR ":$PATH KAHUNA_CONNECT=" + at.nodes.endpoint(1) +
-                         " RCLONE_CONFIG=rclone.conf RCLONE_CONFIG_OFFSITE_TYPE=alias RCLONE_CONFIG_OFFSITE_REMOTE=" + top +
-                         "/remote\n";
+    const auto setting =
+        "set -e; cd " + top + "; export PATH=" + programs_folder() + ":$PATH KAHUNA_CONNECT=" + at.nodes.endpoint(1) +
+        " RCLONE_CONFIG=rclone.conf RCLONE_CONFIG_OFFSITE_TYPE=alias RCLONE_CONFIG_OFFSITE_REMOTE=" + top + "/remote\n";
     const auto ran = run({"/bin/bash", "-c", setting + std::regex_replace(commands, std::regex("/backup/"), "backup/")});
     if (ran.status != 0) CAF_ERROR(commands << ran.error);
     return ran.error;

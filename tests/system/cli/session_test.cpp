@@ -96,7 +96,7 @@ CAF_TEST(no node within reach is exit status 3) {
 CAF_TEST(the run script shows a session and goes on with its data) {
   const temporary_directory directory;
   const int port = free_ports();
-  const std::vector<std::string> command{"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--bin", KAHUNA_BIN_DIR, "--data-dir",
+  const std::vector<std::string> command{"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--bin", programs_folder(), "--data-dir",
                                          (directory.path() / "data").string(), "--port", std::to_string(port)};
   const auto first = run(command, "", milliseconds(60'000));
   CAF_MESSAGE(first.output);
@@ -115,11 +115,11 @@ CAF_TEST(the run script shows a session and goes on with its data) {
 CAF_TEST(the run script shows what a user of a secured cluster may not do) {
   const temporary_directory directory;
   const int port = free_ports();
-  const std::vector<std::string> command{"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--secure", "--bin", KAHUNA_BIN_DIR, "--data-dir",
+  const std::vector<std::string> command{"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--secure", "--bin", programs_folder(), "--data-dir",
                                          (directory.path() / "data").string(), "--port", std::to_string(port)};
   // As if an earlier run had been interrupted before it added the user of this certificate.
   const auto made = run({"/bin/bash", "-c", R"(mkdir "$1" && cd "$1" && "$0" certs node n1=127.0.0.1 && "$0" certs user reader)",
-                         KAHUNA_BIN_DIR "/kahuna-cli", (directory.path() / "data").string()}, "", milliseconds(60'000));
+                         programs_folder() + "/kahuna-cli", (directory.path() / "data").string()}, "", milliseconds(60'000));
   CAF_REQUIRE_EQUAL(made.status, 0);
   for (const std::string revision : {"r0", "r1"}) {
     const auto shown = run(command, "", milliseconds(60'000));
@@ -135,7 +135,7 @@ CAF_TEST(the run script leaves other nodes on its ports alone) {
   nodes.start_all_and_wait();
   const temporary_directory directory;
   const auto folder = directory.path() / "data";
-  const auto refused = run({"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--bin", KAHUNA_BIN_DIR, "--nodes", "1", "--data-dir", folder.string(),
+  const auto refused = run({"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--bin", programs_folder(), "--nodes", "1", "--data-dir", folder.string(),
                             "--port", std::to_string(nodes.port(1))});
   CAF_CHECK_EQUAL(refused.status, 1);
   CAF_CHECK(refused.error.find("port " + std::to_string(nodes.port(1)) + " of 127.0.0.1 is in use") != std::string::npos);

@@ -2,12 +2,15 @@
 #define CAF_SUITE system_clock
 #include "caf/test/unit_test.hpp"
 
+#include <nlohmann/json.hpp>
+
 #include <cstdlib>
 #include <fstream>
 #include <map>
 #include <string>
 
 #include "client/client.hpp"
+#include "tests/support/callers/curl.hpp"
 #include "tests/support/callers/wire_client.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
@@ -258,4 +261,39 @@ CAF_TEST(backups stay complete when the clock jumps ahead and is put right) {
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"backup", "show", archive}).error, "kahuna-cli: 7 keys\n");
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"backup", "show", archive, "as", "of", std::to_string(first)}).error,
                   "kahuna-cli: 1 key\n");
+}
+
+// To the nodes, that restart looks just like an outage of ten minutes.
+CAF_TEST(retries by HTTP are applied once after a restart that corrects all clocks) {
+  cluster nodes({3, {"--partitions", "2", "--election-timeout", "3000"}});
+  changeable_clocks clocks(nodes);
+  for (int node = 1; node <= 3; ++node) clocks.set(node, -600);
+  clocks.start_all();
+  nodes.settled_terms();
+  const auto ask = [&](const std::string& request) { return curl(nodes.http_port(1), request); };
+  const auto opened = ask(R"(-d '{"operations":[{"op":"add","key":"n/steps","value":1}],"commit":false}' h/v1/transaction)");
+  const auto token = nlohmann::json::parse(opened.body).at("transaction").dump();
+  const std::vector<std::string> requests{
+      R"(-d '{"operations":[],"transaction":)" + token + "}' h/v1/transaction", "-X PATCH 'h/v1/keys/n/single?add=1'",
+      R"(-d '{"operations":[{"op":"add","key":"n/whole","value":1}]}' h/v1/transaction)",
+      R"(-d '{"script":"LET n = GET @key IF n == null THEN LET n = 0 END SET @key n + 1","parameters":{"key":"n/script"}}' h/v1/script)"};
+  const auto try_all = [&](const std::string& further) {
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      const auto answer = ask("-H 'Kahuna-Request: client=a, number=" + std::to_string(i + 1) + further + "' " + requests[i]);
+      if (answer.status != 200) CAF_ERROR(requests[i] << further << ": " << answer.body);
+    }
+  };
+  try_all("");
+  // The second restart shows that the entries of an election forget nobody either.
+  for (const std::string further : {", try=2", ", try=3, age=5000"}) {
+    nodes.kill_all();
+    for (int node = 1; node <= 3; ++node) clocks.set(node, 0);
+    clocks.start_all();
+    // A node that leads nothing may not know the cluster's time yet, and must not take these new writes for old ones.
+    for (int i = 0; i < 9; ++i)
+      CAF_CHECK_EQUAL(curl(nodes.http_port(1 + i % 3), "-X PUT -d 1 h/v1/keys/other-" + std::to_string(i)).status, 200);
+    try_all(further);
+    for (const std::string key : {"steps", "single", "whole", "script"})
+      CAF_CHECK_EQUAL(key + ask("h/v1/keys/n/" + key).body, key + '1');
+  }
 }

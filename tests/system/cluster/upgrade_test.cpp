@@ -1,13 +1,11 @@
 // Data of released programs opens completely, a released cluster is upgraded node by node under load, and released clients work
 // with a new cluster.
 //
-// The last two need released programs: KAHUNA_OLD_BIN=DIR has those of commit 0294701, KAHUNA_OLD_BIN_2=DIR to
-// KAHUNA_OLD_BIN_5=DIR those of format levels 2 to 5 (docs/internals/testing.md). KAHUNA_TRIAL_GROWTH
-// (messages/codec/trial_growth.hpp) adds fields to the nodes' classes.
+// The last two need the programs that scripts/released builds. KAHUNA_TRIAL_GROWTH (messages/codec/trial_growth.hpp) adds
+// fields to the nodes' classes.
 #define CAF_SUITE system_upgrade
 #include "caf/test/unit_test.hpp"
 
-#include <cstdlib>
 #include <fstream>
 #include <optional>
 
@@ -15,19 +13,12 @@
 #include "core/base/format_level.hpp"
 #include "tests/support/callers/curl.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/cluster/released_programs.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna::testing;
 
 namespace {
-
-// "": the test is skipped.
-std::string old_folder(int level) {
-  const std::string variable = level == 1 ? "KAHUNA_OLD_BIN" : "KAHUNA_OLD_BIN_" + std::to_string(level);
-  const char* folder = std::getenv(variable.c_str());
-  if (folder == nullptr) CAF_MESSAGE("left out: " << variable << " does not name the folder of the released programs");
-  return folder != nullptr ? folder : "";
-}
 
 // Answers end with their time.
 std::string without_time(std::string answer) {
@@ -127,7 +118,7 @@ void check_golden_data(int level, int questions = 15) {
 }
 
 void check_upgrade(int level) {
-  const auto old = old_folder(level);
+  const auto old = released_programs(level);
   if (old.empty()) return;
   const auto old_node = old + "/kahuna-node";
   cluster nodes;
@@ -169,7 +160,7 @@ void check_upgrade(int level) {
     if (asked.output.find("older release") == std::string::npos) CAF_ERROR(command << ": " << asked.output);
   }
   // An upgraded node runs a transaction by HTTP in steps, without waiting for the format level of whole ones.
-  if (level >= 5) {
+  if (level == 5) {
     const std::string order = R"(-d '{"operations":[{"op":"add","key":"mixed/n","value":1}]}' h/v1/transaction)";
     CAF_CHECK_EQUAL(curl(nodes.http_port(1), order + "?timeout=60s").status, 200);
     CAF_CHECK_EQUAL(curl(nodes.http_port(1), "-H 'Kahuna-Request: client=a, number=1' " + order + "?timeout=500ms").status,
@@ -228,7 +219,7 @@ void check_upgrade(int level) {
 
 // These fail if a client and the nodes place keys differently.
 void check_released_client(int level) {
-  const auto old = old_folder(level);
+  const auto old = released_programs(level);
   if (old.empty()) return;
   cluster nodes({3, {"--partitions", "7"}});
   nodes.start_all_and_wait();
@@ -286,8 +277,10 @@ CAF_TEST(a cluster of format level 4 is upgraded node by node under load) { chec
 
 CAF_TEST(a cluster of format level 5 is upgraded node by node under load) { check_upgrade(5); }
 
+CAF_TEST(a cluster of format level 6 is upgraded node by node under load) { check_upgrade(6); }
+
 CAF_TEST(a watch is told when keys from before the upgrade expire) {
-  const auto old = old_folder(3);
+  const auto old = released_programs(3);
   if (old.empty()) return;
   cluster nodes({1});
   nodes.set_program(1, old + "/kahuna-node");
@@ -306,4 +299,5 @@ CAF_TEST(released clients work with a new cluster) {
   check_released_client(3);
   check_released_client(4);
   check_released_client(5);
+  check_released_client(6);
 }

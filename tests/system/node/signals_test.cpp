@@ -47,7 +47,7 @@ CAF_TEST(a failed internal check ends a node with status 3) {
   const auto ended = nodes.wait_for_end(1, timeout);
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 3);
-#ifdef KAHUNA_FAULT_POINTS
+  if (!has_test_hooks_or_skip()) return;
   // Our own failed check, on a thread of CAF's.
   {
     const environment_setting failing("KAHUNA_FAULT_POINT", "check:transaction.votes_asked");
@@ -61,7 +61,6 @@ CAF_TEST(a failed internal check ends a node with status 3) {
   CAF_REQUIRE(broken.has_value());
   CAF_CHECK_EQUAL(broken->status, 3);
   CAF_CHECK(nodes.log(1).find("check failed") != std::string::npos);
-#endif
 }
 
 CAF_TEST(Ctrl Z suspends a shell only if another shell can resume it) {

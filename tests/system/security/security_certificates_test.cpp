@@ -266,7 +266,7 @@ CAF_TEST(certificates that Kubernetes mounts are taken or the message says how t
     return words;
   };
   if (::geteuid() != 0 || run(with(as_pod_user, {node_program(), "--version"})).status != 0) {
-    CAF_MESSAGE("left out: needs root, and programs that every user can reach");
+    CAF_MESSAGE("skipped: this case needs root, and programs that every user can reach");
     return;
   }
   const certificates ours;

@@ -102,9 +102,10 @@ CAF_TEST(the load generator asks for a password as the shell does) {
   secured_cluster all;
   must(client::add_user(all.admin(), "ann", password));
   must(client::grant(all.admin(), {on_prefix(right::read, "")}, "ann"));
-  terminal bench({KAHUNA_BIN_DIR "/kahuna-bench", "-c", all.nodes.endpoint(1), "--certs", all.ours.authority_alone("authority"),
-                  "--user", "ann", "--workload", "get", "--fill", "no", "--duration", "1", "--warmup", "0"},
-                 {});
+  terminal bench(
+      {programs_folder() + "/kahuna-bench", "-c", all.nodes.endpoint(1), "--certs", all.ours.authority_alone("authority"),
+       "--user", "ann", "--workload", "get", "--fill", "no", "--duration", "1", "--warmup", "0"},
+      {});
   CAF_REQUIRE(bench.shows("password of ann: "));
   bench.type(password + "\r");
   const auto ended = bench.wait();

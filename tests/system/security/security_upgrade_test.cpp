@@ -1,15 +1,15 @@
 // An open cluster is secured node by node under load, unnoticed by clients.
 //
-// KAHUNA_OLD_BIN=DIR and KAHUNA_OLD_BIN_3=DIR, with released programs of format levels 1 and 3 (docs/internals/testing.md), add
-// clusters that are upgraded first. KAHUNA_OLD_BIN_4=DIR, with those of level 4, tests TLS between them and today's.
+// With the programs that scripts/released builds, it also secures clusters as they are upgraded, and tests TLS between
+// releases.
 #define CAF_SUITE system_security_upgrade
 #include "caf/test/unit_test.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 
 #include "tests/support/cluster/certificates.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/cluster/released_programs.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna::testing;
@@ -74,24 +74,17 @@ void secure_in_three_steps(const std::string& released) {
   CAF_CHECK(refused.error.find("give --certs") != std::string::npos);
 }
 
-// "": the test is skipped.
-std::string released_programs(const char* variable) {
-  const char* folder = std::getenv(variable);
-  if (folder == nullptr) CAF_MESSAGE("left out: " << variable << " does not name the folder of the released programs");
-  return folder != nullptr ? folder : "";
-}
-
 }  // namespace
 
 CAF_TEST(an open cluster is secured in three steps under load) { secure_in_three_steps(""); }
 
 CAF_TEST(an open cluster of the first release is secured as it is upgraded) {
-  if (const auto released = released_programs("KAHUNA_OLD_BIN"); !released.empty()) secure_in_three_steps(released);
+  if (const auto released = released_programs(1); !released.empty()) secure_in_three_steps(released);
 }
 
 // Their code for TLS records accepts less than others (messages/security/credentials.cpp).
 CAF_TEST(secured programs of format level 4 and of today understand each other) {
-  const auto released = released_programs("KAHUNA_OLD_BIN_4");
+  const auto released = released_programs(4);
   if (released.empty()) return;
   const certificates ours;
   const std::string admin = ours.user("admin"), large(900'000, 'x');
@@ -131,5 +124,5 @@ CAF_TEST(secured programs of format level 4 and of today understand each other) 
 }
 
 CAF_TEST(an open cluster of format level 3 is secured as it is upgraded) {
-  if (const auto released = released_programs("KAHUNA_OLD_BIN_3"); !released.empty()) secure_in_three_steps(released);
+  if (const auto released = released_programs(3); !released.empty()) secure_in_three_steps(released);
 }

@@ -23,7 +23,6 @@ namespace {
 constexpr int free_ms_max = 20'000;
 constexpr milliseconds transaction_timeout(30'000);
 
-#ifdef KAHUNA_FAULT_POINTS
 
 struct two_partitions {
   std::uint32_t anchor = 0;
@@ -95,24 +94,17 @@ void die_at(const std::string& point, bool is_coordinator) {
     CAF_CHECK(!is_done);
 }
 
-#endif
 
 }  // namespace
 
 CAF_TEST(the coordinators node dies at each step of a commit) {
-#ifdef KAHUNA_FAULT_POINTS
+  if (!has_test_hooks_or_skip()) return;
   for (const auto* point : {"votes_asked", "promised", "commit_received", "commit_proposed", "commit_applied", "decided", "all_told"})
     die_at("transaction." + std::string(point), true);
-#else
-  CAF_MESSAGE("skipped: this build has no fault points (they are in the presets dev and asan)");
-#endif
 }
 
 CAF_TEST(a participants node dies at each step of a commit) {
-#ifdef KAHUNA_FAULT_POINTS
+  if (!has_test_hooks_or_skip()) return;
   for (const auto* point : {"promise_proposed", "promise_applied", "resolution_proposed", "resolution_applied"})
     die_at("transaction." + std::string(point), false);
-#else
-  CAF_MESSAGE("skipped: this build has no fault points (they are in the presets dev and asan)");
-#endif
 }
