@@ -82,7 +82,7 @@ configure() {
   local preset=$1 output
   shift
   # A first build compiles in few pieces, which is quicker (CONTRIBUTING.md).
-  if [[ $preset == @(dev|release|asan|clang) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
+  if [[ $preset == @(dev|release|asan) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
   output=$(cmake --preset "$preset" "$@" 2>&1) || { printf '%s\n' "$output" >&2; tell_requirements; die 1 "configuring failed"; }
 }
 

@@ -61,6 +61,7 @@ run_part() {
   say "running $part; its log is $folder/$part.log"
   echo "interrupted $present" >"$folder/$part.result"
   trap 'echo $((seconds + SECONDS - began)) >"$folder/$part.seconds"; exit 130' INT TERM HUP
+  # shellcheck disable=SC2065  # This is not the command test.
   scripts/test "$part" >"$folder/$part.log" 2>&1 {lock}>&- || status=$?
   trap - INT TERM HUP
   echo $((seconds + SECONDS - began)) >"$folder/$part.seconds"

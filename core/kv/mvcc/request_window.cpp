@@ -171,6 +171,8 @@ operation_response repeated_answer(const operation& op, const write_result& resu
         using request_type = std::decay_t<decltype(request)>;
         if constexpr (std::is_same_v<request_type, etcd_write_request>) {
           return error{errc::timeout, "the request was applied before, and its answer is forgotten"};
+        } else if constexpr (std::is_same_v<request_type, attach_request>) {
+          return attach_response{{result.is_accepted, result.revision, result.modified}};
         } else if constexpr (request_type::row.is_write) {
           typename request_type::response_type answer{result.is_accepted, result.revision, result.modified};
           if constexpr (requires { answer.number; }) {

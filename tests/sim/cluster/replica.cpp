@@ -230,7 +230,9 @@ void replica::take_operations(std::vector<kv::partition_request> requests) {
     if (leading.role == raft::role_kind::leader) host_.coordination().take_asked(id_, leading.term, partition().is_serving(), request, std::max(stamp, partition().last_stamp()), world_.now());
     // The map may place a partition on other nodes while it is still in the shared log, whose disks then get its data.
     const bool is_full = !room_.takes_data && !there->room_.takes_data;
-    if (is_full && !request.is_internal && kv::adds_data(request.op)) asked_without_room_[request.origin] = stamp - 1;
+    // Until the replica serves, its stamps may be below that of an earlier attempt, which was taken while there was room.
+    if (is_full && partition().is_serving() && !request.is_internal && kv::adds_data(request.op))
+      asked_without_room_[request.origin] = std::max(stamp - 1, partition().last_stamp());
   }
   there->driver_->find(id_)->step(kv::operations{std::move(requests), stamp}, host_.steady_now());
   there->check_partition();
