@@ -198,6 +198,20 @@ void partition_core::evaluate_single(partition_request request, instant now) {
     reply_when_certain(0, std::move(reply), now);
 }
 
+template <class Request>
+operation_response partition_core::read(const Request& request) {
+  auto found = kv::evaluate_read(keys_of(request.space), request, unix_ms(stamp_));
+  // An expired ephemeral key cannot return at another leader, where it never existed.
+  if (request.space == durability::persistent) note_expiry(found.expired_ms);
+  if (auto* page = std::get_if<list_response>(&found.response); page != nullptr && request.space == durability::persistent)
+    for (auto& item : page->items) item.is_of_session |= session_manager_.is_of_session(item.key, item.modified);
+  if constexpr (std::is_same_v<Request, get_request>)
+    if (auto* got = std::get_if<get_response>(&found.response);
+        got != nullptr && request.space == durability::persistent && !request.at_revision)
+      got->is_of_session |= got->is_found && session_manager_.is_of_session(request.key, got->modified);
+  return std::move(found.response);
+}
+
 // Reads see only applied state: other writes are not acknowledged yet.
 operation_response partition_core::evaluate_read(const operation& op) {
   return std::visit(
@@ -214,20 +228,6 @@ operation_response partition_core::evaluate_read(const operation& op) {
         }
       },
       op);
-}
-
-template <class Request>
-operation_response partition_core::read(const Request& request) {
-  auto found = kv::evaluate_read(keys_of(request.space), request, unix_ms(stamp_));
-  // An expired ephemeral key cannot return at another leader, where it never existed.
-  if (request.space == durability::persistent) note_expiry(found.expired_ms);
-  if (auto* page = std::get_if<list_response>(&found.response); page != nullptr && request.space == durability::persistent)
-    for (auto& item : page->items) item.is_of_session |= session_manager_.is_of_session(item.key, item.modified);
-  if constexpr (std::is_same_v<Request, get_request>)
-    if (auto* got = std::get_if<get_response>(&found.response);
-        got != nullptr && request.space == durability::persistent && !request.at_revision)
-      got->is_of_session |= got->is_found && session_manager_.is_of_session(request.key, got->modified);
-  return std::move(found.response);
 }
 
 void partition_core::evaluate_write(partition_request request, instant now) {

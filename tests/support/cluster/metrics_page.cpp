@@ -13,7 +13,7 @@ double metrics_page::sum(const std::string& name, const std::vector<std::string>
   for (const auto& [written, value] : series) {
     const auto brace = std::min(written.find('{'), written.size());
     if (written.compare(0, brace, name) != 0 || brace != name.size()) continue;
-    const auto has = [&](const std::string& label) { return written.find(label, brace) != std::string::npos; };
+    const auto has = [&, &written = written](const std::string& label) { return written.find(label, brace) != std::string::npos; };
     if (std::all_of(labels.begin(), labels.end(), has)) sum += value;
   }
   return sum;
