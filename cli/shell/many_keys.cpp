@@ -111,30 +111,34 @@ struct deletion : std::enable_shared_from_this<deletion> {
 
   void go_on() {
     reading->next([self = shared_from_this()](batch keys) {
-      const std::lock_guard guard(self->mutex);
+      std::unique_lock guard(self->mutex);
       if (!keys) return self->done(deletion_stopped(self->all.deleted, false, keys.error()));
       if (keys->empty()) return self->done(delete_many_answer{self->all.deleted});
       self->found = std::move(*keys);
       self->next = 0;
-      self->delete_some();
+      self->delete_some(std::move(guard));
     });
   }
 
-  void delete_some() {
+  void delete_some(std::unique_lock<std::recursive_mutex> held) {
     while (next < found.size() && under_way < under_way_max && !all.failure) {
       auto& key = found[next++].key;
       if (!bucket.empty() && routing::bucket_of(key) != bucket) continue;
       ++under_way;
       connection.submit(kv::delete_request{std::move(key), space},
                         [self = shared_from_this()](kv::operation_response response) {
-                          const std::lock_guard guard(self->mutex);
+                          std::unique_lock guard(self->mutex);
                           --self->under_way;
                           self->all.take(response);
-                          self->delete_some();
+                          self->delete_some(std::move(guard));
                         });
     }
     if (under_way != 0 || (next < found.size() && !all.failure)) return;
-    if (!all.failure) return go_on();
+    if (!all.failure) {
+      // The reading holds its own mutex while it calls back, so that one must be taken first.
+      held.unlock();
+      return go_on();
+    }
     if (done) std::exchange(done, nullptr)(all.stopped());
   }
 };
