@@ -210,7 +210,7 @@ system_test(client_library 240 RUNS examples
     # A sanitized library needs a sanitized program.
     KAHUNA_EXTERNAL_FLAGS="${kahuna_sanitizer_flag}")
 
-# These long tests keep many threads busy, and measure no times, so they also run under the sanitizers.
+# These long tests keep many threads busy, and measure no times, so they also run under ThreadSanitizer.
 set_property(TEST system_transaction_faults system_watch_beside system_membership system_crash system_backup_long system_http_retries_long
   system_etcd_long system_integrity system_rolling_restart system_audit_log system_bucket APPEND PROPERTY LABELS threads)
 

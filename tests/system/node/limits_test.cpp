@@ -59,17 +59,17 @@ void add_coordination_probes(std::vector<probe>& all) {
     return &all.back();
   };
   for (const auto& [bytes, is_good] : std::vector<std::pair<std::size_t, bool>>{{0, true}, {1024, true}, {1025, false}})
-    claim("note of " + std::to_string(bytes), is_good, [&](auto& c) { c.note = std::string(bytes, 'n'); });
+    claim("note of " + std::to_string(bytes), is_good, [bytes = bytes](auto& c) { c.note = std::string(bytes, 'n'); });
   for (const auto& [places, is_good] : std::vector<std::pair<std::uint32_t, bool>>{{1, true}, {1024, true}, {1025, false}, {0, false}})
-    claim("places " + std::to_string(places), is_good, [&](auto& c) {
+    claim("places " + std::to_string(places), is_good, [places = places](auto& c) {
       c.mode = kv::claim_mode::counted;
       c.places = places;
     })->is_for_library = places != 0;
   for (const auto& [delay_ms, is_good] : std::vector<std::pair<std::uint32_t, bool>>{{600'000, true}, {600'001, false}})
-    claim("delay " + std::to_string(delay_ms), is_good, [&](auto& c) { c.delay_ms = delay_ms; });
+    claim("delay " + std::to_string(delay_ms), is_good, [delay_ms = delay_ms](auto& c) { c.delay_ms = delay_ms; });
   for (const auto& [expires_ms, is_good] : std::vector<std::pair<std::int64_t, bool>>{{1, true}, {hundred_years_ms, true},
                                                                                       {hundred_years_ms + 1, false}}) {
-    claim("ex " + std::to_string(expires_ms), is_good, [&](auto& c) { c.expires_ms = expires_ms; });
+    claim("ex " + std::to_string(expires_ms), is_good, [expires_ms = expires_ms](auto& c) { c.expires_ms = expires_ms; });
     all.push_back({"relock " + std::to_string(expires_ms), kv::relock_request{kv::lock_key("relock"), timestamp{1}, expires_ms}, is_good});
   }
   all.push_back({"relock 0", kv::relock_request{kv::lock_key("relock"), timestamp{1}, 0}, false});

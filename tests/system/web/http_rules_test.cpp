@@ -186,7 +186,7 @@ CAF_TEST(a watch has a position at its beginning and after each batch) {
     for (int i = 0; i < limit; ++i) keys += again.next_saying("set")["key"].get<std::string>()[2];
     return keys;
   };
-  CAF_CHECK_EQUAL(keys_after(first, 3).back(), 'c');
+  CAF_CHECK(keys_after(first, 3).back() == 'c');
   CAF_CHECK_EQUAL(keys_after(second, 1), "c");
   // A position after half of a transaction would skip the other half.
   line_stream cut(nodes.http_port(1), "prefix=w/&limit=1&from=" + first["position"].get<std::string>());

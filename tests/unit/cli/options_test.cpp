@@ -168,7 +168,7 @@ CAF_TEST(every command may stand there as plain words) {
   const auto help = parse_options({"set", "--help"});
   CAF_REQUIRE(std::holds_alternative<help_request>(help));
   CAF_CHECK_EQUAL(std::get<help_request>(help).topic, "set");
-  CAF_CHECK_EQUAL(std::get<help_request>(parse_options({"help", "get", "by"})).topic, "get by");
+  CAF_CHECK(std::get<help_request>(parse_options({"help", "get", "by"})).topic == "get by");
 }
 
 // Where the system's shell has taken the quotes away.

@@ -282,7 +282,7 @@ CAF_TEST(a node is added and joins and gets its share) {
   CAF_CHECK(find_member(joined->outcome.map, "n4") != nullptr);
   w.up.insert(node_id{4});
   CAF_REQUIRE(w.become_quiet());
-  CAF_CHECK_EQUAL(replica_counts(*w.stored)[node_id{4}], 12u);
+  CAF_CHECK(replica_counts(*w.stored)[node_id{4}] == 12u);
   CAF_CHECK_EQUAL(w.changes, 12);
   CAF_CHECK(w.refusal(join_cluster{"n4", 4, election_timeout_ms, false}).find("n4 runs already") == 0);
 }

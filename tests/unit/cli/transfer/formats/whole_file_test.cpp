@@ -263,7 +263,7 @@ CAF_TEST(options that contradict each other are refused) {
                             "fields value v", "format env fields", "format jsonl literal", "separator x", "key"})
     CAF_CHECK(std::holds_alternative<std::string>(order_of(wrong)));
   // A file may have the name of an option.
-  CAF_CHECK_EQUAL(std::get<import_command>(order_of("nx", "preview")).path, "preview");
+  CAF_CHECK(std::get<import_command>(order_of("nx", "preview")).path == "preview");
   CAF_CHECK(std::get<import_command>(order_of("exact preview")).is_preview);
 }
 
