@@ -243,7 +243,7 @@ CAF_TEST(a given choice changes no other one) {
 }
 
 CAF_TEST(a choice that the run does not have is refused) {
-  for (const auto* given : {"crushes", "loss=many", "loss=", "fixed zones", "lease rounds", "loss=1 loss=2"}) {
+  for (const auto* given : {"crushes", "loss=many", "loss=", "fixed zones", "lease rounds", "loss=1 loss=2", "nodes=0", "nodes=8", "loss=101"}) {
     try {
       cluster_options::drawn_from(1, given);
       CAF_ERROR("accepted: " << given);

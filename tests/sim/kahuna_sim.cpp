@@ -32,11 +32,14 @@ struct range {
 range parse_range(const std::string& text) {
   const auto dots = text.find("..");
   if (dots == std::string::npos) throw po::error("--seeds wants A..B");
+  range seeds;
   try {
-    return {std::stoull(text.substr(0, dots)), std::stoull(text.substr(dots + 2))};
+    seeds = {std::stoull(text.substr(0, dots)), std::stoull(text.substr(dots + 2))};
   } catch (const std::exception&) {
     throw po::error("--seeds wants two numbers: A..B");
   }
+  if (seeds.first > seeds.last) throw po::error("--seeds names no seed; give the lower one first");
+  return seeds;
 }
 
 struct totals {
@@ -103,8 +106,10 @@ int run_all(const po::variables_map& given, const std::string& bug, const std::s
             << sums.sessions_silent << " sessions fallen silent, " << sums.etcd_revisions << " revisions of etcd, " << sums.undecided << " keys undecided, " << sums.violations << " violations" << std::endl;
   if (given.contains("cases"))
     for (const auto& [name, count] : cases_reached()) std::cout << "  " << name << ' ' << count << std::endl;
-  if (!bug.empty() && !was_planted_bug_reached()) std::cout << "the planted bug was never come upon" << std::endl;
-  return sums.violations == 0 ? 0 : 1;
+  if (sums.violations != 0) return 1;
+  if (bug.empty() || was_planted_bug_reached()) return 0;
+  std::cerr << "no run has reached the defect '" << bug << "'; check its name with --list-bugs, or run more seeds\n";
+  return 2;
 }
 
 // Searches the seeds for each defect, or for one, and rewrites the file of first seeds.

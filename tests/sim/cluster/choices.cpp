@@ -33,7 +33,10 @@ bool choices::has(std::string_view name, int times, int out_of) {
 int choices::number(std::string_view name, int low, int high) {
   const auto drawn = low + roll(name, "number", high - low + 1);
   const auto* given = use(name);
-  return given != nullptr ? given->number.value_or(drawn) : drawn;
+  if (given == nullptr || !given->number) return drawn;
+  if (given->number == 0 && low > 0)
+    throw std::invalid_argument("the choice '" + std::string(name) + "' can't be 0 in this run; give a higher number");
+  return *given->number;
 }
 
 int choices::sometimes(std::string_view name, odds chance, int low, int high) {
@@ -58,7 +61,7 @@ void choices::require_all_used() const {
   for (const auto& [name, given] : given_)
     if (!given.is_used)
       throw std::invalid_argument("seed " + std::to_string(seed_) + " has no choice '" + name +
-                                  "'; tests/sim/cluster/options.cpp has the names, and shows which choices require others");
+                                  "': it is misspelled, or depends on another choice; see tests/sim/cluster/options.cpp");
 }
 
 const choices::word* choices::use(std::string_view name) {

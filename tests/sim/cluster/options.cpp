@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <sstream>
+#include <stdexcept>
 
 #include "tests/sim/cluster/choices.hpp"
 
@@ -190,6 +191,11 @@ cluster_options cluster_options::drawn_from(std::uint64_t seed, std::string_view
   choices choose(seed, given);
   option_drawer(options, choose).draw();
   choose.require_all_used();
+  if (options.nodes > 7 || options.nodes < options.replication)
+    throw std::invalid_argument("the number of nodes is out of range; give at most 7, and at least as many as there are replicas");
+  if (std::max({options.loss_percent, options.double_percent, options.late_percent, options.stall_percent, options.strike_percent,
+                options.move_strike_percent, options.ephemeral_percent, options.forget_percent, options.drift_percent}) > 100)
+    throw std::invalid_argument("a percentage is too high; give at most 100");
   return options;
 }
 

@@ -153,11 +153,13 @@ CAF_TEST(the timeout is for a whole list and for each page of all keys) {
   std::this_thread::sleep_for(milliseconds(20));
   reply(page({"a/1"}, "a/1", true));
   CAF_CHECK(asked.front().timeout < milliseconds(5'000));
-  asked.clear();
+  reply(page({}));
   read({list_kind::scan, "", {}});
   std::this_thread::sleep_for(milliseconds(20));
   reply(page({"a"}, "a", true));
   CAF_CHECK(asked.back().timeout == milliseconds(5'000));
+  // A reading lives until its requests are answered.
+  while (!asked.empty()) reply(page({}));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

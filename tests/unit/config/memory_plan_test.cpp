@@ -41,7 +41,7 @@ CAF_TEST(the parts fit into the budget beside the program itself) {
     CAF_REQUIRE(plan.has_value());
     CAF_CHECK_EQUAL(plan->total, total);
     CAF_CHECK_LESS_OR_EQUAL(sum_of(*plan), total - 48 * mib);
-    CAF_CHECK_EQUAL(plan->ephemeral_keys, std::min(total / 8, 256 * mib));
+    CAF_CHECK(plan->ephemeral_keys == std::min(total / 8, 256 * mib));
   }
 }
 
@@ -71,8 +71,8 @@ CAF_TEST(without the option the container decides and a small one only gets a wa
 CAF_TEST(a budget above the limit of the container gets a warning) {
   node_options options;
   options.memory_bytes = 1024 * mib;
-  CAF_CHECK_EQUAL(plan_memory(options, std::nullopt).value().warning, "");
-  CAF_CHECK_EQUAL(plan_memory(options, 1024 * mib).value().warning, "");
+  CAF_CHECK(plan_memory(options, std::nullopt).value().warning == "");
+  CAF_CHECK(plan_memory(options, 1024 * mib).value().warning == "");
   const auto plan = plan_memory(options, 640 * mib).value();
   CAF_CHECK_EQUAL(plan.total, 1024 * mib);
   CAF_CHECK_EQUAL(plan.warning,

@@ -18,14 +18,14 @@ CAF_TEST(files are served with their type and security headers) {
   CAF_CHECK_EQUAL(type("/"), "text/html; charset=utf-8");
   CAF_CHECK_NOT_EQUAL(page->head.find("Content-Security-Policy").value_or("").find("default-src 'none'"),
                       std::string_view::npos);
-  CAF_CHECK_EQUAL(get("/index.html")->body, "<p>");
-  CAF_CHECK_EQUAL(get("/lib/")->body, "<b>");
+  CAF_CHECK(get("/index.html")->body == "<p>");
+  CAF_CHECK(get("/lib/")->body == "<b>");
   CAF_CHECK_EQUAL(type("/lib/app.js"), "text/javascript; charset=utf-8");
   CAF_CHECK_EQUAL(type("/data"), "application/octet-stream");
   // The browser has it already.
   const std::string tag(page->head.find("ETag").value_or(""));
-  CAF_CHECK_EQUAL(get("/", {{"If-None-Match", tag}})->status, 304);
-  CAF_CHECK_EQUAL(get("/lib/", {{"If-None-Match", tag}})->status, 200);
+  CAF_CHECK(get("/", {{"If-None-Match", tag}})->status == 304);
+  CAF_CHECK(get("/lib/", {{"If-None-Match", tag}})->status == 200);
   for (const std::string path : {"/lib", "/lib/../index.html", "//", "/nothing"})
     CAF_CHECK(!door.takes({"GET", {path, {}}, {}, "", {}}));
   CAF_CHECK(!door.takes({"POST", {"/", {}}, {}, "", {}}));

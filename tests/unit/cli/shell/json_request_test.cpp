@@ -86,8 +86,8 @@ CAF_TEST(a word in the place of a key is never a keyword) {
     CAF_CHECK_EQUAL(asked({"set", key, key}).key.value_or("none"), key);
     CAF_CHECK(std::get<kv::set_request>(asked({"SET", key, key, "nx"}).what).value == shared_bytes(key));
     CAF_CHECK((std::get<kv::several_keys_command>(asked({"delete", "a", key}).what).keys == words{"a", key}));
-    CAF_CHECK_EQUAL(std::get<kv::lock_command>(asked({"lock", key, "note", key}).what).note, key);
-    CAF_CHECK_EQUAL(std::get<kv::list_command>(asked({"get by bucket", key, "limit", "5"}).what).prefix_or_bucket, key);
+    CAF_CHECK(std::get<kv::lock_command>(asked({"lock", key, "note", key}).what).note == key);
+    CAF_CHECK(std::get<kv::list_command>(asked({"get by bucket", key, "limit", "5"}).what).prefix_or_bucket == key);
   }
   CAF_CHECK(std::get<kv::delete_request>(asked({"delete", "a", "cmprev", "3"}).what).if_revision == 3);
   CAF_CHECK(std::get<kv::get_request>(asked({"get", "a", "at", "0"}).what).at_revision == 0);
