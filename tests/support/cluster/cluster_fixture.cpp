@@ -37,7 +37,7 @@ bool has_test_hooks_or_skip() {
 #ifdef KAHUNA_FAULT_POINTS
   if (std::getenv("KAHUNA_BIN") == nullptr) return true;
 #endif
-  std::puts("  -> skipped: only the programs of a debug build have fault points and planted defects");
+  std::puts("  -> skipped: this case needs the test hooks of a debug build");
   return false;
 }
 

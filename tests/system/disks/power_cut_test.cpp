@@ -52,6 +52,8 @@ class powered_cluster {
     }
     CAF_REQUIRE_EQUAL(::mkfifo(path("announcements").c_str(), 0600), 0);
     announcements_ = ::open(path("announcements").c_str(), O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    // The value is too large to wait in memory, so both stores have something to flush. That writes tables and MANIFESTs.
+    std::ofstream(path("flush")) << "set ballast " << std::string(800'000, 'b') << "\ncluster compact\n";
     start_all();
     nodes_.start_all_and_wait();
     load_.emplace(nodes_.endpoints(),
@@ -111,10 +113,9 @@ class powered_cluster {
     const auto deadline = steady_clock::now() + timeout;
     for (auto syncs = dice_.between(1, moment.is_during_start ? 4 : 8); syncs > 0;) {
       CAF_REQUIRE(steady_clock::now() < deadline);
-      // It flushes both stores, and so writes tables and records of the MANIFESTs.
       if (!compacting || !compacting->is_running())
-        compacting.emplace(std::vector<std::string>{cli_program(), "-c", nodes_.endpoint(watched), "-e", "cluster compact"},
-                           process_files{});
+        compacting.emplace(std::vector<std::string>{cli_program(), "-c", nodes_.endpoint(watched)},
+                           process_files{path("flush"), {}, {}});
       if (hears_sync(10)) --syncs;
     }
     std::this_thread::sleep_for(std::chrono::microseconds(dice_.below(3'000)));
