@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_context.h>
+#include <rocksdb/version.h>
 
 #include <atomic>
 #include <fstream>
@@ -327,6 +328,10 @@ CAF_TEST(a seek does not read the large value before its key) {
 }
 
 CAF_TEST(a compaction reads many blocks with each system call) {
+  if (ROCKSDB_MAJOR > 7) {
+    CAF_MESSAGE("skipped: later releases of RocksDB than 7 let the kernel read ahead, and fetch each block from its cache");
+    return;
+  }
   const auto reads = [] {
     std::ifstream counters("/proc/self/io");
     std::string name;
