@@ -3,14 +3,13 @@
 //
 // A file system may keep the new size of a file that was being synced, and lose some of its new pages. RocksDB takes such a
 // record for damage, and refuses to open. The MANIFEST itself does not show whether the record had been synced, so a mark
-// beside it says that:
+// next to it says how many bytes of the file MANIFEST-number were:
 //
-//   manifest.synced := record (persistence/record.hpp) of number:be64 bytes:be64; so much of the file MANIFEST-number was
-//   synced
+//   manifest.synced := record (persistence/record.hpp) of number:be64 bytes:be64
 //
 // The mark is synced after the MANIFEST, and before RocksDB learns of that sync. So nothing depends on a record after the mark,
 // and the MANIFEST is whole whenever the mark is torn. Releases that do not know the mark write a new MANIFEST when they open
-// the store, so a mark that they leave behind names another file.
+// the store, so an earlier mark then names another file.
 #pragma once
 
 #include <memory>

@@ -5,7 +5,7 @@
 // the first try.
 //
 // This is not replicated state: the leader writes its result into each entry (write_batch::unserved_ms). A replica that has
-// just started knows of no earlier service, so as a leader it forgets nobody for a whole span.
+// just started knows of no earlier service, so as a leader it keeps all clients for a whole span.
 #pragma once
 
 #include <cstdint>

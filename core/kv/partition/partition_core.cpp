@@ -245,8 +245,8 @@ bool partition_core::recall_clients(const write_batch& batch) {
 
 void partition_core::apply_batch(log_index index, const write_batch& batch) {
   const auto stamp = std::max(store_.applied_stamp(), batch.stamp);
-  // Raft's own entries have no stamp, and do not say for how long the partition has served. They forget nobody, unless replicas of
-  // older releases do.
+  // Raft's own entries have no stamp, and do not say for how long the partition has served. They forget no client,
+  // except below format level 7, where replicas of older releases forget clients at these entries too.
   if (batch.stamp != timestamp{} || store_.level() < format_level_of_served_time) {
     const bool are_results_new = window_.apply(batch.windows, stamp, batch.unserved_ms);
     KAHUNA_CHECK(are_results_new || !is_serving(), index, describe());
