@@ -43,6 +43,11 @@ def free_ports(count: int) -> list[int]:
     return [free_ports_in_a_row(1) for _ in range(count)]
 
 
+def programs_or(built: str) -> str:
+    """The folder of the programs under test. They are this build's, unless KAHUNA_BIN names the folder of others."""
+    return os.path.abspath(os.environ.get("KAHUNA_BIN") or built)
+
+
 class Cluster:
     def __init__(self, programs: str) -> None:
         self._node = os.path.join(programs, "kahuna-node")

@@ -17,9 +17,9 @@ import urllib.request
 from contextlib import ExitStack
 from pathlib import Path
 
-from cluster import end_with_parent, free_ports, free_ports_in_a_row
+from cluster import end_with_parent, free_ports, free_ports_in_a_row, programs_or
 
-SOURCE, PROGRAMS, NODE = Path(sys.argv[1]).resolve(), sys.argv[2], sys.argv[3]
+SOURCE, PROGRAMS, NODE = Path(sys.argv[1]).resolve(), programs_or(sys.argv[2]), sys.argv[3]
 NAMES = ("feature_flags", "fenced_job", "seat_booking")
 SECONDS = 8
 

@@ -9,9 +9,11 @@ import os
 import subprocess
 import sys
 
-from cluster import Cluster, example_in
+from cluster import Cluster, example_in, programs_or
 
-source, programs, node, test, *more = sys.argv[1:]
+source, built, node, test, *more = sys.argv[1:]
+programs = programs_or(built)
+more = [programs if word == built else word for word in more]
 nodes = Cluster(programs)
 try:
     example = example_in(os.path.join(source, "client/javascript/README.md"), "js", nodes.addresses[0])

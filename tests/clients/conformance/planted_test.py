@@ -85,7 +85,8 @@ class PlantedTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             ran = subprocess.run(
                 [sys.executable, RUNNER, "--bin", BIN, "--drivers", "http", "--seeds", "1..2", "--keep", folder],
-                env={**os.environ, "KAHUNA_PLANTED_BUG": bug},
+                # Programs of another build may have no planted bugs.
+                env={**os.environ, "KAHUNA_PLANTED_BUG": bug, "KAHUNA_BIN": str(BIN)},
                 stdout=subprocess.PIPE,
                 text=True,
             )

@@ -20,7 +20,7 @@ sys.path.insert(1, str(HERE.parent))
 sys.dont_write_bytecode = True
 
 from clients import Clients  # noqa: E402
-from cluster import Cluster, free_ports  # noqa: E402
+from cluster import Cluster, free_ports, programs_or  # noqa: E402
 from driver_process import Driver  # noqa: E402
 from http_proxy import HttpProxy  # noqa: E402
 from native_proxy import NativeProxy  # noqa: E402
@@ -184,6 +184,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--verbose", action="store_true", help="also prints the seeds that pass")
     options = parser.parse_args()
     options.programs = options.programs or options.bin.parent / "tests"
+    options.bin = programs_or(options.bin)
     options.source = options.source.resolve()
     if options.jobs < 1:
         parser.error("--jobs is below 1; no seed would run")
@@ -197,7 +198,7 @@ def read_options() -> argparse.Namespace:
 def main() -> int:
     options = read_options()
     options.keep = options.keep or Path(tempfile.gettempdir(), f"kahuna-conformance-{os.getpid()}-{int(time.time())}")
-    cluster = Cluster(str(options.bin))
+    cluster = Cluster(options.bin)
     try:
         with tempfile.TemporaryDirectory(prefix="kahuna-pycache-") as options.cache:
             failed = asyncio.run(run_all(options, cluster))

@@ -12,11 +12,11 @@ import unittest
 TEST_MAX = 120  # seconds
 
 here = os.path.dirname(os.path.abspath(__file__))
-source, programs, *arguments = sys.argv[1:]
+source, built, *arguments = sys.argv[1:]
 sys.path[:0] = [os.path.join(source, "client/python"), os.path.dirname(here)]
 
 import support  # noqa: E402
-from cluster import Cluster  # noqa: E402
+from cluster import Cluster, programs_or  # noqa: E402
 
 
 def give_up(*_):
@@ -34,6 +34,7 @@ class Runner(unittest.TextTestRunner):
 
 
 signal.signal(signal.SIGALRM, give_up)
+programs = programs_or(built)
 support.source, support.programs, support.nodes = source, programs, Cluster(programs)
 try:
     modules = sorted(os.path.basename(path)[:-3] for path in glob.glob(os.path.join(here, "*_test.py")))
