@@ -324,7 +324,7 @@ export class Held {
   readonly name: string;
   /** Greater than the tokens of all earlier holders, so other systems can refuse writes of former holders. */
   readonly token: bigint;
-  /** Whether no other program can have the lock now. */
+  /** Whether the lock has not run out. A release by another program is noticed within the TTL. */
   readonly isSure: boolean;
   /** Aborts when the lock may be lost. */
   readonly signal: AbortSignal;

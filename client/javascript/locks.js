@@ -10,6 +10,7 @@ import { jsonOf } from './answers.js';
 import { checkTime, optionsOf, pathOf, refuseUnknown, timeLeft } from './arguments.js';
 import { Cleanup } from './cleanup.js';
 import { Busy, InvalidArgument, Lost, isLostAtNode, isOutage, isPassing, mayBeApplied } from './errors.js';
+import { LockChecks, Standing } from './lock_checks.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
 import { leaseOf } from './sessions.js';
@@ -49,6 +50,8 @@ export class Held {
   #isOver = false;
   #wasLost = false;
   #releasing;
+  /** @type {Standing} */
+  #standing;
   #letProgramEnd = ignore;
   /** @type {AbortController | undefined} */
   #ended;
@@ -84,14 +87,27 @@ export class Held {
         : [...this.#spans, ...this.#strays].some(({ from, ms }) => elapsed(from) < ms + core.timeout)),
       whenOver: leave,
     });
+    // A session that is in doubt may still be renewed.
+    this.#standing = new Standing(name, token, () => (lease ? !this.#isOver : this.isSure), () => {
+      if (!this.#isOver) this.#noteGone();
+      leave();
+    });
+    LockChecks.include(core, this.#standing, lease);
+  }
+
+  #noteGone() {
+    this.#isOver = true;
+    this.#letProgramEnd();
+    this.#look();
   }
 
   get #left() {
     if (this.#isOver) return 0;
-    return this.#lease?.left ?? Math.min(...this.#spans.map(({ from, ms }) => ms - elapsed(from)));
+    if (this.#lease) return Math.min(this.#lease.left, this.#lease.ttl - elapsed(this.#standing.confirmedAt));
+    return Math.min(...this.#spans.map(({ from, ms }) => ms - elapsed(from)));
   }
 
-  /** Whether no other program can have the lock now. */
+  /** Whether the lock has not run out. A release by another program is noticed within the TTL. */
   get isSure() {
     return this.#left > 0;
   }
@@ -144,13 +160,12 @@ export class Held {
       throw error;
     }
     if (!isHeld) {
-      this.#isOver = true;
-      this.#letProgramEnd();
       this.#releasing.skip();
-      this.#look();
-      throw new Lost(`the lock ${this.name} had expired`);
+      this.#noteGone();
+      throw new Lost(`the lock ${this.name} had expired, or was released by another program`);
     }
     this.#spans = [span, ...this.#strays.map(stray => ({ from: span.from, ms: stray.ms }))];
+    LockChecks.include(this.#core, this.#standing, this.#lease);
   }
 
   /** @param {Api.Cancellable} [options] */

@@ -14,6 +14,7 @@ const widths = {
   lock: 16, // claims that wait for one lock
   holdings: 32, // requests that begin or end locks, sessions and kept keys
   renewals: 32,
+  checks: 32, // of held locks
   watches: 64, // until their answers begin
   background: 8,
 };

@@ -117,12 +117,16 @@ class BlockingHeld(Lasting):
 
     @property
     def is_sure(self) -> bool:
-        """Whether no other program can have the lock now."""
+        """Whether the lock has not run out. A release by another program is noticed within the TTL."""
         return self._work.is_sure
 
     def check(self) -> None:
         """Raises `Lost` unless the lock is certainly held."""
         self._work.check()
+
+    def wait_until_lost(self, timeout: float | None = None) -> bool:
+        """Waits until `is_sure` is false. Returns False if `timeout` seconds have passed first."""
+        return run(self._work.wait_until_lost(timeout))
 
     def extend(self, expires: float) -> None:
         """Makes a lock taken with `expires` expire after this many seconds."""

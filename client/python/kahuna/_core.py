@@ -78,7 +78,7 @@ class Core:
             if gate:
                 home.asked(tries, tries.is_answered)
                 gate.leave()
-        if lane is not Lane.RENEWALS and self.nodes.begin_learning():
+        if lane not in (Lane.RENEWALS, Lane.CHECKS) and self.nodes.begin_learning():
             await tries.learn()
         return reply
 

@@ -32,6 +32,7 @@ class Lane(Enum):
     WAITS = ("claims that wait", None, True)
     WATCHES = ("watches", None, False)
     RENEWALS = ("renewals", 32, False)
+    CHECKS = ("checks of held locks", 32, False)
     ORPHANS = ("first steps that are repeated for a rollback, and may wait for locks", 64, False)
     BACKGROUND = ("retries in the background", 32, False)
 
@@ -146,6 +147,7 @@ class Local:
         self.is_closed = False  # until the next call
         self.feeds: WeakSet[Closable] = WeakSet()
         self.sessions: WeakSet[Any] = WeakSet()
+        self.lock_checks: dict[Event, Any] = {}  # by the event that ends them
         self.starting: set[Event] = set()  # of the watches that have not begun
         self.cleanups: set[Event] = set()  # of the releases and rollbacks in the background
         self._process = os.getpid()

@@ -6,6 +6,7 @@ from . import errors
 from ._arguments import check_name, check_seconds, time_left
 from ._core import TRANSIENT, Core
 from ._local import Lane
+from ._lock_checks import LockChecks, Standing
 from ._own_session import OwnSession
 from ._requests import Effect, Identity, Parameters, Reply, Request
 from ._sessions import DEFAULT_TTL, SURE_SHARE, Ending, Farewell, Session
@@ -15,6 +16,8 @@ WAIT_MAX = 50.0  # of one request
 # Each claim that waits at a node takes a connection. Further claims for the same lock wait in the client, and those for others poll.
 WAITING_FOR_ONE_MAX = 16
 WAITING_MAX = 256
+# Timers stop while a machine sleeps, so a wait for a loss looks at the clock this often.
+LOOK_PERIOD = 0.25
 
 
 class Held(Ending):
@@ -30,19 +33,30 @@ class Held(Ending):
         self._is_released = False
         self._releases = 0  # that may have been applied
         self._was_lost = False
+        self._over = Event()  # it was released, or the cluster has said that it is not held
+        self._standing = Standing(name, token, self._is_worth_checking, self._note_gone)
         self._farewell = Farewell(core, self._unlock, self._may_be_held, self._leave_session)
 
     @property
     def is_sure(self) -> bool:
-        """Whether no other program can have the lock now."""
-        if self._is_released or not self._local.is_here:
-            return False
-        return self._session.is_sure if self._session else now() < self._sure_until
+        """Whether the lock has not run out. A release by another program is noticed within the TTL."""
+        self._local.resume_jobs()
+        return self._sure_for() > 0
 
     def check(self) -> None:
         """Raises `Lost` unless the lock is certainly held."""
         if not self.is_sure:
             raise errors.Lost(f"the lock {self.name} may be lost; stop what it protects")
+
+    async def wait_until_lost(self, timeout: float | None = None) -> bool:
+        """Waits until `is_sure` is false. Returns False if `timeout` seconds have passed first."""
+        deadline = FOREVER if timeout is None else now() + check_seconds(timeout)
+        self._local.resume_jobs()
+        while (sure_for := self._sure_for()) > 0:
+            if (left := deadline - now()) <= 0:
+                return False
+            await self._core.transport.wait(min(sure_for, left, LOOK_PERIOD), self._over)
+        return True
 
     async def extend(self, expires: float) -> None:
         """Makes a lock taken with `expires` expire after this many seconds."""
@@ -58,9 +72,11 @@ class Held(Ending):
             reply = await self._core.write(self._request("PATCH", "relocked", {"ex": left}), lane=Lane.LOCKS)
             if reply.status != "relocked":
                 self._is_released = True
+                self._over.set()
                 self._farewell.finish()
-                raise errors.Lost(f"the lock {self.name} had expired")
+                raise errors.Lost(f"the lock {self.name} had expired, or was released by another program")
             self.hold_for(expires, sent)
+            self.begin_checks()
         finally:
             self._turn.leave()
 
@@ -69,6 +85,7 @@ class Held(Ending):
         if not self._local.is_here or self._farewell.is_done:
             return
         self._is_released = True
+        self._over.set()
         await self._farewell.run()
         if self._was_lost:
             raise errors.Lost(f"the lock {self.name} was lost before it was released")
@@ -80,6 +97,26 @@ class Held(Ending):
 
     def hold_for(self, expires: float, sent: float) -> None:
         self._sure_until, self._held_until = sent + expires * SURE_SHARE, now() + expires
+
+    def begin_checks(self) -> None:
+        """The cluster has just confirmed the lock."""
+        self._standing.confirmed_at = now()
+        LockChecks.include(self._core, self._standing, self._session)
+
+    def _sure_for(self) -> float:
+        if self._over.is_set or not self._local.is_here:
+            return 0.0
+        if self._session:
+            return min(self._session.sure_for, self._standing.confirmed_at + self._session.ttl - now())
+        return self._sure_until - now()
+
+    def _is_worth_checking(self) -> bool:
+        # A session that is in doubt may still be renewed.
+        return not self._over.is_set and (self._session is not None or now() < self._sure_until)
+
+    def _note_gone(self) -> None:
+        self._over.set()
+        self._leave_session()
 
     async def _unlock(self, lane: Lane) -> None:
         self._releases += 1
@@ -285,6 +322,7 @@ class Claimant:
         if self._stop.is_set:
             raise Stopped
         claim.identity.end()
+        held.begin_checks()
         return held
 
     def _drop_claim(self) -> None:

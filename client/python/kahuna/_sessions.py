@@ -124,7 +124,7 @@ class Session(Ending):
     def is_sure(self) -> bool:
         """Whether the session certainly lives."""
         self._local.resume_jobs()
-        return not self.is_over and now() < self._sure_until
+        return self.sure_for > 0
 
     def check(self) -> None:
         """Raises `Lost` unless the session certainly lives."""
@@ -145,6 +145,11 @@ class Session(Ending):
     @property
     def is_over(self) -> bool:
         return self.over.is_set or not self._local.is_here
+
+    @property
+    def sure_for(self) -> float:
+        """The seconds for which it certainly lives."""
+        return 0.0 if self.is_over else self._sure_until - now()
 
     @property
     def is_ended(self) -> bool:

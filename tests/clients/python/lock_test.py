@@ -1,12 +1,13 @@
 """Locks, sessions and kept keys while requests fail."""
 
 import asyncio
+import gc
 import re
 import time
 
 import kahuna
 import kahuna.aio
-from scripted_proxy import HOLD, HOLD_ANSWER, LOSE_ANSWER, Answer, Request, always, first
+from scripted_proxy import HOLD, HOLD_ANSWER, LOSE_ANSWER, Answer, Request, always, first, refusal
 from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, until
 
 
@@ -20,6 +21,10 @@ def is_deletion(request):
 
 def is_renewal(request):
     return request.method == "PUT" and request.target.startswith("/v1/sessions/")
+
+
+def is_check(request):
+    return request.method == "GET" and request.target.startswith("/v1/locks")
 
 
 class Releases(Case):
@@ -144,6 +149,75 @@ class Claims(Case):
         async with kahuna.aio.connect(nodes.addresses, timeout=PATIENCE) as db:
             await asyncio.gather(*map(hold, range(300)))
         self.assertEqual(len(tokens), 400)
+
+
+class Losses(Case):
+    def take_away(self, held):
+        self.assertEqual(self.db.command(["unlock", held.name, str(held.token)])["status"], "unlocked")
+
+    def test_a_release_by_an_operator_is_noticed(self):
+        db = self.db
+        stays = db.lock(self.key("shared"), shared=True)
+        locks = db.lock(self.key()), db.lock(stays.name, shared=True), db.lock(self.key("timed"), expires=300), db.elect(self.key("e"))
+        self.assertFalse(stays.wait_until_lost(0.01))
+        for held in locks:
+            self.take_away(held)
+        successor = db.lock(self.key())
+        for held in locks:
+            eventually(lambda: not held.is_sure)
+            self.assertTrue(held.wait_until_lost(0))
+            self.assertRaises(kahuna.Lost, held.release)
+        self.assertEqual((stays.is_sure, successor.is_sure), (True, True))
+
+    @in_loop
+    async def test_each_kind_of_end_ends_the_wait(self):
+        async with self.aio() as db:
+            session = await db.session(ttl=600)
+            options = {}, {"session": session}, {"expires": 300}, {}
+            locks = [await db.lock(self.key(number), **one) for number, one in enumerate(options)]
+            ends = [lambda: asyncio.to_thread(self.take_away, locks[0]), session.end, lambda: locks[2].extend(0.2), locks[3].release]
+            for held, end in zip(locks, ends):
+                waiting = asyncio.create_task(held.wait_until_lost(PATIENCE))
+                self.assertFalse(await held.wait_until_lost(0.01))
+                await end()
+                self.assertEqual((await waiting, held.is_sure), (True, False))
+
+    def test_a_lock_that_is_not_confirmed_is_in_doubt(self):
+        db = self.proxied()
+        self.proxy.rule = always(is_check, Answer(502))
+        held = db.lock(self.key(), session=db.session(ttl=4))
+        self.assertTrue(held.wait_until_lost(PATIENCE))
+        self.proxy.heal()
+        eventually(lambda: held.is_sure)
+
+    def test_many_locks_take_few_requests(self):
+        db = self.proxied()
+        session = db.session(ttl=20)
+        locks = [db.lock(self.key(f"{number}/k"), session=session) for number in range(200)]
+        self.proxy.requests.clear()
+        self.take_away(locks[0])
+        self.assertTrue(locks[0].wait_until_lost(PATIENCE))
+        self.assertLess(len(self.proxy.seen(is_check)), 10)
+        # A user may lack the right to list them.
+        self.proxy.rule = always(lambda request: request.target.startswith("/v1/locks?"), refusal(403, "permission_denied"))
+        self.take_away(locks[1])
+        self.assertTrue(locks[1].wait_until_lost(PATIENCE))
+        self.assertEqual([held.is_sure for held in locks], [False] * 2 + [True] * 198)
+
+    def test_locks_that_were_dropped_or_released_are_not_checked(self):
+        db = self.proxied()
+        kept, released, dropped = (db.lock(self.key(name), expires=300) for name in ("kept", "released", "dropped"))
+        released.release()
+        del dropped
+
+        def checks_of_next_round():
+            gc.collect()
+            self.proxy.requests.clear()
+            eventually(lambda: self.proxy.seen(lambda request: kept.name in request.target))
+            return self.proxy.seen(is_check)
+
+        checks_of_next_round()  # it may have begun before
+        self.assertEqual([len(checks_of_next_round()) for _ in range(2)], [1, 1])
 
 
 class Sessions(Case):

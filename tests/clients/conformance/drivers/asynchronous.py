@@ -94,13 +94,16 @@ async def perform(call: Json) -> Any:
     if op == "mirror":
         return await mirror(db, call)
     if op == "lock":
-        held[call["id"]] = await db.lock(call["name"], note=call["value"], **lines.seconds_in(call, "wait", "expires"))
+        options = {**lines.picked(call, "shared"), **lines.seconds_in(call, "wait", "expires")}
+        held[call["id"]] = await db.lock(call["name"], note=call["value"], **options)
         return str(held[call["id"]].token)
     if op == "campaign":
         held[call["id"]] = await db.election(call["name"], call["value"]).campaign(**lines.seconds_in(call, "wait"))
         return str(held[call["id"]].token)
     if op == "is_sure":
         return held[call["held"]].is_sure
+    if op == "await_loss":
+        return await held[call["held"]].wait_until_lost()
     if op == "unlock":
         return await held[call["held"]].release()
     if op == "leader":

@@ -106,13 +106,16 @@ def perform(call: Json) -> Any:
     if op == "mirror":
         return mirror(db, call)
     if op == "lock":
-        held[call["id"]] = db.lock(call["name"], note=call["value"], **lines.seconds_in(call, "wait", "expires"))
+        options = {**lines.picked(call, "shared"), **lines.seconds_in(call, "wait", "expires")}
+        held[call["id"]] = db.lock(call["name"], note=call["value"], **options)
         return str(held[call["id"]].token)
     if op == "campaign":
         held[call["id"]] = db.election(call["name"], call["value"]).campaign(**lines.seconds_in(call, "wait"))
         return str(held[call["id"]].token)
     if op == "is_sure":
         return held[call["held"]].is_sure
+    if op == "await_loss":
+        return held[call["held"]].wait_until_lost()
     if op == "unlock":
         return held[call["held"]].release()
     if op == "leader":

@@ -1,4 +1,5 @@
 // The driver of the JavaScript client (../README.md). Argument: the client's kahuna.js.
+import { once } from 'node:events';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
@@ -119,11 +120,16 @@ const operations = {
     while ((await own.take()).read);
     await copy.close();
   },
-  lock: async (db, call, { signal }) =>
-    hold(call.id, await db.lock(call.name, given({ note: call.value, wait: call.wait_ms, expires: call.expires_ms, signal }))),
+  lock: async (db, { id, name, value: note, wait_ms: wait, expires_ms: expires, shared }, { signal }) =>
+    hold(id, await db.lock(name, given({ note, wait, expires, shared, signal }))),
   campaign: async (db, call, { signal }) =>
     hold(call.id, await db.election(call.name, call.value).campaign({ wait: call.wait_ms, signal })),
   is_sure: (_, call) => held.get(call.held).isSure,
+  async await_loss(_, call) {
+    const { signal } = held.get(call.held);
+    if (!signal.aborted) await once(signal, 'abort');
+    return true;
+  },
   unlock: (_, call) => held.get(call.held).release(),
   leader: async (db, { name }) => leaderOf(await db.election(name).leader()),
   async observe(db, { name }, own) {

@@ -5,9 +5,11 @@ import { addresses, assert, eventually, failure, gate, kahuna, range, sleep, tak
 const { Busy, KahunaError, Lost, Unavailable } = kahuna;
 const claiming = /^PUT \/v1\/locks/;
 const renewing = /^PUT \/v1\/sessions/;
+const checking = /^GET \/v1\/locks/;
 const unavailable = call => call.refuse(503, 'unavailable');
 const sessionIn = call => /session=([^&]+)/.exec(call.url)[1];
 const endSession = id => fetch(`${addresses[0]}/v1/sessions/${id}`, { method: 'DELETE' });
+const takeAway = async (f, held) => assert.equal((await f.db.command(['unlock', held.name, `${held.token}`])).status, 'unlocked');
 
 export async function failedEndsGoOnInTheBackground(f) {
   const { proxy, db } = await f.proxied();
@@ -155,6 +157,59 @@ export async function lostLockCancelsAWrite(f) {
   proxy.once(/^PUT \/v1\/keys/, call => call.apply().then(() => held.extend(1)));
   await assert.rejects(db.set(f.key('a'), '1', { session, signal: held.signal }), failure(Lost, 'unknown'));
   assert.deepEqual([await f.text('a'), session.isSure], ['1', true]);
+}
+
+export async function releaseByAnOperatorIsNoticed(f) {
+  const stays = await f.db.lock(f.key('shared'), { shared: true });
+  const locks = await Promise.all([
+    f.db.lock(f.key('lock')), f.db.lock(stays.name, { shared: true }), f.db.lock(f.key('timed'), { expires: 600_000 }),
+    f.db.elect(f.key('leader')),
+  ]);
+  const signals = locks.map(held => held.signal);
+  for (const held of locks) await takeAway(f, held);
+  const successor = await f.db.lock(f.key('lock'));
+  await eventually(() => signals.every(signal => signal.reason instanceof Lost), 30_000);
+  assert.deepEqual([stays, successor, ...locks].map(held => held.isSure), [true, true, false, false, false, false]);
+  for (const held of locks) await assert.rejects(held.release(), Lost);
+}
+
+export async function lockThatIsNotConfirmedIsInDoubt(f) {
+  const { proxy, db } = await f.proxied();
+  const endOutage = proxy.on(checking, unavailable);
+  const held = await db.lock(f.key('lock'), { session: await db.session({ ttl: 4000 }) });
+  await eventually(() => held.signal.aborted, 30_000);
+  endOutage();
+  await eventually(() => held.isSure);
+}
+
+export async function manyLocksTakeFewRequests(f) {
+  const { proxy, db } = await f.proxied();
+  const session = await db.session({ ttl: 20_000 });
+  const locks = await Promise.all(range(200).map(number => db.lock(f.key(`${number}/k`), { session })));
+  proxy.calls = [];
+  await takeAway(f, locks[0]);
+  await eventually(() => !locks[0].isSure, 30_000);
+  assert.ok(proxy.seen(checking).length < 10);
+  // A user may lack the right to list them.
+  proxy.on(/^GET \/v1\/locks\?/, call => call.refuse(403, 'permission_denied'));
+  await takeAway(f, locks[1]);
+  await eventually(() => !locks[1].isSure, 30_000);
+  assert.ok(locks.slice(2).every(held => held.isSure));
+}
+
+export async function droppedAndReleasedLocksAreNotChecked(f) {
+  const proxy = await f.proxy();
+  const program = f.program(`
+    globalThis.kept = await db.lock(prefix + 'kept', { expires: 600_000 });
+    await (async () => { await db.lock(prefix + 'dropped', { expires: 600_000 }); })();
+    await db.lock(prefix + 'released', { expires: 600_000 }, held => { globalThis.released = held; });
+    setInterval(gc, 500).unref();
+    await db.watch({ key: prefix + 'end', state: true }).next();
+  `, { flags: ['--expose-gc'], address: proxy.url });
+  await eventually(() => proxy.seen(/^GET \/v1\/locks.*kept/).length > 1, 30_000);
+  await f.db.set(f.key('end'), '1');
+  await program;
+  assert.equal(...proxy.seen(checking).slice(-2).map(call => call.url));
 }
 
 export async function endedSessionIsRefused(f) {
