@@ -10,7 +10,9 @@
 /** @import { Transport } from './transport.js' */
 
 import { checkTime, optionsOf, queryOf, refuseUnknown } from './arguments.js';
-import { InvalidArgument, KahunaError, RequestTimeout, Unauthenticated, Unavailable, errorOf, isPassing, withApplied } from './errors.js';
+import {
+  InvalidArgument, KahunaError, Overloaded, RequestTimeout, Unauthenticated, Unavailable, errorOf, isPassing, withApplied,
+} from './errors.js';
 import { Broken, Lines, exchange, foreignError, isNodeError, isNodeResult, objectIn } from './exchange.js';
 import { Nodes } from './nodes.js';
 import { isInBrowser, isInNode, platform } from './platform.js';
@@ -22,6 +24,8 @@ const loginRenewedAfter = 6 * 3600_000;
 const nodesKnownFor = 60_000;
 const nodesAskedAgainAfter = 5000;
 const askingNodesMax = 1000;
+// A node delays its answer to a user beyond its limit.
+const refusalMax = 250;
 export const json = { 'Content-Type': 'application/json' };
 
 /**
@@ -83,6 +87,8 @@ export class Core {
     this.#user = user;
     this.#password = user ? password : undefined;
     if (token) this.#login = { token, at: now() };
+    /** Only users have rate limits. A given `fetch` may present a certificate. */
+    this.mayHaveUser = Boolean(user || token || fetch);
     this.timeout = checkTime('timeout', timeout);
   }
 
@@ -221,9 +227,10 @@ export class Core {
       }
       if (why instanceof Unavailable || isPassing(why)) this.#nodes.passOver(node);
       if (!isPassing(why)) break;
-      this.queue.failed(triedAt, why.message);
+      if (why instanceof Overloaded) this.queue.answered();
+      else this.queue.failed(triedAt, why.message);
       if (isUnknown ? effect === 'once' : request.notRetried?.includes(why.answer.code)) break;
-      needed = why instanceof RequestTimeout ? timeout / 10 : Math.min(timeout / 20, 250);
+      needed = why instanceof Overloaded ? refusalMax : why instanceof RequestTimeout ? timeout / 10 : Math.min(timeout / 20, 250);
       await pauses.take(deadline - now(), why.message).catch(ignore);
     }
     const applied = effect && isUnknown ? 'unknown' : 'no';

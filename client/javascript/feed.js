@@ -5,12 +5,15 @@
 /** @import { Lines } from './exchange.js' */
 
 import { Change } from './answers.js';
-import { RequestTimeout, Unauthenticated, errorOf, isOutage, isPassing } from './errors.js';
+import { RequestTimeout, Unauthenticated, Unavailable, errorOf, isOutage, isPassing } from './errors.js';
+import { Throttle } from './throttle.js';
 import { Pauses, now, onAbort, until } from './timing.js';
 
 export const shortHeartbeat = 2000;
 const usualHeartbeat = 10_000;
 const beatsMissedMax = 2.5;
+// A node may be cut off although the user is beyond its limit, and a feed with a position loses little by trying another.
+const heldBackMax = 300_000;
 
 /** Identifies a key of a watched thing. A key has no NUL. @param {Answer} line */
 const placeOf = line => `${line.of ?? 0} ${line.key ?? `\0${line.key_base64}`}`;
@@ -151,6 +154,8 @@ export class Feed {
   #wanted;
   #reader;
   #reported;
+  #throttle;
+  #advancedAt = now();
   /** Until it has begun, the time at which the feed fails. @type {number | undefined} */
   #deadline;
   #hasBegun = false;
@@ -166,6 +171,7 @@ export class Feed {
     this.#core = core;
     this.#wanted = wanted;
     this.#reader = reader;
+    this.#throttle = new Throttle(core, wanted.things[0][1]);
     // A new leader sends the state of ephemeral keys, whether it was asked for or not.
     this.#reported = new Reported(wanted.since, wanted.state || Boolean(wanted.query.ephemeral));
   }
@@ -174,6 +180,20 @@ export class Feed {
   disconnect() {
     this.#lines?.close();
     this.#lines = undefined;
+  }
+
+  /** Whether a rate limit explains why the feed does not advance. @param {AbortSignal} signal */
+  async isHeldBack(signal) {
+    return (this.#reported.position === null || now() - this.#advancedAt < heldBackMax) && this.#throttle.isExcuse(signal);
+  }
+
+  get #silenceMax() {
+    return beatsMissedMax * (this.#wanted.heartbeat ?? usualHeartbeat);
+  }
+
+  /** The ms until a feed that has not begun fails. */
+  get #left() {
+    return Math.max(this.#deadline ?? 0, this.#throttle.excusedUntil) - now();
   }
 
   /**
@@ -196,9 +216,11 @@ export class Feed {
         signal.throwIfAborted();
         // A token may expire during the watch. The next request logs in again, or fails.
         const mayPass = (this.#hasBegun ? isOutage(error) : isPassing(error)) || (lines && error instanceof Unauthenticated);
-        if (!mayPass || (!this.#hasBegun && (!lines || now() >= (this.#deadline ?? 0)))) throw error;
+        if (!mayPass) throw error;
         const wasDisconnected = lines !== this.#lines;
         if (this.#hasBegun && !wasDisconnected) this.#reader.waiting();
+        const isStuck = !lines || (!this.#hasBegun && this.#left <= 0);
+        if (isStuck && !await this.isHeldBack(signal) && !this.#hasBegun) throw signal.reason ?? error;
       } finally {
         lines?.close();
         this.#lines = undefined;
@@ -219,9 +241,11 @@ export class Feed {
       limit: query.limit && this.#changes > 0 ? Math.max(1, query.limit - this.#changes) : query.limit,
       for: typeof query.for === 'number' && query.for > 0 ? Math.max(1, Math.ceil(this.#startedAt + query.for - now())) : query.for,
     };
-    const left = this.#hasBegun || this.#deadline === undefined ? timeout : this.#deadline - now();
+    const left = this.#hasBegun || this.#deadline === undefined ? timeout : this.#left;
+    // The answer to a limited user begins only with the first heartbeat.
+    const limits = this.#throttle.isLimited ? { timeout: 2 * this.#silenceMax, patienceMax: this.#silenceMax } : { timeout: left };
     const { lines } = await this.#core.stream({
-      path: '/v1/watch', query: [...things, ...Object.entries(all)], timeout: left, lane: 'watches', isBackground: true, signal,
+      path: '/v1/watch', query: [...things, ...Object.entries(all)], ...limits, lane: 'watches', isBackground: true, signal,
     });
     this.#deadline ??= now() + timeout;
     return lines;
@@ -229,13 +253,11 @@ export class Feed {
 
   /** @param {Lines} lines @param {AbortSignal} signal */
   async #read(lines, signal) {
-    const silenceMax = beatsMissedMax * (this.#wanted.heartbeat ?? usualHeartbeat);
     let waits = 0;
     for (;;) {
       const room = this.#reader.room?.();
       if (room) await until(room, signal);
-      const left = this.#hasBegun ? Infinity : (this.#deadline ?? 0) - now();
-      for (const line of await lines.read(Math.min(silenceMax, left), true)) {
+      for (const line of await (this.#hasBegun ? lines.read(this.#silenceMax, true) : this.#readFirst(lines, signal))) {
         signal.throwIfAborted();
         if (line.status === 'error') throw errorOf(line, 500);
         if (line.status === 'finished') return;
@@ -246,17 +268,35 @@ export class Feed {
         if (!isWaiting) {
           waits = 0;
           this.#patience = 2;
+          this.#advancedAt = now();
+          this.#throttle.advanced();
           this.#take(line);
           continue;
         }
         if (this.#hasBegun) this.#reader.waiting();
-        if (++waits <= this.#patience) continue;
+        // A new connection would have to read again what this one has been charged for.
+        if (++waits <= this.#patience || await this.isHeldBack(signal)) continue;
         // The node may be cut off from the others. If it is only slow to catch up, the next one gets more time.
         this.#patience *= 2;
         lines.leaveNode();
         throw new RequestTimeout('the node cannot confirm that the watch is up to date');
       }
     }
+  }
+
+  /** Reads the next lines of a feed that has not begun, until its deadline. @param {Lines} lines @param {AbortSignal} signal */
+  async #readFirst(lines, signal) {
+    const reading = lines.read(this.#silenceMax, true);
+    const late = new Unavailable('the watch has not begun in time, since its keys have no leader or the node does not answer');
+    do {
+      try {
+        return await until(reading, signal, { ms: this.#left, error: () => late, isBackground: true });
+      } catch (error) {
+        if (error !== late) throw error;
+      }
+    } while (await this.isHeldBack(signal));
+    lines.leaveNode();
+    throw late;
   }
 
   /** @param {Answer} line */

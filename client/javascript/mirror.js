@@ -68,6 +68,13 @@ export class Mirror {
         clearTimeout(stalled);
         stalled = undefined;
       };
+      const giveUp = async () => {
+        const timer = stalled;
+        const isHeldBack = await feed.isHeldBack(signal);
+        if (stalled !== timer) return;
+        if (isHeldBack) stalled = after(shortHeartbeat, giveUp);
+        else this.#stop.abort(new Unavailable('the cluster stopped answering while the mirror was loading'));
+      };
       onAbort(signal, goOn);
       const feed = new Feed(core, { ...wanted, state: true, since: null, heartbeat: shortHeartbeat }, {
         change: change => {
@@ -84,9 +91,7 @@ export class Mirror {
         },
         waiting: () => {
           this.#isCutOff = true;
-          if (this.#confirmed) return;
-          const why = 'the cluster stopped answering while the mirror was loading';
-          stalled ??= after(wanted.timeout, () => this.#stop.abort(new Unavailable(why)));
+          if (!this.#confirmed) stalled ??= after(wanted.timeout, giveUp);
         },
       });
       feed.run(signal).then(ignore, error => {

@@ -104,6 +104,9 @@ export function sleep(ms, signal, isBackground = false) {
   return until(over, signal).finally(() => clearTimeout(timer));
 }
 
+/** Returns the ms for which a node's refusal asks the client to pause, or 0. @param {string} message */
+export const pauseIn = message => Number(/retry after (\d+) ms/.exec(message)?.[1] ?? 0);
+
 /** Growing pauses of up to a second, random so that clients do not retry all at once. */
 export class Pauses {
   #next = pauseFirst;
@@ -122,7 +125,7 @@ export class Pauses {
 
   /** A node's `message` may ask for a longer pause. */
   async take(most = Infinity, message = '') {
-    const asked = Number(/retry after (\d+) ms/.exec(message)?.[1] ?? 0);
+    const asked = pauseIn(message);
     await sleep(Math.min(Math.max(this.#next * (0.5 + Math.random() / 2), asked), most), this.#signal, this.#isBackground);
     this.#next = Math.min(this.#next * 2, pauseLast);
   }

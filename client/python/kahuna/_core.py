@@ -16,6 +16,7 @@ from ._transport import NEVER, Event, Pauses, Stopped, Transport, now
 TOKEN_RENEWED_AFTER = 6 * 3600.0
 CONNECT_MAX = 2.0
 LEARNING_MAX = 1.0
+REFUSAL_MAX = 0.25  # a node delays its answer to a user beyond its limit
 BODY_MAX = 64 << 20  # a node reads that much of a request that it refuses, so that its answer arrives
 
 # Another try may succeed.
@@ -115,6 +116,8 @@ class Tries:
         pauses = Pauses(self._core.transport, self._stop)
         try:
             while not self._stop.is_set and (left := deadline - now()) > 0:
+                if isinstance(self._why, errors.Overloaded) and left < REFUSAL_MAX:
+                    break  # the try would get no answer, which looks like an outage
                 self._node, self._is_sent, self._token = self._nodes.choose(), False, None
                 try:
                     reply = await self._try(self._patience(left), deadline)
@@ -138,6 +141,7 @@ class Tries:
                 await pauses.take(deadline - now())
             if self._stop.is_set:
                 raise Stopped
+            self.is_answered = isinstance(self._why, errors.Overloaded)
             raise self._final(self._why or errors.Unavailable("no node answered in time"))
         finally:
             # Its traceback refers to this object, and the cycle would keep the connections of a client that is dropped.

@@ -9,6 +9,7 @@ from ._arguments import flag
 from ._core import TRANSIENT, Core
 from ._local import Lane, Local
 from ._requests import Answer, Foreign, Parameters, Reply, Request, parse_line
+from ._throttle import Throttle
 from ._transport import FOREVER, Event, Pauses, Stopped, now
 
 Things = Sequence[Tuple[str, str]]
@@ -44,6 +45,7 @@ class Feed:
         if has_heartbeat:
             self._options = {**options, "heartbeat": f"{HEARTBEAT:.0f}s"}
         self._pauses = Pauses(core.transport, self.closed)
+        self._throttle = Throttle(core, things[0][1], self.closed)
         self._reply: Reply | None = None
         self._is_retry = False
         self._failure: errors.KahunaError | None = None  # is raised after the lines before it
@@ -61,6 +63,12 @@ class Feed:
         if reply := self._reply:
             reply.response.close()
 
+    async def is_held_back(self) -> bool:
+        """Whether a rate limit explains why the feed does not advance. Its deadlines are then put off. Raises `Stopped`."""
+        # The node may be cut off all the same, and a feed with a position loses little by trying another.
+        is_overdue = self.position is not None and now() >= self._waiting_since + WAITING_LAST
+        return not is_overdue and await self._throttle.is_excuse()
+
     async def read(self, deadline: float = FOREVER) -> Lines:
         """Returns the next lines, perhaps none. Raises `Stopped` once it is closed. Nothing is lost if this is cancelled."""
         if self._failure:
@@ -72,7 +80,7 @@ class Feed:
                 await self._receive(self._reply, deadline)
             lines = self._take()
         except (OSError, Foreign, *TRANSIENT) as error:
-            if self._reply is None and not self.has_begun and not self.closed.is_set:
+            if self._reply is None and not self.closed.is_set and not await self.is_held_back() and not self.has_begun:
                 raise
             if self._reply and isinstance(error, TimeoutError):
                 self._core.nodes.pass_over(self._reply.node)
@@ -96,9 +104,12 @@ class Feed:
         self._is_retry = True
         begin: Parameters = {"from": self.position, "state": flag(self._has_state or self._is_in_state)}
         request = Request("GET", "/v1/watch", KINDS, {**begin, **self._options}, repeated=self._things, read_ahead=0)
-        if self.has_begun:
+        seconds = min(self._core.options.timeout, max(deadline, self._throttle.excused_until) - now())
+        if self.has_begun or self._throttle.is_limited:
             request.patience_max = self._heartbeat * BEATS_MISSED_MAX
-        self._reply = await self._core.ask(request, min(self._core.options.timeout, deadline - now()), Lane.WATCHES, stop=self.closed)
+        if self._throttle.is_limited:
+            seconds = 2 * request.patience_max  # the answer begins only with the first heartbeat
+        self._reply = await self._core.ask(request, seconds, Lane.WATCHES, stop=self.closed)
         self.opened = self.arrived = self._drained = self._reply.sent
 
     async def _receive(self, reply: Reply, deadline: float) -> None:
@@ -109,7 +120,15 @@ class Feed:
             raise Stopped
         was_drained, began = response.connection.is_idle(), now()
         deadline = min(deadline, self._waiting_since + self._waiting_max)
-        await response.read_more(self._heartbeat * BEATS_MISSED_MAX, deadline)
+        silent_at = began + self._heartbeat * BEATS_MISSED_MAX
+        while True:
+            try:
+                await response.read_more(max(silent_at - now(), 0.001), max(deadline, self._throttle.excused_until))
+                break
+            except TimeoutError:
+                # A new connection would have to read again what this one has been charged for.
+                if now() >= silent_at or not await self.is_held_back():
+                    raise
         # Lines may have waited in buffers while the program was busy, or stood still.
         self.arrived = min(now(), began + self._heartbeat) if was_drained else self._drained
         if response.connection.is_idle():
@@ -139,6 +158,7 @@ class Feed:
             self._waiting_since = min(self._waiting_since, now())
             return
         self._waiting_since = FOREVER
+        self._throttle.advanced()
         if kind == "reset":
             self.position, self._is_in_state = None, True
         elif "position" in line:

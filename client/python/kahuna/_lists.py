@@ -53,7 +53,8 @@ async def list_keys(core: Core, query: Parameters, timeout: float | None) -> Asy
             # A moment such as "5m" would be another one in the next request.
             is_moment_lost = needs_moment and not query["ephemeral"] and moment is None and not str(query["as_of"] or 0).isdigit()
             if is_moment_lost or now() >= failing_since + seconds:
-                raise errors.Unavailable(f"the list was cut off: {broken}; read it again") from broken
+                kind = errors.Overloaded if isinstance(broken, errors.Overloaded) else errors.Unavailable
+                raise kind(f"the list was cut off: {broken}; read it again") from broken
             if isinstance(broken, TimeoutError):
                 core.nodes.pass_over(reply.node)
         finally:

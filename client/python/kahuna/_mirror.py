@@ -89,7 +89,7 @@ class Copy(Mapping[str, Entry]):
         deadline = now() + self._core.options.timeout
         try:
             while self._state is not None:
-                if now() >= deadline:
+                if now() >= deadline and not await self._feed.is_held_back():
                     raise errors.Unavailable(f"the keys under {self.prefix!r} were not loaded in time, since they have no leader")
                 self._lines.extend(await self._feed.read(deadline))
                 # A large state may take longer, as long as it keeps coming.

@@ -27,6 +27,7 @@ class Options:
     password: str | None
     tls: ssl.SSLContext | None
     discover: bool = True
+    has_user: bool = False  # only users have rate limits
 
 
 def make_options(
@@ -52,7 +53,7 @@ def make_options(
         tls = tls_context(ca, own, (versions, os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")))
     elif ca or cert:
         raise ValueError("certificates are given, but the endpoints begin with http://; write https://")
-    return Options(nodes, timeout, user, password, tls, discover)
+    return Options(nodes, timeout, user, password, tls, discover, bool(user or cert))
 
 
 @functools.lru_cache(maxsize=16)

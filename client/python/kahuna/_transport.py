@@ -106,6 +106,12 @@ class Transport(Protocol):
     def has_failed_unnoticed(self, caller: object, may_be_noticed: bool) -> bool: ...  # nobody has taken its exception
 
 
+def pause_in(message: str) -> float:
+    """The seconds for which a node's refusal asks the client to pause, or 0."""
+    named = re.search(r"retry after (\d+) ms", message)
+    return int(named[1]) / 1000 if named else 0.0
+
+
 class Pauses:
     """Growing pauses of up to a second, random so that clients do not retry all at once."""
 
@@ -120,8 +126,7 @@ class Pauses:
 
     def ask_for(self, message: str) -> None:
         """Makes the next pause as long as the node's message asks for."""
-        if named := re.search(r"retry after (\d+) ms", message):
-            self._asked = int(named[1]) / 1000
+        self._asked = pause_in(message)
 
     def last_at_least(self, seconds: float) -> None:
         self._next = max(self._next, seconds)

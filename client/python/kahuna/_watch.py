@@ -193,7 +193,8 @@ class Watch(AsyncIterator[T], Generic[T]):
                 if now() >= deadline:
                     if lines:
                         break
-                    raise errors.Unavailable("the watch has not begun in time, since its keys have no leader or no node answers")
+                    if not await feed.is_held_back():
+                        raise errors.Unavailable("the watch has not begun in time, since its keys have no leader or no node answers")
                 taken = await feed.read(deadline)
                 self._take(taken)
                 kinds = [line["status"] for line in taken if line["status"] != "broken"]

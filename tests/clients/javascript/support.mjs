@@ -143,6 +143,20 @@ export class Fixture {
     return { native, http };
   }
 
+  /** Starts a secured cluster of one node. Its user `shop` may read and write the keys of this test. */
+  async securedNode() {
+    const cwd = this.folder();
+    const cli = (...words) => run(`${programs}/kahuna-cli`, words, { cwd });
+    await cli('certs', 'node', 'n1=127.0.0.1');
+    await cli('certs', 'user', 'admin');
+    const { native, http } = await this.node('--certs', `${cwd}/certs/n1`);
+    const admin = async command =>
+      JSON.parse((await cli('--certs', 'certs/admin', '-c', native, '--timeout', '30s', '--format', 'json', '-e', command)).stdout);
+    const { secret } = await admin('user add shop with secret');
+    await admin(`grant read, write on prefix ${this.prefix} to shop`);
+    return { cwd, native, http, admin, secret };
+  }
+
   async end() {
     for (const end of this.#ends.reverse()) await end();
   }

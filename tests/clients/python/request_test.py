@@ -33,6 +33,22 @@ class ForeignAnswers(Case):
         self.assertEqual(self.proxied().add(self.key()), 1)
         self.assertGreaterEqual(time.monotonic() - began, 1.19)
 
+    def test_a_limit_is_not_taken_for_an_outage(self):
+        def throttled(pause_ms):
+            said = {"status": "error", "code": "overloaded", "applied": "no", "message": f"too many; retry after {pause_ms} ms"}
+            return Answer(429, json.dumps(said).encode())
+
+        # The pause ends so late that a node's delayed refusal would not arrive in time.
+        self.proxy.rule = first(anything, throttled(2850), HOLD)
+        self.assertRaises(kahuna.Overloaded, self.proxied().set, self.key(), "1", timeout=3)
+        # More calls than are sent at once.
+        self.proxy.rule = always(anything, throttled(60_000))
+        db = self.proxied(timeout=2)
+        calls = [in_thread(lambda: db.get(self.key())) for _ in range(70)]
+        self.assertEqual({type(call.exception(PATIENCE)) for call in calls}, {kahuna.Overloaded})
+        self.proxy.rule = always(anything, Answer(200, b'{"key":"a"}\n' + throttled(1).body + b"\n"))
+        self.assertRaises(kahuna.Overloaded, list, db.list(bucket="b", as_of="5m"))
+
     def test_a_refusal_that_was_cut_off_is_asked_for_again(self):
         self.proxy.rule = first(anything, Edit(body=lambda body: body[:20]))
         self.assertFalse(self.proxied().set(self.key(), "1", if_present=True))

@@ -1,4 +1,4 @@
-"""TLS and logins, against a secured node."""
+"""TLS, logins and rate limits, against a secured node."""
 
 import asyncio
 import contextlib
@@ -74,6 +74,7 @@ class Secured(unittest.TestCase):
         eventually(lambda: shell("--certs", "certs/admin", "-c", listen, "set", "ready", "1").returncode == 0)
         secret = admin("user add shop with secret")["secret"]
         admin("grant read, write on prefix shop/ to shop")
+        cls.folder, cls.shell, cls.own_address = folder, staticmethod(shell), f"https://{http}"
         cls.admin, cls.address = staticmethod(admin), f"https://{https}"
         cls.login = {"ca": f"{folder}/certs/ca/ca.crt", "user": "shop", "password": secret, "timeout": PATIENCE}
 
@@ -114,3 +115,25 @@ class Secured(unittest.TestCase):
             self.admin("set flags/a 1")
             eventually(lambda: logged.output)
             self.assertEqual((type(copy.error), copy.is_current, len(copy)), (kahuna.PermissionDenied, False, 0))
+
+    def limited(self, user, rate, **options):
+        """Returns a client of a new user with this limit."""
+        secret = self.admin(f"user add {user} with secret")["secret"]
+        self.admin(f"grant read on prefix {user}/ to {user}")
+        self.admin(f"user limit {user} {rate}")
+        return kahuna.connect(self.address, **{**self.login, "user": user, "password": secret, **options})
+
+    def as_admin(self):
+        folder = f"{self.folder}/certs/admin"
+        return kahuna.connect(self.own_address, ca=f"{folder}/ca.crt", cert=(f"{folder}/tls.crt", f"{folder}/tls.key"), timeout=PATIENCE)
+
+    def test_a_limit_delays_a_mirror_and_a_watch(self):
+        with self.as_admin() as db:
+            for number in range(15):
+                db.set(f"slow/{number}", "x" * 100_000)
+        with self.limited("slow", "100KiB/s", timeout=3) as db:
+            # Its first page is charged with 10 s, and its last with 4 s, which the watch has to wait for.
+            with db.mirror("slow/") as copy:
+                self.assertEqual(len(copy), 15)
+            with db.watch(key="slow/0", state=True) as changes:
+                self.assertEqual(next(changes).kind, "is")

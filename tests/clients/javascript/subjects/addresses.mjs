@@ -1,7 +1,7 @@
 // Paths, learned addresses, TLS and logins.
 
 import { readFileSync } from 'node:fs';
-import { addresses, assert, eventually, failure, kahuna, programs, range, run } from '../support.mjs';
+import { addresses, assert, eventually, failure, kahuna, programs, range } from '../support.mjs';
 
 const { Unauthenticated, Unavailable } = kahuna;
 
@@ -91,14 +91,7 @@ export async function callsShareOneLogin(f) {
 }
 
 export async function securedCluster(f) {
-  const cwd = f.folder();
-  const cli = (...words) => run(`${programs}/kahuna-cli`, words, { cwd });
-  await cli('certs', 'node', 'n1=127.0.0.1');
-  await cli('certs', 'user', 'admin');
-  const { native, http } = await f.node('--certs', `${cwd}/certs/n1`);
-  const admin = (...words) => cli('--certs', 'certs/admin', '-c', native, '--timeout', '30s', ...words);
-  const { secret } = JSON.parse((await admin('--format', 'json', 'user', 'add', 'shop', 'with', 'secret')).stdout);
-  await admin('-e', `grant read, write on prefix ${f.prefix} to shop`);
+  const { cwd, native, http, secret } = await f.securedNode();
   // On loopback the node itself speaks plain HTTP.
   const [key, cert] = ['key', 'crt'].map(kind => readFileSync(`${cwd}/certs/n1/tls.${kind}`));
   const how = { address: (await f.proxy(`http://${http}`, { key, cert })).url, options: `user: 'shop', password: '${secret}'` };
