@@ -10,6 +10,7 @@
 /** @import { Transport } from './transport.js' */
 
 import { checkTime, optionsOf, queryOf, refuseUnknown } from './arguments.js';
+import { CredentialFile } from './credentials.js';
 import {
   InvalidArgument, KahunaError, Overloaded, RequestTimeout, Unauthenticated, Unavailable, errorOf, isPassing, withApplied,
 } from './errors.js';
@@ -17,7 +18,7 @@ import { Broken, Lines, exchange, foreignError, isNodeError, isNodeResult, objec
 import { Nodes } from './nodes.js';
 import { isInBrowser, isInNode, platform } from './platform.js';
 import { Queue, depthOf } from './queue.js';
-import { Pauses, ignore, now, until } from './timing.js';
+import { Pauses, ignore, now, sleep, until } from './timing.js';
 import { fetchTransport } from './transport.js';
 
 const loginRenewedAfter = 6 * 3600_000;
@@ -26,6 +27,7 @@ const nodesAskedAgainAfter = 5000;
 const askingNodesMax = 1000;
 // A node delays its answer to a user beyond its limit.
 const refusalMax = 250;
+const filesCheckedEvery = 1000;
 export const json = { 'Content-Type': 'application/json' };
 
 /**
@@ -63,7 +65,11 @@ export class Core {
   /** @type {Transport | undefined} */
   #transport;
   #user;
+  /** @type {string | CredentialFile | undefined} */
   #password;
+  /** The password of the last try to log in. @type {string | undefined} */
+  #passwordTried;
+  #ca;
   /** @type {Login | null} */
   #login = null;
   /** @type {Promise<Login> | null} */
@@ -78,14 +84,17 @@ export class Core {
   /** @param {string | string[]} endpoints @param {ConnectOptions} [options] */
   constructor(endpoints, options) {
     // A page may send requests only to its own node.
-    const { user, password, token, timeout = 5000, discover = !isInBrowser, fetch, ...others } = optionsOf(options);
+    const { user, password, passwordFile, ca, token, timeout = 5000, discover = !isInBrowser, fetch, ...others } = optionsOf(options);
     refuseUnknown(others);
     if (fetch && typeof fetch !== 'function') throw new InvalidArgument('fetch is not a function; leave it out, or give one like fetch()');
+    if (passwordFile && password) throw new InvalidArgument('both password and passwordFile are given; leave one out');
+    if (passwordFile && !user) throw new InvalidArgument('passwordFile is given without a user; add the option user');
     this.#nodes = new Nodes(endpoints);
     this.#fetch = fetch;
     this.#isDiscovering = discover;
     this.#user = user;
-    this.#password = user ? password : undefined;
+    if (user) this.#password = passwordFile ? CredentialFile.ofPassword(passwordFile) : password;
+    this.#ca = ca ? CredentialFile.ofAuthority(ca) : undefined;
     if (token) this.#login = { token, at: now() };
     /** Only users have rate limits. A given `fetch` may present a certificate. */
     this.mayHaveUser = Boolean(user || token || fetch);
@@ -243,8 +252,13 @@ export class Core {
   }
 
   /** @param {import('./transport.js').Outgoing} outgoing @param {Limits} limits */
-  #exchange(outgoing, limits) {
-    return exchange(/** @type {Transport} */ (this.#transport), outgoing, limits);
+  async #exchange(outgoing, limits) {
+    const transport = /** @type {Transport} */ (this.#transport);
+    if (!this.#ca) return exchange(transport, outgoing, limits);
+    const here = await platform();
+    if (this.#fetch || !here.transport) throw new InvalidArgument('ca has no effect on fetch; set NODE_EXTRA_CA_CERTS instead');
+    if (!outgoing.url.startsWith('https:')) throw new InvalidArgument('ca is given, but an address begins with http://; write https://');
+    return exchange(transport, { ...outgoing, ca: this.#ca.read(here) }, limits);
   }
 
   /**
@@ -270,15 +284,32 @@ export class Core {
     return this.#login && (!this.#password || now() - this.#login.at < loginRenewedAfter) ? this.#login : null;
   }
 
+  get hasPasswordFile() {
+    return this.#password instanceof CredentialFile;
+  }
+
+  /** Resolves when the file has another password than the one that was tried last. @param {AbortSignal} signal */
+  async passwordReplaced(signal) {
+    const refused = this.#passwordTried;
+    while (await this.#presentPassword() === refused) await sleep(filesCheckedEvery, signal, true);
+  }
+
+  async #presentPassword() {
+    return this.#password instanceof CredentialFile ? this.#password.read(await platform()) : this.#password;
+  }
+
   /** @param {Node} node @param {number} patience @returns {Promise<Login>} */
   #logIn(node, patience) {
     const ask = async () => {
-      const body = JSON.stringify({ user: this.#user, password: this.#password });
+      const password = (this.#passwordTried = await this.#presentPassword());
+      const body = JSON.stringify({ user: this.#user, password });
       const outgoing = { method: 'POST', url: `${node.url}/v1/login`, headers: { ...json, ...this.#headersFor(node, null) }, body };
       const { reply, bytes } = await this.#exchange(outgoing, { patience, isBackground: true });
       const answer = objectIn(bytes);
       if (reply.status === 200 && typeof answer.token === 'string') return (this.#login = { token: answer.token, at: now() });
       if (node.isLearned && reply.status === 421) throw new Broken('it belongs to another cluster', false);
+      if (answer.code === Unauthenticated.code && String(password).endsWith('\n'))
+        answer.message += '; the password ends with a line break, so give its file as passwordFile';
       throw isNodeError(answer) ? errorOf(answer, reply.status) : foreignError(node.url, reply.status);
     };
     return (this.#loggingIn ??= ask().finally(() => { this.#loggingIn = null; }));

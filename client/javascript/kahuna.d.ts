@@ -17,6 +17,10 @@ export type Applied = 'no' | 'unknown';
 export interface ConnectOptions {
   user?: string;
   password?: string;
+  /** A file whose first line is the password. It is read at each login. Not in browsers. */
+  passwordFile?: string | URL;
+  /** The cluster's `ca.crt`. It is read again when it changes. Only in Node.js, and not with `fetch`. */
+  ca?: string | URL;
   /** From `POST /v1/login`, in place of a password. */
   token?: string;
   /** For each call with all its retries. Default: 5000. */
@@ -294,7 +298,7 @@ export class Mirror {
   readonly isCurrent: boolean;
   /** How long ago the copy was last known to be complete. */
   readonly age: number;
-  /** The error that has ended the mirror, such as `PermissionDenied`. */
+  /** The error that has stopped the mirror, such as `PermissionDenied`. */
   readonly error: Error | null;
   readonly size: number;
   get(key: string): Entry | undefined;

@@ -7,10 +7,10 @@
 
 import { Entry } from './answers.js';
 import { checkFunction, refuseUnknown } from './arguments.js';
-import { InvalidArgument, Unavailable } from './errors.js';
+import { InvalidArgument, Unauthenticated, Unavailable } from './errors.js';
 import { Feed, shortHeartbeat } from './feed.js';
 import { asyncDispose } from './platform.js';
-import { after, elapsed, ignore, instant, keepAlive, onAbort, sleep } from './timing.js';
+import { after, elapsed, instant, keepAlive, onAbort, sleep } from './timing.js';
 
 // A healthy cluster confirms the copy at each heartbeat, with news that may be a heartbeat old.
 const currentAgeMax = 3 * shortHeartbeat;
@@ -87,6 +87,7 @@ export class Mirror {
           goOn();
           this.#confirmed = { at: instant(), age };
           this.#isCutOff = false;
+          this.#error = null;
           resolve();
         },
         waiting: () => {
@@ -94,12 +95,29 @@ export class Mirror {
           if (!this.#confirmed) stalled ??= after(wanted.timeout, giveUp);
         },
       });
-      feed.run(signal).then(ignore, error => {
+      this.#outlastRefusals(core, feed).catch(error => {
         if (!signal.aborted) this.#error = error;
         this.#stop.abort();
         reject(error);
       });
     });
+  }
+
+  /**
+   * A password is revoked before its file is replaced, so that refusal stops the mirror only until then.
+   * @param {Core} core @param {Feed} feed
+   */
+  async #outlastRefusals(core, feed) {
+    for (const { signal } = this.#stop; ;) {
+      try {
+        return await feed.run(signal);
+      } catch (error) {
+        if (!(error instanceof Unauthenticated && this.#confirmed && core.hasPasswordFile)) throw error;
+        this.#error = error;
+        this.#isCutOff = true;
+      }
+      await core.passwordReplaced(signal);
+    }
   }
 
   #apply() {

@@ -52,9 +52,10 @@ export class NodeTransport {
   }
 
   /** @param {Outgoing} outgoing @returns {Exchange} */
-  send({ method, url, headers, body }) {
+  send({ method, url, headers, body, ca }) {
     const scheme = url.startsWith('https:') ? 'https' : 'http';
-    const options = { method, headers: { 'Cache-Control': 'no-cache', ...headers }, agent: this.#agents[scheme] };
+    // An agent reuses a connection only for the same `ca`.
+    const options = { method, headers: { 'Cache-Control': 'no-cache', ...headers }, agent: this.#agents[scheme], ...(ca && { ca }) };
     /** @type {Http.ClientRequest | undefined} */
     let latest;
     let isAborted = false;

@@ -9,6 +9,7 @@ import { NodeTransport } from './node_transport.js';
  * @typedef {object} Platform
  * @property {(bytes: Uint8Array<ArrayBuffer>) => void} fillRandomly
  * @property {() => Transport} [transport] Without it, requests are sent by fetch.
+ * @property {(path: string | URL) => Uint8Array} [readFile]
  * @property {AsyncLocalStorage<{ depth: number, isRunning: boolean }>} [bodies] Identifies the transaction whose body makes a call.
  */
 
@@ -25,12 +26,13 @@ const nodeModule = name => import(/* webpackIgnore: true */ /* @vite-ignore */ [
 /** @returns {Promise<Platform>} */
 async function load() {
   if (!isInNode || isInBrowser) return { fillRandomly: bytes => crypto.getRandomValues(bytes) };
-  const [http, https, { randomFillSync }, hooks] = await Promise.all(['http', 'https', 'crypto', 'async_hooks'].map(nodeModule));
+  const [http, https, { randomFillSync }, hooks, fs] = await Promise.all(['http', 'https', 'crypto', 'async_hooks', 'fs'].map(nodeModule));
   // Bun and Deno only imitate node:http, and have a fast fetch.
   const isImitated = 'bun' in process.versions || 'deno' in process.versions;
   return {
     fillRandomly: randomFillSync,
     transport: isImitated ? undefined : () => new NodeTransport(http, https),
+    readFile: fs.readFileSync,
     bodies: new hooks.AsyncLocalStorage(),
   };
 }

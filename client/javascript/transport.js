@@ -6,6 +6,7 @@
  * @property {string} url
  * @property {Record<string, string>} headers
  * @property {string | Uint8Array<ArrayBuffer>} [body]
+ * @property {string} [ca] The certificates of the trusted authorities. Only node:https takes them.
  */
 
 /**

@@ -9,6 +9,7 @@ from typing import Any, Callable, Iterable, Iterator, TypeVar
 from ._arguments import NOT_GIVEN, NotGiven, Value
 from ._blocking_parts import BlockingElection, BlockingHeld, BlockingKept, BlockingSession, BlockingWatch, Transaction, iterate, unwrap
 from ._client import AsyncClient, Changes, Locks, Names, Sessions, Words
+from ._credentials import Path
 from ._mirror import BlockingMirror, OnChange
 from ._nodes import make_options
 from ._one_request import Operations, Results, ScriptParameters
@@ -289,16 +290,17 @@ def connect(
     *,
     user: str | None = None,
     password: str | None = None,
-    ca: str | None = None,
-    cert: str | tuple[str, str] | None = None,
+    password_file: Path | None = None,
+    ca: Path | None = None,
+    cert: Path | tuple[Path, Path] | None = None,
     timeout: float = 5.0,
     discover: bool = True,
 ) -> Client:
     """Returns a client of the cluster of these nodes. Sends nothing before the first request.
 
     `endpoints`: http or https addresses, separated by commas or as a list; the client uses any that answers.
-    `user`, `password`: for secured clusters. `ca`: the cluster's ca.crt. `cert`: the files of a user's certificate and key, in place of a
-    password. `timeout`: in seconds, for each request with all its repetitions. `discover`: also learns the addresses of the other nodes,
-    in case these fail.
+    `user`, and `password` or `password_file`: for secured clusters. `ca`: the cluster's ca.crt. `cert`: the files of a user's certificate
+    and key, in place of a password. Files are read again when they change. `timeout`: in seconds, for each request with all its
+    repetitions. `discover`: also learns the addresses of the other nodes, in case these fail.
     """
-    return Client(AsyncClient(SocketTransport(), make_options(endpoints, user, password, ca, cert, timeout, discover)))
+    return Client(AsyncClient(SocketTransport(), make_options(endpoints, user, password, password_file, ca, cert, timeout, discover)))

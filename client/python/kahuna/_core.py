@@ -7,6 +7,7 @@ import ssl
 
 from . import errors
 from ._arguments import check_seconds, milliseconds
+from ._credentials import Password
 from ._http import Connection, Malformed, Response, encode_request
 from ._local import Home, Lane, Local, depth
 from ._nodes import Nodes, Options
@@ -261,14 +262,14 @@ class Tries:
             self._home.keep(self._node, response.connection)
 
     async def _connect(self, patience: float) -> Connection:
-        node = self._node
-        if connection := self._home.idle_connection(node):
+        node, certificates = self._node, self._core.options.certificates
+        tls = certificates.context() if certificates and node.is_tls else None
+        if connection := self._home.idle_connection(node, tls):
             return connection
         is_learned = self._nodes.is_learned(node)
         seconds = min(patience, LEARNING_MAX if is_learned else CONNECT_MAX)
-        tls = self._core.options.tls if node.is_tls else None
         try:
-            connection = Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop))
+            connection = Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop), tls)
         except UnicodeError as wrong:
             raise OSError("this is not the name of a host") from wrong
         if not is_learned:
@@ -282,7 +283,7 @@ class Tries:
         if not response.is_last:
             return connection
         connection.close()
-        return Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop))
+        return Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop), tls)
 
     async def _credentials(self, patience: float, deadline: float) -> dict[str, str]:
         core, options = self._core, self._core.options
@@ -290,11 +291,11 @@ class Tries:
             return {}
         token = core.token
         if token is None or now() - core.token_since > TOKEN_RENEWED_AFTER:
-            token = await self._log_in(token, patience, deadline)
+            token = await self._log_in(options.password, token, patience, deadline)
         self._token = token
         return {"Authorization": f"Bearer {token}"}
 
-    async def _log_in(self, outdated: str | None, patience: float, deadline: float) -> str:
+    async def _log_in(self, password: Password, outdated: str | None, patience: float, deadline: float) -> str:
         """Checking a password is slow, so calls share one login."""
         core, gate, until = self._core, self._home.gate("login"), now() + patience
         if not await gate.enter(lambda: until, self._stop):
@@ -302,13 +303,22 @@ class Tries:
         try:
             token = core.token
             if token is None or token == outdated:
-                login = Request("POST", "/v1/login", ()).with_json({"user": core.options.user, "password": core.options.password})
-                token = str((await self._exchange(await self._connect(patience), login, {}, patience, deadline)).answer["token"])
+                token = await self._ask_token(password.text(), patience, deadline)
                 core.token, core.token_since = token, now()
             self._has_logged_in = True
             return token
         finally:
             gate.leave()
+
+    async def _ask_token(self, password: str, patience: float, deadline: float) -> str:
+        login = Request("POST", "/v1/login", ()).with_json({"user": self._core.options.user, "password": password})
+        try:
+            return str((await self._exchange(await self._connect(patience), login, {}, patience, deadline)).answer["token"])
+        except errors.Unauthenticated as refused:
+            if not str(password).endswith("\n"):
+                raise
+            advice = "the password ends with a line break, so give its file as password_file"
+            raise errors.Unauthenticated(f"{refused}; {advice}", answer=refused.answer) from None
 
     async def learn(self) -> None:
         """Asks the node that has answered for the addresses of the others, in case the known ones fail."""

@@ -37,6 +37,7 @@ class Feed:
         self.has_begun = False  # from then on only errors that need a decision are raised
         self.closed = Event()
         self.opened = 0.0  # the present connection
+        self.files: tuple[object, ...] = ()  # the version of the credentials at the last try to connect
         self.arrived = 0.0  # the last lines did not arrive before this time
         self._core, self._things, self._options = core, things, options
         self._has_state = has_state
@@ -101,7 +102,7 @@ class Feed:
         self._enrol()
         if self._is_retry:
             await self._pauses.take(deadline - now())
-        self._is_retry = True
+        self._is_retry, self.files = True, self._core.options.version_of_files()
         begin: Parameters = {"from": self.position, "state": flag(self._has_state or self._is_in_state)}
         request = Request("GET", "/v1/watch", KINDS, {**begin, **self._options}, repeated=self._things, read_ahead=0)
         seconds = min(self._core.options.timeout, max(deadline, self._throttle.excused_until) - now())
@@ -144,6 +145,9 @@ class Feed:
                 lines.append(line)
         except (OSError, *TRANSIENT):
             self._core.nodes.pass_over(self._reply.node)
+            return [*lines, self._break()]
+        except errors.Unauthenticated:
+            # The token or certificate has run out. The next connection has a new one, or is refused.
             return [*lines, self._break()]
         except errors.KahunaError as error:
             self._failure = error

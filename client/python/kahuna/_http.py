@@ -57,8 +57,9 @@ def number_in(text: str | bytes, base: int = 10) -> int:
 
 
 class Connection:
-    def __init__(self, stream: Stream) -> None:
+    def __init__(self, stream: Stream, tls: object) -> None:
         self.stream = stream
+        self.tls = tls  # has the certificates with which it was opened
         self.received = bytearray()
         self.used_at = now()
 

@@ -99,13 +99,13 @@ class Home:
         if is_answered:
             self._silent_since = now() if self._unanswered else None
 
-    def idle_connection(self, node: Endpoint) -> Connection | None:
+    def idle_connection(self, node: Endpoint, tls: object) -> Connection | None:
         while True:
             try:
                 connection = self._idle[node].pop()
             except LookupError:
                 return None
-            if now() - connection.used_at < IDLE_MAX and connection.is_idle():
+            if connection.tls is tls and now() - connection.used_at < IDLE_MAX and connection.is_idle():
                 return connection
             connection.close()
 

@@ -21,6 +21,8 @@ from .answers import Change, Entry
 M = TypeVar("M", bound="Copy")
 OnChange = Callable[[List[Change]], object]
 
+FILES_CHECKED_EVERY = 1.0
+
 log = logging.getLogger("kahuna")
 
 
@@ -32,7 +34,7 @@ class Copy(Mapping[str, Entry]):
 
     def __init__(self, core: Core, prefix: str, space: Parameters, on_change: OnChange | None) -> None:
         self.prefix = prefix
-        self.error: Exception | None = None  # that has ended it
+        self.error: Exception | None = None  # that has stopped it
         self._core, self._space, self._on_change = core, space, on_change
         self._entries: dict[str, Entry] = {}
         self._is_shared = False  # with a snapshot, so the next batch changes a copy
@@ -138,7 +140,7 @@ class Copy(Mapping[str, Entry]):
         try:
             while not self._feed.closed.is_set:
                 if not self._lines:
-                    self._lines.extend(await self._feed.read())
+                    await self._read()
                 elif (changes := self._take(self._lines.popleft())) and self._on_change:
                     await self._tell(self._on_change, changes)
         except Stopped:
@@ -150,6 +152,21 @@ class Copy(Mapping[str, Entry]):
         except BaseException:
             self._confirmed_at = -FOREVER  # its event loop has ended
             raise
+
+    async def _read(self) -> None:
+        """A certificate or password is revoked before its file is replaced, so that refusal stops the mirror only until then."""
+        feed = self._feed
+        try:
+            self._lines.extend(await feed.read())
+        except errors.Unauthenticated as error:
+            if not feed.files:
+                raise
+            self.error, self._confirmed_at = error, -FOREVER
+            log.error("the mirror of %r has stopped until the client's credentials are replaced: %s", self.prefix, error)
+            while not feed.closed.is_set and self._core.options.version_of_files() == feed.files:
+                await self._core.transport.wait(FILES_CHECKED_EVERY, feed.closed)
+        else:
+            self.error = None
 
     async def _tell(self, on_change: OnChange, changes: list[Change]) -> None:
         try:

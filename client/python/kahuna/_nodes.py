@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import functools
-import os
 import random
-import ssl
 from dataclasses import dataclass
 from typing import Iterable
 
 from ._arguments import check_seconds
+from ._credentials import Certificates, Password, Path, version_of
 from ._http import Endpoint
 from ._requests import Answer
 from ._transport import now
@@ -24,18 +22,23 @@ class Options:
     endpoints: list[Endpoint]
     timeout: float
     user: str | None
-    password: str | None
-    tls: ssl.SSLContext | None
+    password: Password | None
+    certificates: Certificates | None
     discover: bool = True
     has_user: bool = False  # only users have rate limits
+
+    def version_of_files(self) -> tuple[object, ...]:
+        """Is empty if no credentials come from files."""
+        return version_of(path for part in (self.password, self.certificates) if part for path in part.paths)
 
 
 def make_options(
     endpoints: str | Iterable[str],
     user: str | None,
     password: str | None,
-    ca: str | None,
-    cert: str | tuple[str, str] | None,
+    password_file: Path | None,
+    ca: Path | None,
+    cert: Path | tuple[Path, Path] | None,
     timeout: float,
     discover: bool,
 ) -> Options:
@@ -46,23 +49,15 @@ def make_options(
     if not nodes:
         raise ValueError("no endpoint; give one as http://HOST:PORT")
     check_seconds(timeout)
-    tls = None
-    if any(node.is_tls for node in nodes):
-        own = () if not cert else (cert,) if isinstance(cert, str) else tuple(cert)
-        versions = tuple((os.path.abspath(file), os.stat(file).st_mtime_ns) for file in (ca, *own) if file)
-        tls = tls_context(ca, own, (versions, os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")))
-    elif ca or cert:
+    if password_file is not None and password is not None:
+        raise ValueError("both password and password_file are given; leave one out")
+    if password_file is not None and not user:
+        raise ValueError("password_file is given without a user; add user=")
+    certificates = Certificates(ca, cert) if any(node.is_tls for node in nodes) else None
+    if not certificates and (ca or cert):
         raise ValueError("certificates are given, but the endpoints begin with http://; write https://")
-    return Options(nodes, timeout, user, password, tls, discover, bool(user or cert))
-
-
-@functools.lru_cache(maxsize=16)
-def tls_context(ca: str | None, own: tuple[str, ...], version: object) -> ssl.SSLContext:
-    """Reading certificates takes longer than many requests, so clients share the result until the files change."""
-    tls = ssl.create_default_context(cafile=ca)
-    if own:
-        tls.load_cert_chain(*own)
-    return tls
+    secret = None if password is None and password_file is None else Password(password, password_file)
+    return Options(nodes, timeout, user, secret, certificates, discover, bool(user or cert))
 
 
 class Nodes:

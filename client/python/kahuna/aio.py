@@ -11,6 +11,7 @@ from typing import Iterable
 
 from ._asyncio import AsyncioTransport
 from ._client import AsyncClient
+from ._credentials import Path
 from ._election import Election
 from ._locks import Held
 from ._mirror import Mirror
@@ -34,13 +35,14 @@ def connect(
     *,
     user: str | None = None,
     password: str | None = None,
-    ca: str | None = None,
-    cert: str | tuple[str, str] | None = None,
+    password_file: Path | None = None,
+    ca: Path | None = None,
+    cert: Path | tuple[Path, Path] | None = None,
     timeout: float = 5.0,
     discover: bool = True,
 ) -> Client:
     """See `kahuna.connect`. Nothing is sent before the first request."""
-    return Client(AsyncioTransport(), make_options(endpoints, user, password, ca, cert, timeout, discover))
+    return Client(AsyncioTransport(), make_options(endpoints, user, password, password_file, ca, cert, timeout, discover))
 
 
 __all__ = ["Client", "Election", "Held", "Kept", "Mirror", "Session", "Transaction", "Watch", "connect"]

@@ -4,10 +4,13 @@ import asyncio
 import contextlib
 import json
 import os
+import pathlib
+import shutil
 import ssl
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 
 import kahuna
@@ -137,3 +140,55 @@ class Secured(unittest.TestCase):
                 self.assertEqual(len(copy), 15)
             with db.watch(key="slow/0", state=True) as changes:
                 self.assertEqual(next(changes).kind, "is")
+
+    def test_a_revoked_certificate_is_replaced(self):
+        self.admin("user add renewed")
+        self.admin("grant read, write on prefix renewed/ to renewed")
+        self.shell("certs", "user", "renewed").check_returncode()
+        made = pathlib.Path(self.folder, "certs/renewed")
+        files = pathlib.Path(shutil.copytree(made, f"{self.folder}/renewed"))
+        options = {"ca": str(files / "ca.crt"), "cert": (str(files / "tls.crt"), str(files / "tls.key")), "timeout": PATIENCE}
+        with kahuna.connect(self.own_address, **options) as db, db.mirror("renewed/") as copy, self.assertLogs("kahuna") as logged:
+            self.assertEqual(db.add("renewed/a"), 1)
+            time.sleep(1)  # certificates are dated in seconds
+            self.admin("user revoke-certificates renewed")
+            eventually(lambda: isinstance(copy.error, kahuna.Unauthenticated))
+            self.shell("certs", "user", "renewed").check_returncode()
+            shutil.copy(made / "tls.crt", files)
+            self.assertRaises(kahuna.Unauthenticated, db.add, "renewed/a")
+            shutil.copy(made / "tls.key", files)
+            self.assertEqual(db.add("renewed/a"), 2)
+            eventually(lambda: copy.is_current and copy["renewed/a"].text == "2")
+            self.assertIsNone(copy.error)
+        self.assertIn("the old ones stay", "".join(logged.output))
+
+    @in_loop
+    async def test_the_authority_is_replaced(self):
+        with tempfile.TemporaryDirectory() as other:
+            subprocess.run([f"{programs}/kahuna-cli", "certs", "user", "admin"], cwd=other, capture_output=True, check=True)
+            ca = pathlib.Path(other, "certs/ca/ca.crt")
+            strange = ca.read_bytes()
+            async with kahuna.aio.connect(self.address, **{**self.login, "ca": ca}) as db:
+                for _ in range(2):
+                    ca.write_bytes(strange)
+                    with self.assertRaisesRegex(kahuna.Unauthenticated, "check ca="):
+                        await db.get("shop/a")
+                    shutil.copy(self.login["ca"], ca)
+                    await db.get("shop/a")
+
+    def test_a_password_comes_from_a_file(self):
+        file = pathlib.Path(self.folder, "filed.secret")
+        options = {"ca": self.login["ca"], "user": "filed", "timeout": PATIENCE}
+        file.write_text(self.admin("user add filed with secret")["secret"] + "\n")
+        self.admin("grant read, write on prefix filed/ to filed")
+        with kahuna.connect(self.address, **options, password=file.read_text()) as db:
+            self.assertRaisesRegex(kahuna.Unauthenticated, "line break.*password_file", db.get, "filed/a")
+        with kahuna.connect(self.address, **options, password_file=file) as db, db.mirror("filed/") as copy, self.assertLogs("kahuna"):
+            secret = self.admin("user secret filed")["secret"]
+            eventually(lambda: isinstance(copy.error, kahuna.Unauthenticated))
+            file.write_text(f"{secret}\r\na comment", encoding="utf-16")
+            db.set("filed/a", "1")
+            eventually(lambda: "filed/a" in copy)
+        file.write_text("\n")
+        for wrong, words in ({}, "has no password"), ({"password": "a"}, "leave one out"), ({"user": None}, "without a user"):
+            self.assertRaisesRegex(ValueError, words, kahuna.connect, self.address, **{**options, **wrong}, password_file=file)

@@ -1,9 +1,9 @@
 // Paths, learned addresses, TLS and logins.
 
-import { readFileSync } from 'node:fs';
-import { addresses, assert, eventually, failure, kahuna, programs, range } from '../support.mjs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { addresses, assert, eventually, failure, kahuna, programs, range, run } from '../support.mjs';
 
-const { Unauthenticated, Unavailable } = kahuna;
+const { InvalidArgument, Unauthenticated, Unavailable } = kahuna;
 
 /** Lets the nodes behind a proxy name these addresses. */
 const advertise = (proxy, urls) => proxy.on(/^GET \/v1\/nodes/, async call => {
@@ -106,6 +106,42 @@ export async function securedCluster(f) {
     while (!copy.error) await new Promise(resolve => setTimeout(resolve, 20));
     console.log(copy.get(prefix + 'a').text, copy.isCurrent, copy.error.name);
   `, { ...how, env: { NODE_EXTRA_CA_CERTS: `${cwd}/certs/admin/ca.crt` } }), '1 false PermissionDenied');
+}
+
+export async function authorityIsReplaced(f) {
+  const [{ cwd, http, secret }, other] = [await f.securedNode(), f.folder()];
+  await run(`${programs}/kahuna-cli`, ['certs', 'user', 'admin'], { cwd: other });
+  const ca = `${other}/ca.crt`;
+  const db = f.connect(`https://${http}`, { user: 'shop', password: secret, ca });
+  await assert.rejects(db.get(f.key('a')), { name: 'InvalidArgument', message: /^ca: ENOENT/ });
+  for (const sum of [1, 3]) {
+    copyFileSync(`${other}/certs/ca/ca.crt`, ca);
+    await assert.rejects(db.add(f.key('a'), 1, { timeout: 500 }), failure(Unavailable, 'no'));
+    copyFileSync(`${cwd}/certs/ca/ca.crt`, ca);
+    assert.equal(await db.add(f.key('a')), sum);
+    writeFileSync(ca, '');
+    await db.add(f.key('a'));
+  }
+  for (const wrong of [f.connect(http, { ca }), f.connect(`https://${http}`, { ca, fetch })])
+    await assert.rejects(wrong.get('a'), InvalidArgument);
+}
+
+export async function passwordComesFromAFile(f) {
+  const { cwd, http, admin, secret } = await f.securedNode();
+  const [user, passwordFile] = ['shop', `${cwd}/shop.secret`];
+  await assert.rejects(f.connect(http, { user, password: `${secret}\n` }).get('a'), /line break.*passwordFile/);
+  const db = f.connect(http, { user, passwordFile });
+  writeFileSync(passwordFile, '\n');
+  await assert.rejects(db.get('a'), /has no password/);
+  writeFileSync(passwordFile, `${secret}\n`);
+  const copy = await db.mirror(f.prefix);
+  const renewed = (await admin('user secret shop')).secret;
+  await eventually(() => copy.error instanceof Unauthenticated && !copy.isCurrent);
+  writeFileSync(passwordFile, `\uFEFF${renewed}\r\na comment`, 'utf16le');
+  await db.set(f.key('a'), '1');
+  await eventually(() => copy.has(f.key('a')) && copy.isCurrent && copy.error === null);
+  for (const wrong of [{ passwordFile }, { user, passwordFile, password: 'a' }, { user, passwordFile: 5 }])
+    assert.throws(() => kahuna.connect(http, wrong), InvalidArgument);
 }
 
 export async function aSingleAddressIsTriedAgainIfANodeBehindItHangs(f) {
