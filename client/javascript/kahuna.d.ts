@@ -124,7 +124,10 @@ export interface WatchOptions extends RequestOptions, InAnySpace {
 }
 
 export interface MirrorOptions extends RequestOptions, InAnySpace {
-  /** Is called after each batch of changes that follows the load. An error that it throws is written to the console. */
+  /**
+   * Is called after each batch of changes that follows the load. If it returns a promise, the next call waits for that. An error that
+   * it throws is written to the console.
+   */
   onChange?: (changes: Change[]) => unknown;
 }
 

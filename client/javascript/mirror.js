@@ -9,6 +9,7 @@ import { Entry } from './answers.js';
 import { checkFunction, refuseUnknown } from './arguments.js';
 import { InvalidArgument, Unauthenticated, Unavailable } from './errors.js';
 import { Feed, shortHeartbeat } from './feed.js';
+import { Listener } from './listener.js';
 import { asyncDispose } from './platform.js';
 import { after, elapsed, instant, keepAlive, onAbort, sleep } from './timing.js';
 
@@ -30,11 +31,11 @@ export class Mirror {
   /** @type {Error | null} */
   #error = null;
   #stop = new AbortController();
-  #onChange;
+  #listener;
 
   /** @param {Api.MirrorOptions['onChange']} onChange */
   constructor(onChange) {
-    this.#onChange = onChange;
+    this.#listener = onChange && new Listener(onChange.bind(this));
   }
 
   /** @param {Core} core @param {string} prefix @param {Api.MirrorOptions} options @returns {Promise<Mirror>} */
@@ -47,7 +48,10 @@ export class Mirror {
     const stop = mirror.#stop;
     const letProgramEnd = keepAlive();
     onAbort(stop.signal, letProgramEnd);
-    onAbort(stop.signal, core.hold(() => stop.abort(new Unavailable('the client was closed during the load'))));
+    onAbort(stop.signal, core.hold(() => {
+      mirror.#listener?.close();
+      stop.abort(new Unavailable('the client was closed during the load'));
+    }));
     const forget = onAbort(signal, () => stop.abort(signal?.reason));
     await mirror.#follow(core, { things: [['prefix', prefix]], query: { ephemeral, etcd }, timeout }).finally(forget);
     // Without a callback, nothing can happen in a program that has only the mirror left.
@@ -82,7 +86,7 @@ export class Mirror {
           this.#batch.push(change);
         },
         complete: () => this.#apply(),
-        room: () => (this.#confirmed && !this.#isHandedOver ? sleep(0).then(() => { this.#isHandedOver = true; }) : undefined),
+        room: () => (this.#confirmed && !this.#isHandedOver ? sleep(0).then(() => { this.#isHandedOver = true; }) : this.#listener?.room()),
         current: (_, age) => {
           goOn();
           this.#confirmed = { at: instant(), age };
@@ -133,16 +137,7 @@ export class Mirror {
       // For the program, a key of a state that was read again has been set.
       if (change.kind === 'is') change.kind = 'set';
     }
-    if (this.#isHandedOver) this.#tell(changes);
-  }
-
-  /** @param {Change[]} changes */
-  async #tell(changes) {
-    try {
-      await this.#onChange?.(changes);
-    } catch (error) {
-      console.error('kahuna: the onChange function of a mirror has thrown an error:', error);
-    }
+    if (this.#isHandedOver) this.#listener?.tell(changes);
   }
 
   /** An iterator sees one state, even if the program awaits something between its items. */
@@ -202,6 +197,7 @@ export class Mirror {
   }
 
   async close() {
+    this.#listener?.close();
     this.#stop.abort();
   }
 

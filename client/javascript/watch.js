@@ -11,12 +11,12 @@ import { Feed, shortHeartbeat } from './feed.js';
 import { asyncDispose } from './platform.js';
 import { after, ignore, keepAlive, onAbort } from './timing.js';
 
-const changesMax = 1000;
-const bytesMax = 4 << 20;
+export const changesMax = 1000;
+export const bytesMax = 4 << 20;
 const unreadMax = 2000;
 
 /** @param {Change} change */
-const bytesOf = change => change.key.length + (change.value?.length ?? 0) + (change.previous?.value.length ?? 0);
+export const bytesOf = change => change.key.length + (change.value?.length ?? 0) + (change.previous?.value.length ?? 0);
 
 /** Passes the changes of a feed to the program. It does not refer to its Watch, so that a dropped one can be collected. */
 class Inbox {

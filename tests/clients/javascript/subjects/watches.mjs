@@ -180,6 +180,46 @@ export async function mirrorShowsWholeTransactions(f) {
   assert.deepEqual(new Map(copy).get(f.key('a')), await f.db.get(f.key('a')));
 }
 
+export async function callbacksRunOneAfterTheOther(f) {
+  const [steps, first, third] = [[], gate(), gate()];
+  const onChange = async ([{ text }]) => {
+    steps.push(`begin ${text}`);
+    await { 1: first, 3: third }[text];
+    steps.push(`end ${text}`);
+  };
+  const copy = await f.db.mirror(f.prefix, { onChange });
+  for (const text of ['1', '2', '3', '4']) {
+    await f.db.set(f.key('a'), text);
+    await eventually(() => copy.get(f.key('a'))?.text === text);
+  }
+  assert.deepEqual(steps, ['begin 1']);
+  first.open();
+  await eventually(() => steps.includes('begin 3'));
+  await copy.close();
+  third.open();
+  await sleep(0);
+  assert.deepEqual(steps, ['begin 1', 'end 1', 'begin 2', 'end 2', 'begin 3', 'end 3']);
+}
+
+export async function slowCallbackHoldsTheMirrorBack(f) {
+  const { proxy, db } = await f.proxied();
+  const [loaded, opened, seen] = [gate(), gate(), []];
+  proxy.once(watching, async ({ response }) => {
+    response.writeHead(200).write(`${JSON.stringify(current('1'))}\n`);
+    await loaded;
+    for (const at of range(3000).map(number => String(number + 2)))
+      response.write(`${JSON.stringify(changed('set', at, at, { value: 'x'.repeat(500), position: at }))}\n`);
+  });
+  const copy = await db.mirror('', { onChange: ([change]) => seen.push(Number(change.key) - 2) && opened });
+  loaded.open();
+  await eventually(() => copy.size > 1000);
+  await sleep(300);
+  assert.ok(copy.size < 2000, `${copy.size} changes were taken`);
+  opened.open();
+  await eventually(() => seen.length === 3000);
+  assert.deepEqual(seen, range(3000));
+}
+
 export async function mirrorKnowsItsAge(f) {
   const { proxy, db } = await f.proxied();
   await setAll(f, ['a', 'b'], '1');
