@@ -37,8 +37,10 @@ export async function failureAtTheStart(f) {
   const { proxy, db } = await f.proxied();
   proxy.on(watching, call => call.response.writeHead(200).write('{"status":"waiting"}\n'));
   await assert.rejects(db.mirror('a', { timeout: 300 }), Unavailable);
-  db.watch({ key: f.key('a') });
+  // A watch that is collected ends, and holds back no call.
+  const stuck = db.watch({ key: f.key('a') });
   await assert.rejects(db.set(f.key('a'), '2', { timeout: 200 }), failure(RequestTimeout, 'no'));
+  await stuck.close();
 }
 
 export async function noGapAndNoRepetition(f) {
