@@ -157,7 +157,10 @@ export interface SessionOptions extends Cancellable {
   ttl?: number;
 }
 
-export interface KeepOptions extends Cancellable, Ephemeral {}
+export interface KeepOptions extends Cancellable {
+  /** @deprecated The keys of sessions are persistent, so `true` is refused. */
+  ephemeral?: boolean;
+}
 
 export interface SessionsOptions extends RequestOptions {
   prefix?: string;
@@ -348,6 +351,7 @@ export class Held {
 export class Kept {
   readonly key: string;
   readonly value: Uint8Array;
+  /** @deprecated It is never true. */
   readonly ephemeral: boolean | undefined;
   /** Deletes the key, unless another program has set it since. */
   end(options?: Cancellable): Promise<void>;

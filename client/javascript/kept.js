@@ -8,7 +8,7 @@
 import { Entry, jsonOf, toBytes } from './answers.js';
 import { optionsOf, pathOf, refuseUnknown } from './arguments.js';
 import { Cleanup } from './cleanup.js';
-import { Lost, isLostAtNode, mayBeApplied } from './errors.js';
+import { InvalidArgument, Lost, isLostAtNode, mayBeApplied } from './errors.js';
 import { writeKey } from './keys.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
@@ -31,13 +31,12 @@ class Keeper {
   #closed = new AbortController();
   #deletion;
 
-  /** @param {Core} core @param {OwnSession} own @param {string} key @param {Uint8Array<ArrayBuffer>} value @param {boolean} [ephemeral] */
-  constructor(core, own, key, value, ephemeral) {
+  /** @param {Core} core @param {OwnSession} own @param {string} key @param {Uint8Array<ArrayBuffer>} value */
+  constructor(core, own, key, value) {
     this.#core = core;
     this.#own = own;
     this.key = key;
     this.value = value;
-    this.ephemeral = ephemeral;
     const forget = core.hold(() => {
       this.#closed.abort(new Lost(`the client was closed while it set ${key}`));
       this.forsake();
@@ -96,7 +95,7 @@ class Keeper {
         this.#leave();
         this.#leave = lease.use();
         this.#lease = lease;
-        const query = { session: lease.id, ephemeral: this.ephemeral };
+        const query = { session: lease.id };
         this.#written = await writeKey(this.#core, { op: 'set', key: this.key, value: this.value, query, signal: this.#closed.signal },
           { lane: 'holdings' });
         this.#isUncertain = false;
@@ -150,13 +149,13 @@ class Keeper {
 export class Kept {
   #keeper;
 
-  /** @param {Keeper} keeper */
-  constructor(keeper) {
+  /** @param {Keeper} keeper @param {boolean | undefined} ephemeral */
+  constructor(keeper, ephemeral) {
     this.#keeper = keeper;
     this.key = keeper.key;
     /** @type {Uint8Array} */
     this.value = keeper.value;
-    this.ephemeral = keeper.ephemeral;
+    this.ephemeral = ephemeral;
   }
 
   /** @param {Api.Cancellable} [options] */
@@ -191,14 +190,15 @@ export class KeptKeys {
   /** @param {string} key @param {Api.Value} value @param {Api.KeepOptions} options */
   async keep(key, value, { ephemeral, signal, ...others }) {
     refuseUnknown(others);
+    if (ephemeral) throw new InvalidArgument('an ephemeral key cannot belong to a session; leave ephemeral out, or set() it with expires');
     pathOf('keys', key);
     signal?.throwIfAborted();
-    const keeper = new Keeper(this.#core, this.#own, key, toBytes(value), ephemeral);
+    const keeper = new Keeper(this.#core, this.#own, key, toBytes(value));
     await keeper.start(signal);
     // After a loss, only the newest value of a key is set again.
     this.#keepers.get(key)?.forsake();
     this.#keepers.set(key, keeper);
     onAbort(keeper.stopped, () => this.#keepers.delete(key));
-    return new Kept(keeper);
+    return new Kept(keeper, ephemeral);
   }
 }

@@ -8,6 +8,7 @@ import json
 import math
 import re
 from dataclasses import dataclass
+from datetime import datetime
 from enum import Enum
 from numbers import Real
 from typing import Union
@@ -17,8 +18,11 @@ from ._http import encode_text
 from ._requests import Answer, Request
 
 Value = Union[bytes, str]
+Moment = Union[str, int, float, datetime]
 
 TIME_LEFT_MAX = 1e9
+# Unix times in seconds since 2001. In milliseconds, these would lie in 1970.
+UNIX_SECONDS_MIN, UNIX_SECONDS_MAX = 10**9, 10**10
 COMPARED_IN_QUERY_MAX = 2048
 ESCAPED_MAX = 4096  # bytes of a text that is sent as such, however long its escapes are
 
@@ -75,6 +79,19 @@ def time_left(expires: float | None, otherwise: str = "leave it out for a key th
 
 def time_left_or_never(expires: float) -> int | None:
     return 0 if expires == 0 else time_left(expires, "0 for a key that never expires")
+
+
+def moment(given: Moment | None) -> str | int | None:
+    """As nodes take it: a text, a commit timestamp, or a Unix time in milliseconds."""
+    if isinstance(given, datetime):
+        if given.utcoffset() is None:
+            raise errors.InvalidArgument("the datetime has no time zone; call its astimezone() if it is a local time")
+        return math.floor(round(given.timestamp() * 1000, 3))
+    if isinstance(given, (int, float)) and UNIX_SECONDS_MIN <= given < UNIX_SECONDS_MAX:
+        return math.floor(round(given * 1000, 3))
+    if isinstance(given, float):
+        raise errors.InvalidArgument(f"the moment {given} is no Unix time in seconds; give a commit timestamp as an int")
+    return given
 
 
 def flag(is_on: bool) -> str | None:

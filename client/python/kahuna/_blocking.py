@@ -6,7 +6,7 @@ import inspect
 from types import TracebackType
 from typing import Any, Callable, Iterable, Iterator, TypeVar
 
-from ._arguments import NOT_GIVEN, NotGiven, Value
+from ._arguments import NOT_GIVEN, Moment, NotGiven, Value
 from ._blocking_parts import BlockingElection, BlockingHeld, BlockingKept, BlockingSession, BlockingWatch, Transaction, iterate, unwrap
 from ._client import AsyncClient, Changes, Locks, Names, Sessions, Words
 from ._credentials import Path
@@ -45,7 +45,7 @@ class Client:
         key: str,
         *,
         revision: int | None = None,
-        as_of: str | int | None = None,
+        as_of: Moment | None = None,
         ephemeral: bool = False,
         etcd: bool = False,
         timeout: float | None = None,
@@ -54,7 +54,7 @@ class Client:
         return run(self._work.get(key, revision=revision, as_of=as_of, ephemeral=ephemeral, etcd=etcd, timeout=timeout))
 
     def exists(
-        self, key: str, *, as_of: str | int | None = None, ephemeral: bool = False, etcd: bool = False, timeout: float | None = None
+        self, key: str, *, as_of: Moment | None = None, ephemeral: bool = False, etcd: bool = False, timeout: float | None = None
     ) -> bool:
         return run(self._work.exists(key, as_of=as_of, ephemeral=ephemeral, etcd=etcd, timeout=timeout))
 
@@ -131,7 +131,7 @@ class Client:
         contains: str | None = None,
         after: str | None = None,
         limit: int | None = None,
-        as_of: str | int | None = None,
+        as_of: Moment | None = None,
         ephemeral: bool = False,
         etcd: bool = False,
         timeout: float | None = None,
@@ -167,7 +167,7 @@ class Client:
         prefix: Names = None,
         lock: Names = None,
         state: bool = False,
-        since: str | int | None = None,
+        since: Moment | None = None,
         previous: bool = False,
         latest: bool = False,
         current: bool = False,
@@ -245,7 +245,7 @@ class Client:
         return run(self._work.sessions(prefix))
 
     def keep(self, key: str, value: Value, *, ephemeral: bool = False) -> BlockingKept:
-        """Sets a key that exists as long as this program runs."""
+        """Sets a key that exists as long as this program runs. It cannot be `ephemeral`."""
         return BlockingKept(run(self._work.keep(key, value, ephemeral=ephemeral)))
 
     # --- everything else

@@ -9,12 +9,14 @@ from . import errors
 from ._arguments import (
     NOT_GIVEN,
     Condition,
+    Moment,
     NotGiven,
     Value,
     check_name,
     check_texts,
     flag,
     milliseconds,
+    moment,
     operation,
     time_left,
     time_left_or_never,
@@ -86,13 +88,14 @@ class AsyncClient:
         key: str,
         *,
         revision: int | None = None,
-        as_of: str | int | None = None,
+        as_of: Moment | None = None,
         ephemeral: bool = False,
         etcd: bool = False,
         timeout: float | None = None,
     ) -> Entry | None:
         """`etcd`, here and in other methods: the key is one of etcd clients."""
-        reply = await self._core.ask(self._about("GET", key, FOUND, {"at": revision, "as_of": as_of}, ephemeral, etcd, timeout), timeout)
+        query: Parameters = {"at": revision, "as_of": moment(as_of)}
+        reply = await self._core.ask(self._about("GET", key, FOUND, query, ephemeral, etcd, timeout), timeout)
         if reply.answer:
             return Entry.of(reply.answer) if reply.status == "found" else None
         head = reply.response.head
@@ -100,9 +103,9 @@ class AsyncClient:
         return Entry(key, bytes(reply.response.body), int(head["etag"].strip('W/"')), int(head["kahuna-modified"]), expires)
 
     async def exists(
-        self, key: str, *, as_of: str | int | None = None, ephemeral: bool = False, etcd: bool = False, timeout: float | None = None
+        self, key: str, *, as_of: Moment | None = None, ephemeral: bool = False, etcd: bool = False, timeout: float | None = None
     ) -> bool:
-        reply = await self._core.ask(self._about("HEAD", key, FOUND, {"as_of": as_of}, ephemeral, etcd, timeout), timeout)
+        reply = await self._core.ask(self._about("HEAD", key, FOUND, {"as_of": moment(as_of)}, ephemeral, etcd, timeout), timeout)
         return reply.status == "found"
 
     async def set(
@@ -187,15 +190,15 @@ class AsyncClient:
         contains: str | None = None,
         after: str | None = None,
         limit: int | None = None,
-        as_of: str | int | None = None,
+        as_of: Moment | None = None,
         ephemeral: bool = False,
         etcd: bool = False,
         timeout: float | None = None,
     ) -> AsyncIterator[Entry]:
         """Yields the keys in the order of their names. Holds only a few at a time in memory."""
         check_texts(prefix=prefix, bucket=bucket, contains=contains, after=after)
-        query: Parameters = {"prefix": prefix, "bucket": bucket, "contains": contains, "after": after, "limit": limit, "as_of": as_of}
-        return list_keys(self._core, {**query, **self._common(ephemeral, etcd, timeout)}, timeout)
+        query: Parameters = {"prefix": prefix, "bucket": bucket, "contains": contains, "after": after, "limit": limit}
+        return list_keys(self._core, {**query, "as_of": moment(as_of), **self._common(ephemeral, etcd, timeout)}, timeout)
 
     async def history(
         self, key: str, *, limit: int = 20, before: int | None = None, etcd: bool = False, timeout: float | None = None
@@ -215,7 +218,7 @@ class AsyncClient:
         prefix: Names = None,
         lock: Names = None,
         state: bool = False,
-        since: str | int | None = None,
+        since: Moment | None = None,
         previous: bool = False,
         latest: bool = False,
         current: bool = False,
@@ -233,7 +236,8 @@ class AsyncClient:
         if not things:
             raise errors.InvalidArgument("nothing to watch; give key=, bucket=, prefix= or lock=")
         options: Parameters = {"previous": flag(previous), "latest": flag(latest), "ephemeral": flag(ephemeral), "etcd": flag(etcd)}
-        return start_watch(self._core, things, options, lambda changes: changes, state=state, since=since, current=current, waiting=waiting)
+        after = moment(since)
+        return start_watch(self._core, things, options, lambda changes: changes, state=state, since=after, current=current, waiting=waiting)
 
     def mirror(self, prefix: str, *, ephemeral: bool = False, etcd: bool = False, on_change: OnChange | None = None) -> Pending[Mirror]:
         """Loads the keys under `prefix`, and keeps them up to date. `on_change` gets the changes of each later batch."""
@@ -298,10 +302,12 @@ class AsyncClient:
         return [SessionState.of(item) for item in reply.answer["items"]]
 
     def keep(self, key: str, value: Value, *, ephemeral: bool = False) -> Pending[Kept]:
-        """Sets a key that exists as long as this program runs."""
+        """Sets a key that exists as long as this program runs. It cannot be `ephemeral`."""
 
         async def work() -> Kept:
-            return await self._own().keep(check_name(key), to_bytes(value), ephemeral)
+            if ephemeral:
+                raise errors.InvalidArgument("an ephemeral key cannot belong to a session; leave ephemeral out, or set() it with expires")
+            return await self._own().keep(check_name(key), to_bytes(value))
 
         return Pending(work())
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 
 from . import errors
-from ._arguments import Condition, flag
+from ._arguments import Condition
 from ._core import Core
 from ._local import Lane
 from ._requests import Request
@@ -49,8 +49,8 @@ class OwnSession:
         finally:
             gate.leave()
 
-    async def keep(self, key: str, value: bytes, ephemeral: bool) -> Kept:
-        kept = Kept(self, key, value, ephemeral)
+    async def keep(self, key: str, value: bytes) -> Kept:
+        kept = Kept(self, key, value)
         self.kept.add(kept)
         try:
             await kept.restore(Lane.CALLS)
@@ -88,10 +88,10 @@ class OwnSession:
 class Kept(Ending):
     """A key that exists as long as this program runs. It is set again after its session was lost."""
 
-    def __init__(self, own: OwnSession, key: str, value: bytes, ephemeral: bool) -> None:
+    def __init__(self, own: OwnSession, key: str, value: bytes) -> None:
         self.key = key
         self.value = value
-        self.ephemeral = ephemeral
+        self.ephemeral = False  # the keys of sessions are persistent
         self._own, self._core = own, own.core
         self._turn = Gate(own.core.transport)  # the deletion must not overtake a set
         self._session: Session | None = None  # in which it was, or may have been, set
@@ -173,7 +173,7 @@ class Kept(Ending):
             self._turn.leave()
 
     def _request(self, method: str, expects: tuple[str, ...]) -> Request:
-        return Request.about(method, "keys", self.key, expects, {"ephemeral": flag(self.ephemeral), "timeout": self._core.node_timeout()})
+        return Request.about(method, "keys", self.key, expects, {"timeout": self._core.node_timeout()})
 
     def _is_in_session(self) -> bool:
         return self._session is not None and not self._session.is_over

@@ -6,6 +6,7 @@ import json
 import os
 import select
 import time
+from datetime import datetime, timedelta, timezone
 from unittest import mock
 
 import kahuna
@@ -218,6 +219,25 @@ class Arguments(Case):
             lambda: db.mirror("a", on_change="b"),
         ):
             self.assertRaises((TypeError, kahuna.InvalidArgument), call)
+
+    def test_a_kept_key_is_not_ephemeral(self):
+        db = self.proxied()
+        self.assertRaisesRegex(kahuna.InvalidArgument, "leave ephemeral out", db.keep, self.key(), "1", ephemeral=True)
+        self.assertEqual(self.proxy.requests, [])
+        db.keep(self.key(), "1", ephemeral=False).end()
+
+    def test_a_moment_may_be_in_seconds(self):
+        written = self.db.set(self.key(), "old")
+        seconds = (written.modified >> 16) // 1000 + 1
+        eventually(lambda: time.time() > seconds + 0.3)
+        self.db.set(self.key(), "new")
+        for moment in seconds, seconds + 0.25, seconds * 1000, datetime.fromtimestamp(seconds + 0.25, timezone(timedelta(hours=2))):
+            with self.subTest(moment), self.db.watch(key=self.key(), since=moment) as changes:
+                self.assertEqual((self.db.get(self.key(), as_of=moment).text, self.db.exists(self.key(), as_of=moment)), ("old", True))
+                self.assertEqual([entry.text for entry in self.db.list(bucket=self.prefix, as_of=moment)], ["old"])
+                self.assertEqual(next(changes).text, "new")
+        for moment, words in (datetime.now(), "no time zone"), (float(written.modified), "as an int"):
+            self.assertRaisesRegex(kahuna.InvalidArgument, words, self.db.get, self.key(), as_of=moment)
 
     def test_windows_has_no_poll(self):
         with mock.patch.dict(select.__dict__):
