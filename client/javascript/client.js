@@ -10,6 +10,7 @@ import { InvalidArgument, isLostAtNode, mayBeApplied } from './errors.js';
 import { KeptKeys } from './kept.js';
 import { boundsOf, conditionsIn, listKeys, writeKey } from './keys.js';
 import { takeLock } from './locks.js';
+import { deleteByPrefix, getMany } from './many_keys.js';
 import { Mirror } from './mirror.js';
 import { runAndCommit, runScript } from './one_request.js';
 import { asyncDispose } from './platform.js';
@@ -118,9 +119,19 @@ export class Client {
 
   // --- many keys
 
-  /** @param {Api.ListOptions} [options] @param {never[]} surplus */
+  /** @param {Iterable<string>} keys @param {Api.ManyKeysOptions} [options] @param {never[]} surplus */
+  async getMany(keys, options, ...surplus) {
+    return getMany(this.#core, keys, optionsOf(options, surplus));
+  }
+
+  /** @param {string} prefix @param {Api.ManyKeysOptions} [options] @param {never[]} surplus */
+  async deleteByPrefix(prefix, options, ...surplus) {
+    return deleteByPrefix(this.#core, prefix, optionsOf(options, surplus));
+  }
+
+  /** @param {Api.ListOptions} [options] @param {never[]} surplus @returns {AsyncGenerator<Api.Entry, void>} */
   list(options, ...surplus) {
-    return listKeys(this.#core, options, surplus);
+    return listKeys(this.#core, options, surplus, Entry.of);
   }
 
   /** @param {Api.WatchOptions} options @param {never[]} surplus @returns {Api.Watch<Api.Change>} */

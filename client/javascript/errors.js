@@ -84,6 +84,7 @@ export class RolledBack extends KahunaError {
 }
 export class ResultOmitted extends KahunaError { static code = 'result_omitted'; }
 
+const mayHaveBeenApplied = '; the write may have been applied: read before you repeat it';
 const kindsOfScript = new Map([['invalid', InvalidScript], ['failed', ScriptFailed]]);
 const kinds = [InvalidArgument, Unauthenticated, PermissionDenied, Aborted, Lost, HistoryCollected, Overloaded, Unavailable,
   RequestTimeout, ReadOnly, DataCorrupted];
@@ -103,7 +104,7 @@ export function errorOf(answer, status) {
  */
 export function unanswered(message, applied) {
   if (applied === 'no') return new Unavailable(message);
-  return new RequestTimeout(`${message}; the write may have been applied: read before you repeat it`, applied);
+  return new RequestTimeout(message + mayHaveBeenApplied, applied);
 }
 
 /**
@@ -150,4 +151,12 @@ export function withApplied(error, applied) {
   const copy = new (/** @type {typeof KahunaError} */ (error.constructor))(error.message, applied, error.answer);
   if (refusals.has(error)) refusals.add(copy);
   return copy;
+}
+
+/** Returns the error as that of a call whose earlier writes were applied. @param {KahunaError} error @param {string} message */
+export function partlyApplied(error, message) {
+  const { answer, constructor } = error;
+  const text = message.replace(mayHaveBeenApplied, '');
+  if (isOutage(error)) return new RequestTimeout(text, 'unknown');
+  return new (/** @type {typeof KahunaError} */ (constructor))(text, 'unknown', answer);
 }

@@ -86,6 +86,8 @@ interface Bounds {
 
 export interface AddOptions extends RequestOptions, Ephemeral, Bounds {}
 
+export interface ManyKeysOptions extends RequestOptions, Ephemeral {}
+
 export interface ListOptions extends ExistsOptions {
   prefix?: string;
   bucket?: string;
@@ -215,6 +217,8 @@ export const op: {
   extend(key: string, expires: number, options?: OperationOptions & Conditions): Operation<Written>;
   delete(key: string, options?: OperationOptions & Conditions): Operation<Written>;
   add(key: string, by?: number | bigint, options?: OperationAddOptions): Operation<number | bigint>;
+  /** Lets the transaction commit only if the lock is still held. */
+  require(held: Held): Operation<void>;
 };
 
 /** The script gets each value as a string. */
@@ -407,6 +411,10 @@ export class Client {
   add(key: string, by?: number | bigint, options?: AddOptions): Promise<number | bigint | null>;
   /** Returns the last changes of a key, latest first. */
   history(key: string, options?: HistoryOptions): Promise<Change[]>;
+  /** Reads the keys at one moment. Returns their entries in the same order, with null for each key that is absent. */
+  getMany(keys: Iterable<string>, options?: ManyKeysOptions): Promise<(Entry | null)[]>;
+  /** Deletes the keys that begin with `prefix`, some at a time, and returns their number. Keys that are set meanwhile may remain. */
+  deleteByPrefix(prefix: string, options?: ManyKeysOptions): Promise<number>;
   /** Yields the keys in the order of their names. It holds only a few at a time in memory. */
   list(options?: ListOptions): AsyncGenerator<Entry, void>;
   /** Yields each change once and without gaps, also if its node fails. */

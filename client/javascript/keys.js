@@ -5,7 +5,7 @@
 /** @import { Core, Request } from './core.js' */
 /** @import * as Api from './kahuna.js' */
 
-import { Entry, bytesIn, fieldOf, toBytes } from './answers.js';
+import { bytesIn, fieldOf, toBytes } from './answers.js';
 import { digitsOf, encoded, optionsOf, pathOf, refuseUnknown } from './arguments.js';
 import { json, nodeTimeout } from './core.js';
 import { Aborted, InvalidArgument, ScriptError, errorOf, isPassing, withApplied } from './errors.js';
@@ -132,9 +132,12 @@ export async function untilNotAborted(core, request, timeout) {
 
 /**
  * Yields the keys in the order of their names. If the answer is cut off, it continues after the last key, at the same moment.
- * @param {Core} core @param {Api.ListOptions | undefined} options @param {unknown[]} surplus @returns {AsyncGenerator<Api.Entry, void>}
+ * @template T
+ * @param {Core} core @param {Api.ListOptions | undefined} options @param {unknown[]} surplus
+ * @param {(line: Answer) => T} convert @param {boolean} [names] Leaves out the values.
+ * @returns {AsyncGenerator<T, void>}
  */
-export async function* listKeys(core, options, surplus) {
+export async function* listKeys(core, options, surplus, convert, names) {
   const { prefix, bucket, contains, after, limit, asOf, ephemeral, etcd, timeout = core.timeout, signal, ...others } =
     optionsOf(options, surplus);
   refuseUnknown(others);
@@ -150,7 +153,7 @@ export async function* listKeys(core, options, surplus) {
   for (;;) {
     /** @type {Query} */
     const query = {
-      prefix, bucket, contains, ephemeral, etcd, as_of: moment ?? asOf, timeout: nodeTimeout(timeout),
+      prefix, bucket, contains, names, ephemeral, etcd, as_of: moment ?? asOf, timeout: nodeTimeout(timeout),
       after: last ? last.key ?? bytesIn(last, 'key') : after,
       limit: limit && count > 0 ? limit - count : limit,
     };
@@ -172,7 +175,7 @@ export async function* listKeys(core, options, surplus) {
           count++;
           deadline = undefined;
           pauses.reset();
-          yield Entry.of(line);
+          yield convert(line);
         }
       if (end.status === 'found') return await lines.finish();
       throw errorOf(end, 500);

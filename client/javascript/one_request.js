@@ -16,7 +16,7 @@ const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const decoder = new TextDecoder();
 
 /** @param {Core} core @param {readonly unknown[]} operations @param {Api.RequestOptions} options @returns {Promise<unknown[]>} */
-export async function runAndCommit(core, operations, { timeout = core.timeout, signal, ...others }) {
+export async function runAndCommit(core, operations, { timeout = core.timeout, signal, ...others }, isRead = false) {
   refuseUnknown(others);
   // A copy, because the program may change its array while the call is queued.
   const given = Array.isArray(operations) ? [...operations] : [null];
@@ -24,7 +24,8 @@ export async function runAndCommit(core, operations, { timeout = core.timeout, s
     throw new InvalidArgument('runAndCommit takes an array of operations; make each with op, as in op.set(key, value)');
   if (given.length === 0) return [];
   const isEphemeral = given.some(({ fields }) => fields.ephemeral && fields.op !== 'get' && fields.op !== 'exists');
-  const answer = await sendOperations(core, given.map(one => one.fields), { effect: isEphemeral ? 'once' : 'write', signal }, timeout);
+  const effect = isRead ? undefined : isEphemeral ? 'once' : 'write';
+  const answer = await sendOperations(core, given.map(one => one.fields), { effect, signal }, timeout);
   const { status, refused, results } = answer;
   if (status === 'not committed') {
     const why = results && given[refused].refusalOf(results[refused]);

@@ -4,7 +4,8 @@
 /** @import * as Api from './kahuna.js' */
 
 import { Entry, fieldOf, numberOf, toBytes, written } from './answers.js';
-import { checkName, digitsOf, optionsOf, refuseUnknown, timeLeft, timeLeftOrNever } from './arguments.js';
+import { checkName, digitsOf, optionsOf, refuseSurplus, refuseUnknown, timeLeft, timeLeftOrNever } from './arguments.js';
+import { InvalidArgument } from './errors.js';
 import { boundsOf, conditionsIn, fieldsFor } from './keys.js';
 
 /** @template T */
@@ -15,7 +16,7 @@ export class Operation {
    */
   constructor(op, key, { ephemeral, ...others }, fields, resultOf, refusalOf = () => null) {
     refuseUnknown(others);
-    this.fields = { op, key: checkName(key), ephemeral: ephemeral || undefined, ...fields };
+    this.fields = { op, [op === 'require' ? 'lock' : 'key']: checkName(key), ephemeral: ephemeral || undefined, ...fields };
     this.resultOf = resultOf;
     this.refusalOf = refusalOf;
   }
@@ -71,5 +72,12 @@ export const op = Object.freeze({
       else if (fields.max && sum > BigInt(fields.max)) passed = `above ${max}`;
       return `${key} has ${answer.value}, and ${by} more is ${passed}`;
     });
+  },
+
+  /** @param {Api.Held} held @param {never[]} surplus @returns {Operation<void>} */
+  require(held, ...surplus) {
+    refuseSurplus(surplus);
+    if (typeof held?.name !== 'string') throw new InvalidArgument('require takes a lock that is held; give it the result of lock()');
+    return new Operation('require', held.name, {}, { token: digitsOf('the token', held.token) }, () => {});
   },
 });

@@ -6,7 +6,7 @@
 /** @import { Operation } from './operations.js' */
 
 import { Entry } from './answers.js';
-import { checkFunction, digitsOf, optionsOf, refuseSurplus, refuseUnknown } from './arguments.js';
+import { checkFunction, digitsOf, optionsOf, refuseUnknown } from './arguments.js';
 import { Aborted, ConditionFailed, InvalidArgument, isPassing, mayBeApplied } from './errors.js';
 import { op } from './operations.js';
 import { platform } from './platform.js';
@@ -84,12 +84,7 @@ export class Transaction {
 
   /** @param {Api.Held} held @param {never[]} surplus @returns {Promise<void>} */
   require(held, ...surplus) {
-    return this.#steps.call(() => {
-      refuseSurplus(surplus);
-      if (typeof held?.name !== 'string') throw new InvalidArgument('require takes a lock that is held; give it the result of lock()');
-      const operation = { op: 'require', lock: held.name, token: digitsOf('the token', held.token) };
-      return { run: async () => { await this.#steps.ask(operation); } };
-    });
+    return this.#call(undefined, surplus, () => op.require(held));
   }
 
   /**

@@ -10,6 +10,7 @@ from ._arguments import NOT_GIVEN, Moment, NotGiven, Value
 from ._blocking_parts import BlockingElection, BlockingHeld, BlockingKept, BlockingSession, BlockingWatch, Transaction, iterate, unwrap
 from ._client import AsyncClient, Changes, Locks, Names, Sessions, Words
 from ._credentials import Path
+from ._many_keys import MaybeEntries
 from ._mirror import BlockingMirror, OnChange
 from ._nodes import make_options
 from ._one_request import Operations, Results, ScriptParameters
@@ -122,6 +123,14 @@ class Client:
         return run(self._work.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral, timeout=timeout))
 
     # --- many keys
+
+    def get_many(self, keys: Iterable[str], *, ephemeral: bool = False, timeout: float | None = None) -> MaybeEntries:
+        """Reads the keys at one moment. Returns their entries in the same order, with None for each key that is absent."""
+        return run(self._work.get_many(keys, ephemeral=ephemeral, timeout=timeout))
+
+    def delete_by_prefix(self, prefix: str, *, ephemeral: bool = False, timeout: float | None = None) -> int:
+        """Deletes the keys that begin with `prefix`, some at a time, and returns their number. Keys that are set meanwhile may remain."""
+        return run(self._work.delete_by_prefix(prefix, ephemeral=ephemeral, timeout=timeout))
 
     def list(
         self,

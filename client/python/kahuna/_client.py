@@ -26,6 +26,7 @@ from ._core import Core
 from ._election import Election
 from ._lists import list_keys
 from ._locks import Claimant, Held
+from ._many_keys import MaybeEntries, delete_by_prefix, get_many
 from ._mirror import M, Mirror, OnChange
 from ._nodes import Options
 from ._one_request import Operations, Results, ScriptParameters, run_and_commit, run_script, write_in_transaction
@@ -181,6 +182,14 @@ class AsyncClient:
         return int(reply.answer["value"]) if reply.status == "added" else None
 
     # --- many keys
+
+    async def get_many(self, keys: Iterable[str], *, ephemeral: bool = False, timeout: float | None = None) -> MaybeEntries:
+        """Reads the keys at one moment. Returns their entries in the same order, with None for each key that is absent."""
+        return await get_many(self._core, keys, ephemeral, timeout)
+
+    async def delete_by_prefix(self, prefix: str, *, ephemeral: bool = False, timeout: float | None = None) -> int:
+        """Deletes the keys that begin with `prefix`, some at a time, and returns their number. Keys that are set meanwhile may remain."""
+        return await delete_by_prefix(self._core, prefix, ephemeral, timeout)
 
     def list(
         self,

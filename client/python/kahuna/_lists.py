@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import AsyncIterator
+from typing import AsyncGenerator
 
 from . import errors
 from ._core import TRANSIENT, Core
@@ -14,9 +14,10 @@ from .answers import Entry
 READ_AHEAD = 256 * 1024
 
 
-async def list_keys(core: Core, query: Parameters, timeout: float | None) -> AsyncIterator[Entry]:
+async def list_keys(core: Core, query: Parameters, timeout: float | None) -> AsyncGenerator[Entry, None]:
     """A node closes a connection that is not read for 10 s, and nodes die. The list then goes on after its last key, as of its moment."""
     seconds, pauses = core.seconds(timeout), Pauses(core.transport)
+    query = {"bucket": None, "limit": None, "as_of": None, "etcd": None, **query}
     # Only a list over many buckets is not promised to show one moment.
     needs_moment = query["as_of"] is not None or query["bucket"] is not None
     if not needs_moment and not query["ephemeral"] and not query["etcd"]:

@@ -42,14 +42,14 @@ async def until_not_aborted(core: Core, make: Callable[[float], Request], timeou
             identity.end()
 
 
-async def send_operations(core: Core, operations: list[Answer], timeout: float | None) -> Answer:
+async def send_operations(core: Core, operations: list[Answer], timeout: float | None, is_read: bool = False) -> Answer:
     is_ephemeral = any(one.get("ephemeral") and one["op"] not in ("get", "exists") for one in operations)
 
     def make(left: float) -> Request:
         # The body's timeout is that of the transaction, if it has to wait for locks.
         request = transaction_request(core, {"operations": operations, "timeout": f"{core.node_timeout(left)}ms"}, left)
         request.expects = ("committed", "not committed")
-        request.effect = Effect.ONCE if is_ephemeral else Effect.REPEATABLE
+        request.effect = Effect.NONE if is_read else Effect.ONCE if is_ephemeral else Effect.REPEATABLE
         return request
 
     return await until_not_aborted(core, make, timeout)
@@ -64,13 +64,13 @@ async def write_in_transaction(core: Core, one: Answer, timeout: float | None) -
     return {**answer["results"][0], "modified": answer.get("modified") if answer["status"] == "committed" else None}
 
 
-async def run_and_commit(core: Core, operations: Operations, timeout: float | None) -> Results:
+async def run_and_commit(core: Core, operations: Operations, timeout: float | None, is_read: bool = False) -> Results:
     given = [*operations] if isinstance(operations, Iterable) else None
     if given is None or not all(isinstance(one, Operation) for one in given):
         raise TypeError("run_and_commit() takes a list of operations; make each with kahuna.op, as in op.set(key, value)")
     if not given:
         return []
-    answer = await send_operations(core, [one._fields for one in given], timeout)
+    answer = await send_operations(core, [one._fields for one in given], timeout, is_read)
     if answer["status"] == "not committed":
         index = answer["refused"]
         result = answer["results"][index] if "results" in answer else {}

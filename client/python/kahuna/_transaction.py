@@ -101,13 +101,7 @@ class AsyncTransaction:
 
     def require(self, held: Held) -> Coroutine[Any, Any, None]:
         """Lets the transaction commit only if the lock is still held."""
-
-        def make() -> op.Operation[None]:
-            if not isinstance(held, Held):
-                raise TypeError(f"require() takes a lock that is held, not {type(held).__name__}; give what lock() has returned")
-            return op.Operation(operation("require", held.name, False, {"token": str(held.token)}, name="lock"), lambda answer: None)
-
-        return self._call(make)
+        return self._call(lambda: op.require(held))
 
     def _call(self, make: Callable[[], op.Operation[T]]) -> Coroutine[Any, Any, T]:
         def prepare() -> Callable[[], Awaitable[T]]:

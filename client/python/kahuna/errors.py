@@ -194,6 +194,12 @@ def with_applied(error: KahunaError, applied: str) -> KahunaError:
     return changed
 
 
+def partly_applied(error: KahunaError, message: str) -> KahunaError:
+    """The error as that of a call whose earlier writes were applied."""
+    kind: type[KahunaError] = RequestTimeout if isinstance(error, (Unavailable, Overloaded)) else type(error)
+    return kind(message.replace(_MAY_BE_APPLIED, ""), "unknown", error.answer)
+
+
 def error_of(answer: Mapping[str, Any], status: int) -> KahunaError:
     """Converts an answer with an error code to an exception."""
     kind = _by_script.get(str(answer.get("script")), _by_code.get(str(answer.get("code")), KahunaError))

@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Callable, Generic, TypeVar
+from typing import Callable, Generic, Protocol, TypeVar, runtime_checkable
 
 from ._arguments import NOT_GIVEN, Condition, NotGiven, Value, operation, time_left_or_never
 from ._requests import Answer
 from .answers import Entry, Written
 
-__all__ = ["Operation", "add", "delete", "exists", "extend", "get", "set"]
+__all__ = ["Operation", "add", "delete", "exists", "extend", "get", "require", "set"]
 
 T = TypeVar("T", covariant=True)
 
@@ -24,6 +24,17 @@ class Operation(Generic[T]):
     _fields: Answer
     _result: Callable[[Answer], T]
     _refusal: Callable[[Answer], str | None] = lambda answer: None  # says why the write was not done
+
+
+@runtime_checkable
+class _Held(Protocol):
+    """A lock of either kind of client."""
+
+    @property
+    def name(self) -> str: ...
+
+    @property
+    def token(self) -> int: ...
 
 
 def get(key: str, *, ephemeral: bool = False) -> Operation[Entry | None]:
@@ -76,6 +87,13 @@ def add(key: str, by: int = 1, *, minimum: int | None = None, maximum: int | Non
 
     bounds = {name: bound for name, bound in (("min", minimum), ("max", maximum)) if bound is not None}
     return Operation(operation("add", key, ephemeral, {"value": str(by), **bounds}), lambda answer: int(answer["value"]), refusal)
+
+
+def require(held: _Held) -> Operation[None]:
+    """Lets the transaction commit only if the lock is still held."""
+    if not isinstance(held, _Held):
+        raise TypeError(f"require() takes a lock that is held, not {type(held).__name__}; give what lock() has returned")
+    return Operation(operation("require", held.name, False, {"token": str(held.token)}, name="lock"), lambda answer: None)
 
 
 def _write(key: str, fields: Answer, done: str, *others: str) -> Operation[Written]:

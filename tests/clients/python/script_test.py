@@ -83,6 +83,14 @@ class Operations(Case):
                 self.db.run_and_commit([op.add(self.key("b"), 6), one])
             self.assertEqual((raised.exception.index, raised.exception.applied, self.stored()), (1, "no", {"a": "5"}))
 
+    def test_a_lock_is_required(self):
+        with self.db.lock(self.key("lock")) as held:
+            self.assertEqual(self.db.run_and_commit([op.require(held), op.add(self.key())]), [None, 1])
+        with self.assertRaises(kahuna.Lost) as raised:
+            self.db.run_and_commit([op.add(self.key()), op.require(held)])
+        self.assertEqual((raised.exception.applied, self.stored()), ("no", {"k": "1"}))
+        self.assertRaises(TypeError, op.require, held.name)
+
     def test_add_has_a_minimum_everywhere(self):
         self.assertEqual([self.db.add(self.key(), -2, minimum=-4) for _ in range(3)], [-2, -4, None])
         with self.assertRaisesRegex(kahuna.ConditionFailed, "below 0") as raised:

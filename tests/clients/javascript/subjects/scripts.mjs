@@ -1,6 +1,6 @@
 import { assert, eventually, failure, gate, kahuna } from '../support.mjs';
 
-const { Aborted, ConditionFailed, InvalidArgument, InvalidScript, RequestTimeout, ResultOmitted, RolledBack, op } = kahuna;
+const { Aborted, ConditionFailed, InvalidArgument, InvalidScript, Lost, RequestTimeout, ResultOmitted, RolledBack, op } = kahuna;
 const { ScriptFailed, ScriptThrown } = kahuna;
 const whole = /^POST \/v1\/(script|transaction)/;
 const count = 'LET n = GET @key IF is_null(n) THEN LET n = 0 END SET @key n + 1 ';
@@ -81,6 +81,15 @@ export async function aRefusedWriteChangesNothing(f) {
     await assert.rejects(f.db.runAndCommit([op.add(f.key('b'), 6), one]), { name: 'ConditionFailed', message, index: 1, applied: 'no' });
     assert.deepEqual([await f.text('a'), await f.text('b')], ['5', null]);
   }
+}
+
+export async function aLockIsRequired(f) {
+  const held = await f.db.lock(f.key('lock'));
+  assert.deepEqual(await f.db.runAndCommit([op.require(held), op.add(f.key('k'))]), [undefined, 1]);
+  await held.release();
+  await assert.rejects(f.db.runAndCommit([op.add(f.key('k')), op.require(held)]), failure(Lost, 'no'));
+  assert.equal(await f.text('k'), '1');
+  assert.throws(() => op.require(held.name), InvalidArgument);
 }
 
 export async function addHasAMinimumEverywhere(f) {

@@ -80,6 +80,7 @@ export async function wrongArgumentsAreRefused(f) {
   const calls = [
     options => db.get('a', options), options => db.exists('a', options), options => db.set('a', '1', options),
     options => db.extend('a', 1, options), options => db.delete('a', options), options => db.add('a', 1, options),
+    options => db.getMany(['a'], options), options => db.deleteByPrefix('a', options),
     options => db.history('a', options), options => db.list(options).next(), options => db.watch(options).next(),
     options => db.mirror('a', options), options => db.lock('a', options), options => db.elect('a', '', options),
     options => db.election('a').leader(options), options => db.election('a').observe(options), options => db.session(options),
