@@ -196,7 +196,9 @@ def with_applied(error: KahunaError, applied: str) -> KahunaError:
 
 def partly_applied(error: KahunaError, message: str) -> KahunaError:
     """The error as that of a call whose earlier writes were applied."""
-    kind: type[KahunaError] = RequestTimeout if isinstance(error, (Unavailable, Overloaded)) else type(error)
+    kind = type(error)
+    if isinstance(error, (Unavailable, Overloaded)):
+        kind = RequestTimeout
     return kind(message.replace(_MAY_BE_APPLIED, ""), "unknown", error.answer)
 
 
