@@ -10,6 +10,7 @@
 
 import { pathOf } from './arguments.js';
 import { nodeTimeout } from './core.js';
+import { PermissionDenied } from './errors.js';
 import { usualTtl } from './sessions.js';
 import { ignore, instant, now, onAbort, sleep } from './timing.js';
 
@@ -57,6 +58,7 @@ export class LockChecks {
   #period;
   /** @type {Set<WeakRef<Standing>>} */
   #all = new Set();
+  #mayList = true;
   #stop = new AbortController();
 
   /**
@@ -106,7 +108,11 @@ export class LockChecks {
       const folder = lock.name.slice(0, lock.name.indexOf('/') + 1);
       if (!groups.get(folder)?.push(lock)) groups.set(folder, [lock]);
     }
-    await this.#sideBySide([...groups.values()].filter(group => group.length >= listedMin), group => this.#lookUp(group));
+    const listed = [...groups.values()].filter(group => this.#mayList && group.length >= listedMin);
+    await this.#sideBySide(listed, group => this.#lookUp(group).catch(error => {
+      // Repeated denials would alarm an operator.
+      if (error instanceof PermissionDenied) this.#mayList = false;
+    }));
     // A list may be refused or cut short, so only the answer about a lock itself counts as its loss.
     await this.#sideBySide(locks.filter(lock => lock.confirmedAt.at < began), lock => this.#askHolders(lock));
     return locks.every(lock => lock.confirmedAt.at >= began || !lock.isWanted());

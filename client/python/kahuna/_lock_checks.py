@@ -48,6 +48,7 @@ class LockChecks:
     def __init__(self, core: Core, ttl: float, stop: Event) -> None:
         self._core, self._local, self._period, self._stop = core, core.local, ttl / 3, stop
         self._all: WeakSet[Standing] = WeakSet()
+        self._may_list = True
 
     @staticmethod
     def include(core: Core, lock: Standing, session: Session | None) -> None:
@@ -85,7 +86,7 @@ class LockChecks:
         groups: dict[str, list[Standing]] = {}
         for lock in locks:
             groups.setdefault(lock.name[: lock.name.find("/") + 1], []).append(lock)
-        await self._side_by_side([group for group in groups.values() if len(group) >= LISTED_MIN])
+        await self._side_by_side([group for group in groups.values() if self._may_list and len(group) >= LISTED_MIN])
         # A list may be refused or cut short, so only the answer about a lock itself counts as its loss.
         await self._side_by_side([[lock] for lock in locks if lock.confirmed_at < began])
         return all(lock.confirmed_at >= began or not lock.is_wanted() for lock in locks)
@@ -111,7 +112,11 @@ class LockChecks:
         query: Parameters = {"prefix": os.path.commonprefix([lock.name for lock in locks]), "limit": LISTED_FOR_EACH_MAX * len(locks)}
         request = Request("GET", "/v1/locks", ("found",), {**query, "timeout": self._core.node_timeout(seconds)})
         request.is_over_if_overloaded = True
-        reply = await self._core.ask(request, seconds, Lane.CHECKS, stop=self._stop)
+        try:
+            reply = await self._core.ask(request, seconds, Lane.CHECKS, stop=self._stop)
+        except errors.PermissionDenied:
+            self._may_list = False  # repeated denials would alarm an operator
+            raise
         found = {text_in(item, "name"): item for item in reply.answer["items"]}
         for lock in locks:
             lock.confirm(found.get(lock.name, {}), reply.sent)

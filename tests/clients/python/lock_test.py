@@ -191,6 +191,9 @@ class Losses(Case):
         eventually(lambda: held.is_sure)
 
     def test_many_locks_take_few_requests(self):
+        def is_list(request):
+            return request.target.startswith("/v1/locks?")
+
         db = self.proxied()
         session = db.session(ttl=20)
         locks = [db.lock(self.key(f"{number}/k"), session=session) for number in range(200)]
@@ -199,10 +202,14 @@ class Losses(Case):
         self.assertTrue(locks[0].wait_until_lost(PATIENCE))
         self.assertLess(len(self.proxy.seen(is_check)), 10)
         # A user may lack the right to list them.
-        self.proxy.rule = always(lambda request: request.target.startswith("/v1/locks?"), refusal(403, "permission_denied"))
+        self.proxy.rule = always(is_list, refusal(403, "permission_denied"))
         self.take_away(locks[1])
         self.assertTrue(locks[1].wait_until_lost(PATIENCE))
         self.assertEqual([held.is_sure for held in locks], [False] * 2 + [True] * 198)
+        self.proxy.requests.clear()
+        self.take_away(locks[2])
+        self.assertTrue(locks[2].wait_until_lost(PATIENCE))
+        self.assertEqual(self.proxy.seen(is_list), [])
 
     def test_locks_that_were_dropped_or_released_are_not_checked(self):
         db = self.proxied()

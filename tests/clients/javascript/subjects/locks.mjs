@@ -191,10 +191,15 @@ export async function manyLocksTakeFewRequests(f) {
   await eventually(() => !locks[0].isSure, 30_000);
   assert.ok(proxy.seen(checking).length < 10);
   // A user may lack the right to list them.
-  proxy.on(/^GET \/v1\/locks\?/, call => call.refuse(403, 'permission_denied'));
+  const listing = /^GET \/v1\/locks\?/;
+  proxy.on(listing, call => call.refuse(403, 'permission_denied'));
   await takeAway(f, locks[1]);
   await eventually(() => !locks[1].isSure, 30_000);
   assert.ok(locks.slice(2).every(held => held.isSure));
+  proxy.calls = [];
+  await takeAway(f, locks[2]);
+  await eventually(() => !locks[2].isSure, 30_000);
+  assert.deepEqual(proxy.seen(listing), []);
 }
 
 export async function droppedAndReleasedLocksAreNotChecked(f) {
