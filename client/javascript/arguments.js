@@ -60,11 +60,21 @@ export function checkFunction(name, body) {
   if (typeof body !== 'function') throw new InvalidArgument(`${name} is of type ${kindOf(body)}; give a function`);
 }
 
+/**
+ * Throws for a Number that may have been rounded, but whose text would be that of an exact whole number.
+ * @template T @param {string} name @param {T} value
+ */
+export function checkExact(name, value) {
+  if (typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(String(value)))
+    throw new InvalidArgument(`${name} is ${value}, which is too large for a Number to be exact; give it as a BigInt`);
+  return value;
+}
+
 /** Returns the digits of a whole number. @param {string} name @param {unknown} number */
 export function digitsOf(name, number) {
   if (typeof number === 'object' || !/^[-+]?\d+$/.test(String(number)))
     throw new InvalidArgument(`${name} is ${typeof number === 'object' ? `of type ${kindOf(number)}` : number}; give a whole number`);
-  return String(number);
+  return String(checkExact(name, number));
 }
 
 /** Checks the time until something expires. @param {number | null | undefined} expires */

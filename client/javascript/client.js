@@ -3,7 +3,9 @@
 /** @import * as Api from './kahuna.js' */
 
 import { Change, Entry, lockState, numberOf, sessionState, toBytes, written } from './answers.js';
-import { checkFunction, digitsOf, optionsOf, pathOf, refuseSurplus, refuseUnknown, timeLeft, timeLeftOrNever } from './arguments.js';
+import {
+  checkExact, checkFunction, digitsOf, optionsOf, pathOf, refuseSurplus, refuseUnknown, timeLeft, timeLeftOrNever,
+} from './arguments.js';
 import { Core, json, nodeTimeout } from './core.js';
 import { Election } from './election.js';
 import { InvalidArgument, isLostAtNode, mayBeApplied } from './errors.js';
@@ -60,7 +62,7 @@ export class Client {
   /** @param {string} method @param {string} key @param {Api.ExistsOptions} options @param {number} [at] */
   #read(method, key, { asOf, ephemeral, etcd, timeout = this.#core.timeout, signal, ...others }, at) {
     refuseUnknown(others);
-    const query = { at, as_of: asOf, etcd, ephemeral, timeout: nodeTimeout(timeout) };
+    const query = { at, as_of: checkExact('asOf', asOf), etcd, ephemeral, timeout: nodeTimeout(timeout) };
     return this.#core.send({ method, path: pathOf('keys', key), query, form: 'value', expected: ['not found'], timeout, signal });
   }
 

@@ -88,12 +88,20 @@ export interface AddOptions extends RequestOptions, Ephemeral, Bounds {}
 
 export interface ManyKeysOptions extends RequestOptions, Ephemeral {}
 
-export interface ListOptions extends ExistsOptions {
+interface Range {
+  /** Only keys greater than this, in either direction. */
+  after?: string;
+  /** Only keys less than this, in either direction. */
+  before?: string;
+  /** Begins with the greatest key. */
+  reverse?: boolean;
+  limit?: number;
+}
+
+export interface ListOptions extends ExistsOptions, Range {
   prefix?: string;
   bucket?: string;
   contains?: string;
-  after?: string;
-  limit?: number;
 }
 
 export interface HistoryOptions extends RequestOptions {
@@ -193,10 +201,8 @@ export interface StepSetOptions extends StepOptions, Conditions {
 
 export interface StepAddOptions extends StepOptions, Bounds {}
 
-export interface StepListOptions extends StepOptions {
+export interface StepListOptions extends StepOptions, Range {
   bucket: string;
-  after?: string;
-  limit?: number;
 }
 
 export interface OperationOptions extends Ephemeral {}
@@ -221,7 +227,7 @@ export const op: {
   require(held: Held): Operation<void>;
 };
 
-/** The script gets each value as a string. */
+/** The script gets each value as a string. A whole number of 2^53 or more must be a BigInt. */
 export type ScriptParameters = Record<string, Value | number | bigint | boolean>;
 /** An integer is a BigInt only if a number would round it. A string of the script is bytes only if it is not UTF-8. */
 export type ScriptValue = null | boolean | number | bigint | string | Uint8Array | ScriptValue[];

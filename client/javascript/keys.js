@@ -6,7 +6,7 @@
 /** @import * as Api from './kahuna.js' */
 
 import { bytesIn, fieldOf, toBytes } from './answers.js';
-import { digitsOf, encoded, optionsOf, pathOf, refuseUnknown } from './arguments.js';
+import { checkExact, digitsOf, encoded, optionsOf, pathOf, refuseUnknown } from './arguments.js';
 import { json, nodeTimeout } from './core.js';
 import { Aborted, InvalidArgument, ScriptError, errorOf, isPassing, withApplied } from './errors.js';
 import { writeNumbers } from './numbers.js';
@@ -35,7 +35,8 @@ export function conditionsIn(options) {
   if (ifPresent) conditions.xx = true;
   if (ifRevision !== undefined) conditions.cmprev = digitsOf('ifRevision', ifRevision);
   const isNumber = typeof ifValue === 'number' || typeof ifValue === 'bigint';
-  if (ifValue !== undefined) Object.assign(conditions, fieldOf('cmp', toBytes(isNumber ? String(ifValue) : ifValue)));
+  if (ifValue !== undefined)
+    Object.assign(conditions, fieldOf('cmp', toBytes(isNumber ? String(checkExact('ifValue', ifValue)) : ifValue)));
   return { conditions, rest };
 }
 
@@ -131,14 +132,14 @@ export async function untilNotAborted(core, request, timeout) {
 }
 
 /**
- * Yields the keys in the order of their names. If the answer is cut off, it continues after the last key, at the same moment.
+ * Yields the keys in the order of their names. If the answer is cut off, it continues from the last key, at the same moment.
  * @template T
  * @param {Core} core @param {Api.ListOptions | undefined} options @param {unknown[]} surplus
  * @param {(line: Answer) => T} convert @param {boolean} [names] Leaves out the values.
  * @returns {AsyncGenerator<T, void>}
  */
 export async function* listKeys(core, options, surplus, convert, names) {
-  const { prefix, bucket, contains, after, limit, asOf, ephemeral, etcd, timeout = core.timeout, signal, ...others } =
+  const { prefix, bucket, contains, after, before, reverse, limit, asOf, ephemeral, etcd, timeout = core.timeout, signal, ...others } =
     optionsOf(options, surplus);
   refuseUnknown(others);
   const headers = { Accept: 'application/x-ndjson' };
@@ -153,8 +154,9 @@ export async function* listKeys(core, options, surplus, convert, names) {
   for (;;) {
     /** @type {Query} */
     const query = {
-      prefix, bucket, contains, names, ephemeral, etcd, as_of: moment ?? asOf, timeout: nodeTimeout(timeout),
-      after: last ? last.key ?? bytesIn(last, 'key') : after,
+      prefix, bucket, contains, after, before, reverse: Boolean(reverse), names, ephemeral, etcd, as_of: moment ?? checkExact('asOf', asOf),
+      ...(last && { [reverse ? 'before' : 'after']: last.key ?? bytesIn(last, 'key') }),
+      timeout: nodeTimeout(timeout),
       limit: limit && count > 0 ? limit - count : limit,
     };
     const left = deadline ? deadline - now() : timeout;

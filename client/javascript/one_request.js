@@ -5,10 +5,11 @@
 /** @import * as Api from './kahuna.js' */
 
 import { bytesIn, fieldOf, numberOf, textIn, toBytes } from './answers.js';
-import { checkText, isPlainObject, kindOf, refuseUnknown } from './arguments.js';
-import { ConditionFailed, InvalidArgument, RolledBack, ScriptThrown, resultOmitted } from './errors.js';
+import { checkExact, checkText, isPlainObject, kindOf, refuseUnknown } from './arguments.js';
+import { ConditionFailed, InvalidArgument, RolledBack, ScriptError, ScriptThrown, resultOmitted } from './errors.js';
 import { sendOperations, untilNotAborted } from './keys.js';
 import { Operation } from './operations.js';
+import { showRemarks } from './remarks.js';
 
 /** @type {Record<string, boolean | undefined>} */
 const isWriteDone = { set: true, deleted: true, extended: true, 'not set': false };
@@ -44,7 +45,12 @@ export async function runScript(core, text, parameters, { timeout = core.timeout
   if (typeof text !== 'string') throw new InvalidArgument(`the script is of type ${kindOf(text)}; give a string`);
   const body = JSON.stringify({ script: checkText('the script', text), ...parameterFields(parameters ?? {}) });
   const expected = ['committed', 'rolled back', 'thrown'];
-  const { answer, bytes } = await untilNotAborted(core, { path: '/v1/script', body, expected, effect: 'write', signal }, timeout);
+  const running = untilNotAborted(core, { path: '/v1/script', body, expected, effect: 'write', signal }, timeout);
+  const { answer, bytes } = await running.catch(error => {
+    if (error instanceof ScriptError) showRemarks(error.answer);
+    throw error;
+  });
+  showRemarks(answer);
   if (answer.status === 'thrown')
     throw new ScriptThrown(`line ${answer.line}, column ${answer.column}: ${textIn(answer, 'message')}`, 'no', answer);
   const result = isWriteDone[answer.result_status] ?? resultIn(bytes);
@@ -70,7 +76,8 @@ function parameterFields(parameters) {
 function bytesOfParameter(name, value) {
   if (typeof value === 'string') return toBytes(checkText(`the parameter ${name}`, value));
   if (value instanceof ArrayBuffer || ArrayBuffer.isView(value)) return toBytes(value);
-  if (typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value)) return toBytes(String(value));
+  if (typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value))
+    return toBytes(String(checkExact(`the parameter ${name}`, value)));
   const what = typeof value === 'number' ? value : `of type ${kindOf(value)}`;
   throw new InvalidArgument(`the parameter ${name} is ${what}; give a string, bytes, a finite number or a boolean`);
 }

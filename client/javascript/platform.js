@@ -20,6 +20,12 @@ export const isInNode = Boolean(globalThis.process?.versions?.node);
 /** @type {typeof Symbol.asyncDispose} */
 export const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
+/** @param {string} name @param {string} message */
+export function warn(name, message) {
+  if (isInNode && !isInBrowser) process.emitWarning(message, name);
+  else console.warn(`kahuna: ${name}: ${message}`);
+}
+
 /** The name is computed, so that bundlers for browsers do not look for the module. @param {string} name */
 const nodeModule = name => import(/* webpackIgnore: true */ /* @vite-ignore */ ['node', name].join(':'));
 

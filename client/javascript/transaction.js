@@ -60,22 +60,23 @@ export class Transaction {
   /** @param {Api.StepListOptions} options @param {never[]} surplus @returns {Promise<Api.Entry[]>} */
   list(options, ...surplus) {
     return this.#steps.call(() => {
-      const { bucket, after, limit = null, ephemeral, signal, ...others } = optionsOf(options, surplus);
+      const { bucket, after, before, reverse, limit = null, ephemeral, signal, ...others } = optionsOf(options, surplus);
       refuseUnknown(others);
       if (typeof bucket !== 'string') throw new InvalidArgument('a transaction lists one bucket; give it as { bucket }');
       const most = limit === null ? Infinity : Number(digitsOf('limit', limit));
-      const operation = { op: 'get by bucket', bucket, ephemeral: ephemeral || undefined, page: true };
+      const operation = { op: 'get by bucket', bucket, ephemeral: ephemeral || undefined, reverse: reverse || undefined, page: true };
+      const next = reverse ? 'before' : 'after';
       const run = async () => {
         /** @type {Entry[]} */
         const entries = [];
         /** @type {Answer} */
-        let from = { after: after ?? undefined };
+        let bounds = { after: after ?? undefined, before: before ?? undefined };
         for (;;) {
           const left = limit === null ? undefined : most - entries.length;
-          const page = await this.#steps.ask({ ...operation, ...from, limit: left });
+          const page = await this.#steps.ask({ ...operation, ...bounds, limit: left });
           for (const item of page.items) entries.push(Entry.of(item));
           if (!page.more || entries.length >= most) return entries;
-          from = { after: page.continue_after, after_base64: page.continue_after_base64 };
+          bounds = { ...bounds, [next]: page.continue_after, [`${next}_base64`]: page.continue_after_base64 };
         }
       };
       return { run, signal };

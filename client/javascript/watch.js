@@ -5,7 +5,7 @@
 /** @import * as Api from './kahuna.js' */
 
 import { Change } from './answers.js';
-import { refuseUnknown } from './arguments.js';
+import { checkExact, refuseUnknown } from './arguments.js';
 import { InvalidArgument } from './errors.js';
 import { Feed, shortHeartbeat } from './feed.js';
 import { asyncDispose } from './platform.js';
@@ -242,7 +242,7 @@ export function startWatch(core, options, convert) {
   if (things.length === 0) throw new InvalidArgument('nothing to watch; give key, bucket, prefix or lock');
   const wanted = {
     things, state, timeout,
-    since: since === null ? null : String(since),
+    since: since === null ? null : String(checkExact('since', since)),
     query: { previous, latest, ephemeral, etcd, limit, for: duration },
     // Older nodes refuse this parameter.
     heartbeat: waiting ? shortHeartbeat : undefined,

@@ -35,6 +35,7 @@ from .errors import (
     ScriptError,
     ScriptFailed,
     ScriptThrown,
+    ScriptWarning,
     Unauthenticated,
     Unavailable,
 )
@@ -67,6 +68,7 @@ __all__ = [
     "ScriptError",
     "ScriptFailed",
     "ScriptThrown",
+    "ScriptWarning",
     "Session",
     "SessionState",
     "Transaction",

@@ -139,19 +139,23 @@ class Client:
         bucket: str | None = None,
         contains: str | None = None,
         after: str | None = None,
+        before: str | None = None,
+        reverse: bool = False,
         limit: int | None = None,
         as_of: Moment | None = None,
         ephemeral: bool = False,
         etcd: bool = False,
         timeout: float | None = None,
     ) -> Iterator[Entry]:
-        """Yields the keys in the order of their names. Holds only a few at a time in memory."""
+        """Yields the keys between `after` and `before`, by name, with `reverse` the last first. Holds only a few at a time in memory."""
         return iterate(
             self._work.list(
                 prefix=prefix,
                 bucket=bucket,
                 contains=contains,
                 after=after,
+                before=before,
+                reverse=reverse,
                 limit=limit,
                 as_of=as_of,
                 ephemeral=ephemeral,

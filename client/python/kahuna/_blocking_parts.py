@@ -228,9 +228,18 @@ class Transaction:
     def add(self, key: str, by: int = 1, *, minimum: int | None = None, maximum: int | None = None, ephemeral: bool = False) -> int:
         return run(self._work.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral))
 
-    def list(self, *, bucket: str, after: str | None = None, limit: int | None = None, ephemeral: bool = False) -> Entries:
-        """The keys of a bucket, in the order of their names."""
-        return run(self._work.list(bucket=bucket, after=after, limit=limit, ephemeral=ephemeral))
+    def list(
+        self,
+        *,
+        bucket: str,
+        after: str | None = None,
+        before: str | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        ephemeral: bool = False,
+    ) -> Entries:
+        """The keys of a bucket between `after` and `before`, by name, with `reverse` the last first."""
+        return run(self._work.list(bucket=bucket, after=after, before=before, reverse=reverse, limit=limit, ephemeral=ephemeral))
 
     def require(self, held: BlockingHeld) -> None:
         """Lets the transaction commit only if the lock is still held."""

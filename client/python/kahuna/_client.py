@@ -198,16 +198,19 @@ class AsyncClient:
         bucket: str | None = None,
         contains: str | None = None,
         after: str | None = None,
+        before: str | None = None,
+        reverse: bool = False,
         limit: int | None = None,
         as_of: Moment | None = None,
         ephemeral: bool = False,
         etcd: bool = False,
         timeout: float | None = None,
     ) -> AsyncIterator[Entry]:
-        """Yields the keys in the order of their names. Holds only a few at a time in memory."""
-        check_texts(prefix=prefix, bucket=bucket, contains=contains, after=after)
-        query: Parameters = {"prefix": prefix, "bucket": bucket, "contains": contains, "after": after, "limit": limit}
-        return list_keys(self._core, {**query, "as_of": moment(as_of), **self._common(ephemeral, etcd, timeout)}, timeout)
+        """Yields the keys between `after` and `before`, by name, with `reverse` the last first. Holds only a few at a time in memory."""
+        check_texts(prefix=prefix, bucket=bucket, contains=contains, after=after, before=before)
+        query: Parameters = {"prefix": prefix, "bucket": bucket, "contains": contains, "after": after, "before": before}
+        query.update(reverse=flag(reverse), limit=limit, as_of=moment(as_of))
+        return list_keys(self._core, {**query, **self._common(ephemeral, etcd, timeout)}, timeout)
 
     async def history(
         self, key: str, *, limit: int = 20, before: int | None = None, etcd: bool = False, timeout: float | None = None

@@ -15,9 +15,9 @@ READ_AHEAD = 256 * 1024
 
 
 async def list_keys(core: Core, query: Parameters, timeout: float | None) -> AsyncGenerator[Entry, None]:
-    """A node closes a connection that is not read for 10 s, and nodes die. The list then goes on after its last key, as of its moment."""
+    """A node closes a connection that is not read for 10 s, and nodes die. The list then goes on from its last key, as of its moment."""
     seconds, pauses = core.seconds(timeout), Pauses(core.transport)
-    query = {"bucket": None, "limit": None, "as_of": None, "etcd": None, **query}
+    query = {"bucket": None, "reverse": None, "limit": None, "as_of": None, "etcd": None, **query}
     # Only a list over many buckets is not promised to show one moment.
     needs_moment = query["as_of"] is not None or query["bucket"] is not None
     if not needs_moment and not query["ephemeral"] and not query["etcd"]:
@@ -42,7 +42,7 @@ async def list_keys(core: Core, query: Parameters, timeout: float | None) -> Asy
                     if "status" in answer:
                         return
                     entry, failing_since = Entry.of(answer), None
-                    query["after"] = entry.key
+                    query["before" if query["reverse"] else "after"] = entry.key
                     yield entry
                     if query["limit"] is not None:
                         query["limit"] = int(query["limit"]) - 1

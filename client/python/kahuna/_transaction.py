@@ -86,16 +86,23 @@ class AsyncTransaction:
         return self._call(lambda: op.add(key, by, minimum=minimum, maximum=maximum, ephemeral=ephemeral))
 
     def list(
-        self, *, bucket: str, after: str | None = None, limit: int | None = None, ephemeral: bool = False
+        self,
+        *,
+        bucket: str,
+        after: str | None = None,
+        before: str | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        ephemeral: bool = False,
     ) -> Coroutine[Any, Any, Entries]:
-        """The keys of a bucket, in the order of their names."""
+        """The keys of a bucket between `after` and `before`, by name, with `reverse` the last first."""
 
         def prepare() -> Callable[[], Awaitable[Entries]]:
-            check_texts(after=after)
+            check_texts(after=after, before=before)
             if limit is not None and (not isinstance(limit, int) or limit < 1):
                 raise errors.InvalidArgument(f"limit is a whole number above 0, not {limit!r}; leave it out for all keys")
-            first = operation("get by bucket", bucket, ephemeral, {"page": True}, name="bucket")
-            return lambda: self._pages(first, after, limit)
+            first = operation("get by bucket", bucket, ephemeral, {"page": True, **({"reverse": True} if reverse else {})}, name="bucket")
+            return lambda: self._pages(first, {"after": after, "before": before}, limit)
 
         return self._attempt.call(prepare)
 
@@ -117,17 +124,18 @@ class AsyncTransaction:
 
         return self._attempt.call(prepare)
 
-    async def _pages(self, first: Answer, after: str | None, limit: int | None) -> Entries:
+    async def _pages(self, first: Answer, bounds: dict[str, str | None], limit: int | None) -> Entries:
         entries: Entries = []
         while True:
             one = dict(first) if limit is None else {**first, "limit": limit - len(entries)}
-            if after:
-                put_bytes(one, "after", after.encode(errors="surrogateescape"))
+            for name, key in bounds.items():
+                if key:
+                    put_bytes(one, name, key.encode(errors="surrogateescape"))
             page = await self._attempt.step(one)
             entries += map(Entry.of, page["items"])
             if not page.get("more") or len(entries) == limit:
                 return entries
-            after = text_in(page, "continue_after") or entries[-1].key
+            bounds["before" if "reverse" in first else "after"] = text_in(page, "continue_after") or entries[-1].key
 
 
 async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitable[T]], timeout: float, locking: str | None) -> T:

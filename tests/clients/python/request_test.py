@@ -264,6 +264,33 @@ class Lists(Case):
             self.assertEqual(seen, [(self.key(name), "old") for name in names[:count]])
             self.db.set(self.key(names[count - 1]), "old")
 
+    def test_a_range_is_listed_in_both_directions_through_cuts(self):
+        def three_lines(request):
+            passed = iter([True] * 3)
+            return Lines(lambda line: next(passed, False))
+
+        keys = [self.key(f"{number:02}") for number in range(12)]
+        self.db.run_and_commit([kahuna.op.set(key, "1") for key in keys])
+        db, self.proxy.rule = self.proxied(), three_lines
+        between = {"after": keys[1], "before": keys[10]}
+        cases = (between, keys[2:10]), ({**between, "reverse": True}, keys[9:1:-1]), ({"reverse": True, "limit": 5}, keys[:6:-1])
+        for where in {"prefix": self.key("")}, {"bucket": self.prefix}:
+            for options, expected in cases:
+                self.assertEqual([entry.key for entry in db.list(**where, **options)], expected)
+
+    def test_a_transaction_lists_a_range_of_several_pages(self):
+        keys = [self.key(number) for number in range(8)]
+        for key in keys:
+            self.db.set(key, "x" * 400_000)
+
+        def body(t):
+            t.delete(keys[3])
+            options = {}, {"reverse": True}, {"reverse": True, "limit": 4}
+            lists = [t.list(bucket=self.prefix, after=keys[0], before=keys[7], **one) for one in options]
+            return [[keys.index(entry.key) for entry in entries] for entries in lists]
+
+        self.assertEqual(self.db.transaction(body), [[1, 2, 4, 5, 6], [6, 5, 4, 2, 1], [6, 5, 4, 2]])
+
 
 class ManyCalls(Case):
     @in_loop

@@ -1,5 +1,8 @@
 """Scripts, and lists of operations that are committed in one request."""
 
+import inspect
+import warnings
+
 import kahuna
 from kahuna import op
 from scripted_proxy import HOLD_ANSWER, LOSE_ANSWER, Answer, always, first, refusal
@@ -58,6 +61,40 @@ class Scripts(Case):
             self.assertEqual(await db.script(COUNT + "RETURN n + 1", {"key": self.key()}), 1)
             self.assertEqual(await db.run_and_commit([op.add(self.key(), -1, minimum=0)]), [0])
             self.assertIsNone(await db.add(self.key(), -1, minimum=0))
+
+
+class Numbers(Case):
+    def test_whole_numbers_stay_exact(self):
+        for number in 2**53 - 1, 2**53, 2**53 + 1, -2**53 - 1, 2**63 - 2, -2**63:
+            self.assertEqual(repr(self.db.script("STRICT RETURN [@n + 0, @n + 1]", {"n": number})), repr([number, number + 1]))
+        for number in 2**63 - 1, 2**63, -2**63 - 2:
+            self.assertEqual(self.db.script("STRICT RETURN @n", {"n": number}), str(number))
+            self.assertRaises(kahuna.ScriptFailed, self.db.script, "STRICT RETURN @n + 1", {"n": number})
+
+    def test_a_strict_exists_gives_a_bool(self):
+        texts = "STRICT EXISTS @key", "STRICT SET @key 1", "STRICT EXISTS @key"
+        self.assertEqual(repr([self.db.script(text, {"key": self.key()}) for text in texts]), repr([False, True, True]))
+
+
+class Remarks(Case):
+    MISLEADING = "SET @key 1\nLET key = 'a' GET key "
+
+    def test_each_end_warns_at_the_line_of_the_call(self):
+        for text in *(self.MISLEADING + end for end in ("", "THROW 'no'", "RETURN 1 / 0")), f"BEGIN {self.MISLEADING} ROLLBACK END":
+            with self.subTest(text), self.assertWarnsRegex(kahuna.ScriptWarning, r"^line 2, column \d+: \S") as warned:
+                try:
+                    self.db.script(text, {"key": self.key(), "line": (line := inspect.currentframe().f_lineno)})
+                except (kahuna.ScriptThrown, kahuna.ScriptFailed, kahuna.RolledBack):
+                    pass
+            self.assertEqual((warned.filename, warned.lineno), (__file__, line))
+
+    @in_loop
+    async def test_a_committed_script_returns_although_warnings_are_errors(self):
+        async with self.aio() as db:
+            with warnings.catch_warnings(record=True) as shown:
+                warnings.simplefilter("error", kahuna.ScriptWarning)
+                self.assertEqual(await db.script(self.MISLEADING + "RETURN 7", {"key": self.key()}), 7)
+        self.assertEqual([one.filename for one in shown if one.category is kahuna.ScriptWarning], [__file__])
 
 
 class Operations(Case):

@@ -122,6 +122,38 @@ export async function listContinuesAfterACut(f) {
   assert.equal((await texts({ prefix: f.prefix, asOf: 'now' })).at(-1), '8old');
 }
 
+export async function rangeIsListedInBothDirectionsThroughCuts(f) {
+  const { proxy, db } = await f.proxied();
+  await f.db.runAndCommit(range(10).map(i => kahuna.op.set(f.key(i), `${i}`)));
+  proxy.on(/^GET/, (call, count = 0) => call.passLines((line, text) => (++count <= 2 ? text : null)));
+  const between = { after: f.key(1), before: f.key(8) };
+  for (const where of [{ prefix: f.prefix }, { bucket: f.bucket }])
+    for (const [options, texts] of [[between, '234567'], [{ ...between, reverse: true }, '765432'], [{ reverse: true, limit: 5 }, '98765']])
+      assert.equal((await all(db.list({ ...where, ...options }))).map(entry => entry.text).join(''), texts);
+}
+
+export async function transactionListsARangeOfSeveralPages(f) {
+  for (const i of range(8)) await f.db.set(f.key(i), 'x'.repeat(400_000));
+  const lists = await f.db.transaction(t => {
+    t.delete(f.key(3));
+    const between = { bucket: f.bucket, after: f.key(0), before: f.key(7) };
+    return Promise.all([{}, { reverse: true }, { reverse: true, limit: 4 }].map(options => t.list({ ...between, ...options })));
+  });
+  assert.deepEqual(lists.map(entries => entries.map(entry => entry.key.at(-1)).join('')), ['12456', '65421', '6542']);
+}
+
+export async function numberThatMayBeRoundedIsRefused(f) {
+  const { proxy, db } = await f.proxied();
+  const calls = [
+    n => db.add('a', n), n => db.add('a', 1, { min: n }), n => kahuna.op.add('a', 1, { max: n }), n => db.set('a', '1', { ifValue: n }),
+    n => db.get('a', { asOf: n }), n => db.list({ asOf: n }).next(), n => db.watch({ key: 'a', since: n }),
+    n => db.script('STRICT RETURN @n', { n }), n => kahuna.op.require({ name: 'a', token: n }),
+  ];
+  for (const call of calls)
+    for (const n of [2 ** 53, -(2 ** 53), 2 ** 63]) await assert.rejects(async () => call(n), /give it as a BigInt/, `${call}`);
+  assert.deepEqual(proxy.calls, []);
+}
+
 export async function slowListOutlastsItsTimeout(f) {
   const { proxy, db } = await f.proxied();
   const value = 'x'.repeat(500_000);
