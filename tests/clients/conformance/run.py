@@ -28,6 +28,7 @@ from nodes import NODES, PATIENCE, Nodes, Violation  # noqa: E402
 from proxy import OUTAGES, Proxy  # noqa: E402
 from scenarios.keys import Keys  # noqa: E402
 from scenarios.locks import Locks  # noqa: E402
+from scenarios.losses import Losses  # noqa: E402
 from scenarios.one_request import OneRequest  # noqa: E402
 from scenarios.raw_http import RawHttp  # noqa: E402
 from scenarios.transactions import Transactions  # noqa: E402
@@ -64,7 +65,8 @@ async def run_scenarios(seed: Seed, driver: Driver, ports: list[int]) -> None:
         clients = Clients(seed, driver, proxy)
         await clients.open()
         keys, transactions = Keys(seed, clients), Transactions(seed, clients)
-        scenarios = [keys, transactions, Locks(seed, clients), *(one(seed, clients, keys, transactions) for one in (OneRequest, Watches))]
+        scenarios = [keys, transactions, Locks(seed, clients), Losses(seed, clients)]
+        scenarios += [one(seed, clients, keys, transactions) for one in (OneRequest, Watches)]
         await together(
             seed.kill_and_end_load(lambda: proxy.node_in_use),
             cause_outage(seed, proxy, clients.timeout_ms),

@@ -136,7 +136,10 @@ json run_script(client::client& db, const json& call) {
 milliseconds time_in(const json& call, const char* field) { return milliseconds(call.value(field, 0)); }
 
 client::lock_options lock_options_of(const json& call) {
-  return {.wait = time_in(call, "wait_ms"), .note = call.at("value"), .expires = time_in(call, "expires_ms")};
+  return {.wait = time_in(call, "wait_ms"),
+          .note = call.at("value"),
+          .shared = call.value("shared", false),
+          .expires = time_in(call, "expires_ms")};
 }
 
 // Objects that calls share, by the id of the call that made them.
@@ -208,6 +211,7 @@ class driver {
     const std::string op = call.at("op");
     if (op == "connect") return connect(call);
     if (op == "is_sure") return held_.at(call.at("held"))->is_sure();
+    if (op == "await_loss") return !held_.at(call.at("held"))->wait_while_sure();
     if (op == "unlock") {
       value_of(held_.at(call.at("held"))->unlock());
       return {};
