@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/base/text/json_escapes.hpp"
 #include "core/base/text/utf8.hpp"
 
 namespace kahuna::json {
@@ -14,20 +15,22 @@ constexpr std::string_view escape_digits = "0123456789abcdef";
 
 std::string dumped(const value& what) { return what.dump(-1, ' ', false, value::error_handler_t::replace); }
 
-// Writes the same text as the library, which calls snprintf for each control character and takes 20 ms for 1 MiB of them.
+// The library calls snprintf for each control character, and takes 20 ms for 1 MiB of them. It also leaves U+007F to U+009F as
+// they are, although a terminal may act on them.
 void append_string(std::string& line, const std::string& text) {
-  if (!is_utf8(text)) return void(line += dumped(text));
+  if (!is_utf8(text)) return append_string(line, value::parse(dumped(text)).get_ref<const std::string&>());
   constexpr std::string_view named = "\"\\\b\f\n\r\t", names = "\"\\bfnrt";
-  const auto is_escaped = [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '"' || c == '\\'; };
+  const auto is_escaped = [](const char& c) { return begins_control(c, (&c)[1]) || c == '"' || c == '\\'; };
   line += '"';
   for (auto plain = text.begin();;) {
-    const auto next = std::find_if(plain, text.end(), is_escaped);
+    auto next = std::find_if(plain, text.end(), is_escaped);
     line.append(plain, next);
     if (next == text.end()) break;
+    const auto code = static_cast<unsigned char>(*next == '\xc2' ? *++next : *next);
     if (const auto* name = std::ranges::find(named, *next); name != named.end())
       line += {'\\', names[name - named.begin()]};
     else
-      line += {'\\', 'u', '0', '0', escape_digits[*next >> 4], escape_digits[*next & 15]};
+      line += {'\\', 'u', '0', '0', escape_digits[code >> 4], escape_digits[code & 15]};
     plain = next + 1;
   }
   line += '"';
@@ -118,22 +121,6 @@ std::string to_line(const value& what) {
   std::string line;
   append_value(line, what);
   return line;
-}
-
-std::string to_log_line(const value& what) {
-  const auto line = to_line(what);
-  std::string escaped;
-  escaped.reserve(line.size());
-  for (std::size_t i = 0; i < line.size(); ++i) {
-    const bool is_c1 = line[i] == '\xc2' && static_cast<unsigned char>(line[i + 1]) < 0xa0;
-    if (!is_c1 && line[i] != '\x7f') {
-      escaped += line[i];
-      continue;
-    }
-    const auto code = static_cast<unsigned char>(line[is_c1 ? ++i : i]);
-    escaped += {'\\', 'u', '0', '0', escape_digits[code >> 4], escape_digits[code & 15]};
-  }
-  return escaped;
 }
 
 }  // namespace kahuna::json

@@ -23,9 +23,8 @@ std::optional<std::string> from_base64(std::string_view text);
 std::string to_base64url(std::string_view bytes);
 std::optional<std::string> from_base64url(std::string_view text);
 
-// Returns one line, without a newline. Replaces invalid UTF-8, such as bytes quoted in a message.
+// Returns one line, without a newline. Replaces invalid UTF-8, such as bytes quoted in a message. It also escapes the control
+// characters that JSON allows but terminals obey, U+007F to U+009F.
 std::string to_line(const value& what);
-// The same for logs: also escapes the control characters that JSON allows but terminals obey, DEL and U+0080 to U+009F.
-std::string to_log_line(const value& what);
 
 }  // namespace kahuna::json

@@ -47,7 +47,7 @@ std::string json_of(const audit_line& line, const std::string& node) {
   if (event.revision) out["revision"] = *event.revision;
   if (event.stamp) out["stamp"] = event.stamp->value;
   if (line.times > 1) out["times"] = line.times;
-  return json::to_log_line(out) + '\n';
+  return json::to_line(out) + '\n';
 }
 
 // --- the file

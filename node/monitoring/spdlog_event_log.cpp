@@ -61,11 +61,11 @@ class spdlog_event_log final : public event_log {
     line["node"] = node_;
     line["event"] = event;
     for (const auto& field : fields) line[std::string(field.name)] = field.value;
-    return json::to_log_line(line);
+    return json::to_line(line);
   }
 
   static std::string quoted(const std::string& value) {
-    return json::to_log_line(json::value(value));
+    return json::to_line(json::value(value));
   }
 
   log_format format_;

@@ -66,7 +66,7 @@ CAF_TEST(buckets show their bytes to people and in JSON) {
 }
 
 CAF_TEST(a line of a log has no character that a terminal obeys) {
-  CAF_CHECK_EQUAL(json::to_log_line(json::value("\x1b[\r\x7f\xc2\x9b\xc2\xa9")), "\"\\u001b[\\r\\u007f\\u009b\xc2\xa9\"");
+  CAF_CHECK_EQUAL(json::to_line(json::value("\x1b[\r\x7f\xc2\x9b\xc2\xa9")), "\"\\u001b[\\r\\u007f\\u009b\xc2\xa9\"");
 }
 
 CAF_TEST(all tables fit on the screen) {

@@ -56,7 +56,7 @@ CAF_TEST(any bytes are read back from an object) {
   }
 }
 
-CAF_TEST(a line is what the library would write) {
+CAF_TEST(a line is what the library would write with all control characters escaped) {
   prng random(1);
   const auto some_text = [&] {
     std::string text;
@@ -71,6 +71,13 @@ CAF_TEST(a line is what the library would write) {
     object["list"] = {random.next(), static_cast<std::int64_t>(random.next()), 0.1 * round, nullptr, round % 2 == 0,
                       some_text()};
     object["nested"][some_text()] = value::array({value::array(), value::object()});
-    CAF_REQUIRE_EQUAL(to_line(object), object.dump(-1, ' ', false, value::error_handler_t::replace));
+    auto expected = object.dump(-1, ' ', false, value::error_handler_t::replace);
+    for (int code = 0x7f; code < 0xa0; ++code) {
+      const auto plain = (code == 0x7f ? "" : "\xc2") + std::string(1, static_cast<char>(code));
+      const auto escape = std::string("\\u00") + "0123456789abcdef"[code >> 4] + "0123456789abcdef"[code & 15];
+      for (auto at = expected.find(plain); at != std::string::npos; at = expected.find(plain))
+        expected.replace(at, plain.size(), escape);
+    }
+    CAF_REQUIRE_EQUAL(to_line(object), expected);
   }
 }
