@@ -65,6 +65,7 @@ po::options_description describe_options() {
       ("rejoin", "join again with an empty data directory, after this node has lost its data")
       ("first-start", "let a founder that has never run count toward the quorum, although another founder is permanently lost")
       ("rescue", "write the data of this stopped node to standard output, for kahuna-cli restore. Use it after the cluster has permanently lost its quorum")
+      ("temporary", "run one node for tests, on free ports of 127.0.0.1, which it prints. It does not sync, removes its data, and ends with its parent")
       ("certs", text(), "folder with ca.crt, tls.crt and tls.key from kahuna-cli certs. It turns on TLS, users and rights")
       ("also-plain", "with --certs, also accept connections without TLS while you secure a running cluster")
       ("insecure", "without --certs, do not warn that every client has all rights")
@@ -87,6 +88,9 @@ const std::set<std::string>& option_names() {
   }();
   return names;
 }
+
+// A stray setting must not make a node temporary.
+bool is_for_command_line(const std::string& name) { return name == "help" || name == "version" || name == "temporary"; }
 
 // What was given, and where, for error messages.
 struct setting {
@@ -128,7 +132,7 @@ std::string stray_argument(int argc, const char* const* argv) {
       return "'" + std::string(argument) + "' belongs to no option; " +
              (is_short ? "options begin with two dashes" : "a file of options is given by --config") + "; see --help";
     }
-    constexpr std::array<std::string_view, 6> without_value{"--rejoin", "--first-start", "--rescue", "--also-plain", "--insecure", "--audit-writes"};
+    constexpr std::array<std::string_view, 7> without_value{"--temporary", "--rejoin", "--first-start", "--rescue", "--also-plain", "--insecure", "--audit-writes"};
     const bool has_value = std::find(without_value.begin(), without_value.end(), argument) == without_value.end();
     if (has_value && argument.find('=') == std::string_view::npos) ++i;
   }
@@ -175,7 +179,7 @@ settings read_environment(const char* const* environment) {
     const auto equals = entry.find('=');
     if (equals == std::string::npos || !entry.starts_with("KAHUNA_")) continue;
     const auto name = setting_of(entry.substr(7, equals - 7));
-    if (!option_names().contains(name) || name == "help" || name == "version") continue;
+    if (!option_names().contains(name) || is_for_command_line(name)) continue;
     given[name] = {entry.substr(equals + 1), entry.substr(0, equals)};
   }
   return given;
@@ -185,7 +189,7 @@ settings read_environment(const char* const* environment) {
 std::vector<std::string> doubtful_variables(const char* const* environment, const settings& given) {
   std::vector<std::string_view> names;
   for (const auto& name : option_names())
-    if (name != "help" && name != "version") names.push_back(name);
+    if (!is_for_command_line(name)) names.push_back(name);
   std::vector<std::string> doubts;
   for (const auto& found : find_misspelt(environment, names, foreign_names))
     if (!given.contains(found.setting)) doubts.push_back(text_of(found));
@@ -202,7 +206,7 @@ result<settings> read_file(const std::string& path) {
   settings given;
   for (const auto& [name, value, written, line] : *lines) {
     const auto origin = "line " + std::to_string(line) + " of " + path;
-    if (!option_names().contains(name) || name == "config" || name == "help" || name == "version")
+    if (!option_names().contains(name) || name == "config" || is_for_command_line(name))
       return wrong(origin + ": there is no option '" + name + "'" + guess_for(name) + "; see --help");
     if (given.contains(name)) return wrong(origin + ": '" + name + "' stands there twice; keep one");
     given[name] = {value, origin, written};
@@ -509,6 +513,23 @@ result<node_options> parse(const settings& given) {
   return options;
 }
 
+result<node_options> parse_temporary(const settings& given) {
+  for (const auto* name : {"data-dir", "config", "initial-cluster", "join", "rejoin", "rescue", "advertise", "http-advertise"})
+    if (given.contains(name)) return wrong("--temporary starts a new node that runs alone, so it takes no --" + std::string(name) + "; leave one of them out");
+  // These ports are replaced below, and differ from any that is given.
+  auto with_ports = given;
+  with_ports.insert({{"listen", {"127.0.0.1:1", "--listen"}}, {"http", {"127.0.0.1:2", "--http"}}});
+  auto options = parse(with_ports);
+  if (!options) return options;
+  for (const auto& address : {options->listen, options->http.value_or(options->listen)})
+    if (address.host != "127.0.0.1" && address.host != "::1")
+      return wrong("--temporary listens only on loopback, not on " + address.text() + "; give 127.0.0.1 or [::1], or leave the address out");
+  options->is_temporary = true;
+  if (!given.contains("listen")) options->listen.port = 0;
+  if (!given.contains("http")) options->http->port = 0;
+  return options;
+}
+
 }  // namespace
 
 result<std::variant<information, node_options>> load_node_options(int argc, const char* const* argv, const char* const* environment) {
@@ -525,6 +546,12 @@ result<std::variant<information, node_options>> load_node_options(int argc, cons
     return outcome(information{text.str()});
   }
   if (merged->contains("version")) return outcome(information{std::string("kahuna-node ") + version + '\n'});
+  // The variables of a terminal are meant for another node, or for kahuna-cli.
+  if (merged->contains("temporary")) {
+    auto options = parse_temporary(*merged);
+    if (!options) return options.error();
+    return outcome(std::move(*options));
+  }
   // What is there already wins over what comes later.
   merged->merge(read_environment(environment));
   auto doubts = doubtful_variables(environment, *merged);

@@ -56,6 +56,8 @@ struct node_options {
   std::optional<endpoint> advertise;  // where others reach this node, if that is to be another address than the map's
   bool rejoin = false;
   bool first_start = false;
+  // With it, a port of 0 stands for a free one, and data_dir is still to be made (node/startup/temporary_node.hpp).
+  bool is_temporary = false;
   bool rescue = false;           // writes what is in the data directory, and does not start
   std::string certs;             // a folder; "": whoever reaches the port may do everything
   bool insecure = false;         // that is meant, also beyond loopback

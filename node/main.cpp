@@ -28,6 +28,7 @@
 #include "node/program_file.hpp"
 #include "node/recovery/rescue.hpp"
 #include "node/monitoring/systemd_notify.hpp"
+#include "node/startup/temporary_node.hpp"
 
 // Read by jemalloc when it starts: memory that was freed goes back to the system after 5 s, by a thread of its own. Blocks of 4 MiB and more
 // have an arena of their own (large_blocks.hpp).
@@ -221,7 +222,13 @@ int main(int argc, char** argv) {
     std::cout << text->text;
     return 0;
   }
-  const auto& options = std::get<kahuna::config::node_options>(*loaded);
+  auto options = std::get<kahuna::config::node_options>(*loaded);
+  std::unique_ptr<kahuna::node::temporary_node> temporary;  // outlives the node
+  if (options.is_temporary) {
+    auto prepared = kahuna::node::temporary_node::prepare(options);
+    if (!prepared) return fail(2, prepared.error().message);
+    temporary = std::move(*prepared);
+  }
 #ifdef KAHUNA_FAULT_POINTS
   die_at_fault_point();
 #endif
@@ -247,7 +254,9 @@ int main(int argc, char** argv) {
   kahuna::node::systemd_notify notice(std::getenv("NOTIFY_SOCKET"));
   notice.tell_started();
   if (wait_until_ready(node, notice, signals))
-    std::cout << "kahuna-node " << options.node_id << " ready on " << options.listen.text() << std::endl;
+    std::cout << (temporary != nullptr ? kahuna::node::temporary_node::announcement(options)
+                                       : "kahuna-node " + options.node_id + " ready on " + options.listen.text())
+              << std::endl;
   wait_for_end(node, notice, signals);
   notice.tell_stopping();
   stop_hard_after(stop_time_max, node.exit_status());
