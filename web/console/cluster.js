@@ -34,7 +34,7 @@ function partitionView(partition, members, question) {
   const candidates = members.filter(member => member.alive && member.id !== partition.leader);
   return m('.sheet', [
     m('p', [m('strong', `Partition ${partition.id}`),
-      `, led by ${partition.leader ?? 'no node'} in term ${partition.term}, on ${partition.replicas.join(', ')}`]),
+      `, led by ${partition.leader ?? 'no node'} in term ${partition.term % 2 ** 40}, on ${partition.replicas.join(', ')}`]),
     m('p', lag.length === 0 ? 'All replicas are up to date.' : `Behind: ${behind.join(', ')}.`),
     state.mayChange && m('.row', ['Transfer leadership to', candidates.map(member => m('button', {
       onclick: () => question.ask(`Partition ${partition.id} will lose its ephemeral keys when ${member.id} leads it.`,
@@ -66,7 +66,7 @@ function memberRow(member, members, question, isStale) {
   return m('tr', { key: member.id }, [
     m('td.whole', [m(`span.dot.${colourOf(members, member.id)}`), member.id]),
     m('td', [
-      isStale ? m('span', 'unknown') : member.alive ? m('span.good', member.state) : m('span.bad.whole', 'no answer'),
+      isStale ? m('span', 'unknown') : member.alive ? m('span.good', member.state === 'active' ? 'alive' : member.state) : m('span.bad.whole', 'no answer'),
       (member.troubles ?? []).map(trouble => m('div.warn', trouble)),
     ]),
     m('td.mono', member.address),

@@ -71,7 +71,7 @@ export const Keys = {
   row(attrs, item) {
     if (!item.isFolder) {
       return m('tr', { key: item.id }, [
-        m('td.name', linkToKey(item.name, attrs.space)),
+        m('td.name', linkToKey(item.name, attrs.space, attrs.prefix?.slice(0, attrs.prefix.lastIndexOf('/') + 1))),
         m('td.cut.mono', item.value),
         m('td', item.revision),
         m('td', moment(timeOf(item.modified))),

@@ -5,10 +5,13 @@ import { state } from './server.js';
 
 export const problem = text => (text ? m('.sheet.error', { role: 'alert' }, text) : null);
 
-export const table = (heads, rows, empty = 'Nothing here.') =>
-  rows.length === 0
-    ? m('p.faint', empty)
-    : m('.scroll', m('table', m('thead', m('tr', heads.map(head => m('th', { scope: 'col' }, head)))), m('tbody', rows)));
+export function table(heads, rows, empty = 'Nothing here.') {
+  if (rows.length === 0) return m('p.faint', empty);
+  // A narrow window stacks the cells, and shows each with its heading (style.css).
+  const label = ({ dom }) => heads.forEach((head, i) => dom.style.setProperty(`--head${i + 1}`, JSON.stringify(head)));
+  const headings = m('thead', m('tr', heads.map(head => m('th', { scope: 'col' }, head))));
+  return m('.scroll', m('table', { role: 'table', oncreate: label, onupdate: label }, headings, m('tbody', rows)));
+}
 
 /** 65000 → "1 min 5 s" */
 export function span(ms) {
@@ -60,10 +63,10 @@ export const link = (href, text, attributes) => m('a', { href, oncreate: m.route
  * Links to a key. A name that is not UTF-8 has no link, because an address cannot hold it.
  * @param {string | Uint8Array} key In a string, the client has replaced such bytes with U+FFFD. @param {string} [space] @returns {object}
  */
-export function linkToKey(key, space) {
+export function linkToKey(key, space, folder = '') {
   const name = typeof key === 'string' ? key : textOf(key);
   if (name === null || (name === key && name.includes('\ufffd'))) return nameOf(name ?? escaped(key));
-  return link(addressOf('/key', { name, space }), shortened(name), { title: name });
+  return link(addressOf('/key', { name, space }), shortened(name.startsWith(folder) && name !== folder ? name.slice(folder.length) : name), { title: name });
 }
 
 /** The folders above a key or a prefix. */

@@ -5,7 +5,7 @@ import { allowChanges, bound, focus, submits } from './parts.js';
 import { parametersIn, placeIn } from './script_text.js';
 import { explain, print, state, tell } from './server.js';
 
-const example = 'LET visits = GET @key\nIF NOT FOUND THEN\n  RETURN 0\nEND\nRETURN visits * 2';
+const example = 'STRICT\nLET visits = GET @key\nIF NOT FOUND THEN\n  RETURN 0\nEND\nRETURN visits * 2';
 
 /** @type {{text: string, values: Map<string, string>}} Is kept while other views are shown. */
 const draft = { text: '', values: new Map() };
@@ -33,7 +33,7 @@ export const Script = {
     try {
       const { text, isError, isDenied } = await print(command);
       const hint = isDenied && isReadOnly && 'A script that can write needs "Allow changes".';
-      own.outcome = { text, tone: isError ? 'bad' : text.startsWith('committed') ? '' : 'warn', hint, place: placeIn(script, text) };
+      own.outcome = { text, tone: isError ? 'bad' : text.startsWith('committed') && !text.includes('\n-- line ') ? '' : 'warn', hint, place: placeIn(script, text) };
       if (own.outcome.place) select(own.area, own.outcome.place);
     } catch (error) {
       own.outcome = { text: explain(error), tone: 'bad' };

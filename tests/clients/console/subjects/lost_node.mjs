@@ -50,7 +50,7 @@ export default {
         assert.equal(await page.title(), 'no answer · Kahuna');
         await page.screenshot({ path: `${pictures}/lost-${name}.png` });
       }
-      assert.doesNotMatch(await cluster.locator('main').innerText(), /active|every node answers/);
+      assert.doesNotMatch(await cluster.locator('main').innerText(), /alive|every node answers/);
       const written = () => fetch(`${addresses[1]}/v1/keys/lost/a`, { method: 'PUT', body: 'meanwhile' });
       await eventually(async () => assert.ok((await written()).ok));
       await keys.getByRole('link', { name: 'n2' }).click();

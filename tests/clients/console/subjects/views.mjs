@@ -54,7 +54,7 @@ export default {
     const page = await open('/keys', { mayChange: true });
     await page.getByLabel('which keys').selectOption('etcd');
     await page.getByRole('button', { name: 'etcd/' }).click();
-    await page.getByRole('link', { name: 'etcd/one' }).click();
+    await page.getByRole('link', { name: 'one', exact: true }).click();
     await button(page, 'Edit').click();
     await page.getByLabel('value of etcd/one').fill('after');
     await save(page);
@@ -150,7 +150,18 @@ export default {
 
   async 'the state of a node is on a narrow screen'() {
     const page = await open('/cluster', { width: 390 });
-    assert.ok(await isOnScreen(page.getByRole('cell', { name: 'active' }).first()));
+    assert.ok(await isOnScreen(page.getByRole('cell', { name: 'alive' }).first()));
+  },
+
+  async 'a narrow screen shows names within their folder, and the buttons of a history'() {
+    await set('narrow/folder/name', 'a first value that is too long for one narrow row');
+    await set('narrow/folder/name', 'second');
+    const page = await open('/keys?prefix=narrow%2Ffolder%2F', { width: 390, mayChange: true });
+    await page.getByRole('link', { name: 'name', exact: true }).click();
+    const restore = button(page, 'Restore').last();
+    await restore.waitFor();
+    const { x, width } = await restore.boundingBox();
+    assert.ok(x + width <= 390);
   },
 
   async 'no view is wider than its window'() {
