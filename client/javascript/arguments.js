@@ -61,11 +61,12 @@ export function checkFunction(name, body) {
 }
 
 /**
- * Throws for a Number that may have been rounded, but whose text would be that of an exact whole number.
+ * Throws for a Number that may have been rounded, but whose text would be that of an exact whole number. A round one such as
+ * 1e18 is meant as it is written.
  * @template T @param {string} name @param {T} value
  */
 export function checkExact(name, value) {
-  if (typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(String(value)))
+  if (typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d{15}0*[1-9]\d*$/.test(String(value)))
     throw new InvalidArgument(`${name} is ${value}, which is too large for a Number to be exact; give it as a BigInt`);
   return value;
 }

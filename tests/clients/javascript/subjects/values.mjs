@@ -152,6 +152,7 @@ export async function numberThatMayBeRoundedIsRefused(f) {
   for (const call of calls)
     for (const n of [2 ** 53, -(2 ** 53), 2 ** 63]) await assert.rejects(async () => call(n), /give it as a BigInt/, `${call}`);
   assert.deepEqual(proxy.calls, []);
+  assert.doesNotThrow(() => kahuna.op.add('a', 1, { max: 1e18 }));
 }
 
 export async function slowListOutlastsItsTimeout(f) {
