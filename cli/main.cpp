@@ -372,7 +372,14 @@ int main(int argc, char** argv) {
   if (chosen.is_checked) session.set_checked();
   // What a program reads as JSON it may act on itself, as it always could.
   session.set_policy(chosen.on_error.value_or(is_console ? cli::error_policy::roll_back : cli::error_policy::go_on));
-  const int status = is_one_shot ? run_one_shot(runner, session, chosen) : run_session(runner, session, chosen);
+  int status = had_error;
+  try {
+    status = is_one_shot ? run_one_shot(runner, session, chosen) : run_session(runner, session, chosen);
+  } catch (const std::ios_base::failure& failure) {
+    // The buffer of std::cin throws if a read fails, as at a terminal that has hung up.
+    complain("cannot read standard input: " + failure.code().message() + "; the commands so far have run", had_error);
+    session.end();
+  }
   runner.leave();
   return status;
 }

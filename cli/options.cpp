@@ -20,7 +20,7 @@
 #include "core/base/text/nearest_word.hpp"
 #include "core/base/text/units.hpp"
 #include "cli/shell/language/command_lexer.hpp"
-#include "cli/shell/language/plain_expiry.hpp"
+#include "core/base/text/plain_expiry.hpp"
 
 namespace kahuna::cli {
 

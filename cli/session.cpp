@@ -338,7 +338,7 @@ void session::remark_access(const answer& a) {
 void session::remark(const request& asked, const answer& a) {
   if (asides_ == nullptr) return;
   remark_access(a);
-  if (const auto* script = std::get_if<script_answer>(&a.what)) *asides_ << script_caret(*script) << std::flush;
+  if (const auto* script = std::get_if<script_answer>(&a.what)) *asides_ << script_caret(*script) << remark_lines(script->response) << std::flush;
   const auto* statement = std::get_if<kv::statement>(&asked);
   if (statement == nullptr) return;
   const auto tell = [&](std::string_view kind, const std::string& text) {

@@ -102,6 +102,10 @@ class client {
   std::vector<result<kv::set_response>> set_many(std::vector<kv::set_request> requests);
   std::vector<result<kv::get_response>> get_many(std::vector<kv::get_request> requests);
 
+  // Deletes the keys that start with `prefix`, which must not be empty, and returns their number. Not a transaction: a key that is set
+  // meanwhile may stay. If it fails after it has deleted some, the error is `timeout` or `internal`; call it again for the rest.
+  result<std::uint64_t> erase_by_prefix(const std::string& prefix, kv::durability space = kv::durability::persistent);
+
   // Calls `visit` for every live key of the bucket in key order, a page at a time, so that memory holds one page whatever
   // the bucket's size; until it returns false. One consistent read, as get_by_bucket is. Errors, besides the others':
   // unavailable where the moment that is read can't be read any more (its versions were collected, or an ephemeral

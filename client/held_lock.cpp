@@ -1,6 +1,7 @@
 #include "client/held_lock.hpp"
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "client/internal/answers.hpp"
@@ -110,6 +111,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
     held->claim = request.number;
     held->is_timed = is_timed();
     of->saw(answer.token);
+    of->check_regularly(held);
     if (is_timed()) return hold_timed(std::move(held));
     const auto number = request.session.number;
     of->with_core([&](session_core& known, instant now) {
@@ -262,6 +264,42 @@ void submit_claim(const std::shared_ptr<session::state>& of, const std::string& 
 
 // --- locks that are held -------------------------------------------------------------------------------------------
 
+void session::state::check_regularly(const std::shared_ptr<held_lock::state>& lock) {
+  const std::lock_guard guard(mutex_);
+  // A weak pointer keeps the memory of its lock.
+  if (checked_locks_.size() > 1 && checked_locks_.back().expired()) checked_locks_.pop_back();
+  checked_locks_.push_back(lock);
+  if (checked_locks_.size() == 1) check_locks_later();
+}
+
+// Requires the mutex.
+void session::state::check_locks_later() {
+  client.run_later(std::chrono::milliseconds(core_.ttl_ms() / 3), [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    std::unique_lock guard(self->mutex_);
+    const auto due = std::exchange(self->checked_locks_, {});
+    guard.unlock();
+    for (const auto& one : due)
+      if (const auto lock = one.lock(); lock != nullptr && lock->check()) self->check_regularly(lock);
+  });
+}
+
+bool held_lock::state::check() {
+  {
+    const std::lock_guard guard(mutex);
+    if (is_let_go || is_lost || (is_timed && gone_at != instant{} && boot_time_now() >= gone_at)) return false;
+  }
+  if (!is_timed && !of->is_current(in_session)) return false;
+  of->client.ask(kv::holders_request{kv::lock_key(name)}, [self = shared_from_this()](const kv::operation_response& response) {
+    const auto* found = std::get_if<kv::holders_response>(&response);
+    if (found == nullptr || std::ranges::count(found->holders, self->token, &kv::lock_holder::token) != 0) return;
+    const std::lock_guard guard(self->mutex);
+    self->is_lost = true;
+  });
+  return true;
+}
+
 void held_lock::state::hold_for(std::chrono::milliseconds time, instant sent) {
   const std::lock_guard guard(mutex);
   const duration whole = time;
@@ -358,6 +396,17 @@ bool held_lock::is_lost() const {
     if (state_->is_timed) return boot_time_now() >= state_->gone_at;
   }
   return state_->of->with_core([&](const session_core& known, instant) { return known.number() != state_->in_session; });
+}
+
+// A sleep does not count the time in which the machine is suspended, so this sleeps in short pieces.
+bool held_lock::wait_while_sure(std::chrono::milliseconds timeout) const {
+  constexpr std::chrono::milliseconds piece{20};
+  for (const auto began = boot_time_now(); is_sure();) {
+    const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(boot_time_now() - began);
+    if (waited >= timeout) return true;
+    std::this_thread::sleep_for(std::min(piece, timeout - waited));
+  }
+  return false;
 }
 
 result<kv::release_response> held_lock::unlock() {

@@ -45,11 +45,14 @@ class [[nodiscard]] held_lock {
   const std::string& name() const;
   // Greater than the tokens of all earlier holders.
   timestamp token() const;
-  // Whether certainly no other program has the lock now. Sends nothing. False: stop working; it may become true again with the
-  // same token.
+  // Whether the lock can't have expired, and is not known to be released. Sends nothing. False: stop working; it may become
+  // true again with the same token.
   bool is_sure() const;
-  // Whether the lock is known to be lost.
+  // Whether the lock is known to be lost. If another program has released it by its token, that is known within the session's
+  // TTL.
   bool is_lost() const;
+  // Waits until is_sure() is false, but at most for `timeout`. Returns is_sure().
+  bool wait_while_sure(std::chrono::milliseconds timeout = std::chrono::milliseconds::max()) const;
 
   // `not held`: the lock was lost, or unlocked by another program. After an error the library continues to ask, and another
   // call waits for that answer.

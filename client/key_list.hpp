@@ -13,7 +13,7 @@ namespace kahuna::client {
 
 // A list joined from its pages.
 struct key_list {
-  std::vector<kv::listed_key> items{};  // in key order
+  std::vector<kv::listed_key> items{};  // in key order, or its reverse
   bool has_more = false;              // only where a limit was given
 };
 
@@ -24,6 +24,8 @@ struct list_options {
   timestamp as_of{};          // what was live then; 0 = now
   bool is_as_of_now = false;  // of a scan: one moment for all partitions, which sees everything that was acknowledged before
   std::shared_ptr<result_meter> meter{};  // counts a list that is joined, and ends one that is too large; nullptr: nothing does
+  std::string before{};                   // only keys less than this; empty = to the end
+  bool is_reversed = false;               // the greatest key first; `limit` then keeps the greatest keys
 };
 
 enum class list_kind : std::uint8_t { bucket, scan };

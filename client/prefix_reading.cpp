@@ -29,7 +29,7 @@ prefix_reading::prefix_reading(client_channel channel, list_query query)
       argument_(std::move(query.argument)),
       options_(std::move(query.options)),
       parts_(is_bucket() || options_.space == kv::durability::etcd ? 1 : channel_.slices.partitions) {
-  for (auto& p : parts_) p.after = options_.after;
+  for (auto& p : parts_) p.start = kv::start_of(options_);
   if (is_bucket()) {
     // The bucket `a/` is requested as `a//`, since one final slash of a name is optional.
     if (argument_.ends_with('/')) argument_.pop_back();
@@ -113,17 +113,24 @@ void prefix_reading::ask_page(std::size_t number) {
   };
   if (options_.as_of != timestamp{} && !p.is_settled)
     return channel_.ask(kv::exists_request{.key = names_[number], .space = options_.space, .as_of = options_.as_of}, take);
-  if (is_bucket())
-    return channel_.ask(kv::get_by_bucket_request{argument_, options_.space, p.after, options_.limit, p.view, options_.as_of},
-                        take);
+  const auto ask = [&](auto request) {
+    request.space = options_.space;
+    request.limit = options_.limit;
+    request.after = options_.after;
+    request.before = options_.before;
+    request.is_reversed = options_.is_reversed;
+    kv::start_of(request) = p.start;
+    channel_.ask(std::move(request), take);
+  };
+  if (is_bucket()) return ask(kv::get_by_bucket_request{.bucket = argument_, .view = p.view, .as_of = options_.as_of});
   auto view = p.view;
   if (options_.as_of != timestamp{}) view = {options_.as_of, unix_ms(options_.as_of)};
   const auto prefix = p.first_byte != 0 ? std::string(1, static_cast<char>(p.first_byte)) : argument_;
-  channel_.ask(
-      kv::scan_by_prefix_request{prefix, options_.space, partition_id{static_cast<std::uint32_t>(number)}, p.after,
-                                 options_.limit, view,
-                                 static_cast<std::uint32_t>(std::max(all_pages_bytes / parts_.size(), page_bytes_min))},
-      take);
+  ask(kv::scan_by_prefix_request{
+      .prefix = prefix,
+      .partition = partition_id{static_cast<std::uint32_t>(number)},
+      .view = view,
+      .page_bytes = static_cast<std::uint32_t>(std::max(all_pages_bytes / parts_.size(), page_bytes_min))});
 }
 
 // If the partition's leader does not know empty prefixes, prepares to ask by first byte.
@@ -178,10 +185,10 @@ void prefix_reading::take_page(std::size_t number, kv::operation_response respon
   } else {
     p.ahead = std::move(page->items);
   }
-  p.after = page->continue_after;
+  p.start = page->continue_after;
   p.has_more = page->has_more;
   p.view = is_view_kept ? page->view : kv::read_view{};
-  if (p.after.empty()) {
+  if (p.start.empty()) {
     if (p.first_byte != 0 && p.first_byte != 255) {
       ++p.first_byte;
       p.view = {};
@@ -223,20 +230,21 @@ std::vector<kv::exists_request> prefix_reading::reads_to_hold() {
     if (p.is_complete || moment == timestamp{}) continue;
     // For a bucket, the last key read serves: the reader has the right to read it.
     if (!is_bucket() && names_.empty()) names_ = names_of(parts_.size(), argument_);
-    reads.push_back({.key = is_bucket() ? p.after : names_[number], .as_of = moment});
+    reads.push_back({.key = is_bucket() ? p.start : names_[number], .as_of = moment});
   }
   return reads;
 }
 
-// Merges keys until a partition has none left here, since its next key may be the smallest.
+// Merges keys until a partition has none left here, since its next key may come first.
 std::vector<kv::listed_key> prefix_reading::merge() {
   if (parts_.size() == 1) {
     auto& only = parts_.front();
     only.at = 0;
     return std::exchange(only.items, std::exchange(only.ahead, {}));
   }
-  std::vector<std::size_t> heap;  // partitions with items, the one with the smallest key in front
+  std::vector<std::size_t> heap;  // partitions with items, the one whose key comes first in front
   const auto is_greater = [&](std::size_t a, std::size_t b) {
+    if (options_.is_reversed) std::swap(a, b);
     return parts_[a].items[parts_[a].at].key > parts_[b].items[parts_[b].at].key;
   };
   for (std::size_t number = 0; number < parts_.size(); ++number)

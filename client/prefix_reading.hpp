@@ -1,4 +1,4 @@
-// Reads all live keys of a bucket or with a prefix from all partitions, in key order and in batches.
+// Reads all live keys of a bucket or with a prefix from all partitions, in key order or its reverse, and in batches.
 //
 //   auto reading = kahuna.read_prefix("services/", {.is_as_of_now = true});
 //   reading->next([](result<std::vector<kv::listed_key>> batch) { … });       // an empty batch: that was all
@@ -57,7 +57,7 @@ class prefix_reading : public std::enable_shared_from_this<prefix_reading> {
     std::vector<kv::listed_key> items{};
     std::size_t at = 0;  // the first item not given out
     std::vector<kv::listed_key> ahead{};
-    std::string after{};
+    std::string start{};  // of the next page; see kv::start_of()
     kv::read_view view{};
     unsigned char first_byte = 0;   // not 0: the request is for keys that begin with it
     bool is_settled = false;        // its partition has applied everything before the moment

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/base/ids.hpp"
+
 namespace kahuna::client {
 
 // Identifies a request passed on for another program, as by an HTTP server. A write repeated under it, even through another
@@ -15,6 +17,8 @@ struct request_origin {
   std::uint64_t floor = 0;           // that program has the answers to all requests below this number
   std::uint32_t tries = 1;           // how often it was sent, this time included
   std::chrono::milliseconds age{0};  // since it was first sent
+  // Of a transaction in one request that was aborted under earlier numbers: when its first attempt began. It keeps that age.
+  timestamp began_at{};
 };
 
 struct submit_options {

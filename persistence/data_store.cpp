@@ -184,6 +184,32 @@ std::optional<error> data_store::walk_keys(std::string_view prefix_of_keys, std:
   return std::nullopt;
 }
 
+std::optional<error> data_store::walk_keys_back(std::string_view prefix_of_keys, std::string_view before, timestamp visible,
+                                                const visitor& visit) const {
+  const auto partition_prefix = prefix();
+  const auto cursor = unwritten_.cursor(family::main);
+  auto bound = end_of(partition_prefix + std::string(prefix_of_keys), before.empty() ? "" : partition_prefix + std::string(before));
+  for (;;) {
+    cursor->seek_before(bound);
+    if (!cursor->is_valid() || !cursor->key().starts_with(partition_prefix)) break;
+    const std::string key(user_key(cursor->key()));
+    if (key.empty()) return damaged(cursor->key(), "no version of a key is stored so");
+    if (!key.starts_with(prefix_of_keys)) break;
+    // The cursor is at the key's oldest version.
+    const auto versions = versions_key(key);
+    cursor->seek(versions);
+    const auto newest = newest_created_by(visible, *cursor, versions);
+    if (!newest) return newest.error();
+    if (!cursor->is_valid() && cursor->damage()) break;
+    const auto step = visit(key, *newest ? &**newest : nullptr);
+    if (step.what == walk::stop) return std::nullopt;
+    bound = partition_prefix + (step.what == walk::skip_to ? std::min(key, step.target) : key);
+  }
+  if (auto damage = cursor->damage())
+    return error{errc::data_corrupted, "partition " + std::to_string(partition_.value) + ": " + damage->message};
+  return std::nullopt;
+}
+
 // Linear for a while; then, where many are newer, by bisection: stamps rise with revisions. So a list that reads a moment that
 // is past is not held up by a key that is written all the time.
 result<std::optional<kv::version>> data_store::newest_created_by(timestamp visible, store_cursor& cursor,

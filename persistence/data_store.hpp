@@ -84,6 +84,8 @@ class data_store final : public kv::partition_store {
   result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override;
   std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
                                  const visitor& visit) const override;
+  std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
+                                      const visitor& visit) const override;
   std::optional<error> walk_versions(const std::optional<kv::version_position>& from,
                                      const version_visitor& visit) const override;
   std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit) const override {

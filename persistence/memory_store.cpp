@@ -47,8 +47,8 @@ class memory_cursor final : public store_cursor {
   explicit memory_cursor(std::shared_ptr<const family_contents> contents) : contents_(std::move(contents)), place_(contents_->end()) {}
 
   void seek(std::string_view key) override { place_ = contents_->lower_bound(key); }
-  void seek_back(std::string_view key) override {
-    place_ = contents_->upper_bound(key);
+  void seek_before(std::string_view key) override {
+    place_ = contents_->lower_bound(key);
     place_ = place_ == contents_->begin() ? contents_->end() : std::prev(place_);
   }
   void next() override { ++place_; }

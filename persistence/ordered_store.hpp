@@ -51,7 +51,9 @@ class store_cursor {
   // To the first key >= `key`.
   virtual void seek(std::string_view key) = 0;
   // To the last key <= `key`.
-  virtual void seek_back(std::string_view key) = 0;
+  void seek_back(std::string_view key) { seek_before(std::string(key) + '\0'); }
+  // To the last key < `key`.
+  virtual void seek_before(std::string_view key) = 0;
   virtual void next() = 0;
   virtual bool is_valid() const = 0;
   // Requires is_valid(); good until the cursor moves.

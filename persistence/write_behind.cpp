@@ -151,10 +151,31 @@ class write_behind::merged_cursor final : public store_cursor {
 
   void seek(std::string_view key) override {
     stored_->seek(key);
-    for (auto& place : unwritten_) place.next = std::ranges::lower_bound(place.all, std::tuple(family_, key), {}, place_of);
+    place_unwritten(key);
     settle();
   }
-  void seek_back(std::string_view key) override { KAHUNA_CHECK(false, key); }
+  void seek_before(std::string_view key) override {
+    for (std::string bound(key);;) {
+      stored_->seek_before(bound);
+      newest_ = nullptr;
+      is_valid_ = false;
+      if (!stored_->is_valid() && stored_->damage()) return;
+      const change* last = nullptr;  // the newest change of the greatest key
+      for (const auto& place : unwritten_) {
+        const auto above = std::ranges::lower_bound(place.all, std::tuple(family_, std::string_view(bound)), {}, place_of);
+        if (above == place.all.begin() || std::prev(above)->where != family_) continue;
+        if (last == nullptr || last->key < std::prev(above)->key) last = &*std::prev(above);
+      }
+      if (stored_->is_valid() && (last == nullptr || last->key < stored_->key())) {
+        // The store is in its place already, and no change has this key.
+        place_unwritten(stored_->key());
+        return settle();
+      }
+      if (last == nullptr) return;
+      if (!last->is_erasure) return seek(last->key);
+      bound = last->key;
+    }
+  }
   void next() override {
     pass();
     settle();
@@ -171,6 +192,10 @@ class write_behind::merged_cursor final : public store_cursor {
   };
 
   bool has_more(const place& p) const { return p.next != p.all.end() && p.next->where == family_; }
+
+  void place_unwritten(std::string_view key) {
+    for (auto& place : unwritten_) place.next = std::ranges::lower_bound(place.all, std::tuple(family_, key), {}, place_of);
+  }
 
   // To the first key from here on that is not erased.
   void settle() {

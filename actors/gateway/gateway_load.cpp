@@ -51,7 +51,7 @@ bool refuse_beyond_limits(gateway_pointer self, gateway_connection& connection, 
   const auto now = now_of(*self);
   auto why = access::is_exempt_from_limits(request.op) ? std::nullopt : load.limiter.refusal(connection.user, limits, now);
   if (!why) {
-    load.limiter.charge(connection.user, limits, 1, kv::payload_bytes(request.op), now);
+    load.limiter.charge(connection.user, limits, kv::operations_in(request.op), kv::payload_bytes(request.op), now);
     return false;
   }
   note_refused(self, connection, request, *why);
@@ -65,7 +65,8 @@ bool refuse_beyond_limits(gateway_pointer self, gateway_connection& connection, 
 
 void note_refused(gateway_pointer self, gateway_connection& connection, const messages::client_request& request,
                   const error& why) {
-  const access::load_count one{1, kv::payload_bytes(request.op), why.code == errc::overloaded ? 1u : 0u};
+  const auto operations = kv::operations_in(request.op);
+  const access::load_count one{operations, kv::payload_bytes(request.op), why.code == errc::overloaded ? operations : 0};
   connection.load += one;
   const auto space = kv::space_of(request.op);
   self->state.settings.metrics->operation_answered(request.op.index(), space, why, duration{});
@@ -76,7 +77,8 @@ void note_refused(gateway_pointer self, gateway_connection& connection, const me
 void note_answered(gateway_state& state, gateway_connection* connection, const gateway_request& request,
                    const kv::operation_response& response, std::size_t answer_bytes, instant evaluated_at, instant now) {
   auto& load = *state.load;
-  const access::load_count one{1, request.bytes + answer_bytes, is_overloaded(response) ? 1u : 0u};
+  const access::load_count one{request.operations, request.bytes + answer_bytes,
+                               is_overloaded(response) ? request.operations : 0};
   if (!request.subject.name().empty())
     load.meter.count(access::load_kind::bucket, request.subject.bucket(), qualifier_of(request.space), one, now);
   if (connection == nullptr) return;

@@ -210,7 +210,10 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
                                                    kv::is_repeatable_read(request.op),
                                                    kv::payload_bytes(request.op)},
                                                   deadline);
-  if (std::holds_alternative<client_connection>(from)) entry->subject.note(kv::subject_of(request.op));
+  if (std::holds_alternative<client_connection>(from)) {
+    entry->subject.note(kv::subject_of(request.op));
+    entry->operations = kv::operations_in(request.op);
+  }
   if (const auto* asking = std::get_if<client_connection>(&from);
       asking != nullptr && state.settings.audited->takes_writes() &&
       (entry->is_write || kv::is_claim(request.op) || std::holds_alternative<kv::transaction_request>(request.op)))

@@ -86,6 +86,7 @@ struct gateway_request {
   counted counts_as = counted::nothing;            // in answered_requests
   bool is_repeatable = false;                      // see kv::is_repeatable_read()
   std::size_t bytes = 0;                           // of its keys and values
+  std::size_t operations = 1;                      // of a client's request; see kv::operations_in()
   noted_subject subject{};                         // of a client's request
 };
 

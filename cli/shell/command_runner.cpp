@@ -172,7 +172,8 @@ void command_runner::start_list(kv::list_command what, client::transaction* open
   // One as of a moment reads the past like everybody else; one that is over says so.
   const bool is_of_moment = open != nullptr && open->is_open() && open->moment() != timestamp{};
   if (is_of_moment && what.as_of == timestamp{}) what.as_of = open->moment();
-  client::list_options options{.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of, .is_as_of_now = what.is_as_of_now, .meter = context_.meter};
+  client::list_options options{.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of, .is_as_of_now = what.is_as_of_now, .meter = context_.meter,
+                               .before = what.before, .is_reversed = what.is_reversed};
   if (open != nullptr && !(is_of_moment && what.is_scan)) {
     if (what.is_scan && open->is_open())
       return done(error{errc::invalid_argument, "a scan is no consistent read, so a transaction can't have it; read buckets instead"});

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/many_deletions.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::cli {
@@ -75,74 +76,6 @@ struct names_reading : std::enable_shared_from_this<names_reading> {
   }
 };
 
-// Counts the deleted keys of many operations, and keeps the first error.
-struct tally {
-  std::uint64_t deleted = 0;
-  bool is_unknown = false;  // a key may have been deleted
-  std::optional<error> failure{};
-
-  void take(const kv::operation_response& response) {
-    if (const auto* erased = std::get_if<kv::delete_response>(&response)) deleted += erased->is_deleted ? 1 : 0;
-    if (const auto* wrong = std::get_if<error>(&response)) {
-      is_unknown = is_unknown || is_outcome_unknown(wrong->code);
-      if (!failure) failure = *wrong;
-    }
-  }
-  outcome stopped() const { return deletion_stopped(deleted, is_unknown, *failure); }
-};
-
-// Deletes a batch of keys before it reads the next.
-struct deletion : std::enable_shared_from_this<deletion> {
-  static constexpr std::size_t under_way_max = 256;
-
-  deletion(client::client& through, std::function<void(outcome)> told) : connection(through), done(std::move(told)) {}
-
-  client::client& connection;
-  std::shared_ptr<client::prefix_reading> reading;
-  std::string bucket;  // not empty: only this bucket's keys, not those of buckets below it
-  kv::durability space = kv::durability::persistent;
-  std::function<void(outcome)> done;
-
-  std::recursive_mutex mutex;
-  std::vector<kv::listed_key> found;
-  std::size_t next = 0;
-  std::size_t under_way = 0;
-  tally all;
-
-  void go_on() {
-    reading->next([self = shared_from_this()](batch keys) {
-      std::unique_lock guard(self->mutex);
-      if (!keys) return self->done(deletion_stopped(self->all.deleted, false, keys.error()));
-      if (keys->empty()) return self->done(delete_many_answer{self->all.deleted});
-      self->found = std::move(*keys);
-      self->next = 0;
-      self->delete_some(std::move(guard));
-    });
-  }
-
-  void delete_some(std::unique_lock<std::recursive_mutex> held) {
-    while (next < found.size() && under_way < under_way_max && !all.failure) {
-      auto& key = found[next++].key;
-      if (!bucket.empty() && routing::bucket_of(key) != bucket) continue;
-      ++under_way;
-      connection.submit(kv::delete_request{std::move(key), space},
-                        [self = shared_from_this()](kv::operation_response response) {
-                          std::unique_lock guard(self->mutex);
-                          --self->under_way;
-                          self->all.take(response);
-                          self->delete_some(std::move(guard));
-                        });
-    }
-    if (under_way != 0 || (next < found.size() && !all.failure)) return;
-    if (!all.failure) {
-      // The reading holds its own mutex while it calls back, so that one must be taken first.
-      held.unlock();
-      return go_on();
-    }
-    if (done) std::exchange(done, nullptr)(all.stopped());
-  }
-};
-
 struct several_operations : std::enable_shared_from_this<several_operations> {
   several_operations(key_requester by, kv::several_keys_command what, std::size_t most, std::function<void(outcome)> told)
       : ask(std::move(by)), wanted(std::move(what)), at_once(most), done(std::move(told)), got(wanted.keys.size()) {}
@@ -157,7 +90,7 @@ struct several_operations : std::enable_shared_from_this<several_operations> {
   std::vector<kv::get_response> got;
   std::size_t next = 0;
   std::size_t under_way = 0;
-  tally all;
+  client::deletion_tally all;
 
   void go_on() {
     const std::lock_guard guard(mutex);
@@ -187,7 +120,7 @@ struct several_operations : std::enable_shared_from_this<several_operations> {
   }
 
   outcome answer() {
-    if (all.failure) return wanted.is_deletion ? all.stopped() : outcome(*all.failure);
+    if (all.failure) return wanted.is_deletion ? all.outcome().error() : *all.failure;
     if (wanted.is_deletion) return delete_many_answer{all.deleted, wanted.keys.size() - all.deleted};
     several_answer values;
     for (std::size_t i = 0; i < got.size(); ++i) values.keys.emplace_back(std::move(wanted.keys[i]), std::move(got[i]));
@@ -205,16 +138,6 @@ void start_several(key_requester ask, const kv::several_keys_command& wanted, st
   const auto several = std::make_shared<several_operations>(std::move(ask), wanted, at_once, std::move(done));
   several->meter = std::move(meter);
   several->go_on();
-}
-
-// Programs act on the error code, so a partial deletion must not have the code of an error without changes.
-error deletion_stopped(std::uint64_t deleted, bool is_unknown, const error& why) {
-  if (deleted == 0 && !is_unknown) return why;
-  const bool is_told_by_code = is_outcome_unknown(why.code);
-  return {is_told_by_code ? why.code : errc::timeout,
-          std::to_string(deleted) + (deleted == 1 ? " key was deleted, then: " : " keys were deleted, then: ") +
-              (is_told_by_code ? "" : std::string(to_string(why.code)) + ": ") + why.message +
-              "; repeat the command to delete the rest"};
 }
 
 const kv::delete_many_command* unconfirmed_deletion(const request& asked) {
@@ -243,26 +166,24 @@ void start_names(client::client& connection, const kv::list_command& wanted, std
   const auto is_now = wanted.as_of == timestamp{};
   // One more key shows whether more follow.
   const auto limit = wanted.limit == 0 ? 0 : wanted.limit + 1;
-  names->reading = connection.read_prefix(
-      wanted.prefix_or_bucket,
-      {.space = wanted.space, .limit = limit, .after = wanted.after, .as_of = wanted.as_of, .is_as_of_now = is_now});
+  names->reading = connection.read_prefix(wanted.prefix_or_bucket, {.space = wanted.space,
+                                                                    .limit = limit,
+                                                                    .after = wanted.after,
+                                                                    .as_of = wanted.as_of,
+                                                                    .is_as_of_now = is_now,
+                                                                    .before = wanted.before,
+                                                                    .is_reversed = wanted.is_reversed});
   names->wanted = wanted;
   names->done = std::move(done);
   names->go_on();
 }
 
 void start_delete_many(client::client& connection, const kv::delete_many_command& wanted, std::function<void(outcome)> done) {
-  auto prefix = wanted.prefix_or_bucket;
-  const auto deleting = std::make_shared<deletion>(connection, std::move(done));
-  if (wanted.is_bucket) {
-    if (prefix.ends_with('/')) prefix.pop_back();
-    if (prefix.empty()) return deleting->done(error{errc::invalid_argument, "the name of the bucket is empty"});
-    deleting->bucket = prefix;
-    prefix += '/';
-  }
-  deleting->space = wanted.space;
-  deleting->reading = connection.read_prefix(std::move(prefix), {.space = wanted.space, .is_as_of_now = true});
-  deleting->go_on();
+  const auto kind = wanted.is_bucket ? client::list_kind::bucket : client::list_kind::scan;
+  client::submit_deletions(connection, {kind, wanted.prefix_or_bucket, {.space = wanted.space}},
+                           [done = std::move(done)](const result<std::uint64_t>& deleted) {
+                             done(deleted ? outcome(delete_many_answer{*deleted}) : outcome(deleted.error()));
+                           });
 }
 
 }  // namespace kahuna::cli

@@ -38,7 +38,4 @@ using key_requester = std::function<void(kv::operation, std::function<void(kv::o
 void start_several(key_requester ask, const kv::several_keys_command& wanted, std::size_t at_once,
                    std::function<void(outcome)> done, std::shared_ptr<result_meter> meter = nullptr);
 
-// The error of a deletion that stopped early because of `why`. `is_unknown`: further keys may have been deleted.
-error deletion_stopped(std::uint64_t deleted, bool is_unknown, const error& why);
-
 }  // namespace kahuna::cli

@@ -15,6 +15,7 @@
 #include "cli/shell/login_maker.hpp"
 #include "cli/shell/many_keys.hpp"
 #include "cli/shell/output/conditions.hpp"
+#include "cli/shell/output/script_report.hpp"
 #include "cli/shell/whole_transaction.hpp"
 #include "client/internal/answers.hpp"
 
@@ -139,7 +140,10 @@ bool command_reply::is_no() const { return cli::is_no(given.what); }
 
 json::value command_reply::json() const { return json_of(given, id); }
 
-std::string command_reply::text() const { return format_answer(given, {}); }
+std::string command_reply::text() const {
+  const auto* script = std::get_if<script_answer>(&given.what);
+  return format_answer(given, {}) + (script != nullptr ? remark_lines(script->response) : "");
+}
 
 void submit_command(client::client& connection, std::string_view text, const single_command_options& options,
                     std::function<void(const command_reply&)> done) {

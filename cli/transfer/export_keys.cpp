@@ -14,6 +14,7 @@
 #include "cli/shell/language/command_lexer.hpp"
 #include "cli/shell/output/output.hpp"
 #include "cli/signals.hpp"
+#include "cli/transfer/formats/env_lines.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "cli/transfer/transfer_keys.hpp"
 
@@ -50,6 +51,40 @@ bool take_back(std::size_t bytes) {
   return ::ftruncate(STDOUT_FILENO, end) == 0 && ::lseek(STDOUT_FILENO, end, SEEK_SET) == end;
 }
 
+// Writes nothing unless every key can be written, since a program would take a part of its settings for all of them.
+transfer_report export_env(client::prefix_reading& reading, const export_command& order) {
+  const auto& what = order.what;
+  const auto folder = what.prefix_or_bucket.substr(0, what.prefix_or_bucket.rfind('/') + 1);
+  std::string lines;
+  std::uint64_t count = 0;
+  std::uint64_t expiring = 0;
+  while (what.limit == 0 || count < what.limit) {
+    auto found = wait_for_batch(reading);
+    if (!found) return {std::string(to_string(found.error().code)) + ": " + found.error().message, false};
+    if (found->empty()) break;
+    if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);
+    for (const auto& item : *found) {
+      const auto line = formats::env_line(std::string_view(item.key).substr(folder.size()), item.value.view());
+      if (!line)
+        return {"the key " + escape_text(item.key) + " has no form in a .env file: " + line.error().message +
+                    "; export a prefix without this key, or leave out format env",
+                false};
+      lines += *line;
+      expiring += item.expires_at_ms != 0 || item.is_of_session ? 1 : 0;
+    }
+    count += found->size();
+  }
+  if (const auto written = write_out(lines); written != lines.size()) {
+    const std::string why = std::strerror(errno);
+    take_back(written);
+    return {"cannot write the output: " + why + "; repeat the export", false};
+  }
+  auto summary = with_commas(count) + (count == 1 ? " key exported" : " keys exported");
+  if (!folder.empty()) summary += ", without " + escape_text(folder) + " before their names";
+  if (expiring != 0) summary += "; the file does not say that " + with_commas(expiring) + " of them will expire";
+  return {std::move(summary), true};
+}
+
 }  // namespace
 
 std::string shell_quoted(const std::string& text) {
@@ -65,6 +100,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
   const auto reading = connection.read_prefix(
       what.prefix_or_bucket,
       {.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of, .is_as_of_now = is_now});
+  if (order.is_env) return export_env(*reading, order);
   const stop_signals signals;
   progress shown("exported", 0);
   std::uint64_t count = 0;

@@ -23,9 +23,18 @@ std::optional<std::uint64_t> read_line_number(std::string_view digits) {
   return code == std::errc{} && stop == digits.data() + digits.size() && number != 0 ? std::optional(number) : std::nullopt;
 }
 
-// Takes the arguments of `keys`, then `from LINE`.
+// Takes the arguments of `keys`, `format FORMAT`, and last `from LINE`.
 std::variant<export_command, import_command, std::string> read_export(std::vector<std::string> words) {
   export_command order;
+  // A prefix may be named `format`, and so may the key of `after`.
+  for (std::size_t at = 1; at + 1 < words.size(); ++at) {
+    const bool is_known = words[at + 1] == "env" || words[at + 1] == "jsonl";
+    if (words[at] != "format" || words[at - 1] == "after" || (at == 1 && !format_named(words[at + 1]))) continue;
+    if (!is_known) return std::string("export writes only jsonl and env; give one of them after format");
+    order.is_env = words[at + 1] == "env";
+    words.erase(words.begin() + static_cast<std::ptrdiff_t>(at), words.begin() + static_cast<std::ptrdiff_t>(at) + 2);
+    break;
+  }
   const auto count = words.size();
   const auto from_line = count > 2 && words[count - 2] == "from" ? read_line_number(words.back()) : std::nullopt;
   if (from_line) words.resize(count - 2);
@@ -34,6 +43,9 @@ std::variant<export_command, import_command, std::string> read_export(std::vecto
   if (const auto* wrong = std::get_if<kv::syntax_error>(&parsed)) return wrong->message;
   order.what = std::get<kv::list_command>(std::get<kv::statement>(std::get<request>(parsed)).what);
   order.from_line = from_line.value_or(1);
+  if (!order.what.before.empty() || order.what.is_reversed)
+    return std::string("an export runs in the order of keys to their end; leave out before and reverse");
+  if (from_line && order.is_env) return std::string("a .env file is written in one piece; leave out from");
   if (from_line && order.what.after.empty())
     return std::string("from LINE needs after KEY: a stopped export prints the command that continues it");
   return order;

@@ -10,7 +10,7 @@
 
 namespace kahuna::cli {
 
-//   "export" [ prefix ] { "after" key | "as" "of" moment | "limit" number } [ "from" line ]
+//   "export" [ prefix ] { "after" key | "as" "of" moment | "limit" number } [ "from" line | "format" ( "env" | "jsonl" ) ]
 //   "import" [ file | "-" ] { "prefix" prefix | "under" prefix | "without" field | "from" number | "nx" | "exact" | "yes"
 //                           | "preview" | "format" format | "key" column | "value" column | "fields" | "separator" sign
 //                           | "literal" }

@@ -21,6 +21,7 @@ struct export_command {
   kv::list_command what;              // which keys, as of which moment; default: now
   std::uint64_t from_line = 1;        // first line of the file to which the output is appended
   std::string program{"kahuna-cli"};  // with its options, for the command that continues
+  bool is_env = false;                // writes NAME=VALUE instead of JSON
 };
 
 struct import_command {
@@ -46,7 +47,8 @@ struct transfer_report {
   bool is_complete = false;
 };
 
-// Writes one consistent read to standard output, in key order. Memory holds two pages per partition.
+// Writes one consistent read to standard output, in key order. Memory holds two pages per partition, or the
+// whole of a .env file.
 transfer_report export_keys(client::client& connection, const export_command& order);
 
 // Sets many keys at a time, except those already expired by the cluster's clock. Retries errors that may pass; others end the

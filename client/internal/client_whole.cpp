@@ -14,8 +14,8 @@ namespace {
 partition_id anchor_of_script(const kv::script_names& named, const routing::hash_slices& slices) {
   if (named.names.empty()) return {};
   const auto& first = named.names.front();
-  return first.kind == kv::script_name_kind::key ? routing::partition_of_key(slices, first.name)
-                                                 : routing::partition_of_bucket(slices, first.name);
+  const bool is_one = first.kind == kv::script_name_kind::key || first.kind == kv::script_name_kind::lock;
+  return is_one ? routing::partition_of_key(slices, first.name) : routing::partition_of_bucket(slices, first.name);
 }
 
 kv::script_response result_of_scan(key_list found) {
@@ -69,9 +69,10 @@ struct client::whole_attempts : std::enable_shared_from_this<whole_attempts> {
                                   static_cast<std::uint32_t>(options.timeout.count())};
     if (how.origin) {
       // Each try counts as older than the one before, whose node may have died: it need not wait for that one's locks.
-      const auto earlier_ms = static_cast<std::uint64_t>(how.origin->age.count()) + (how.origin->tries - 1);
-      header.id = {timestamp_at(unix_ms(options.began_at) - std::min(unix_ms(options.began_at), earlier_ms)),
-                   how.origin->client, (header.id.client >> 2) + header.id.number};
+      const auto age_ms = how.origin->began_at != timestamp{} ? 0 : static_cast<std::uint64_t>(how.origin->age.count());
+      const auto began_ms = unix_ms(how.origin->began_at != timestamp{} ? how.origin->began_at : options.began_at);
+      header.id = {timestamp_at(began_ms - std::min(began_ms, age_ms + (how.origin->tries - 1))), how.origin->client,
+                   (header.id.client >> 2) + header.id.number};
     }
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
     owner->submit_on(lane, {kv::transaction_request{header, 1, 0, step}, std::max(left, std::chrono::milliseconds(1)),
@@ -142,6 +143,8 @@ void client::submit_script(kv::script_step script, const submit_options& how,
   options.locking = named.has_writes() ? kv::locking_mode::pessimistic : kv::locking_mode::optimistic;
   options.timeout = std::chrono::milliseconds(named.timeout_ms.value_or(kv::transaction_timeout_ms_default));
   const auto whole = std::make_shared<whole_attempts>(implementation_, options, how);
+  // A script without writes may run any number of times. Its origin would repeat it without locks, and might never get through.
+  if (!named.has_writes()) whole->how.origin.reset();
   whole->anchor = anchor_of_script(named, implementation_->lanes.front().found.slices);
   whole->done = [done = std::move(done)](kv::operation_response response) {
     auto ran = answer_as<kv::script_response>(std::move(response));

@@ -75,6 +75,9 @@ struct session::state : std::enable_shared_from_this<session::state> {
   timestamp cluster_now();
   void saw(timestamp stamp);
   void keep(const std::shared_ptr<kept_key::state>& key);
+  // Asks three times per TTL whether the lock is still held, since anyone who knows its token can release it. Most locks are
+  // released before that, and cost no request.
+  void check_regularly(const std::shared_ptr<held_lock::state>& lock);
 
   const process_mark made_in{};
   const client_channel client;
@@ -95,6 +98,7 @@ struct session::state : std::enable_shared_from_this<session::state> {
   void wake(instant now);
   void work(instant wanted);
   void send(const session_request& duty);
+  void check_locks_later();
 
   std::mutex mutex_;
   session_core core_;
@@ -104,6 +108,7 @@ struct session::state : std::enable_shared_from_this<session::state> {
   std::vector<settling> settlings_;
   std::vector<end_awaited> ends_;
   std::vector<std::weak_ptr<kept_key::state>> kept_;
+  std::vector<std::weak_ptr<held_lock::state>> checked_locks_;  // not empty: a timer is set
   std::optional<instant> wake_at_;
   bool is_closed_ = false;
 };
@@ -152,6 +157,8 @@ struct held_lock::state : std::enable_shared_from_this<held_lock::state> {
   // `done` gets the first outcome, or an error after a request's timeout; may be empty. This continues to ask, and repeated
   // calls wait for the same answer.
   void unlock(std::function<void(result<kv::release_response>)> done);
+  // Asks for the holders, and notes the loss if its token is not among them. False: the lock needs no more checks.
+  bool check();
 
  private:
   void take_unlock_outcome(kv::operation_response response, bool is_last);

@@ -274,8 +274,18 @@ struct get_by_bucket_request {
   std::uint32_t limit = 0;  // maximum number of keys; 0 = as many as a page holds
   read_view view{};
   timestamp as_of{};  // the keys that were live then; 0 = now. The same for all pages
+  std::string before{};      // only keys less than this; empty = to the end
+  bool is_reversed = false;  // the greatest key first
 
-  KAHUNA_FIELDS(get_by_bucket_request, bucket, space, after, limit, view, as_of)
+  format_level level() const { return !before.empty() || is_reversed ? format_level_of_ranges : format_level_first; }
+
+  friend bool operator==(const get_by_bucket_request&, const get_by_bucket_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & bucket & space & after & limit & view & as_of;
+    if (class_version >= 2) archive & before & is_reversed;
+  }
 };
 
 // A page of one partition's live keys that start with a prefix, in key order. The client merges the partitions.
@@ -290,6 +300,10 @@ struct scan_by_prefix_request {
   std::uint32_t limit = 0;
   read_view view{};
   std::uint32_t page_bytes = 0;  // not 0: asks for a smaller page than page_bytes_max; nodes below level 6 ignore it
+  std::string before{};          // both as in get_by_bucket_request
+  bool is_reversed = false;
+
+  format_level level() const { return !before.empty() || is_reversed ? format_level_of_ranges : format_level_first; }
 
   friend bool operator==(const scan_by_prefix_request&, const scan_by_prefix_request&) = default;
 
@@ -297,6 +311,7 @@ struct scan_by_prefix_request {
   void serialize(Archive& archive, unsigned class_version) {
     archive & prefix & space & partition & after & limit & view;
     if (class_version >= 1) archive & page_bytes;
+    if (class_version >= 2) archive & before & is_reversed;
   }
 };
 
@@ -322,12 +337,23 @@ struct listed_key {
 struct list_response {
   std::vector<listed_key> items{};
   bool has_more = false;         // a live key follows; false also if the work ended before one was found
-  std::string continue_after{};  // not empty: the list goes on; ask again with this `after` and the same view
+  std::string continue_after{};  // not empty: the list goes on; ask again with this as start_of() and the same view
   read_view view{};
 
   KAHUNA_FIELDS(list_response, items, has_more, continue_after, view)
 };
 
 inline constexpr std::size_t page_bytes_max = 1 << 20;
+
+// The bound at which a list begins, and which moves from page to page.
+template <class List>
+auto& start_of(List& list) {
+  return list.is_reversed ? list.before : list.after;
+}
+
+template <class List>
+bool is_within_bounds(const List& list, std::string_view key) {
+  return key > list.after && (list.before.empty() || key < list.before);
+}
 
 }  // namespace kahuna::kv

@@ -27,8 +27,8 @@ std::size_t bytes_of(const list_response& page) {
   return bytes;
 }
 
-std::size_t bytes_of(const get_by_bucket_request& r) { return r.bucket.size() + r.after.size(); }
-std::size_t bytes_of(const scan_by_prefix_request& r) { return r.prefix.size() + r.after.size(); }
+std::size_t bytes_of(const get_by_bucket_request& r) { return r.bucket.size() + r.after.size() + r.before.size(); }
+std::size_t bytes_of(const scan_by_prefix_request& r) { return r.prefix.size() + r.after.size() + r.before.size(); }
 std::size_t bytes_of(const read_clock_request&) { return 0; }
 std::size_t bytes_of(const changes_request& r) { return r.name.size(); }
 std::size_t bytes_of(const renew_request&) { return 0; }
@@ -154,6 +154,16 @@ std::size_t bytes_of(const participant_request& r) {
       r.body);
 }
 
+template <class Request>
+std::size_t ranges_in_txn(const Request& request) {
+  if (request.method != etcd_method::txn) return 0;
+  std::vector<std::pair<std::string_view, std::string_view>> named;
+  if (const auto ranges = ranges_of(request.method, request.message.view()))
+    for (const auto& range : *ranges) named.emplace_back(range.first, range.range_end);
+  std::ranges::sort(named);
+  return static_cast<std::size_t>(std::unique(named.begin(), named.end()) - named.begin());
+}
+
 }  // namespace
 
 std::size_t bytes_of(const listed_lock& lock) {
@@ -194,6 +204,21 @@ std::size_t payload_bytes(const operation_response& response) {
 
 std::size_t payload_bytes(const std::vector<step_operation>& operations) { return bytes_of_all(operations); }
 std::size_t payload_bytes(const std::vector<write_request>& writes) { return bytes_of_all(writes); }
+
+std::size_t operations_in(const operation& op) {
+  std::size_t count = 0;
+  if (const auto* asked = std::get_if<transaction_request>(&op)) {
+    for_each_keyed(asked->step, [&](const auto&) { ++count; });
+    if (const auto* script = std::get_if<script_step>(&asked->step)) count = names_in(*script).names.size();
+  } else if (const auto* restore = std::get_if<restore_request>(&op)) {
+    count = restore->keys.size();
+  } else if (const auto* write = std::get_if<etcd_write_request>(&op)) {
+    count = ranges_in_txn(*write);
+  } else if (const auto* read = std::get_if<etcd_read_request>(&op)) {
+    count = ranges_in_txn(*read);
+  }
+  return std::max<std::size_t>(count, 1);
+}
 
 durability space_of(const operation& op) {
   const auto space_named = [](const auto& request) {

@@ -58,6 +58,10 @@ std::size_t payload_bytes(const std::vector<write_request>& writes);
 std::size_t bytes_of(const listed_lock& lock);
 std::size_t bytes_of(const listed_session& session);
 
+// How many operations a request stands for in `top` and in a user's limit; at least 1. A script or a Txn of etcd counts each key
+// or range that it names once.
+std::size_t operations_in(const operation& op);
+
 // Persistent also for operations that name no space, or several.
 durability space_of(const operation& op);
 

@@ -28,6 +28,9 @@ inline constexpr format_level format_level_of_backups = 5;
 // `add`.
 inline constexpr format_level format_level_of_receipts = 6;
 
+// Introduced lists with an end or in reverse order, and `require` among the operations of a step.
+inline constexpr format_level format_level_of_ranges = 7;
+
 // A request's own level() counts its fields, and may be that of the request which it extends.
 template <class Request>
 format_level level_needed_by([[maybe_unused]] const Request& request) {

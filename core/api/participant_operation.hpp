@@ -90,8 +90,17 @@ struct participant_read {
   std::string key;
   lock_demand lock = lock_demand::none;
   wait_order order = wait_order::out_of_order;
+  // `key` is a bucket's name with its '/'. The bucket is locked, and nothing is read. A participant below level 7 locks a key of
+  // that name instead, which only makes aborts likelier.
+  bool is_bucket = false;
 
-  KAHUNA_FIELDS(participant_read, space, key, lock, order)
+  friend bool operator==(const participant_read&, const participant_read&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & space & key & lock & order;
+    if (class_version >= 1) archive & is_bucket;
+  }
 };
 
 // Returns a page of a bucket, once the transaction holds the bucket's lock.
@@ -196,6 +205,11 @@ struct participant_request {
   std::uint64_t deadline_ms = 0;  // Unix time at which the transaction is rolled back unless it is committing
   participant_body body;
 
+  format_level level() const {
+    const auto* page = std::get_if<participant_list>(&body);
+    return page != nullptr ? page->list.level() : format_level_first;
+  }
+
   KAHUNA_FIELDS(participant_request, partition, id, term, anchor, deadline_ms, body)
 };
 
@@ -203,8 +217,15 @@ struct read_answer {
   std::optional<kv::version> newest;
   std::uint64_t judged_ms = 0;  // the Unix time by which expiry is judged
   lock_demand lock = lock_demand::none;  // the lock held now; may be stronger than requested
+  bool holds_bucket = false;             // it has also got the exclusive lock of the key's bucket (upgrade_memory.hpp)
 
-  KAHUNA_FIELDS(read_answer, newest, judged_ms, lock)
+  friend bool operator==(const read_answer&, const read_answer&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & newest & judged_ms & lock;
+    if (class_version >= 1) archive & holds_bucket;
+  }
 };
 
 struct list_answer {

@@ -10,16 +10,19 @@ namespace kahuna::kv {
 
 namespace {
 
-// No request of format level 6 has a higher class version.
-constexpr unsigned digested_class_version = 1;
+// All releases must compute the same digest, so a request's later fields count only if it uses them.
+unsigned digested_class_version(const operation& op) {
+  const auto* mode = std::get_if<mode_request>(&op);
+  if (mode != nullptr && mode->level() == mode_request::row.level) return 0;
+  const auto* asked = std::get_if<transaction_request>(&op);
+  const auto* list = asked != nullptr ? std::get_if<get_by_bucket_request>(&asked->step) : nullptr;
+  return list != nullptr && list->level() >= format_level_of_ranges ? 2 : 1;
+}
 
 }  // namespace
 
 request_digest digest_of(const operation& op) {
-  // A mode request keeps the digest that it had without the later fields, unless it uses them.
-  const auto* mode = std::get_if<mode_request>(&op);
-  const bool is_first_form = mode != nullptr && mode->level() == mode_request::row.level;
-  answer_digest digest(op.index(), is_first_form ? 0 : digested_class_version, routing::stable_hash);
+  answer_digest digest(op.index(), digested_class_version(op), routing::stable_hash);
   if (const auto* asked = std::get_if<transaction_request>(&op)) {
     // The rest of the header is left out, since a node may change the locking mode.
     // The tries of a whole transaction may have different ids.

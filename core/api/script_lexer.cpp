@@ -4,6 +4,8 @@
 #include <array>
 #include <charconv>
 
+#include "core/base/text/units.hpp"
+
 namespace kahuna::kv {
 
 namespace {
@@ -59,12 +61,29 @@ constexpr auto script_keywords = [] {
       {"begin", begin}, {"end", end}, {"then", then}, {"else", else_word}, {"in", in}, {"do", do_word}, {"case", case_word},
       {"nx", nx}, {"xx", xx}, {"norev", norev}, {"ex", ex}, {"cmp", cmp}, {"cmprev", cmprev}, {"at", at}, {"as", as}, {"of", of},
       {"by", by}, {"bucket", bucket}, {"prefix", prefix}, {"found", found}, {"deleted", deleted}, {"extended", extended},
-      {"sleep", sleep}, {"not", not_word}});
+      {"sleep", sleep}, {"not", not_word},
+      {"add", add}, {"eadd", add, ephemeral}, {"require", require}, {"strict", strict}, {"keepttl", keepttl}, {"after", after},
+      {"before", before}, {"reverse", reverse}, {"limit", limit}});
   // clang-format on
   script_keyword_table table{};
   for (const auto& keyword : all) table[slot_of_word(table, keyword.packed)] = keyword;
   return table;
 }();
+
+// Released scripts may use these words as names, so they are keywords only where no name can stand.
+constexpr bool is_unreserved(script_token_kind kind) {
+  using enum script_token_kind;
+  return kind == add || kind == require || (kind >= strict && kind <= limit);
+}
+
+// Whether a key, a variable or an operand follows such a token.
+constexpr bool precedes_name(script_token_kind kind) {
+  using enum script_token_kind;
+  if (kind >= open_parenthesis) return kind != close_parenthesis && kind != close_bracket;
+  constexpr std::array complete{commit, rollback, begin, end,     then,     else_word, do_word, nx,
+                                xx,     norev,    found, deleted, extended, strict,    keepttl, reverse};
+  return kind >= let && std::ranges::find(complete, kind) == complete.end();
+}
 
 struct script_escape {
   std::size_t size = 0;  // in the text; 0: it is malformed
@@ -112,10 +131,26 @@ void append_escaped(std::string& text, script_escape escape) {
 
 }  // namespace
 
+std::size_t append_script_escape(std::string& to, std::string_view text) {
+  const auto escape = escape_at(text);
+  if (escape.size != 0) append_escaped(to, escape);
+  return escape.size;
+}
+
 // Editors on Windows begin a file with a byte-order mark.
 script_lexer::script_lexer(std::string_view text) : text_(text), offset_(text.starts_with("\xEF\xBB\xBF") ? 3 : 0) {}
 
 script_token script_lexer::next() {
+  using enum script_token_kind;
+  const auto token = read();
+  const bool is_question = token.kind == set && last_ == not_word;
+  is_name_due_ = is_value_due_ || (precedes_name(token.kind) && !is_question);
+  is_value_due_ = (token.kind == set && !is_question) || token.kind == extend || token.kind == add || token.kind == require;
+  last_ = token.kind;
+  return token;
+}
+
+script_token script_lexer::read() {
   skip_blanks_and_comments();
   if (offset_ == text_.size()) return take(script_token_kind::end_of_text, offset_);
   const char first = text_[offset_];
@@ -136,16 +171,16 @@ std::string_view script_lexer::content_of(script_token token, std::string& unesc
   if (backslash == std::string_view::npos) return rest;
   unescaped.clear();
   for (; backslash != std::string_view::npos; backslash = rest.find('\\')) {
-    const auto escape = escape_at(rest.substr(backslash));
-    append_escaped(unescaped.append(rest.substr(0, backslash)), escape);
-    rest.remove_prefix(backslash + escape.size);
+    unescaped.append(rest.substr(0, backslash));
+    rest.remove_prefix(backslash + append_script_escape(unescaped, rest.substr(backslash)));
   }
   return unescaped.append(rest);
 }
 
 std::optional<std::uint64_t> script_lexer::magnitude_of(script_token token) const {
   const auto digits = spelling_of(token);
-  const bool is_hex = digits.size() > 2 && !is_script_digit(digits[1]);
+  const bool is_hex = digits.size() > 2 && (digits[1] | 0x20) == 'x';
+  if (!is_hex && !is_script_digit(digits.back())) return parse_duration_ms(digits);
   std::uint64_t magnitude = 0;
   const auto read =
       std::from_chars(digits.data() + (is_hex ? 2 : 0), digits.data() + digits.size(), magnitude, is_hex ? 16 : 10);
@@ -184,7 +219,7 @@ script_token script_lexer::take_word() {
   const auto end = end_of_name(offset_);
   if (end - offset_ > sizeof(std::uint64_t)) return take(script_token_kind::name, end);
   const auto& found = script_keywords[slot_of_word(script_keywords, packed_word(text_.substr(offset_, end - offset_)))];
-  return take(found.kind, end, found.space);
+  return is_name_due_ && is_unreserved(found.kind) ? take(script_token_kind::name, end) : take(found.kind, end, found.space);
 }
 
 script_token script_lexer::take_number() {
@@ -209,10 +244,9 @@ script_token script_lexer::take_number() {
     }
   }
   if (!is_script_letter(at(end))) return take(kind, end);
-  constexpr auto units = std::to_array<std::string_view>({"ms", "s", "sec", "m", "min", "h", "d"});
-  if (std::ranges::count(units, text_.substr(end, end_of_name(end) - end)) != 0)
-    return refuse(end, "a number takes no unit; times are milliseconds, so write 60000 for a minute");
-  return refuse(end, "a letter follows a number; expected a blank or an operator");
+  const auto time = text_.substr(offset_, end_of_name(end) - offset_);
+  if (parse_duration_ms(time)) return take(script_token_kind::integer, offset_ + time.size());
+  return refuse(end, "a letter follows a number; expected a blank, an operator, or one of the units ms, s, m, h, d and w");
 }
 
 script_token script_lexer::take_quoted() {
@@ -241,7 +275,8 @@ script_token script_lexer::take_operator() {
     case '+': return one(kind::plus);
     case '-': return one(kind::minus);
     case '*': return one(kind::times);
-    case '/': return one(kind::divide);
+    case '%': return one(kind::remainder);
+    case '/': return second == '/' || second == '*' ? refuse(offset_, "this is no comment; begin a comment with #") : one(kind::divide);
     case '=': return second == '=' ? two(kind::equal) : one(kind::assign);
     case '!': return second == '=' ? two(kind::unequal) : one(kind::not_word);
     case '<': return second == '=' ? two(kind::less_or_equal) : second == '>' ? two(kind::unequal) : one(kind::less);

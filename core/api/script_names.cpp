@@ -21,6 +21,7 @@ class script_name_finder {
       : lexer_(step.text.view()), symbols_(step, lexer_), token_(lexer_.next()) {}
 
   script_names find() && {
+    accept(kind::strict);
     if (accept(kind::begin)) {
       read_options();
     } else if (!accept(kind::let) || (accept(kind::name) && accept(kind::assign))) {
@@ -86,8 +87,14 @@ class script_name_finder {
       case kind::set:
       case kind::delete_word:
       case kind::extend:
+      case kind::add:
         if (!read_name(script_name_kind::key, word.space)) return false;
         last().is_written = last().is_current = true;
+        last().is_read = last().is_read || word.kind == kind::add;
+        return true;
+      case kind::require:
+        if (!read_name(script_name_kind::lock, word.space)) return false;
+        last().is_read = last().is_current = true;
         return true;
       case kind::cmp:
         if (last_) last().is_read = true;

@@ -1,4 +1,4 @@
-// What is known of a script before it is compiled: the keys and buckets of all its branches, and its timeout.
+// What is known of a script before it is compiled: the keys, buckets and locks of all its branches, and its timeout.
 //
 // A name in the place of a key is the key itself, so the lexer alone finds them. Rights, routing and locks depend on that.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace kahuna::kv {
 
-enum class script_name_kind : std::uint8_t { key, bucket, prefix };
+enum class script_name_kind : std::uint8_t { key, bucket, prefix, lock };
 
 struct script_name {
   script_name_kind kind = script_name_kind::key;

@@ -22,6 +22,7 @@ inline constexpr std::uint64_t script_steps_max = 1'000'000;
 inline constexpr std::size_t script_memory_bytes_max = 16 << 20;
 inline constexpr std::size_t script_array_elements_max = 100'000;
 inline constexpr std::size_t script_result_bytes_max = 1 << 20;  // counted by bytes_of()
+inline constexpr std::size_t script_remarks_max = 8;
 
 struct script_parameter {
   std::string name{};  // without the @
@@ -36,6 +37,9 @@ struct script_step {
 
   KAHUNA_FIELDS(script_step, text, parameters)
 };
+
+// SET with KEEPTTL: the key keeps its expiry and its session. It is evaluated where the script runs, and is never sent.
+struct set_keeping_lifetime : set_request {};
 
 // The numbers of these three enumerations are on the wire: never change or reuse one.
 enum class script_type : std::uint8_t { null = 0, boolean = 1, integer = 2, floating = 3, string = 4, array = 5 };
@@ -87,6 +91,15 @@ struct script_value {
 
 inline std::size_t bytes_of(const script_value& value) { return 8 + value.key.size() + value.text.size(); }
 
+// Names a misleading form, for which a strict script would have been refused or would have failed.
+struct script_remark {
+  std::string message{};
+  std::uint32_t line = 0;
+  std::uint32_t column = 0;
+
+  KAHUNA_FIELDS(script_remark, message, line, column)
+};
+
 struct script_response {
   bool is_done() const { return outcome == script_outcome::committed; }
 
@@ -105,7 +118,15 @@ struct script_response {
   std::uint32_t line = 0;
   std::uint32_t column = 0;
 
-  KAHUNA_FIELDS(script_response, outcome, modified, status, result, is_result_omitted, message, line, column)
+  std::vector<script_remark> remarks{};  // in the order of their places; the answer to a repeated request may lack them
+
+  friend bool operator==(const script_response&, const script_response&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & outcome & modified & status & result & is_result_omitted & message & line & column;
+    if (class_version >= 1) archive & remarks;
+  }
 };
 
 // The words for people and for JSON.

@@ -27,7 +27,7 @@ script_symbols::script_symbols(const script_step& step, const script_lexer& lexe
   std::iota(parameter_order_.begin(), parameter_order_.begin() + count, std::uint8_t{0});
   std::sort(parameter_order_.begin(), parameter_order_.begin() + count,
             [&](std::uint8_t a, std::uint8_t b) { return step.parameters[a].name < step.parameters[b].name; });
-  std::fill_n(named_by_parameter_.begin(), count, std::array<std::uint16_t, 6>{});
+  std::fill_n(named_by_parameter_.begin(), count, std::array<std::uint16_t, 8>{});
 }
 
 const script_parameter* script_symbols::repeated_parameter() const {
@@ -38,12 +38,18 @@ const script_parameter* script_symbols::repeated_parameter() const {
   return found == sorted.end() ? nullptr : &step_.parameters[*found];
 }
 
-result<std::size_t> script_symbols::parameter_of(script_token token) const {
-  const auto name = lexer_.spelling_of(token).substr(1);
+std::optional<std::size_t> script_symbols::find_parameter(std::string_view name) const {
   const auto sorted = sorted_parameters();
   const auto found = std::partition_point(sorted.begin(), sorted.end(),
                                           [&](std::uint8_t index) { return step_.parameters[index].name < name; });
-  if (found != sorted.end() && step_.parameters[*found].name == name) return std::size_t{*found};
+  if (found == sorted.end() || step_.parameters[*found].name != name) return std::nullopt;
+  return *found;
+}
+
+result<std::size_t> script_symbols::parameter_of(script_token token) const {
+  const auto name = lexer_.spelling_of(token).substr(1);
+  if (const auto found = find_parameter(name)) return *found;
+  const auto sorted = sorted_parameters();
   auto message = "there is no parameter @" + std::string(name.substr(0, 64));
   constexpr std::size_t shown_max = 8;
   for (std::size_t i = 0; i < std::min(sorted.size(), shown_max); ++i) {
@@ -101,7 +107,7 @@ result<std::size_t> script_symbols::add(script_name_kind kind, durability space,
 
   // Every key starts with an empty prefix.
   if (kind != script_name_kind::prefix || !name.empty()) {
-    constexpr std::string_view words[] = {"key", "bucket", "prefix"};
+    constexpr std::string_view words[] = {"key", "bucket", "prefix", "lock"};
     if (auto wrong = validate_name(name, words[static_cast<std::size_t>(kind)])) return *std::move(wrong);
   }
   if (names_.size() == script_names_max)

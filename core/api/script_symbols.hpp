@@ -28,6 +28,7 @@ class script_symbols {
 
   // A parameter whose name occurs twice, or nullptr.
   const script_parameter* repeated_parameter() const;
+  bool has_parameter(std::string_view name) const { return find_parameter(name).has_value(); }
   // The index in the step's parameters.
   result<std::size_t> parameter_of(script_token token) const;
   // What a token stands for: a parameter's value, or else its content. The view is valid until the next call.
@@ -40,6 +41,7 @@ class script_symbols {
   std::vector<script_name>& names() { return names_; }
 
  private:
+  std::optional<std::size_t> find_parameter(std::string_view name) const;
   result<std::size_t> add(script_name_kind kind, durability space, std::string_view name);
   std::span<const std::uint8_t> sorted_parameters() const { return {parameter_order_.data(), step_.parameters.size()}; }
 
@@ -51,7 +53,7 @@ class script_symbols {
   std::array<std::uint8_t, script_parameters_max> parameter_order_;
   std::array<std::uint8_t, script_names_max> name_order_;
   // For each parameter, kind and space: 1 + the index in names_, or 0. A few bytes of text may name a long key again and again.
-  std::array<std::array<std::uint16_t, 6>, script_parameters_max> named_by_parameter_;
+  std::array<std::array<std::uint16_t, 8>, script_parameters_max> named_by_parameter_;
 };
 
 }  // namespace kahuna::kv

@@ -65,7 +65,8 @@ inline constexpr std::size_t locks_max = 256;
 
 // The operations allowed in several_step. The order is on the wire: append only.
 class step_operation
-    : public std::variant<set_request, get_request, exists_request, delete_request, extend_request, wanted_lock, add_request> {
+    : public std::variant<set_request, get_request, exists_request, delete_request, extend_request, wanted_lock, add_request,
+                          require_request> {
   KAHUNA_VARIANT(step_operation)
 };
 
@@ -193,6 +194,11 @@ struct transaction_request {
     const bool has_receipt = std::holds_alternative<commit_with_receipt>(step) || is_whole(step);
     auto highest = has_receipt ? format_level_of_receipts : format_level_first;
     for_each_keyed(step, [&](const auto& request) { highest = std::max(highest, level_needed_by(request)); });
+    if (const auto* list = std::get_if<get_by_bucket_request>(&step)) highest = list->level();
+    if (!std::holds_alternative<require_request>(step))
+      for_each_keyed(step, [&]<class Request>(const Request&) {
+        if constexpr (std::is_same_v<Request, require_request>) highest = format_level_of_ranges;
+      });
     return highest;
   }
 
@@ -224,7 +230,7 @@ struct lock_response {
   void serialize(Archive&, unsigned) {}
 };
 
-// One answer type for each alternative of step_operation. The order is on the wire: append only.
+// The answer types of step_operation; that of require_request is lock_response. The order is on the wire: append only.
 class step_answer
     : public std::variant<set_response, get_response, exists_response, delete_response, extend_response, lock_response,
                           add_response> {

@@ -118,6 +118,12 @@ struct validator {
   template <class List>
   std::optional<error> validate_list(const List& r, std::string_view name, std::string_view what) const {
     if (auto e = validate_name(name, what)) return e;
+    return validate_bounds(r);
+  }
+  template <class List>
+  static std::optional<error> validate_bounds(const List& r) {
+    if constexpr (requires { r.before; })
+      if (auto e = r.before.empty() ? std::nullopt : validate_bytes(r.before, "before")) return e;
     return r.after.empty() ? std::nullopt : validate_bytes(r.after, "after");
   }
   std::optional<error> operator()(const get_by_bucket_request& r) const {
@@ -126,8 +132,7 @@ struct validator {
   }
   // Every key starts with an empty prefix.
   std::optional<error> operator()(const scan_by_prefix_request& r) const {
-    if (!r.prefix.empty()) return validate_list(r, r.prefix, "prefix");
-    return r.after.empty() ? std::nullopt : validate_bytes(r.after, "after");
+    return r.prefix.empty() ? validate_bounds(r) : validate_list(r, r.prefix, "prefix");
   }
   std::optional<error> operator()(const read_clock_request&) const { return std::nullopt; }
   std::optional<error> operator()(const mode_request& r) const {
@@ -202,8 +207,7 @@ struct validator {
   std::optional<error> operator()(const require_request& r) const { return validate_lock(r.key); }
   // Every name starts with an empty prefix.
   std::optional<error> operator()(const locks_request& r) const {
-    if (!r.prefix.empty()) return validate_list(r, r.prefix, "prefix");
-    return r.after.empty() ? std::nullopt : validate_bytes(r.after, "after");
+    return r.prefix.empty() ? validate_bounds(r) : validate_list(r, r.prefix, "prefix");
   }
   std::optional<error> operator()(const sessions_request& r) const {
     return r.prefix.empty() ? std::nullopt : validate_name(r.prefix, "prefix");

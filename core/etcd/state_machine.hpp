@@ -83,6 +83,10 @@ class state_machine {
                                    const visitor& visit) const override {
       return keys_.versions().walk_keys(prefix, after, visible, visit);
     }
+    std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
+                                        const visitor& visit) const override {
+      return keys_.versions().walk_keys_back(prefix, before, visible, visit);
+    }
 
    private:
     kv::persistent_space& keys_;

@@ -42,10 +42,28 @@ class plain_keys final : public kv::version_reader {
   }
   std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
                                  const visitor& visit) const override {
+    return walk_by(&kv::version_reader::walk_keys, prefix, after, visible, visit);
+  }
+  std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
+                                      const visitor& visit) const override {
+    return walk_by(&kv::version_reader::walk_keys_back, prefix, before, visible, visit);
+  }
+
+  static result<std::optional<kv::version>> plain(result<std::optional<kv::version>> stored) {
+    if (!stored || !*stored || (*stored)->is_tombstone) return stored;
+    auto value = key_value_of({}, **stored);
+    if (!value) return damaged(key_prefix);
+    (*stored)->value = std::move(value->value);
+    return stored;
+  }
+
+ private:
+  std::optional<error> walk_by(decltype(&kv::version_reader::walk_keys) walker, std::string_view prefix, std::string_view start,
+                               timestamp visible, const visitor& visit) const {
     std::optional<error> damage;
-    const auto from = after.empty() ? std::string() : stored_name(after);
+    const auto from = start.empty() ? std::string() : stored_name(start);
     const auto unread =
-        stored_.walk_keys(stored_name(prefix), from, visible, [&](std::string_view name, const kv::version* newest) {
+        (stored_.*walker)(stored_name(prefix), from, visible, [&](std::string_view name, const kv::version* newest) {
           const auto key = key_of_stored(name.substr(key_prefix.size()));
           auto seen = plain(newest != nullptr ? std::optional(*newest) : std::nullopt);
           if (!seen) {
@@ -59,15 +77,6 @@ class plain_keys final : public kv::version_reader {
     return damage ? damage : unread;
   }
 
-  static result<std::optional<kv::version>> plain(result<std::optional<kv::version>> stored) {
-    if (!stored || !*stored || (*stored)->is_tombstone) return stored;
-    auto value = key_value_of({}, **stored);
-    if (!value) return damaged(key_prefix);
-    (*stored)->value = std::move(value->value);
-    return stored;
-  }
-
- private:
   const kv::version_reader& stored_;
 };
 

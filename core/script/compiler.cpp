@@ -10,6 +10,7 @@
 
 #include "core/api/transaction_operation.hpp"
 #include "core/base/text/nearest_word.hpp"
+#include "core/base/text/plain_expiry.hpp"
 #include "core/script/conversions.hpp"
 #include "core/script/functions.hpp"
 
@@ -59,7 +60,9 @@ std::string summary_of(std::span<const expected_token> expected) {
                                    kind == token_kind::open_parenthesis || kind == token_kind::open_bracket;
     if ((has_expression && begins_expression) || (has_key && is_operand) ||
         (has_operator && kind >= token_kind::open_bracket) ||
-        (has_statement && is_between(kind, token_kind::let, token_kind::rollback)) || kind == token_kind::end_of_text)
+        (has_statement && is_between(kind, token_kind::let, token_kind::strict) &&
+         (kind <= token_kind::require || kind == token_kind::strict)) ||
+        kind == token_kind::end_of_text)
       continue;
     words.push_back(kind >= token_kind::open_parenthesis ? script::quoted(name) : std::string(name));
   }
@@ -70,7 +73,7 @@ std::string summary_of(std::span<const expected_token> expected) {
 
 constexpr std::string_view advice_to_quote = "; put a key in quotes if it has other characters than letters, digits and _";
 
-// Names the first character of `text`: "the character '%'", "the character U+2018", or "the byte '\xff'" if it is not UTF-8.
+// Names the first character of `text`: "the character '^'", "the character U+2018", or "the byte '\xff'" if it is not UTF-8.
 std::string character_at(std::string_view text) {
   const auto lead = static_cast<unsigned char>(text[0]);
   if (lead > ' ' && lead < 0x7F) return "the character " + script::quoted(text.substr(0, 1));
@@ -90,10 +93,16 @@ const function* function_named(std::string_view name) {
   return found != all.end() && found->name == name ? &*found : nullptr;
 }
 
+// Of the first 32 bytes.
+std::string lowered(std::string_view word) {
+  std::string lower(word.substr(0, 32));
+  for (auto& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
+  return lower;
+}
+
 // Empty if none is near.
 std::string_view function_near(std::string_view name) {
-  std::string lower(name.substr(0, 32));
-  for (auto& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
+  const auto lower = lowered(name);
   if (lower == "now" || lower == "time") return "current_time";
   std::vector<std::string_view> known;
   for (const auto& one : functions()) known.push_back(one.name);
@@ -105,14 +114,15 @@ static_assert(static_cast<int>(opcode::throw_text) < 64);
 
 }  // namespace
 
-program compile(const kv::script_step& step) {
+program compile(const kv::script_step& step, doubts& noted) {
   if (const auto wrong = kv::validate_size(step)) fail(wrong->message);
-  compiler out(step);
+  compiler out(step, noted);
   parse(out);
   return std::move(out).finish();
 }
 
-compiler::compiler(const kv::script_step& step) : step_(step), lexer_(step.text.view()), symbols_(step, lexer_) {
+compiler::compiler(const kv::script_step& step, doubts& noted)
+    : step_(step), doubts_(noted), lexer_(step.text.view()), symbols_(step, lexer_) {
   if (const auto* repeated = symbols_.repeated_parameter())
     fail("the parameter " + script::quoted(repeated->name) + " is given twice; give it once");
   // Enough for most scripts.
@@ -123,6 +133,7 @@ compiler::compiler(const kv::script_step& step) : step_(step), lexer_(step.text.
 
 program compiler::finish() && {
   emit_return(token_);
+  check_bare_keys();
   program_.names = std::move(symbols_.names());
   program_.variables.resize(variables_.size());
   for (const auto& [name, index] : variables_) program_.variables[index] = name;
@@ -133,7 +144,10 @@ program compiler::finish() && {
 }
 
 token compiler::next_token() {
-  const auto previous = std::exchange(token_, lexer_.next());
+  const auto previous = previous_ = std::exchange(token_, lexer_.next());
+  if (token_.kind == token_kind::strict && previous.kind == token_kind::end_of_text) doubts_.is_strict = true;
+  if (token_.kind == token_kind::parameter) used_parameters_.push_back(lexer_.spelling_of(token_).substr(1));
+  has_else_if_ = has_else_if_ || (token_.kind == token_kind::if_word && previous.kind == token_kind::else_word);
   // The grammar would take `RETURN GET a` for two statements, of which the second never runs.
   if (previous.kind == token_kind::return_word && is_between(token_.kind, token_kind::let, token_kind::rollback) &&
       step_.text.view().substr(previous.offset, token_.offset - previous.offset).find('\n') == std::string_view::npos)
@@ -174,14 +188,31 @@ void compiler::refuse_token(std::span<const expected_token> expected) const {
     fail_at(token_, "SLEEP is not supported, because it would hold locks while nothing happens; wait in the client");
   const auto spelling = lexer_.spelling_of(token_);
   auto message = "expected " + summary_of(expected) + ", found ";
-  if (token_.kind == token_kind::end_of_text) fail_at(token_, message + "the end of the script");
+  if (token_.kind == token_kind::end_of_text)
+    fail_at(token_, message + "the end of the script" +
+                        (has_else_if_ ? "; the IF of an ELSE IF needs an END of its own, so write END END" : ""));
   message += token_.kind == token_kind::string ? "a string" : script::quoted(spelling);
   const bool is_keyword = is_between(token_.kind, token_kind::true_word, token_kind::not_word) && spelling != "!";
   if (is_keyword && has(token_kind::name) && !has(token_kind::integer))
     message += "; put a reserved word in back quotes to use it as a name";
   if ((token_.kind == token_kind::get || token_.kind == token_kind::exists) && has(token_kind::not_word))
     message += "; a read is a statement, so run it first, as in LET x = GET a, and then use x or NOT FOUND";
-  fail_at(token_, message + hint_for_key());
+  fail_at(token_, message.append(hint_for_habit(has(token_kind::let))) + hint_for_key());
+}
+
+// For the forms of other languages.
+std::string_view compiler::hint_for_habit(bool is_statement_due) const {
+  if (token_.kind == token_kind::found)
+    return "; only NOT FOUND exists, so write NOT (NOT FOUND), or compare the value with null";
+  if (token_.kind == token_kind::strict) return "; STRICT must be the first word of the script";
+  if (token_.kind == token_kind::as && is_statement_due) return "; AS OF must follow the key or the bucket directly";
+  if (token_.kind != token_kind::name) return {};
+  const auto word = lowered(lexer_.spelling_of(token_));
+  if (word == "and") return "; write && for and";
+  if (word == "or") return "; write || for or";
+  if (word == "elseif" || word == "elsif" || word == "elif") return "; write ELSE IF, and end each IF with an END of its own";
+  auto ahead = lexer_;
+  return is_statement_due && ahead.next().kind == token_kind::assign ? "; begin an assignment with LET" : "";
 }
 
 // For `GET jobs/1` and `GET user:1`.
@@ -274,7 +305,8 @@ void compiler::emit_call(token name, std::uint32_t arguments) {
   }
   if (arguments < found->arguments_min || arguments > found->arguments_max) {
     auto count = std::to_string(found->arguments_min);
-    if (found->arguments_max > found->arguments_min) count += " or " + std::to_string(found->arguments_max);
+    if (found->arguments_max > found->arguments_min)
+      count += (found->arguments_max == found->arguments_min + 1 ? " or " : " to ") + std::to_string(found->arguments_max);
     fail_at(name, std::string(wanted) + " expects " + count + (count == "1" ? " argument" : " arguments") + ", not " +
                       std::to_string(arguments));
   }
@@ -301,13 +333,53 @@ std::uint32_t compiler::resolve(kv::script_name_kind kind, token word, token nam
     if (rest.starts_with('(') && function_named(spelling) != nullptr)
       fail_at(name, "a key can't be computed; compute it in the caller, and pass it as a parameter such as @key");
   }
-  return static_cast<std::uint32_t>(or_fail_at(name, symbols_.add(kind, word.space, name)));
+  if (name.kind == token_kind::name) bare_keys_.push_back(name);
+  if (name.kind == token_kind::string) check_quoted_key(name);
+  return last_name_ = static_cast<std::uint32_t>(or_fail_at(name, symbols_.add(kind, word.space, name)));
+}
+
+// For SET 'rate/@user'.
+void compiler::check_quoted_key(token name) {
+  const auto spelling = lexer_.spelling_of(name);
+  for (auto at = spelling.find('@'); at != std::string_view::npos; at = spelling.find('@', at + 1)) {
+    const auto inner = kv::script_lexer(spelling.substr(at)).next();
+    const token parameter{inner.kind, inner.space, static_cast<std::uint32_t>(name.offset + at), inner.size};
+    if (inner.kind != token_kind::parameter || !symbols_.has_parameter(lexer_.spelling_of(parameter).substr(1))) continue;
+    return doubts_.note("the parameter " + script::quoted(lexer_.spelling_of(parameter)) +
+                            " is not replaced within quotes; pass the whole key as a parameter, or write \\x40 for a plain @",
+                        parameter.offset);
+  }
+}
+
+void compiler::note_read_into(token variable) {
+  if (text_of(variable) == symbols_.names()[last_name_].name) read_into_own_.push_back(text_of(variable));
+}
+
+// For LET key = concat('a/', @b) SET key 1. After LET n = GET n, the name n evidently means the key too.
+void compiler::check_bare_keys() {
+  std::ranges::sort(read_into_own_);
+  std::ranges::sort(used_parameters_);
+  for (const auto key : bare_keys_) {
+    const auto name = text_of(key);
+    const auto meaning = [&] { return "this is the key " + script::quoted(name) + ", not the value of the "; };
+    if (variables_.contains(name) && !std::ranges::binary_search(read_into_own_, name))
+      doubts_.note(meaning() + "variable; pass a computed key as a parameter, or put this key in quotes", key.offset);
+    else if (symbols_.has_parameter(name) && !std::ranges::binary_search(used_parameters_, name))
+      doubts_.note(meaning() + "parameter; put @ before a parameter, or put this key in quotes", key.offset);
+  }
+}
+
+void compiler::check_expiry(token first) {
+  const auto& last = program_.instructions.back();
+  if (first.kind != token_kind::integer || last.code != opcode::push || last.offset != first.offset) return;
+  if (auto doubt = doubt_about_expiry(lexer_.spelling_of(first)); !doubt.empty()) doubts_.note(std::move(doubt), first.offset);
 }
 
 void compiler::begin_statement(opcode code, token word, std::uint32_t name) {
   if (program_.snapshot != timestamp{}) {
-    if (code == opcode::begin_set || code == opcode::begin_delete || code == opcode::begin_extend)
-      fail_at(word, "a script with a snapshot can't write; remove the write or the option");
+    if (code == opcode::begin_require)
+      fail_at(word, "a script with a snapshot can't require a lock; remove the statement or the option");
+    if (code >= opcode::begin_set) fail_at(word, "a script with a snapshot can't write; remove the write or the option");
     if (word.space == kv::durability::ephemeral)
       fail_at(word, "a script with a snapshot can't read ephemeral keys, which have no history; remove the read or the option");
   }

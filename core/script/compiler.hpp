@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/api/script_lexer.hpp"
 #include "core/api/script_symbols.hpp"
@@ -35,7 +36,7 @@ class compiler {
   // Ends a list of jumps, which are linked by their operands until they land.
   static constexpr std::uint32_t no_jump = ~std::uint32_t{0};
 
-  explicit compiler(const kv::script_step& step);
+  compiler(const kv::script_step& step, doubts& noted);
   program finish() &&;
 
   token next_token();
@@ -56,6 +57,8 @@ class compiler {
   void emit_call(token name, std::uint32_t arguments);
   void emit_question(token place, question asked) { emit(opcode::was_refused, place, static_cast<std::uint32_t>(asked)); }
   void emit_assignment(token name);
+  // The variable gets the answer of the statement that has just ended.
+  void note_read_into(token variable);
   void emit_end(token place, kv::script_outcome outcome) { emit(opcode::finish, place, static_cast<std::uint32_t>(outcome)); }
   void emit_return(token place);
 
@@ -64,6 +67,8 @@ class compiler {
   void begin_statement(opcode code, token word, std::uint32_t name);
   void begin_statement(opcode code, token word, token name);
   void emit_option(opcode code, token option);
+  // `first` begins the expression that has just ended.
+  void check_expiry(token first);
   [[noreturn]] void refuse_scan(token word) const;
 
   void begin_transaction() { commits_at_end_ = false; }
@@ -74,14 +79,24 @@ class compiler {
   std::string_view text_of(token given);
   std::uint64_t number_option(token name, token given, std::uint64_t max);
   std::string hint_for_key() const;
+  std::string_view hint_for_habit(bool is_statement_due) const;
+  void check_quoted_key(token name);
+  void check_bare_keys();
 
   const kv::script_step& step_;
+  doubts& doubts_;
   kv::script_lexer lexer_;
   kv::script_symbols symbols_;
   program program_;
   std::map<std::string_view, std::uint32_t> variables_;
   std::bitset<kv::script_parameters_max> kept_parameters_;
+  std::vector<token> bare_keys_;                 // all names in the place of a key
+  std::vector<std::string_view> read_into_own_;  // the variables that get the answer for the key of their own name
+  std::vector<std::string_view> used_parameters_;
+  token previous_{};
   token token_{};
+  std::uint32_t last_name_ = 0;  // of the last statement on a key
+  bool has_else_if_ = false;
   std::size_t depth_ = 0;
   std::optional<std::uint32_t> end_of_bare_key_;
   std::optional<token> least_integer_;   // 2^63, which is valid only if a minus sign is applied to it next

@@ -15,9 +15,46 @@ std::string_view text_of_number(const value& number, number_buffer& buffer) {
   auto* const begin = buffer.data();
   auto* const end = begin + buffer.size();
   if (number.is(script_type::integer)) return {begin, std::to_chars(begin, end, number.as_integer()).ptr};
+  // A whole number is written in digits as far as `add` can read them.
   const auto size = std::abs(number.as_floating());
-  const auto format = size == 0 || (size >= 1e-5 && size < 1e15) ? std::chars_format::fixed : std::chars_format::scientific;
+  const auto format = size == 0 || (size >= 1e-5 && size < 0x1p63) ? std::chars_format::fixed : std::chars_format::scientific;
   return {begin, std::to_chars(begin, end, number.as_floating(), format).ptr};
+}
+
+// Without the zeros at both ends.
+std::string significant_digits(std::string_view number) {
+  std::string digits;
+  for (const char c : number.substr(0, number.find_first_of("eE")))
+    if (c >= '1' - (digits.empty() ? 0 : 1) && c <= '9') digits += c;
+  return digits.erase(digits.find_last_not_of('0') + 1);
+}
+
+bool has_only_digits(std::string_view number) { return number.find_first_of(".eE") == std::string_view::npos; }
+
+// The digits of a whole number of more than 64 bits, without its sign; empty for any other value.
+std::string_view long_digits_of(const value& given) {
+  constexpr std::size_t digits_min = 19;
+  if (!given.is(script_type::string)) return {};
+  const auto text = given.as_string();
+  if (text.size() < digits_min || text.size() > number_bytes_max) return {};
+  const auto digits = text.substr(text[0] == '+' || text[0] == '-' ? 1 : 0);
+  if (digits.find_first_not_of("0123456789") != std::string_view::npos) return {};
+  const auto number = parse_number(text);
+  return number && number->is(script_type::integer) ? std::string_view() : digits.substr(digits.find_first_not_of('0'));
+}
+
+struct whole_part {
+  bool is_negative = false;
+  std::string digits;
+};
+
+whole_part whole_part_of(meter& counted, std::string_view user, const value& given) {
+  counted.count_work_on(8 * number_bytes_max);
+  if (const auto digits = long_digits_of(given); !digits.empty()) return {given.as_string()[0] == '-', std::string(digits)};
+  const auto number = exactly(number_for(counted, user, given));
+  std::array<char, number_bytes_max> text{};
+  auto* const end = std::to_chars(text.data(), text.data() + text.size(), std::abs(number), std::chars_format::fixed, 0).ptr;
+  return {number < 0, std::string(text.data(), end)};
 }
 
 }  // namespace
@@ -76,6 +113,25 @@ std::optional<value> parse_number(std::string_view text) {
   return std::nullopt;
 }
 
+bool has_lost_digits(std::string_view text, const value& number) {
+  if (!number.is(script_type::floating) || std::abs(number.as_floating()) < 0x1p53) return false;
+  number_buffer buffer;
+  return has_only_digits(text) || significant_digits(text) != significant_digits(text_of_number(number, buffer));
+}
+
+std::partial_ordering order_of(meter& counted, std::string_view user, const value& left, const value& right) {
+  if (long_digits_of(left).empty() && long_digits_of(right).empty()) {
+    const auto a = number_for(counted, user, left);
+    return exactly(a) <=> exactly(number_for(counted, user, right));
+  }
+  // Any number that comes close to such a one is whole too.
+  const auto a = whole_part_of(counted, user, left);
+  const auto b = whole_part_of(counted, user, right);
+  if (a.is_negative != b.is_negative) return b.is_negative <=> a.is_negative;
+  const auto by_size = a.digits.size() != b.digits.size() ? a.digits.size() <=> b.digits.size() : a.digits <=> b.digits;
+  return a.is_negative ? 0 <=> by_size : by_size;
+}
+
 bool boolean_for(std::string_view user, const value& given) {
   if (!given.is(script_type::boolean))
     refuse(user, "a boolean", given, given.is(script_type::string) ? "compare it, or convert it with to_bool" : "");
@@ -86,9 +142,20 @@ value number_for(meter& counted, std::string_view user, const value& given, std:
   if (given.is(script_type::integer) || given.is(script_type::floating)) return given;
   auto number = given.is(script_type::string) ? parse_number(given.as_string()) : std::nullopt;
   if (!number) refuse(user, "a number", given, advice);
+  if (has_lost_digits(given.as_string(), *number))
+    refuse(user,
+           has_only_digits(given.as_string()) ? "a number that fits into 64 bits" : "a number whose digits fit into a float",
+           given, "use a larger unit, or round it with to_float");
   // Digits take longer than other bytes.
   counted.count_work_on(8 * given.as_string().size());
   return *std::move(number);
+}
+
+double float_for(std::string_view user, const value& number) {
+  const auto nearest = static_cast<double>(exactly(number));
+  if (nearest != exactly(number))
+    fail(std::string(user) + " would round " + described(number) + " to a float; use only integers, or round it with to_float");
+  return nearest;
 }
 
 std::int64_t integer_for(meter& counted, std::string_view user, const value& given) {
@@ -128,6 +195,14 @@ shared_bytes bytes_for(meter& counted, std::string_view user, const value& given
   const auto text = text_for(counted, user, given, buffer);
   counted.count_work_on(text.size());
   return given.is(script_type::string) && given.source() != nullptr ? given.source()->item.value : shared_bytes::copy_of(text);
+}
+
+void check_text(doubts& noted, std::string_view user, const value& given) {
+  if (!given.is(script_type::null)) return;
+  const auto* source = given.source();
+  noted.note(std::string(user) + (noted.is_strict ? " would take" : " takes") + " null for the empty text" +
+             (source != nullptr ? ", since the key " + script::quoted(source->item.key) + " is absent" : "") +
+             "; compare the value with null first");
 }
 
 }  // namespace kahuna::script

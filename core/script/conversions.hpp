@@ -2,12 +2,14 @@
 #pragma once
 
 #include <array>
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "core/base/shared_bytes.hpp"
+#include "core/script/doubts.hpp"
 #include "core/script/value.hpp"
 
 namespace kahuna::script {
@@ -20,12 +22,18 @@ std::string described(const value& given);
 [[noreturn]] void refuse(std::string_view user, std::string_view wanted, const value& given, std::string_view advice = {});
 
 // Reads a decimal number with an optional sign, fraction and exponent. It is an integer if it has neither of the last two, and
-// fits.
+// fits. Otherwise it is the nearest float.
 std::optional<value> parse_number(std::string_view text);
+// Whether `number`, which parse_number() has read from the text, has lost digits before the point.
+bool has_lost_digits(std::string_view text, const value& number);
+// The order of two numbers or numeric strings. It is exact also for whole numbers that have more than 64 bits.
+std::partial_ordering order_of(meter& counted, std::string_view user, const value& left, const value& right);
 
 bool boolean_for(std::string_view user, const value& given);
-// An integer or a float; a numeric string is converted.
+// An integer or a float; a numeric string is converted, unless it would lose digits.
 value number_for(meter& counted, std::string_view user, const value& given, std::string_view advice = {});
+// Fails for an integer that no float holds. Requires a number.
+double float_for(std::string_view user, const value& number);
 // A number without a fraction.
 std::int64_t integer_for(meter& counted, std::string_view user, const value& given);
 std::string_view string_for(std::string_view user, const value& given);
@@ -40,5 +48,7 @@ using number_buffer = std::array<char, 40>;
 std::string_view text_for(meter& counted, std::string_view user, const value& given, number_buffer& buffer);
 // The same text, to be kept beyond the script.
 shared_bytes bytes_for(meter& counted, std::string_view user, const value& given);
+// Notes the doubt if null is about to be taken for the empty text.
+void check_text(doubts& noted, std::string_view user, const value& given);
 
 }  // namespace kahuna::script

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <charconv>
 #include <cmath>
 #include <limits>
 
 #include "core/script/conversions.hpp"
+#include "core/script/json_reading.hpp"
 #include "core/script/operators.hpp"
 
 namespace kahuna::script {
@@ -14,7 +16,6 @@ namespace kahuna::script {
 namespace {
 
 value number_at(const call& c, std::size_t index) { return number_for(c.counted, c.name, c.arguments[index]); }
-double float_at(const call& c, std::size_t index) { return static_cast<double>(exactly(number_at(c, index))); }
 std::string_view string_at(const call& c, std::size_t index) { return string_for(c.name, c.arguments[index]); }
 value integer_of(std::uint64_t number) { return value::integer(static_cast<std::int64_t>(number)); }
 
@@ -42,11 +43,18 @@ call_result to_int(const call& c) {
   return value::integer(*whole);
 }
 
-call_result to_float(const call& c) { return value::floating(static_cast<double>(exactly(converted_number(c)))); }
+// Only this function rounds whole numbers.
+call_result to_float(const call& c) {
+  const auto& given = c.arguments[0];
+  const auto parsed = given.is(script_type::string) ? parse_number(given.as_string()) : std::nullopt;
+  if (parsed) c.counted.count_work_on(8 * given.as_string().size());
+  return value::floating(static_cast<double>(exactly(parsed ? *parsed : converted_number(c))));
+}
 
 call_result to_str(const call& c) {
   const auto& given = c.arguments[0];
   if (given.is(script_type::string)) return given.substring(given.as_string());
+  check_text(c.noted, c.name, given);
   number_buffer buffer;
   return value::string(c.counted, text_for(c.counted, c.name, given, buffer));
 }
@@ -55,8 +63,24 @@ call_result to_bool(const call& c) {
   const auto& given = c.arguments[0];
   if (given.is(script_type::null) || given.is(script_type::array)) refuse(c.name, "a boolean, a number or a string", given);
   if (!given.is(script_type::string)) return value::boolean(exactly(converted_number(c)) != 0);
-  return value::boolean(
-      std::ranges::equal(given.as_string(), std::string_view("true"), [](char a, char b) { return (a | 0x20) == b; }));
+  const auto text = given.as_string();
+  const auto is = [&](std::string_view word) {
+    return std::ranges::equal(text, word, [](char a, char b) { return (a | 0x20) == b; });
+  };
+  if (is("true") || (c.noted.is_strict && text == "1")) return value::boolean(true);
+  if (c.noted.is_strict && !is("false") && text != "0") refuse(c.name, "true, false, 1 or 0", given);
+  if (!is("false") && text != "0" && !text.empty())
+    c.noted.note(std::string(c.name) + " takes " + described(given) +
+                 " for false; pass true, or begin the script with STRICT and pass 1");
+  return value::boolean(false);
+}
+
+call_result from_json(const call& c) {
+  string_at(c, 0);
+  for (const auto& step : c.arguments.subspan(1))
+    if (!step.is(script_type::string) && (!step.is(script_type::integer) || step.as_integer() < 0))
+      refuse(c.name, "the name of a field, or an index from 0", step);
+  return start_json_reading(c.counted, c.arguments[0], c.arguments.subspan(1));
 }
 
 call_result to_json(const call& c) { return start_json(c.counted, c.arguments[0]); }
@@ -81,8 +105,17 @@ call_result extreme(const call& c) {
 }
 
 call_result power(const call& c) {
-  const auto base = float_at(c, 0);
-  return value::floating(std::pow(base, float_at(c, 1)));
+  const auto base = number_at(c, 0);
+  const auto exponent = number_at(c, 1);
+  const auto x = float_for(c.name, base);
+  const auto y = float_for(c.name, exponent);
+  auto result = value::floating(std::pow(x, y));
+  if (!base.is(script_type::integer) || !exponent.is(script_type::integer) || x == 0) return result;
+  // Factors of two cost no digits.
+  const auto size = static_cast<std::uint64_t>(std::abs(x));
+  if (std::pow(static_cast<double>(size >> std::countr_zero(size)), y) >= 0x1p53)
+    fail("the result of pow has more digits than a float holds; to round it, convert an operand with to_float");
+  return result;
 }
 
 template <bool IsUpwards>
@@ -127,13 +160,13 @@ void require_strings(const call& c) {
 
 call_result concat(const call& c) {
   require_strings(c);
-  return start_copy(c.counted, c.arguments[0], c.arguments[1], letter_case::unchanged);
+  return start_copy(c.counted, c.arguments, letter_case::unchanged);
 }
 
 template <letter_case Wanted>
 call_result in_case(const call& c) {
   require_strings(c);
-  return start_copy(c.counted, c.arguments[0], value::literal(""), Wanted);
+  return start_copy(c.counted, c.arguments, Wanted);
 }
 
 call_result length(const call& c) {
@@ -176,9 +209,20 @@ call_result has_part(const call& c) {
 
 // --- arrays, keys and time
 
-call_result element_count(const call& c) {
-  if (!c.arguments[0].is(script_type::array)) refuse(c.name, "an array", c.arguments[0]);
-  return integer_of(c.arguments[0].as_array().size());
+const value& array_at(const call& c, std::size_t index) {
+  if (!c.arguments[index].is(script_type::array)) refuse(c.name, "an array", c.arguments[index]);
+  return c.arguments[index];
+}
+
+call_result element_count(const call& c) { return integer_of(array_at(c, 0).as_array().size()); }
+call_result append(const call& c) { return start_append(c.counted, array_at(c, 0), c.arguments[1]); }
+call_result contains(const call& c) { return start_membership(c.counted, c.noted, array_at(c, 0), c.arguments[1]); }
+
+call_result key_of(const call& c) {
+  const auto* source = c.arguments[0].source();
+  if (source == nullptr) refuse(c.name, "a value that was read from a key", c.arguments[0]);
+  c.counted.count_work_on(source->item.key.size());
+  return value::string(c.counted, source->item.key);
 }
 
 call_result revision(const call& c) {
@@ -194,15 +238,21 @@ call_result expires(const call& c) {
 call_result clock_ms(const call& c) { return integer_of(unix_ms(c.now)); }
 call_result clock_counter(const call& c) { return integer_of(c.now - timestamp_at(unix_ms(c.now))); }
 
+// An instruction counts them in one byte.
+constexpr std::size_t arguments_max = 255;
+
 constexpr auto all_functions = std::to_array<function>({
     {"abs", 1, 1, absolute},
+    {"append", 2, 2, append},
     {"ceil", 1, 1, whole_number<true>},
-    {"concat", 2, 2, concat},
+    {"concat", 2, arguments_max, concat},
+    {"contains", 2, 2, contains},
     {"count", 1, 1, element_count},
     {"current_time", 0, 0, clock_ms},
     {"ends_with", 2, 2, has_part<true>},
     {"expires", 1, 1, expires},
     {"floor", 1, 1, whole_number<false>},
+    {"from_json", 1, arguments_max, from_json},
     {"hlc", 0, 0, clock_ms},
     {"hlc_counter", 0, 0, clock_counter},
     {"index_of", 2, 2, index_of},
@@ -217,6 +267,7 @@ constexpr auto all_functions = std::to_array<function>({
     {"is_null", 1, 1, has_type<script_type::null>},
     {"is_str", 1, 1, has_type<script_type::string>},
     {"is_string", 1, 1, has_type<script_type::string>},
+    {"key_of", 1, 1, key_of},
     {"len", 1, 1, length},
     {"length", 1, 1, length},
     {"lower", 1, 1, in_case<letter_case::lower>},

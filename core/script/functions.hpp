@@ -15,6 +15,7 @@ namespace kahuna::script {
 
 struct call {
   meter& counted;
+  doubts& noted;
   std::string_view name;
   std::span<const value> arguments;
   timestamp now;

@@ -38,11 +38,12 @@ static void yyerror(compiler&, const char* message) { KAHUNA_CHECK(false, messag
 // In the order of kv::script_token_kind.
 %token NAME "a name" STRING "a string" PARAMETER "a parameter" INTEGER "an integer" FLOAT "a float"
 %token TRUE "true" FALSE "false" NULL "null"
-%token LET GET EXISTS SCAN SET DELETE EXTEND IF FOR SWITCH RETURN THROW COMMIT ROLLBACK
-%token BEGIN END THEN ELSE IN DO CASE NX XX NOREV EX CMP CMPREV AT AS OF BY BUCKET PREFIX FOUND DELETED EXTENDED SLEEP NOT
+%token LET GET EXISTS SCAN SET DELETE EXTEND IF FOR SWITCH RETURN THROW COMMIT ROLLBACK ADD REQUIRE
+%token BEGIN END THEN ELSE IN DO CASE NX XX NOREV EX CMP CMPREV AT AS OF BY BUCKET PREFIX FOUND DELETED EXTENDED SLEEP
+%token STRICT KEEPTTL AFTER BEFORE REVERSE LIMIT NOT
 %token OPEN "(" CLOSE ")" CLOSE_BRACKET "]" COMMA ","
 %token OPEN_BRACKET "[" RANGE ".." OR "||" AND "&&" ASSIGN "=" EQUAL "==" UNEQUAL "!="
-%token LESS "<" LESS_OR_EQUAL "<=" GREATER ">" GREATER_OR_EQUAL ">=" PLUS "+" MINUS "-" TIMES "*" DIVIDE "/"
+%token LESS "<" LESS_OR_EQUAL "<=" GREATER ">" GREATER_OR_EQUAL ">=" PLUS "+" MINUS "-" TIMES "*" REMAINDER "%" DIVIDE "/"
 
 // Weakest first.
 %left ".."
@@ -51,7 +52,7 @@ static void yyerror(compiler&, const char* message) { KAHUNA_CHECK(false, messag
 %left "=" "==" "!="
 %left "<" "<=" ">" ">="
 %left "+" "-"
-%left "*" "/"
+%left "*" "/" "%"
 %precedence NEGATION
 %precedence NOT
 %precedence "["
@@ -59,7 +60,8 @@ static void yyerror(compiler&, const char* message) { KAHUNA_CHECK(false, messag
 %%
 
 // Closing tokens stand in the rule of what they close. Otherwise an error would expect only them, and not a further statement or element.
-script:
+script: body | STRICT body;
+body:
   block YYEOF                          { static_cast<void>(yynerrs); }
 | begin block END
 | begin "(" options ")" block END
@@ -73,7 +75,7 @@ block: statement | block statement;
 
 statement:
   read
-| LET NAME "=" read                    { out.emit_assignment($2.first); }
+| LET NAME "=" read                    { out.note_read_into($2.first); out.emit_assignment($2.first); }
 | LET NAME "=" expression              { out.emit(opcode::keep_result, $1.first); out.emit_assignment($2.first); }
 | write                                { out.emit(opcode::ask, $1.first); }
 | if block END                         { out.land($1.number); }
@@ -94,7 +96,7 @@ key: NAME | STRING | PARAMETER;
 
 read:
   key_read version                     { out.emit(opcode::ask, $1.first); }
-| bucket_read moment                   { out.emit(opcode::ask, $1.first); }
+| bucket_range                         { out.emit(opcode::ask, $1.first); }
 | scan moment                          { out.refuse_scan($1.first); }
 ;
 key_read:
@@ -102,6 +104,13 @@ key_read:
 | EXISTS key                           { out.begin_statement(opcode::begin_exists, $1.first, $2.first); }
 ;
 bucket_read: GET BY BUCKET key         { out.begin_statement(opcode::begin_bucket, $1.first, $4.first); };
+bucket_range:
+  bucket_read moment
+| bucket_range AFTER expression        { out.emit_option(opcode::after, $2.first); }
+| bucket_range BEFORE expression       { out.emit_option(opcode::before, $2.first); }
+| bucket_range LIMIT expression        { out.emit_option(opcode::limit, $2.first); }
+| bucket_range REVERSE                 { out.emit_option(opcode::reverse, $2.first); }
+;
 scan: SCAN BY PREFIX key               { out.resolve(script_name_kind::prefix, $1.first, $4.first); };
 version: moment | AT expression        { out.emit(opcode::at_revision, $1.first); };
 moment: %empty {} | AS OF expression   { out.emit(opcode::as_of, $1.first); };
@@ -109,8 +118,12 @@ moment: %empty {} | AS OF expression   { out.emit(opcode::as_of, $1.first); };
 write:
   set
 | DELETE key                           { out.begin_statement(opcode::begin_delete, $1.first, $2.first); }
-| extend_key expression                { out.begin_statement(opcode::begin_extend, $1.first, $1.number); }
+| extend_key expression                { out.check_expiry($2.first); out.begin_statement(opcode::begin_extend, $1.first, $1.number); }
+| add_key expression                   { out.begin_statement(opcode::begin_add, $1.first, $1.number); }
+| required_lock expression             { out.begin_statement(opcode::begin_require, $1.first, $1.number); }
 ;
+add_key: ADD key                       { $$.number = out.resolve(script_name_kind::key, $1.first, $2.first); };
+required_lock: REQUIRE key             { $$.number = out.resolve(script_name_kind::lock, $1.first, $2.first); };
 extend_key: EXTEND key                 { $$.number = out.resolve(script_name_kind::key, $1.first, $2.first); };
 set_key: SET key                       { $$.number = out.resolve(script_name_kind::key, $1.first, $2.first); };
 set:
@@ -118,7 +131,8 @@ set:
 | set NX                               { out.emit_option(opcode::if_absent, $2.first); }
 | set XX                               { out.emit_option(opcode::if_present, $2.first); }
 | set NOREV
-| set EX expression                    { out.emit_option(opcode::expire, $2.first); }
+| set KEEPTTL                          { out.emit_option(opcode::keep_lifetime, $2.first); }
+| set EX expression                    { out.check_expiry($3.first); out.emit_option(opcode::expire, $2.first); }
 | set CMP expression                   { out.emit_option(opcode::if_value, $2.first); }
 | set CMPREV expression                { out.emit_option(opcode::if_revision, $2.first); }
 ;
@@ -163,6 +177,7 @@ expression:
 | minus expression %prec NEGATION      { out.leave(); out.emit_negation($1.first); }
 | expression "*" expression            { out.emit(opcode::multiply, $2.first); }
 | expression "/" expression            { out.emit(opcode::divide, $2.first); }
+| expression "%" expression            { out.emit(opcode::remainder, $2.first); }
 | expression "+" expression            { out.emit(opcode::add, $2.first); }
 | expression "-" expression            { out.emit(opcode::subtract, $2.first); }
 | expression "<" expression            { out.emit(opcode::less, $2.first); }

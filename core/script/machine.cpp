@@ -63,6 +63,12 @@ std::string shortened(std::string_view text) {
   return std::string(text.substr(0, size)) + "...";
 }
 
+kv::script_remark remark_at(std::string_view text, std::uint32_t offset, std::string message) {
+  const auto before = text.substr(0, offset);
+  return {std::move(message), static_cast<std::uint32_t>(1 + std::ranges::count(before, '\n')),
+          static_cast<std::uint32_t>(before.size() - (before.rfind('\n') + 1) + 1)};
+}
+
 }  // namespace
 
 struct machine::state {
@@ -95,7 +101,7 @@ struct machine::state {
     try {
       work();
     } catch (failure& failed) {
-      end_with(if_failed, std::move(failed.message), failed.offset.value_or(offset));
+      end_with(if_failed, std::move(failed.message), failed.offset.value_or(noted.offset));
     }
   }
 
@@ -107,7 +113,7 @@ struct machine::state {
   timestamp clock{};
 
   std::size_t next = 0;
-  std::uint32_t offset = 0;  // of the instruction that runs
+  doubts noted;
   std::vector<value> stack;
   std::vector<std::optional<value>> variables;
   std::optional<statements> keys;
@@ -122,7 +128,7 @@ struct machine::state {
 
 void machine::state::load(const kv::script_step& step) {
   text = step.text;
-  compiled = compile(step);
+  compiled = compile(step, noted);
   counted.count_steps(text.size() / compiled_bytes_per_step);
   // No instruction pushes more than one value, and a loop leaves the stack as it was.
   const auto stack_size_max = compiled.instructions.size();
@@ -130,7 +136,7 @@ void machine::state::load(const kv::script_step& step) {
               compiled.variables.size() * sizeof(variables[0]));
   stack.reserve(std::min<std::size_t>(stack_size_max, 16));
   variables.resize(compiled.variables.size());
-  keys.emplace(counted, compiled);
+  keys.emplace(counted, noted, compiled, clock);
 }
 
 void machine::state::advance() {
@@ -145,7 +151,7 @@ void machine::state::advance() {
     }
   } else {
     const auto& now = compiled.instructions[next++];
-    offset = now.offset;
+    noted.offset = now.offset;
     counted.count_steps(1);
     execute(now);
   }
@@ -188,6 +194,8 @@ void machine::state::execute(const instruction& now) {
       return arithmetic("*");
     case opcode::divide:
       return arithmetic("/");
+    case opcode::remainder:
+      return arithmetic("%");
     case opcode::negate:
       return stack.push_back(negated(counted, "-", pop()));
     case opcode::invert:
@@ -195,7 +203,7 @@ void machine::state::execute(const instruction& now) {
     case opcode::equal:
     case opcode::unequal:
       return apply([&](const value& a, const value& b) {
-        return value::boolean(are_equal(counted, a, b) == (now.code == opcode::equal));
+        return value::boolean(are_equal(counted, noted, a, b) == (now.code == opcode::equal));
       });
     case opcode::less:
       return order("<", [](auto found) { return std::is_lt(found); });
@@ -233,7 +241,7 @@ void machine::state::execute(const instruction& now) {
       return stack.push_back(value::boolean(boolean_for(sign_of(skip), pop())));
     }
     case opcode::jump_if_case:
-      if (const auto candidate = pop(); !are_equal(counted, stack.back(), candidate)) return;
+      if (const auto candidate = pop(); !are_equal(counted, noted, stack.back(), candidate)) return;
       next = now.operand;
       return stack.pop_back();
     case opcode::begin_loop:
@@ -249,15 +257,22 @@ void machine::state::execute(const instruction& now) {
       return keys->begin(now.code, now.operand, {});
     case opcode::begin_set:
     case opcode::begin_extend:
+    case opcode::begin_add:
+    case opcode::begin_require:
       return keys->begin(now.code, now.operand, pop());
     case opcode::if_absent:
     case opcode::if_present:
+    case opcode::keep_lifetime:
+    case opcode::reverse:
       return keys->add_option(now.code, {});
     case opcode::if_value:
     case opcode::if_revision:
     case opcode::expire:
     case opcode::at_revision:
     case opcode::as_of:
+    case opcode::after:
+    case opcode::before:
+    case opcode::limit:
       return keys->add_option(now.code, pop());
     case opcode::ask:
       last = {};  // the answer replaces it, and may need its memory
@@ -267,14 +282,14 @@ void machine::state::execute(const instruction& now) {
       return begin_result(static_cast<kv::script_outcome>(now.operand));
     case opcode::throw_text: {
       number_buffer buffer;
-      return end_with(kv::script_outcome::thrown, shortened(text_for(counted, "THROW", stack.back(), buffer)), offset);
+      return end_with(kv::script_outcome::thrown, shortened(text_for(counted, "THROW", stack.back(), buffer)), noted.offset);
     }
   }
 }
 
 void machine::state::call_function(const instruction& now) {
   const auto& called = functions()[now.operand];
-  auto result = called.run({counted, called.name, std::span(stack).last(now.count), clock});
+  auto result = called.run({counted, noted, called.name, std::span(stack).last(now.count), clock});
   stack.resize(stack.size() - now.count);
   if (auto* done = std::get_if<value>(&result)) return stack.push_back(std::move(*done));
   running = std::get<std::unique_ptr<task>>(std::move(result));
@@ -326,11 +341,8 @@ void machine::state::export_next() {
 }
 
 void machine::state::end_with(kv::script_outcome outcome, std::string message, std::uint32_t place) {
-  const auto before = text.view().substr(0, place);
-  response = {.outcome = outcome,
-              .message = std::move(message),
-              .line = static_cast<std::uint32_t>(1 + std::ranges::count(before, '\n')),
-              .column = static_cast<std::uint32_t>(before.size() - (before.rfind('\n') + 1) + 1)};
+  auto said = remark_at(text.view(), place, std::move(message));
+  response = {.outcome = outcome, .message = std::move(said.message), .line = said.line, .column = said.column};
   release_values();
   exporting.reset();
   last = {};
@@ -380,6 +392,9 @@ bool machine::has_ended() const { return state_->has_ended; }
 
 kv::script_response machine::take_response() {
   KAHUNA_CHECK(state_->has_ended);
+  for (auto& [offset, message] : std::exchange(state_->noted.remarks, {}))
+    if (state_->response.outcome != kv::script_outcome::invalid)
+      state_->response.remarks.push_back(remark_at(state_->text.view(), offset, std::move(message)));
   return std::move(state_->response);
 }
 

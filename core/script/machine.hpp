@@ -8,16 +8,17 @@
 
 #include "core/api/key_operation.hpp"
 #include "core/api/script_operation.hpp"
+#include "core/api/transaction_operation.hpp"
 #include "core/base/errc.hpp"
 
 namespace kahuna::script {
 
-// Each has passed kv::validate(), except for the size of values, and names a key or bucket of kv::names_in().
+// Each has passed kv::validate(), except for the size of values, and names a key, bucket or lock of kv::names_in().
 using request = std::variant<kv::get_request, kv::exists_request, kv::set_request, kv::delete_request, kv::extend_request,
-                             kv::get_by_bucket_request>;
+                             kv::get_by_bucket_request, kv::add_request, kv::require_request, kv::set_keeping_lifetime>;
 // A list_response is one page. The machine asks for the next one itself. An error makes the script fail.
 using answer = std::variant<error, kv::get_response, kv::exists_response, kv::set_response, kv::delete_response,
-                            kv::extend_response, kv::list_response>;
+                            kv::extend_response, kv::list_response, kv::add_response, kv::lock_response>;
 
 class machine {
  public:

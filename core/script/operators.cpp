@@ -1,5 +1,6 @@
 #include "core/script/operators.hpp"
 
+#include <cmath>
 #include <limits>
 #include <string>
 
@@ -19,7 +20,37 @@ std::int64_t calculate_integers(std::string_view sign, std::int64_t a, std::int6
   if (sign[0] == '-' && !__builtin_sub_overflow(a, b, &c)) return c;
   if (sign[0] == '*' && !__builtin_mul_overflow(a, b, &c)) return c;
   if (sign[0] == '/' && (a != std::numeric_limits<std::int64_t>::min() || b != -1)) return a / b;
+  if (sign[0] == '%') return b == -1 ? 0 : a % b;
   refuse_overflow(sign);
+}
+
+// What the sum has lost by its rounding (Knuth's two-sum).
+double error_of_sum(double x, double y, double sum) {
+  const auto part_of_y = sum - x;
+  return (x - (sum - part_of_y)) + (y - part_of_y);
+}
+
+value calculate_floats(std::string_view sign, const value& a, const value& b) {
+  const auto x = float_for(sign, a);
+  const auto y = sign[0] == '-' ? -float_for(sign, b) : float_for(sign, b);
+  if (sign[0] == '/') return value::floating(x / y);
+  if (sign[0] == '%') return value::floating(std::fmod(x, y));
+  auto result = value::floating(sign[0] == '*' ? x * y : x + y);
+  const auto lost = sign[0] == '*' ? std::fma(x, y, -result.as_floating()) : error_of_sum(x, y, result.as_floating());
+  // Every large float is whole. Two floats beyond the range of integers are evidently meant as approximations.
+  const bool is_approximate = a.is(script_type::floating) && b.is(script_type::floating) && (!truncated(x) || !truncated(y));
+  if (lost != 0 && x == std::trunc(x) && y == std::trunc(y) && !is_approximate)
+    fail("the result of " + std::string(sign) + " has more digits than a float holds; convert both operands with to_int");
+  return result;
+}
+
+// EXISTS answers an absent key with false in a strict script, and with null in any other.
+void check_comparison(doubts& noted, const value& one, const value& other) {
+  if (one.source() == nullptr || !one.source()->is_of_exists) return;
+  if (noted.is_strict && other.is(script_type::null))
+    fail("EXISTS gives true or false in a strict script; compare it with false");
+  if (one.is(script_type::null) && other.is(script_type::boolean) && !other.as_boolean())
+    noted.note("EXISTS gives null for an absent key, which does not equal false; begin the script with STRICT to get false");
 }
 
 bool is_number(const value& given) { return given.is(script_type::integer) || given.is(script_type::floating); }
@@ -31,12 +62,10 @@ value calculate(meter& counted, std::string_view sign, const value& left, const 
   const std::string_view advice = may_mean_concat ? "use concat to join strings" : "";
   const auto a = number_for(counted, sign, left, advice);
   const auto b = number_for(counted, sign, right, advice);
-  if (sign[0] == '/' && exactly(b) == 0) fail("division by zero; check the divisor first");
+  if ((sign[0] == '/' || sign[0] == '%') && exactly(b) == 0) fail("division by zero; check the divisor first");
   if (a.is(script_type::integer) && b.is(script_type::integer))
     return value::integer(calculate_integers(sign, a.as_integer(), b.as_integer()));
-  const auto x = static_cast<double>(exactly(a));
-  const auto y = static_cast<double>(exactly(b));
-  return value::floating(sign[0] == '+' ? x + y : sign[0] == '-' ? x - y : sign[0] == '*' ? x * y : x / y);
+  return calculate_floats(sign, a, b);
 }
 
 value negated(meter& counted, std::string_view user, const value& operand) {
@@ -46,7 +75,9 @@ value negated(meter& counted, std::string_view user, const value& operand) {
   return value::integer(-number.as_integer());
 }
 
-bool are_equal(meter& counted, const value& left, const value& right) {
+bool are_equal(meter& counted, doubts& noted, const value& left, const value& right) {
+  check_comparison(noted, left, right);
+  check_comparison(noted, right, left);
   if (left.is(script_type::null) || right.is(script_type::null)) return left.type() == right.type();
   if (left.is(script_type::boolean) && right.is(script_type::boolean)) return left.as_boolean() == right.as_boolean();
   if (left.is(script_type::string) && right.is(script_type::string)) {
@@ -59,11 +90,6 @@ bool are_equal(meter& counted, const value& left, const value& right) {
   const bool has_array = left.is(script_type::array) || right.is(script_type::array);
   fail(described(left) + " can't be compared with " + described(right) +
        (has_array ? "; convert them first, with to_str or to_json" : "; convert the string with to_bool"));
-}
-
-std::partial_ordering order_of(meter& counted, std::string_view user, const value& left, const value& right) {
-  const auto a = number_for(counted, user, left);
-  return exactly(a) <=> exactly(number_for(counted, user, right));
 }
 
 value element_of(meter& counted, const value& array, const value& index) {

@@ -4,15 +4,15 @@
 #include <compare>
 #include <string_view>
 
+#include "core/script/doubts.hpp"
 #include "core/script/value.hpp"
 
 namespace kahuna::script {
 
-// `sign` is one of "+", "-", "*" and "/".
+// `sign` is one of "+", "-", "*", "/" and "%".
 value calculate(meter& counted, std::string_view sign, const value& left, const value& right);
 value negated(meter& counted, std::string_view user, const value& operand);
-bool are_equal(meter& counted, const value& left, const value& right);
-std::partial_ordering order_of(meter& counted, std::string_view user, const value& left, const value& right);
+bool are_equal(meter& counted, doubts& noted, const value& left, const value& right);
 value element_of(meter& counted, const value& array, const value& index);
 
 }  // namespace kahuna::script

@@ -8,6 +8,7 @@
 
 #include "core/api/script_names.hpp"
 #include "core/base/shared_bytes.hpp"
+#include "core/script/doubts.hpp"
 #include "core/script/value.hpp"
 
 namespace kahuna::script {
@@ -27,6 +28,7 @@ enum class opcode : std::uint8_t {
   subtract,
   multiply,
   divide,
+  remainder,
   negate,
   invert,
   equal,
@@ -56,15 +58,22 @@ enum class opcode : std::uint8_t {
   begin_bucket,
   begin_set,  // pops the value
   begin_delete,
-  begin_extend,  // pops the duration
+  begin_extend,   // pops the duration
+  begin_add,      // pops the amount
+  begin_require,  // pops the token
   // continues with its options,
   if_absent,
   if_present,
+  keep_lifetime,
+  reverse,
   if_value,
   if_revision,
   expire,
   at_revision,
   as_of,
+  after,
+  before,
+  limit,
   // and ends with this one. Its answer is the script's result so far.
   ask,
 
@@ -92,6 +101,6 @@ struct program {
 };
 
 // Throws `failure` if the script is invalid. The step's text must outlive the program.
-program compile(const kv::script_step& step);
+program compile(const kv::script_step& step, doubts& noted);
 
 }  // namespace kahuna::script

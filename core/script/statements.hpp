@@ -20,12 +20,13 @@ struct statement_result {
 
 class statements {
  public:
-  // Both must outlive it.
-  statements(meter& counted, const program& compiled) : meter_(counted), program_(compiled) {}
+  // All must outlive it.
+  statements(meter& counted, doubts& noted, const program& compiled, const timestamp& clock)
+      : meter_(counted), doubts_(noted), program_(compiled), clock_(clock) {}
 
-  // `code` is one of begin_get to begin_extend; `operand` is what it has popped, or null.
+  // `code` is one of begin_get to begin_require; `operand` is what it has popped, or null.
   void begin(opcode code, std::size_t name, const value& operand);
-  // `code` is one of if_absent to as_of.
+  // `code` is one of if_absent to limit.
   void add_option(opcode code, const value& operand);
   // Checks the request, which is complete.
   void ask();
@@ -39,18 +40,23 @@ class statements {
 
  private:
   shared_bytes kept_bytes_for(std::string_view user, const value& given);
+  std::int64_t expiry_for(std::string_view user, const value& given);
+  void add_bucket_option(opcode code, const value& operand);
   bool is_current() const;
   statement_result take_read(bool is_found, kv::listed_key item);
   statement_result take_write(bool is_done, std::int64_t revision, timestamp modified);
   std::optional<statement_result> take_page(kv::list_response page);
 
   meter& meter_;
+  doubts& doubts_;
   const program& program_;
+  const timestamp& clock_;
 
   opcode code_ = opcode::begin_get;
   std::size_t name_ = 0;
   request request_;
   std::optional<claim> request_memory_;
+  bool keeps_lifetime_ = false;
   bool is_asked_ = false;
   std::optional<array_builder> bucket_;
 

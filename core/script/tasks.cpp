@@ -7,14 +7,11 @@
 
 #include "core/base/text/utf8.hpp"
 #include "core/script/conversions.hpp"
+#include "core/script/operators.hpp"
 
 namespace kahuna::script {
 
 namespace {
-
-constexpr std::size_t piece_bytes = 16 * bytes_per_step;
-// A loop that decides on each byte takes several times as long as one that copies it.
-constexpr std::size_t inspection_factor = 4;
 
 class range_task final : public task {
  public:
@@ -36,21 +33,67 @@ class range_task final : public task {
   array_builder built_;
 };
 
-class copy_task final : public task {
+class append_task final : public task {
  public:
-  copy_task(meter& counted, value first, value second, letter_case wanted)
+  append_task(meter& counted, value array, value element)
       : meter_(counted),
-        first_(std::move(first)),
-        second_(std::move(second)),
-        wanted_(wanted),
-        size_(first_.as_string().size() + second_.as_string().size()),
-        built_(counted, size_) {}
+        array_(std::move(array)),
+        element_(std::move(element)),
+        rest_(array_.as_array()),
+        built_(counted, rest_.size() + 1) {}
 
   std::optional<value> advance() override {
-    const auto first = first_.as_string();
-    const auto done = built_.size();
-    const auto piece =
-        done < first.size() ? first.substr(done, piece_bytes) : second_.as_string().substr(done - first.size(), piece_bytes);
+    const auto piece = rest_.first(std::min(rest_.size(), piece_bytes / sizeof(value)));
+    meter_.count_work_on(piece.size_bytes());
+    for (const auto& element : piece) built_.append(element);
+    rest_ = rest_.subspan(piece.size());
+    if (!rest_.empty()) return std::nullopt;
+    built_.append(element_);
+    return built_.finish();
+  }
+
+ private:
+  meter& meter_;
+  value array_;
+  value element_;
+  std::span<const value> rest_;
+  array_builder built_;
+};
+
+class membership_task final : public task {
+ public:
+  membership_task(meter& counted, doubts& noted, value array, value wanted)
+      : meter_(counted), doubts_(noted), array_(std::move(array)), wanted_(std::move(wanted)) {}
+
+  std::optional<value> advance() override {
+    const auto elements = array_.as_array();
+    if (next_ == elements.size()) return value::boolean(false);
+    return are_equal(meter_, doubts_, elements[next_++], wanted_) ? std::optional(value::boolean(true)) : std::nullopt;
+  }
+
+ private:
+  meter& meter_;
+  doubts& doubts_;
+  value array_;
+  value wanted_;
+  std::size_t next_ = 0;
+};
+
+std::size_t size_of(std::span<const value> strings) {
+  std::size_t size = 0;
+  for (const auto& one : strings) size += one.as_string().size();
+  return size;
+}
+
+class copy_task final : public task {
+ public:
+  copy_task(meter& counted, std::span<const value> parts, letter_case wanted)
+      : meter_(counted), parts_(parts.begin(), parts.end()), wanted_(wanted), size_(size_of(parts)), built_(counted, size_) {}
+
+  std::optional<value> advance() override {
+    while (rest_.empty() && next_ < parts_.size()) rest_ = parts_[next_++].as_string();
+    const auto piece = rest_.substr(0, piece_bytes);
+    rest_.remove_prefix(piece.size());
     meter_.count_work_on(piece.size());
     const auto copy = built_.append(piece);
     if (wanted_ != letter_case::unchanged) {
@@ -62,8 +105,9 @@ class copy_task final : public task {
 
  private:
   meter& meter_;
-  value first_;
-  value second_;
+  std::vector<value> parts_;
+  std::size_t next_ = 0;   // of parts_
+  std::string_view rest_;  // of the part before that
   letter_case wanted_;
   std::size_t size_;
   string_builder built_;
@@ -252,8 +296,16 @@ std::unique_ptr<task> start_range(meter& counted, std::int64_t first, std::int64
 
 std::unique_ptr<task> start_json(meter& counted, value root) { return std::make_unique<json_task>(counted, std::move(root)); }
 
-std::unique_ptr<task> start_copy(meter& counted, value first, value second, letter_case wanted) {
-  return std::make_unique<copy_task>(counted, std::move(first), std::move(second), wanted);
+std::unique_ptr<task> start_append(meter& counted, value array, value element) {
+  return std::make_unique<append_task>(counted, std::move(array), std::move(element));
+}
+
+std::unique_ptr<task> start_membership(meter& counted, doubts& noted, value array, value wanted) {
+  return std::make_unique<membership_task>(counted, noted, std::move(array), std::move(wanted));
+}
+
+std::unique_ptr<task> start_copy(meter& counted, std::span<const value> parts, letter_case wanted) {
+  return std::make_unique<copy_task>(counted, parts, wanted);
 }
 
 std::unique_ptr<task> start_trim(meter& counted, value text) { return std::make_unique<trim_task>(counted, std::move(text)); }

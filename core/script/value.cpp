@@ -39,8 +39,9 @@ value value::string(meter& counted, std::string_view text) {
 value value::of_key(meter& counted, script_type type, origin from) {
   auto part = std::make_shared<counted_part<origin>>(counted, from.item.key.size() + from.item.value.size());
   part->content = std::move(from);
-  auto made =
-      type == script_type::string ? literal(part->content.item.value.view()) : value{type, type == script_type::boolean};
+  const auto& item = part->content.item;
+  auto made = type == script_type::string ? literal(item.value.view())
+                                          : value{type, type == script_type::boolean && item.revision != kv::no_revision};
   made.has_origin_ = true;
   made.owner_ = std::move(part);
   return made;

@@ -24,6 +24,7 @@ using kv::script_type;
 struct origin {
   kv::listed_key item;
   bool is_written = false;  // by this script, before the value was taken
+  bool is_of_exists = false;
 };
 
 class value {
@@ -37,7 +38,7 @@ class value {
   static value literal(std::string_view text);
   // A copy of `text`.
   static value string(meter& counted, std::string_view text);
-  // Null, true, or the string that `from` holds.
+  // Null, whether the key of `from` is present, or the string that it holds.
   static value of_key(meter& counted, script_type type, origin from);
 
   script_type type() const { return type_; }

@@ -46,7 +46,11 @@ BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
 BOOST_CLASS_VERSION(kahuna::kv::vote, 1)
 BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 2)
 BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
-BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 1)
+BOOST_CLASS_VERSION(kahuna::kv::get_by_bucket_request, 2)
+BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 2)
+BOOST_CLASS_VERSION(kahuna::kv::script_response, 1)
+BOOST_CLASS_VERSION(kahuna::kv::participant_read, 1)
+BOOST_CLASS_VERSION(kahuna::kv::read_answer, 1)
 BOOST_CLASS_VERSION(kahuna::kv::etcd_watch_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_response, 1)
@@ -82,7 +86,7 @@ inline constexpr std::array<growth, 4> growths_of<kv::operation>{{{1, 10}, {3, 1
 template <>
 inline constexpr std::array<growth, 5> growths_of<kv::operation_response>{{{1, 14}, {3, 15}, {4, 24}, {5, 28}, {6, 30}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::step_operation>{{{1, 6}, {3, 7}}};
+inline constexpr std::array<growth, 3> growths_of<kv::step_operation>{{{1, 6}, {3, 7}, {7, 8}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::step_answer>{{{1, 6}, {3, 7}}};
 template <>
@@ -119,9 +123,19 @@ inline constexpr std::array<growth, 2> growths_of<kv::changes_request>{{{4, 0}, 
 // How long changes are held back.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::changes_response>{{{4, 0}, {6, 1}}};
-// The size of a page.
+// The size of a page; the end and the order of a list. Version 1 of a bucket's list is left out (core/api/request_digest.cpp).
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}, {7, 2}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::get_by_bucket_request>{{{1, 0}, {7, 2}}};
+// Remarks on scripts.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::script_response>{{{6, 0}, {7, 1}}};
+// Locks of whole buckets.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::participant_read>{{{1, 0}, {7, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::read_answer>{{{1, 0}, {7, 1}}};
 // Pages within a revision.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::etcd_watch_request>{{{5, 0}, {6, 1}}};

@@ -82,15 +82,26 @@ void put_answer(value& object, const kv::script_response& r) {
   } else {
     object["status"] = to_string(r.outcome);
     if (r.is_done()) put_modified(object, r.modified);
-    if (r.outcome != kv::script_outcome::thrown) return put_script_result(object, r);
-    object["message"] = r.message;
+    if (r.outcome == kv::script_outcome::thrown)
+      object["message"] = r.message;
+    else
+      put_script_result(object, r);
   }
-  object["line"] = r.line;
-  object["column"] = r.column;
+  if (r.outcome != kv::script_outcome::committed && r.outcome != kv::script_outcome::rolled_back) {
+    object["line"] = r.line;
+    object["column"] = r.column;
+  }
+  for (const auto& remark : r.remarks)
+    object["remarks"].push_back({{"message", remark.message}, {"line", remark.line}, {"column", remark.column}});
 }
 
 value result_of(const kv::step_operation& asked, const kv::step_answer& answer) {
   value object;
+  if (const auto* require = std::get_if<kv::require_request>(&asked)) {
+    put_bytes(object, "name", kv::lock_name(require->key));
+    object["status"] = "required";
+    return object;
+  }
   std::visit([&](const auto& request) { put_bytes(object, "key", request.key); }, asked);
   std::visit(
       [&](const auto& given) {

@@ -232,7 +232,7 @@ class rocksdb_batch final : public store_batch {
 class empty_cursor final : public store_cursor {
  public:
   void seek(std::string_view) override {}
-  void seek_back(std::string_view) override {}
+  void seek_before(std::string_view) override {}
   void next() override {}
   bool is_valid() const override { return false; }
   std::string_view key() const override { return {}; }
@@ -249,9 +249,10 @@ class rocksdb_cursor final : public store_cursor {
     const disk_calls::call waiting(calls_, disk_calls::kind::brief);
     iterator_->Seek(slice(key));
   }
-  void seek_back(std::string_view key) override {
+  void seek_before(std::string_view key) override {
     const disk_calls::call waiting(calls_, disk_calls::kind::brief);
     iterator_->SeekForPrev(slice(key));
+    if (iterator_->Valid() && iterator_->key() == slice(key)) iterator_->Prev();
   }
   void next() override {
     const disk_calls::call waiting(calls_, disk_calls::kind::brief);

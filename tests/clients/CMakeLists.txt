@@ -19,6 +19,10 @@ function(client_test name label timeout processors)
   endif()
 endfunction()
 
+client_test(client_temporary system 120 1 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/temporary_test.py ${PROJECT_BINARY_DIR}/bin)
+client_test(client_recipes long 600 4
+  ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
+
 add_subdirectory(python)
 add_subdirectory(conformance)
 if(NOT NODE_PROGRAM)

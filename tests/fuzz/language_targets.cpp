@@ -67,6 +67,8 @@ std::string written(const kv::list_command& list, const std::string& op_name) {
   if (list.is_as_of_now) line += " as of now";
   if (list.limit != 0) line += " limit " + std::to_string(list.limit);
   if (!list.after.empty()) line += " after " + as_literal(list.after);
+  if (!list.before.empty()) line += " before " + as_literal(list.before);
+  if (list.is_reversed) line += " reverse";
   return line + as_of(list.as_of);
 }
 std::string written(const kv::begin_command& begin, const std::string&) {
@@ -128,7 +130,9 @@ std::string written(const kv::script_command& command, const std::string& op_nam
 }
 std::string written(const kv::atomic_command& command, const std::string& op_name) {
   const auto inner = [](const auto& request) -> std::string {
-    if constexpr (requires { request.row; }) {
+    if constexpr (requires { request.token; }) {
+      return "require " + as_literal(kv::lock_name(request.key)) + ' ' + std::to_string(request.token.value);
+    } else if constexpr (requires { request.row; }) {
       const auto* twin = request.space == kv::durability::ephemeral ? "e" : request.space == kv::durability::etcd ? "etcd " : "";
       return written(request, twin + std::string(request.row.name));
     }

@@ -66,6 +66,9 @@ std::vector<std::string> script_seeds() {
       "len(to_str(1e-9))]",
       "RETURN [-9223372036854775808, nearly_equals(min(1, 2), max(3, 4), ceil(0.1)), count([]), is_str(1) <> true, 1 >= 2]",
       "LET l = SCAN BY PREFIX q AS OF @n",
+      "STRICT REQUIRE @k 7 ADD a -1 SET a 7 % 2 KEEPTTL EX 1m30s LET l = GET BY BUCKET q AFTER 'q/1' BEFORE @s REVERSE LIMIT 2",
+      R"(LET limit = GET a SET limit from_json('{"a": [1.5e3, "\\u00e9", {"b": null}], "c": 12345678901234567890}', 'a', 2))",
+      "LET v = GET a RETURN [contains(append(1..3, v), 10), key_of(v), '25000000000000000000' > @n, concat('a', 'b', @n)]",
       "SLEEP 1"};
 }
 

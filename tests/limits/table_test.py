@@ -446,7 +446,7 @@ simple_case("Fields of a head", "100", 100,
 # The other fields of the call have less than 200 bytes.
 simple_case("Head of a gRPC call", "32 KiB", 0,
             lambda caller, is_above: caller.ask(caller.small_call, head={"x": "x" * (32 * KIB - (0 if is_above else 200))}))
-simple_case("Body of a transaction or command", "2 MiB", 2 * MIB, lambda caller, size: caller.ask(
+simple_case("Body of a transaction or command", "6,640,984 bytes", 6_640_984, lambda caller, size: caller.ask(
     "POST", "/v1/transaction", b'{"operations":[{"op":"exists","key":"k"}]}'.ljust(size)))
 simple_case("Body of a request of etcd", "2,446,680 bytes", 2_446_680,
             lambda caller, size: caller.ask(caller.small_call, caller.encode(caller.small_call).ljust(size)))

@@ -11,6 +11,9 @@ kahuna_test(sim_planted_raft SOURCES planted_raft_test.cpp LINK kahuna_simulatio
 # Partitions and their transaction managers over ideal logs; then with defects, which must be found.
 kahuna_test(sim_transactions SOURCES transaction_simulation_test.cpp LINK kahuna_simulation LABELS sim TIMEOUT 180)
 kahuna_test(sim_planted_transactions SOURCES planted_transactions_test.cpp LINK kahuna_simulation LABELS sim TIMEOUT 300)
+# How often a transaction is overtaken, with the client library's rules for retries.
+kahuna_test(sim_fairness SOURCES fairness_test.cpp ${PROJECT_SOURCE_DIR}/client/internal/transaction_attempts.cpp
+  LINK kahuna_simulation LABELS sim TIMEOUT 180)
 
 # Whole clusters from a seed: library and command. Counts of rare cases are built in too.
 file(GLOB cluster_simulation_sources CONFIGURE_DEPENDS cluster/*.cpp cluster/clients/*.cpp)

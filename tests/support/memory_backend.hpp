@@ -56,8 +56,11 @@ class memory_backend final : public web::original::backend {
       std::uint64_t steps = 1'000;
       if (const auto* wanted = running.run(steps))
         std::visit(
-            [&](const auto& request) {
-              running.take(std::get<typename std::decay_t<decltype(request)>::response_type>(answer(request)));
+            [&]<class Request>(const Request& request) {
+              if constexpr (std::is_constructible_v<kv::operation, Request>)
+                running.take(std::get<typename Request::response_type>(answer(request)));
+              else
+                running.take(error{errc::internal, "this backend has no locks, and does not keep lifetimes"});
             },
             *wanted);
     }

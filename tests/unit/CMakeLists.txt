@@ -28,7 +28,7 @@ unit_test(raft FOLDERS core/raft DEPENDS core_raft)
 unit_test(kv FOLDERS core/api core/etcd core/kv/coordination core/kv/mvcc core/kv/partition core/kv/txn
   DEPENDS core_partition codec persistence)
 unit_test(script FOLDERS core/script SOURCES ${support}/scripts/random_script.cpp ${support}/scripts/script_model.cpp
-  DEPENDS core_script)
+  DEPENDS core_script LINK nlohmann_json)
 unit_test(replica FOLDERS core/replica SOURCES ${support}/raft_replica.cpp DEPENDS core_replica codec persistence)
 
 # It specializes a Boost template, which only the global namespace allows.

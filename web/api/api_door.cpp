@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/api/validation.hpp"
 #include "messages/security/secret_bytes.hpp"
 #include "web/api/routes.hpp"
 
@@ -47,8 +48,9 @@ std::size_t api_door::body_bytes_max(const request& head) const {
   if (match.found == nullptr) return settings_.value_bytes_max;
   if (match.found->body == body_kind::none) return 0;
   if (head.path() == login_path) return common::login_bytes_max;
-  return match.found->body == body_kind::value ? settings_.value_bytes_max
-                                               : settings_.value_bytes_max + body_bytes_besides_values;
+  if (match.found->body == body_kind::value) return settings_.value_bytes_max;
+  // The values of one step, in base64.
+  return 4 * ((2 * std::size_t{settings_.value_bytes_max} + kv::step_bytes_above_values) / 3 + 1) + body_bytes_besides_values;
 }
 
 bool api_door::is_for_any_site(const request& head) const { return head.path() == description_path; }

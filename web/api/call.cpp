@@ -189,7 +189,8 @@ void call::submit_as(client::request_origin origin, kv::operation op, std::funct
 client::submit_options call::options_of_write() const {
   if (!identity_) return {.timeout = timeout_};
   const auto tries = std::max(identity_->tries, write_tries_min);
-  return {timeout_, client::request_origin{identity_->client, identity_->number, identity_->floor, tries, identity_->age}};
+  return {timeout_, client::request_origin{identity_->client, identity_->number, identity_->floor, tries, identity_->age,
+                                           timestamp_at(identity_->since_ms)}};
 }
 
 // The client keeps a request for its retries, and has another copy in its connection.

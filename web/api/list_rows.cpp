@@ -44,6 +44,4 @@ std::vector<std::string> list_rows::take(const std::vector<kv::listed_key>& keys
   return rows;
 }
 
-std::string list_rows::skip_to() const { return folder_.empty() ? std::string() : past_all_of(folder_); }
-
 }  // namespace kahuna::web::api

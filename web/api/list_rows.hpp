@@ -28,8 +28,8 @@ class list_rows {
   std::uint64_t count() const { return count_; }
   // The limit was reached.
   bool has_more() const { return has_more_; }
-  // Where to continue after keys that need not be read; empty: nothing to skip.
-  std::string skip_to() const;
+  // The folder whose other keys need not be read; empty: there is none.
+  const std::string& open_folder() const { return folder_; }
 
  private:
   std::string folder_of(const std::string& key) const;

@@ -89,10 +89,10 @@ struct listing : std::enable_shared_from_this<listing> {
 
   // Skips the rest of a folder, if there is one.
   void go_on() {
-    if (auto past = rows.skip_to(); !past.empty() && past != skipped_to && bucket == nullptr) {
-      skipped_to = past;
+    if (const auto& folder = rows.open_folder(); !folder.empty() && folder != skipped && bucket == nullptr) {
+      skipped = folder;
       if (reading->moment() != timestamp{}) options.as_of = reading->moment();
-      options.after = std::move(past);
+      kv::start_of(options) = options.is_reversed ? folder : past_all_of(folder);
       reading = call->cluster().read_prefix(form.prefix, options);
     }
     next();
@@ -146,8 +146,8 @@ struct listing : std::enable_shared_from_this<listing> {
   bool is_lines = false;
   std::shared_ptr<common::bucket_pages> bucket;     // either this
   std::shared_ptr<client::prefix_reading> reading;  // or this
-  std::string skipped_to;
-  std::vector<std::string> body;  // the items so far, of a list in one object
+  std::string skipped;                              // the last folder that was skipped
+  std::vector<std::string> body;                    // the items so far, of a list in one object
   std::size_t body_bytes = 0;
   memory_claim held;
   bool has_begun = false;
@@ -162,6 +162,8 @@ void serve_list(const call_pointer& call) {
   list_form form;
   form.prefix = call->text("prefix");
   form.after = call->text("after");
+  const auto before = call->text("before");
+  const bool is_reversed = call->flag("reverse");
   form.contains = call->text("contains");
   form.with_folders = call->flag("folders");
   form.names_only = call->flag("names");
@@ -180,7 +182,9 @@ void serve_list(const call_pointer& call) {
                                           .after = form.after,
                                           .limit = wanted,
                                           .view = view.value_or(kv::read_view{}),
-                                          .as_of = as_of.stamp};
+                                          .as_of = as_of.stamp,
+                                          .before = before,
+                                          .is_reversed = is_reversed};
     list->bucket = std::make_shared<common::bucket_pages>(
         [call](kv::operation op, auto done) { call->submit(std::move(op), std::move(done)); }, first);
   } else {
@@ -190,7 +194,9 @@ void serve_list(const call_pointer& call) {
                      .limit = wanted,
                      .after = is_after_folder ? past_all_of(form.after) : form.after,
                      .as_of = as_of.stamp,
-                     .is_as_of_now = as_of.is_now};
+                     .is_as_of_now = as_of.is_now,
+                     .before = before,
+                     .is_reversed = is_reversed};
     list->reading = call->cluster().read_prefix(form.prefix, list->options);
   }
   list->next();

@@ -68,7 +68,8 @@ kv::step_operation read_keyed(common::json_fields& fields, const std::string& op
 }
 
 bucket_reading read_bucket(common::json_fields& fields) {
-  fields.allow({"op", "bucket", "bucket_base64", "ephemeral", "after", "after_base64", "limit", "page"});
+  fields.allow({"op", "bucket", "bucket_base64", "ephemeral", "after", "after_base64", "before", "before_base64", "reverse",
+                "limit", "page"});
   auto bucket = fields.bytes("bucket");
   if (!bucket) fields.wrong("bucket is missing");
   if (bucket && bucket->ends_with('/')) bucket->pop_back();
@@ -78,7 +79,9 @@ bucket_reading read_bucket(common::json_fields& fields) {
   return {{.bucket = std::move(bucket).value_or(""),
            .space = fields.flag("ephemeral") ? kv::durability::ephemeral : kv::durability::persistent,
            .after = fields.bytes("after").value_or(""),
-           .limit = static_cast<std::uint32_t>(limit.value_or(0))},
+           .limit = static_cast<std::uint32_t>(limit.value_or(0)),
+           .before = fields.bytes("before").value_or(""),
+           .is_reversed = fields.flag("reverse")},
           fields.flag("page")};
 }
 
@@ -186,13 +189,6 @@ std::uint64_t digest_of(const transaction_order& order) {
   for (const auto& operation : order.operations)
     if (const auto* reading = std::get_if<bucket_reading>(&operation)) digest = 3 * digest + (reading->is_one_page ? 1 : 0);
   return digest;
-}
-
-json::value result_of(const kv::require_request& asked) {
-  json::value object;
-  json::put_bytes(object, "name", kv::lock_name(asked.key));
-  object["status"] = "required";
-  return object;
 }
 
 json::value result_of(const bucket_reading& asked, const kv::list_response& list) {

@@ -46,8 +46,7 @@ std::optional<std::vector<kv::step_operation>> whole_step_of(const transaction_o
 // Tells a retry of the request from a different request.
 std::uint64_t digest_of(const transaction_order& order);
 
-// The results of operations, each with the name of its lock or bucket.
-json::value result_of(const kv::require_request& asked);
+// The result of a list, with the name of its bucket.
 json::value result_of(const bucket_reading& asked, const kv::list_response& list);
 
 // Whether a write was not done, so that the transaction must not commit. Deleting an absent key counts as done, unless a

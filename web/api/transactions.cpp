@@ -149,7 +149,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
     else if (std::holds_alternative<kv::list_response>(response))
       results.push_back(result_of(bucket_being_read(), std::exchange(list, {})));
     else if (const auto* require = std::get_if<kv::require_request>(&step))
-      results.push_back(result_of(*require));
+      results.push_back(json::result_of(*require, kv::lock_response{}));
   }
 
   // Returns an error if the results are too long, or the memory has no room for them.
@@ -194,7 +194,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
     list.continue_after = page.continue_after;
     auto next = reading.first_page;
     if (reading.is_one_page || page.continue_after.empty() || (next.limit != 0 && list.items.size() >= next.limit)) return true;
-    next.after = page.continue_after;
+    kv::start_of(next) = page.continue_after;
     next.view = page.view;
     if (next.limit != 0) next.limit -= static_cast<std::uint32_t>(list.items.size());
     steps.emplace_front(std::move(next));

@@ -32,7 +32,7 @@ class bucket_pages : public std::enable_shared_from_this<bucket_pages> {
       auto page = client::answer_as<kv::list_response>(std::move(response));
       if (!page) return done(page.error());
       self->is_complete_ = page->continue_after.empty();
-      self->request_.after = page->continue_after;
+      kv::start_of(self->request_) = page->continue_after;
       self->request_.view = page->view;
       if (page->items.empty() && !self->is_complete_) return self->next(done);
       done(std::move(page->items));

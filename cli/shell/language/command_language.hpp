@@ -17,7 +17,7 @@
 //           | ( "buckets" | "ebuckets" | "count" | "ecount" ) [ key ] [ "as" "of" moment ]
 //           | "begin" { "locking" "=" ( "optimistic" | "pessimistic" ) | "timeout" "=" time | "as" "of" moment }
 //           | "commit" | "rollback" | "require" key token
-//           | "atomic" quoted { quoted }                 each is a get, exists, set, delete, extend or add of one key
+//           | "atomic" quoted { quoted }                 each is a get, exists, set, delete, extend or add of one key, or a require
 //           | ( "eval" | "run" ) value { name "=" value | quoted }      a script or its file; `quoted` has NAME=VALUE
 //           | ( "watch" | "ewatch" ) ( key | "by" ( "bucket" | "prefix" ) key ) { "from" moment | "state" | "previous" | "latest" | bound }
 //           | "observe" key { bound }
@@ -27,7 +27,7 @@
 //           | "session" [ time ] | "end" "session"
 //   bound   = "limit" number | "for" time
 //   token   = number                                     of a lock, as `lock` tells it
-//   page    = "limit" number | "after" key | "as" "of" moment
+//   page    = "limit" number | "after" key | "before" key | "reverse" | "as" "of" moment
 //   moment  = number | "now" | time | date               a commit timestamp or Unix time in milliseconds; so long ago; a date
 //                                                        of cli/shell/language/moment.hpp, in quotes where it has a +
 //   key     = quoted | bare
@@ -38,7 +38,7 @@
 //   time    = number, in milliseconds | digits with the units ms s m h d w: 60s, 1h30m
 //
 // 1. Keywords are known in any case and only where the grammar asks for one, so most of them may name a key as they are.
-//    The exceptions are `by` after get and watch, where it starts a list, `all keys` after delete, and the words of a page where a prefix may
+//    The exceptions are `by` after get and watch, where it starts a list, `all keys` after delete, and `limit`, `after` and `as` where a prefix may
 //    be left out: a key or prefix of that name must be quoted. So must words that look like an option among several keys.
 // 2. Options come in any order, each at most once.
 // 3. Tokens are separated by blanks or tabs; one carriage return at the end of the line is dropped.
@@ -77,6 +77,8 @@ struct list_command {
   timestamp as_of{};        // 0 = now
   bool is_as_of_now = false;  // of a scan: as of one moment for all partitions, which is still to be chosen
   list_content content = list_content::entries;
+  std::string before{};  // only keys less than this; empty = to the end
+  bool is_reversed = false;
 
   friend bool operator==(const list_command&, const list_command&) = default;
 };

@@ -45,6 +45,8 @@ constexpr std::string_view as_it_was = "read the state at this moment: 5m (ago),
 options page(std::string_view as_of_summary = as_it_was) {
   return {{"limit", "N", "list at most N keys", number(&kv::list_command::limit, "a limit", 1, u32_max)},
           {"after", "KEY", "list only the keys after KEY", text(&kv::list_command::after, "a key")},
+          {"before", "KEY", "list only the keys before KEY", text(&kv::list_command::before, "a key")},
+          {"reverse", "", "list the greatest key first", flag(&kv::list_command::is_reversed)},
           as_of(as_of_summary)};
 }
 

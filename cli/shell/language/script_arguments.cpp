@@ -15,7 +15,8 @@ namespace kahuna::cli {
 namespace {
 
 constexpr std::string_view parameter_form = "a parameter as NAME=VALUE";
-constexpr std::string_view atomic_commands = "atomic takes only get, exists, set, delete, extend and add, each on one key";
+constexpr std::string_view atomic_commands =
+    "atomic takes only get, exists, set, delete, extend and add, each on one key, and require";
 
 bool is_of_parameter_name(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
@@ -40,6 +41,8 @@ std::optional<kv::step_operation> step_operation_of(kv::command& command) {
       [](auto& what) -> std::optional<kv::step_operation> {
         if constexpr (std::is_constructible_v<kv::step_operation, std::decay_t<decltype(what)>>)
           return std::move(what);
+        else if constexpr (std::is_same_v<std::decay_t<decltype(what)>, kv::require_command>)
+          return kv::require_request{kv::lock_key(what.name), what.token};
         else
           return std::nullopt;
       },

@@ -13,7 +13,7 @@
 #include "cli/shell/language/command_lexer.hpp"
 #include "cli/shell/language/command_table.hpp"
 #include "cli/shell/language/command_suggestion.hpp"
-#include "cli/shell/language/plain_expiry.hpp"
+#include "core/base/text/plain_expiry.hpp"
 
 namespace kahuna::cli {
 

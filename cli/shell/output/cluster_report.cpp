@@ -204,6 +204,9 @@ cell state_cell(const client::member_overview& member) {
   return {state_word(member), is_on_its_way ? tone::warning : member.is_alive ? tone::good : tone::bad};
 }
 
+// For people: the high bits of a term or an index count the partition's moves between logs (core/raft/epoch.hpp).
+std::uint64_t within_epoch(std::uint64_t number) { return number % routing::shared_term_bit; }
+
 cell leader_cell(const client::partition_overview& partition) {
   return partition.leader ? cell{*partition.leader} : cell{"none", tone::bad};
 }
@@ -308,8 +311,8 @@ std::string cluster_tables(const client::cluster_overview& overview, bool is_col
       replicas += (replicas.empty() ? "" : " ") + shown_name(overview, replica.node, replica.number);
     partitions.push_back({{decimal(partition.id)},
                           leader_cell(partition),
-                          {decimal(partition.term)},
-                          {leading ? decimal(leading->commit_index) : "?"},
+                          {decimal(within_epoch(partition.term))},
+                          {leading ? decimal(within_epoch(leading->commit_index)) : "?"},
                           {std::move(replicas)},
                           {lags(partition)}});
   }

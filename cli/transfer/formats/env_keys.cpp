@@ -91,6 +91,10 @@ class env_reader {
       remark("comment", "a # after a space begins a comment; if it belongs to the value, put the value in quotes");
     }
     for (std::size_t i = 0; i < value.size(); ++i) check_variable(at_ + i);
+    if (value.find('#') != std::string_view::npos)
+      remark(
+          "hash",
+          "the # is stored as a part of the value, but Node's dotenv takes it for a comment; put the value in single quotes");
     const auto written = value;
     value = stripped(value);
     if (value.ends_with('\\'))
@@ -135,6 +139,9 @@ class env_reader {
     for (at_ = opening + 1; at_ < text_.size() && text_[at_] != quote; ++at_) {
       if (text_[at_] == '\n') ++line_;
       if (quote == '"') check_variable(at_);
+      if (quote == '\'' && text_.substr(at_, 2) == "\\\\")
+        remark("backslashes",
+               "in single quotes, \\\\ is stored as two backslashes, but python-dotenv takes it for one; check the value");
       value += quote == '"' && text_[at_] == '\\' && at_ + 1 < text_.size() ? read_escape() : text_[at_];
     }
     if (at_ == text_.size()) throw mistake_at(text_, opening, std::string(unclosed_quote));
@@ -155,13 +162,19 @@ class env_reader {
       throw mistake_at(text_, at_, "the backslash begins no known escape; write \\\\ for each backslash");
     if (which < 3)
       remark("escape", "in double quotes, \\n, \\r and \\t stand for line breaks and tabs; to keep a backslash, write \\\\");
+    else
+      remark("dropped backslash",
+             "in double quotes, \\\", \\\\ and \\$ are stored without the first backslash, but some dotenv "
+             "libraries keep it; put the value in single quotes");
     ++at_;
     return meant[which];
   }
 
-  void check_variable(std::size_t at) const {
+  void check_variable(std::size_t at) {
     if (text_[at] != '$' || options_.is_literal || is_left_out_ || at + 1 == text_.size()) return;
     const char next = text_[at + 1];
+    if (next == '$')
+      remark("dollars", "$$ is stored as it is written, but Docker Compose takes it for one $; put the value in single quotes");
     if (begins_variable(next) || next == '{' || next == '(')
       throw mistake_at(text_, at,
                        "the $ begins a variable, which import does not expand; write its value instead, or to keep the $ and "

@@ -1,7 +1,7 @@
 // Reads a .env file, whose lines have the form NAME=VALUE. Pure.
 //
-// The format has no standard. This reader follows what Docker Compose and the dotenv libraries agree on, and refuses what
-// they read differently or take from the environment.
+// The format has no standard. This reader follows what Docker Compose and the dotenv libraries agree on, refuses what they
+// take from the environment, and refuses or remarks on what they read differently.
 #pragma once
 
 #include <string_view>

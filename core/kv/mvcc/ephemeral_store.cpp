@@ -13,6 +13,11 @@ namespace {
 constexpr std::size_t record_overhead_bytes = 384;
 constexpr std::size_t version_overhead_bytes = 112;
 
+const version* newest_created_by(timestamp visible, const std::vector<version>& versions) {
+  const auto newest = std::find_if(versions.rbegin(), versions.rend(), [&](const version& v) { return v.created <= visible; });
+  return newest != versions.rend() ? &*newest : nullptr;
+}
+
 }  // namespace
 
 std::size_t ephemeral_store::bytes_of(const version& v) { return version_overhead_bytes + v.value.size(); }
@@ -45,14 +50,24 @@ std::optional<error> ephemeral_store::walk_keys(std::string_view prefix, std::st
                                                 const visitor& visit) const {
   auto place = after < prefix ? records_.lower_bound(prefix) : records_.upper_bound(after);
   while (place != records_.end() && place->first.starts_with(prefix)) {
-    const auto& versions = place->second.versions;
-    const auto newest = std::find_if(versions.rbegin(), versions.rend(), [&](const version& v) { return v.created <= visible; });
-    const auto step = visit(place->first, newest != versions.rend() ? &*newest : nullptr);
+    const auto step = visit(place->first, newest_created_by(visible, place->second.versions));
     if (step.what == walk::stop) return std::nullopt;
     if (step.what == walk::skip_to && place->first < step.target)
       place = records_.lower_bound(step.target);
     else
       ++place;
+  }
+  return std::nullopt;
+}
+
+std::optional<error> ephemeral_store::walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
+                                                     const visitor& visit) const {
+  const auto end = end_of(prefix, before);
+  auto place = end.empty() ? records_.end() : records_.lower_bound(end);
+  while (place != records_.begin() && (--place)->first.starts_with(prefix)) {
+    const auto step = visit(place->first, newest_created_by(visible, place->second.versions));
+    if (step.what == walk::stop) break;
+    if (step.what == walk::skip_to && step.target < place->first) place = records_.lower_bound(step.target);
   }
   return std::nullopt;
 }
@@ -161,8 +176,8 @@ void ephemeral_store::forget(records::iterator place) {
 
 // Whether a list at this view shows the key.
 bool ephemeral_store::is_live_in(const record& r, timestamp visible) {
-  const auto seen = std::find_if(r.versions.rbegin(), r.versions.rend(), [&](const version& v) { return v.created <= visible; });
-  return seen != r.versions.rend() && seen->is_live(unix_ms(visible));
+  const auto* seen = newest_created_by(visible, r.versions);
+  return seen != nullptr && seen->is_live(unix_ms(visible));
 }
 
 void ephemeral_store::evict() {

@@ -25,8 +25,9 @@ read_outcome evaluate_list(key_space& keys, const Request& request, std::uint64_
   const auto& response = page->response;
   // A list cut by its own limit is complete.
   const bool goes_on = !response.continue_after.empty() && (request.limit == 0 || response.items.size() < request.limit);
+  const auto& needed_after = request.is_reversed ? request.after : response.continue_after;
   if (goes_on)
-    if (auto refusal = keys.keep_view(prefix, response.continue_after, *view, now_ms)) return {std::move(*refusal)};
+    if (auto refusal = keys.keep_view(prefix, needed_after, *view, now_ms)) return {std::move(*refusal)};
   return {std::move(page->response), page->expired_ms};
 }
 

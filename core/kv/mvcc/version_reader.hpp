@@ -36,6 +36,18 @@ class version_reader {
   using visitor = std::function<step(std::string_view key, const version* newest)>;
   virtual std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
                                          const visitor& visit) const = 0;
+  // The same in descending order, for the keys that are less than `before`, unless that is empty. After a skip it continues at the
+  // last key that is less than the target.
+  virtual std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
+                                              const visitor& visit) const = 0;
+
+ protected:
+  // The least string that is greater than all keys with the prefix and less than `before`. Empty: there is no such bound.
+  static std::string end_of(std::string_view prefix, std::string_view before) {
+    std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+    if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+    return !before.empty() && (end.empty() || before < end) ? std::string(before) : end;
+  }
 };
 
 }  // namespace kahuna::kv

@@ -163,7 +163,9 @@ one_turn::reading one_turn::read(working_set& keys, const parts& all, timestamp 
     entry.was_live = entry.base && entry.base->is_live(now_ms);
     bytes += entry.base ? entry.base->value.size() : 0;
     if (bytes > one_turn_bytes_max) return reading::unfit;
-    if (current->rests_on != 0 || passed_expiry_ms(entry.base, now_ms) > unix_ms(core.store_.applied_stamp()))
+    // The holders of a lock have expiries of their own.
+    if (current->rests_on != 0 || is_lock_key(name.second) ||
+        passed_expiry_ms(entry.base, now_ms) > unix_ms(core.store_.applied_stamp()))
       found = reading::needs_entry;
   }
   return found;

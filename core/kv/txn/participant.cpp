@@ -157,7 +157,7 @@ void participant::await_proposal(proposal_number proposal, const partition_reque
 // Whoever has the lock goes on; whoever has not is parked, and those in the way hear of it.
 bool participant::acquire(const partition_request& request, const txn::transaction_id& owner, const std::string& resource,
                           txn::lock_mode mode, instant now) {
-  const bool is_upgrade = mode == txn::lock_mode::exclusive && locks_.holds(owner, resource);
+  const bool is_upgrade = locks_.holds(owner, resource);
   if (locks_.acquire(owner, resource, mode)) {
     // Where it waited for something else, that was given up for this: a copy of an earlier request has come late.
     if (const auto earlier = waiting_for_lock_.find(owner); earlier != waiting_for_lock_.end() && !locks_.is_waiting(owner)) {

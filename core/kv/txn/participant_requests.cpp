@@ -95,8 +95,13 @@ result<std::optional<std::string>> participant::find_change(const observation& s
 bool participant::try_acquire_all(const txn::transaction_id& id, const observation& seen,
                                   const std::vector<intended_write>& writes, instant now) {
   if (const auto known = known_transactions_.find(id); known != known_transactions_.end())
-    for (const auto& write : writes)
-      if (auto resource = resource_of_key(write.space, write.key); known->second.read_for_writing.contains(resource)) upgraded_.note(resource, now);
+    for (const auto& write : writes) {
+      const auto& guessed = known->second.read_for_writing;
+      if (auto resource = resource_of_key(write.space, write.key); guessed.contains(resource)) upgraded_.note(resource, now);
+      const auto is_its_bucket = [&](const observed_bucket& was) { return was.space == write.space && was.bucket == routing::bucket_of(write.key); };
+      if (guessed.empty() || std::ranges::none_of(seen.buckets, is_its_bucket)) continue;
+      if (auto bucket = resource_of_bucket_of(write.space, write.key); guessed.contains(bucket)) upgraded_.note(bucket, now);
+    }
   const auto all = [](const auto& range, auto has) { return std::all_of(range.begin(), range.end(), has); };
   return all(seen.keys,
              [&](const observed_key& key) {
@@ -127,19 +132,36 @@ void participant::note_under_way(const participant_host::open_proposal& entry, s
 
 // --- what participants are asked ----------------------------------------------------------------------------------
 
+// Whether the transaction gets the exclusive lock of a bucket with its first use of it. Requires that the transaction is known.
+bool participant::is_for_upgrade(const txn::transaction_id& id, const std::string& bucket, instant now) {
+  auto& guessed = known_transactions_.at(id).read_for_writing;
+  if (upgraded_.has(bucket, now) && !locks_.holds(id, bucket) && !KAHUNA_PLANTED("transaction.upgrades_of_buckets_forgotten"))
+    guessed.insert(bucket);
+  return guessed.contains(bucket);
+}
+
 void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_read& body,
                            instant now) {
   const auto resource = resource_of_key(body.space, body.key);
   auto lock = body.lock;
+  bool holds_bucket = false;
   if (lock == lock_demand::none) {
     if (const auto writer = locks_.promised_writer(resource, asked.id)) return await_outcome(*writer, request, now);
   } else {
     known_transactions_.try_emplace(asked.id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now, {}});
+    const auto bucket = resource_of_bucket_of(body.space, body.key);
+    if (body.is_bucket) {
+      const auto mode = lock == lock_demand::exclusive ? txn::lock_mode::exclusive : txn::lock_mode::shared;
+      if (acquire(request, asked.id, bucket, mode, now)) host_.reply_now(request.origin, participant_response(read_answer{}));
+      return;
+    }
     // Readers that were granted the shared lock together would wait for each other.
     if (lock == lock_demand::shared && upgraded_.has(resource, now) && !locks_.holds_only(asked.id, resource, txn::lock_mode::shared)) {
       lock = lock_demand::exclusive;
       known_transactions_.at(asked.id).read_for_writing.insert(resource);
     }
+    holds_bucket = lock == lock_demand::exclusive && is_for_upgrade(asked.id, bucket, now);
+    if (holds_bucket && !acquire(request, asked.id, bucket, txn::lock_mode::exclusive, now)) return;
     const bool has_lock = lock == lock_demand::exclusive
                               ? acquire_for_write(request, asked.id, body.space, body.key, now)
                               : acquire(request, asked.id, resource, txn::lock_mode::shared, now);
@@ -151,7 +173,7 @@ void participant::evaluate(const partition_request& request, const participant_r
   if (!current) return host_.reply_now(request.origin, current.error());
   const auto now_ms = unix_ms(host_.stamp());
   if (body.space == durability::persistent) host_.note_expiry(passed_expiry_ms(current->newest, now_ms));
-  host_.answer_when_certain(current->rests_on, request.origin, read_answer{std::move(current->newest), now_ms, lock}, now);
+  host_.answer_when_certain(current->rests_on, request.origin, read_answer{std::move(current->newest), now_ms, lock, holds_bucket}, now);
 }
 
 void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_list& body,
@@ -161,7 +183,8 @@ void participant::evaluate(const partition_request& request, const participant_r
   const auto prefix = prefix_of(wanted);
   if (body.lock != lock_demand::none) {
     known_transactions_.try_emplace(asked.id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now, {}});
-    if (!acquire(request, asked.id, resource, txn::lock_mode::shared, now)) return;
+    const auto mode = is_for_upgrade(asked.id, resource, now) ? txn::lock_mode::exclusive : txn::lock_mode::shared;
+    if (!acquire(request, asked.id, resource, mode, now)) return;
   }
   if (const auto writer = writer_within(wanted.space, prefix, asked.id, {})) return await_outcome(*writer, request, now);
   if (wanted.space == durability::persistent)

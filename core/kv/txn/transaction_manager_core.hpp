@@ -127,7 +127,7 @@ class transaction_manager_core {
     request_identity commit_identity;  // of the client's request for a commit: under it the partition remembers the answer
 
     // Keys that the step needs and that are not there yet. A line is asked for one after the other, all lines at the same time.
-    std::vector<std::deque<wanted_lock>> lines;
+    std::vector<std::deque<participant_read>> lines;
     std::size_t missing = 0;  // in all lines, with those that are being asked for
     key_name last_wanted;     // the last of them all, in their order
     std::optional<commit_refusal> refusal;  // what the step's commit is to be answered, if what was read proves to be so
@@ -206,6 +206,7 @@ class transaction_manager_core {
 
   void begin_step(transaction& t, partition_request& request);
   bool line_up(transaction& t);
+  static void line_up_buckets(transaction& t);
   void ask_next(transaction& t, std::size_t line);
   wait_order order_of(const transaction& t, const key_name& name) const;
   void drop_reads(transaction& t);
@@ -225,6 +226,8 @@ class transaction_manager_core {
   // The step is invalid. A transaction in one request is over then.
   void reject(transaction& t, error why);
   void run_require(transaction& t, const require_request& request);
+  // The step can't be done. If it required a lock that is lost, the transaction is over.
+  void answer_failure(transaction& t, const error& why);
   // Of one operation, whose key is there.
   template <class Request>
   result<step_answer> evaluate_in(transaction& t, const Request& request);
@@ -238,6 +241,7 @@ class transaction_manager_core {
   template <class Operations>
   written_before remember(transaction& t, const Operations& operations);
   void take_back(transaction& t, written_before before);
+  bool keep_key(transaction& t, const call& asked, read_answer found);
   void took_read(transaction& t, const call& asked, read_answer answer);
   void took_list(transaction& t, const call& asked, list_answer answer);
   bool may_keep(transaction& t, std::size_t bytes);

@@ -1,5 +1,6 @@
 // The steps of a transaction, until it ends: what it reads is asked of the partitions once, and what it writes is kept here.
 #include <algorithm>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -7,7 +8,6 @@
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/api/answer_digest.hpp"
-#include "core/kv/mvcc/lock_record.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/kv/txn/transaction_manager_core.hpp"
 
@@ -33,6 +33,14 @@ bool is_other_step(request_digest first, request_digest second) {
 bool is_same(const std::optional<version>& a, const std::optional<version>& b) {
   if (!a || !b) return !a && !b;
   return a->revision == b->revision && a->is_tombstone == b->is_tombstone && a->modified == b->modified;
+}
+
+bool comes_before(const get_by_bucket_request& request, std::string_view a, std::string_view b) { return request.is_reversed ? a > b : a < b; }
+
+// Whether the key is in the part of the bucket that the page stands for. Requires that it begins with the bucket's name.
+bool is_in_page(const get_by_bucket_request& request, const list_response& page, const std::string& key) {
+  return key.find('/', request.bucket.size() + 1) == std::string::npos && is_within_bounds(request, key) &&
+         (page.continue_after.empty() || !comes_before(request, page.continue_after, key));
 }
 
 }  // namespace
@@ -196,9 +204,22 @@ bool transaction_manager_core::line_up(transaction& t) {
     t.lines[line].push_back({name.first, name.second, demand});
     t.last_wanted = name;
   }
+  if (t.whole && is_ahead && !KAHUNA_PLANTED("transaction.buckets_not_locked_ahead")) line_up_buckets(t);
   if (!has_room(t, more, more_named_bytes)) return false;
   for (const auto& line : t.lines) t.missing += line.size();
   return true;
+}
+
+// A script that locked a bucket only when it reads it would hold the bucket's intent lock by then, as would all its rivals. A bucket
+// stands in the line before its keys.
+void transaction_manager_core::line_up_buckets(transaction& t) {
+  for (const auto& [name, lock] : t.whole->wanted_buckets()) {
+    if (t.lines.empty()) t.lines.emplace_back();
+    auto& line = t.lines.front();
+    const key_name first{name.first, name.second + '/'};
+    const auto is_before = [&](const participant_read& read) { return std::tie(read.space, read.key) < std::tie(first.first, first.second); };
+    line.insert(std::ranges::partition_point(line, is_before), {.space = first.first, .key = first.second, .lock = lock, .is_bucket = true});
+  }
 }
 
 bool transaction_manager_core::has_room(transaction& t, std::size_t more, std::size_t more_named_bytes) {
@@ -227,9 +248,10 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line) {
   c.id = t.header.id;
   c.partition = partition;
   c.line = line;
-  c.op = about(t, partition, participant_read{wanted.space, std::move(wanted.key), wanted.lock, order});
   c.ends = t.deadline;
   if (wanted.lock != lock_demand::none) t.touched.insert(partition);
+  wanted.order = order;
+  c.op = about(t, partition, std::move(wanted));
   send(std::move(c));
   hurry(t, partition);
 }
@@ -260,28 +282,38 @@ void transaction_manager_core::note_locked(transaction& t, const key_name& name)
   if (!t.last_locked || *t.last_locked < name) t.last_locked = name;
 }
 
-void transaction_manager_core::took_read(transaction& t, const call& asked, read_answer found) {
+// False: the step was answered, or the transaction is over.
+bool transaction_manager_core::keep_key(transaction& t, const call& asked, read_answer found) {
   const auto& read = std::get<participant_read>(std::get<participant_request>(asked.op).body);
   const key_name name{read.space, read.key};
-  const bool is_new = !t.keys.contains(name);
-  if (read.lock != lock_demand::none) note_locked(t, name);
-  if (is_new) {
-    // It has seen the key's bucket before, and not this.
-    const auto bucket = t.buckets.find({read.space, std::string(routing::bucket_of(read.key))});
-    if (bucket != t.buckets.end() && found.newest && found.newest->modified > bucket->second.seen)
-      return abort(t, "key " + read.key + " was changed by another");
-    if (!keep_read(t, sizeof(working_key) + read.key.size() + (found.newest ? found.newest->value.size() : 0))) return;
-    t.named_bytes += read.key.size();
+  const auto known = t.keys.find(name);
+  const bool is_new = known == t.keys.end();
+  // It may have seen the key's bucket before, and not this version.
+  const auto bucket = is_new ? t.buckets.find({read.space, std::string(routing::bucket_of(read.key))}) : t.buckets.end();
+  if (is_new ? bucket != t.buckets.end() && found.newest && found.newest->modified > bucket->second.seen
+             : !is_same(known->second.base, found.newest)) {
+    abort(t, "key " + read.key + " was changed by another");
+    return false;
   }
-  auto& entry = t.keys[name];
+  if (is_new && !keep_read(t, sizeof(working_key) + read.key.size() + (found.newest ? found.newest->value.size() : 0))) return false;
+  auto& entry = is_new ? t.keys[name] : known->second;
   if (is_new) {
+    t.named_bytes += read.key.size();
     entry.partition = asked.partition;
     entry.was_live = found.newest && found.newest->is_live(found.judged_ms);
     entry.base = std::move(found.newest);
-  } else if (!is_same(entry.base, found.newest)) {
-    return abort(t, "key " + read.key + " was changed by another");
   }
   entry.lock = std::max({entry.lock, read.lock, found.lock});
+  return true;
+}
+
+void transaction_manager_core::took_read(transaction& t, const call& asked, read_answer found) {
+  const auto& read = std::get<participant_read>(std::get<participant_request>(asked.op).body);
+  const key_name name{read.space, read.key};
+  if (read.lock != lock_demand::none) note_locked(t, name);
+  // Others wait for the bucket with any of its keys, so its lock counts as one after all of them. '0' is the byte after '/'.
+  if (read.is_bucket || found.holds_bucket) note_locked(t, {read.space, std::string(routing::bucket_of(read.key)) + '0'});
+  if (!read.is_bucket && !keep_key(t, asked, std::move(found))) return;
   const auto is_out_of_order = [&](std::uint64_t token) {
     const auto& c = calls_.at(token);
     return c.what == purpose::read && std::get<participant_read>(std::get<participant_request>(c.op).body).order == wait_order::out_of_order;
@@ -388,19 +420,15 @@ void transaction_manager_core::ask_history(transaction& t, const std::string& ke
   send(std::move(history));
 }
 
-// The commit finds the holder with this token in the lock's record again, or says `lost`.
 void transaction_manager_core::run_require(transaction& t, const require_request& request) {
-  auto& entry = t.keys.at({request.space, request.key});
-  const auto record = lock_record_of(entry.current());
-  if (!record) return answer(t, record.error());
-  if (holder_at(*record, request.token, unix_ms(stamp_)) != nullptr) {
-    if (std::find(entry.required.begin(), entry.required.end(), request.token) == entry.required.end()) entry.required.push_back(request.token);
-    return answer(t, require_response{});
-  }
-  auto why = lost_lock(request.key);
+  const auto done = evaluate_in(t, request);
+  done ? answer(t, require_response{}) : answer_failure(t, done.error());
+}
+
+void transaction_manager_core::answer_failure(transaction& t, const error& why) {
   answer(t, why);
-  // Its client takes it for over. As long as it had the record locked here, the lock's next holder could not let it go.
-  abort(t, why.message);
+  // Its client takes it for over. As long as it had the lock's record locked here, the next holder could not let it go.
+  if (why.code == errc::lost) abort(t, why.message);
 }
 
 template <class Request>
@@ -438,7 +466,7 @@ void transaction_manager_core::run_several(transaction& t, const several_step& s
     auto done = std::visit([&](const auto& request) { return evaluate_in(t, request); }, operation);
     if (!done) {
       take_back(t, std::move(before));
-      return answer(t, done.error());
+      return answer_failure(t, done.error());
     }
     all.answers.push_back(std::move(*done));
   }
@@ -525,10 +553,8 @@ const std::string* transaction_manager_core::find_contradiction(const transactio
   for (auto known = t.keys.lower_bound({request.space, prefix}); known != t.keys.end(); ++known) {
     const auto& [space, key] = known->first;
     if (space != request.space || !key.starts_with(prefix)) break;
-    if (key.find('/', prefix.size()) != std::string::npos || key <= request.after) continue;
-    if (!page.continue_after.empty() && key > page.continue_after) continue;
-    const auto item = std::lower_bound(page.items.begin(), page.items.end(), key,
-                                       [](const listed_key& listed, const std::string& name) { return listed.key < name; });
+    if (!is_in_page(request, page, key)) continue;
+    const auto item = std::ranges::partition_point(page.items, [&](const listed_key& listed) { return comes_before(request, listed.key, known->first.second); });
     const bool is_listed = item != page.items.end() && item->key == key;
     const auto& entry = known->second;
     if (is_listed != entry.was_live || (is_listed && (item->revision != entry.base->revision || item->modified != entry.base->modified)))
@@ -547,21 +573,18 @@ void transaction_manager_core::lay_over(const transaction& t, const get_by_bucke
     const auto& [space, key] = own->first;
     if (space != request.space || !key.starts_with(prefix)) break;
     const auto& v = own->second.own;
-    if (!v || key.find('/', prefix.size()) != std::string::npos || key <= request.after) continue;
-    if (!page.continue_after.empty() && key > page.continue_after) continue;
+    if (!v || !is_in_page(request, page, key)) continue;
     if (v->is_live(now_ms))
       items[key] = {key, v->value, v->revision, v->expires_at_ms, v->modified, v->is_of_session};
     else
       items.erase(key);
   }
-  for (auto& [key, item] : items) {
-    if (request.limit != 0 && page.items.size() == request.limit) {
-      page.has_more = true;
-      page.continue_after = page.items.back().key;
-      break;
-    }
-    page.items.push_back(std::move(item));
-  }
+  for (auto& [key, item] : items) page.items.push_back(std::move(item));
+  if (request.is_reversed) std::ranges::reverse(page.items);
+  if (request.limit == 0 || page.items.size() <= request.limit) return;
+  page.items.resize(request.limit);
+  page.has_more = true;
+  page.continue_after = page.items.back().key;
 }
 
 }  // namespace kahuna::kv

@@ -51,7 +51,7 @@ void transaction_manager_core::run_whole(transaction& t, std::uint64_t& steps) {
           run_list(t, request);
         else if constexpr (std::is_same_v<Request, get_request>)
           read_history(t, request);
-        else
+        else if constexpr (std::is_same_v<Request, exists_request>)
           ask_history(t, request.key, request);
       },
       *needed);

@@ -3,6 +3,8 @@
 // A guess that costs at worst that readers wait for each other; nothing that is correct rests on it. It is kept up by those alone for whom it
 // came true: who got the exclusive lock for reading, and then wrote. Others that write the key would do so anyway, and readers go together
 // again soon.
+//
+// The same holds for a bucket that transactions both list and write, in either order: its shared and its intent lock exclude each other.
 #pragma once
 
 #include <string>

@@ -6,6 +6,7 @@
 #include "core/api/script_names.hpp"
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
+#include "core/routing/hash_slices.hpp"
 
 namespace kahuna::kv {
 
@@ -45,9 +46,19 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
   for (auto& named : names_in(text).names) {
     may_write_ = may_write_ || named.is_written;
     const bool is_key = named.kind == script_name_kind::key;
+    if (named.kind == script_name_kind::lock) {
+      wanted_[{named.space, lock_key(named.name)}] = demand_of(require_request{});
+      continue;
+    }
     reads_beyond_keys_ = reads_beyond_keys_ || !is_key || !named.is_current;
-    if (is_key && named.is_current)
-      wanted_[{named.space, std::move(named.name)}] = named.is_written ? lock_demand::exclusive : lock_demand::shared;
+    if (named.is_current)
+      (is_key ? wanted_ : wanted_buckets_)[{named.space, std::move(named.name)}] =
+          named.is_written ? lock_demand::exclusive : lock_demand::shared;
+  }
+  if (wanted_buckets_.empty()) return;
+  for (const auto& [name, lock] : wanted_) {
+    const auto bucket = wanted_buckets_.find({name.first, std::string(routing::bucket_of(name.second))});
+    if (bucket != wanted_buckets_.end()) bucket->second = std::max(bucket->second, lock);
   }
 }
 
@@ -121,8 +132,8 @@ script::answer whole_transaction::evaluate_for_script(working_set& keys, const R
   const auto named = wanted_.find({request.space, request.key});
   if (named == wanted_.end() || named->second < demand_of(request))
     return error{errc::internal, "key " + request.key + " was not found in the script beforehand"};
-  if constexpr (std::is_same_v<Request, set_request>)
-    if (auto wrong = validate(request, limits_.bounds)) return std::move(*wrong);
+  if constexpr (std::is_base_of_v<set_request, Request>)
+    if (auto wrong = validate(static_cast<const set_request&>(request), limits_.bounds)) return std::move(*wrong);
   auto done = evaluate(keys, request, stamp);
   return done ? answer_for_machine(std::move(*done)) : done.error();
 }
@@ -135,13 +146,19 @@ const script::request* whole_transaction::run_script(working_set& keys, timestam
         [&](const auto& request) {
           if constexpr (requires { request.key; })
             if (!is_of_history(request)) {
-              machine.take(evaluate_for_script(keys, request, stamp));
+              auto answer = evaluate_for_script(keys, request, stamp);
+              // A lost lock is no fault of the script: the caller gets the error that it gets for any transaction.
+              if (const auto* failure = std::get_if<error>(&answer); failure != nullptr && failure->code == errc::lost)
+                answer_ = *failure;
+              else
+                machine.take(std::move(answer));
               return true;
             }
           return false;
         },
         *needed);
     if (!is_answered) return needed;
+    if (answer_) return nullptr;
   }
   if (machine.has_ended()) answer_ = machine.take_response();
   return nullptr;

@@ -35,6 +35,8 @@ class whole_transaction {
 
   // The keys that the working set must have, each with the lock that it needs.
   const std::map<key_name, lock_demand>& wanted() const { return wanted_; }
+  // The buckets whose present keys it may read. The lock is exclusive if it may also write one of those keys.
+  const std::map<key_name, lock_demand>& wanted_buckets() const { return wanted_buckets_; }
   // Whether it has a write among its statements. Its answer is kept then, whether or not that write is reached or done.
   bool may_write() const { return may_write_; }
   // Whether it may read buckets or history, which no working set has.
@@ -64,6 +66,7 @@ class whole_transaction {
   std::vector<step_operation> operations_;
   std::optional<script::machine> machine_;
   std::map<key_name, lock_demand> wanted_;
+  std::map<key_name, lock_demand> wanted_buckets_;
   bool may_write_ = false;
   bool reads_beyond_keys_ = false;
   bool has_begun_ = false;

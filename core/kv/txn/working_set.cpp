@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/kv/mvcc/lock_record.hpp"
+
 namespace kahuna::kv {
 
 std::optional<version> working_key::current() const {
@@ -32,6 +34,15 @@ result<std::int64_t> working_set::write(const std::string& key, working_key& ent
   const auto revision = effect.revision;
   entry.own = std::move(effect);
   return revision;
+}
+
+result<step_answer> working_set::require(const require_request& request, timestamp stamp) {
+  auto& entry = keys.at({request.space, request.key});
+  const auto record = lock_record_of(entry.current());
+  if (!record) return record.error();
+  if (holder_at(*record, request.token, unix_ms(stamp)) == nullptr) return lost_lock(request.key);
+  if (std::ranges::find(entry.required, request.token) == entry.required.end()) entry.required.push_back(request.token);
+  return step_answer(lock_response{});
 }
 
 bool working_set::has_writes() const {

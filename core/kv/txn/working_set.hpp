@@ -44,6 +44,8 @@ struct working_set {
   std::vector<intended_write> written_at(partition_id partition) const;
 
  private:
+  // Error: lost. The commit finds the holder with this token in the lock's record again, or says `lost` too.
+  result<step_answer> require(const require_request& request, timestamp stamp);
   // Returns the revision of the effect. A key moves by one revision however often it is set.
   result<std::int64_t> write(const std::string& key, working_key& entry, version effect, bool keeps_session,
                              std::size_t written_bytes_max);
@@ -64,6 +66,8 @@ result<step_answer> working_set::evaluate([[maybe_unused]] const Request& reques
                                           [[maybe_unused]] std::size_t written_bytes_max) {
   if constexpr (std::is_same_v<Request, wanted_lock>) {
     return step_answer(lock_response{});
+  } else if constexpr (std::is_same_v<Request, require_request>) {
+    return require(request, stamp);
   } else if constexpr (std::is_same_v<Request, get_request> || std::is_same_v<Request, exists_request>) {
     return step_answer(kv::evaluate(request, keys.at({request.space, request.key}).current(), unix_ms(stamp)));
   } else {

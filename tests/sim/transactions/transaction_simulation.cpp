@@ -93,10 +93,7 @@ std::string transaction_simulation_options::describe() const {
 transaction_simulation::transaction_simulation(transaction_simulation_options options)
     : options_(options),
       dice_(options.seed),
-      workload_(options.work, dice_.next(), time_,
-                [this](auto partition, const auto& request, auto budget, auto& clock, auto done, auto echo_us) {
-                  ask(partition, request, budget, clock, std::move(done), echo_us);
-                }) {
+      workload_(options.work, dice_.next(), time_, asker()) {
   for (int p = 0; p < options_.work.partitions; ++p) {
     auto g = std::make_unique<group>();
     g->id = partition_id{static_cast<std::uint32_t>(p)};
@@ -204,6 +201,10 @@ void transaction_simulation::tell_manager(group& g, replica& r, kv::manager_inpu
   if (dies(g, r, false)) return;
   auto ready = r.manager->take_ready();
   const auto life = r.life;
+  if (r.manager->has_running_scripts())
+    time_.at(10, [this, &g, &r, life] {
+      if (r.life == life) tell_manager(g, r, kv::manager_turn{});
+    });
   if (!ready.own.empty()) tell_partition(g, r, std::move(ready.own));
   for (auto& reply : ready.replies) replied(reply.origin, std::move(reply.response), r.clock.last());
   for (auto& asked : ready.remote) {
@@ -394,6 +395,12 @@ void transaction_simulation::replied(std::uint64_t token, kv::operation_response
 }
 
 // --- running ------------------------------------------------------------------------------------------------------
+
+transaction_workload::ask_function transaction_simulation::asker() {
+  return [this](auto partition, const auto& request, auto budget, auto& clock, auto done, auto echo_us) {
+    ask(partition, request, budget, clock, std::move(done), echo_us);
+  };
+}
 
 void transaction_simulation::run(std::chrono::milliseconds length) { time_.run(length); }
 

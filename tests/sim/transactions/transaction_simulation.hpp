@@ -69,6 +69,9 @@ class transaction_simulation {
   std::string run_to_the_end();
 
   const transaction_workload& workload() const { return workload_; }
+  // For further clients.
+  transaction_workload::ask_function asker();
+  virtual_time& time() { return time_; }
   std::size_t failovers() const { return failovers_; }
   // How many leaders died at each of the protocol's steps that came up.
   const std::map<std::string, std::size_t>& deaths() const { return deaths_; }

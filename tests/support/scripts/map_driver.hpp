@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -111,22 +112,51 @@ class map_driver {
   kv::list_response answer(const kv::get_by_bucket_request& request) {
     const bool is_current = request.as_of == timestamp{};
     check_named({kv::script_name_kind::bucket, request.space, request.bucket, true, false, is_current});
-    KAHUNA_CHECK(request.view.visible == (request.after.empty() ? timestamp{} : clock));
+    const bool is_first = !std::exchange(is_listing_, true);
+    const bool may_lack_view = request.limit != 0 && request.space == kv::durability::ephemeral;
+    KAHUNA_CHECK(request.view.visible == (is_first || may_lack_view ? timestamp{} : clock));
+    std::vector<const script_store::value_type*> all;
+    for (const auto& entry : seen_)
+      if (const auto& name = entry.first.second; is_current && entry.first.first == request.space &&
+                                                 name.starts_with(request.bucket + '/') && kv::is_within_bounds(request, name))
+        all.push_back(&entry);
+    if (request.is_reversed) std::ranges::reverse(all);
     kv::list_response page{.view = {.visible = clock}};
-    const auto prefix = request.bucket + '/';
-    auto at =
-        request.after.empty() ? seen_.lower_bound({request.space, prefix}) : seen_.upper_bound({request.space, request.after});
-    for (int count = 1; is_current && at != seen_.end() && page.continue_after.empty(); ++at, ++count) {
-      const auto& [space, name] = at->first;
-      const auto& key = at->second;
-      if (space != request.space || !name.starts_with(prefix)) break;
+    for (std::size_t i = 0; i < all.size() && page.continue_after.empty(); ++i) {
+      const auto& name = all[i]->first.second;
+      const auto& key = all[i]->second;
       if (key.value && name.rfind('/') == request.bucket.size())
         page.items.push_back({name, *key.value, key.revision, key.expires ? expiry_ms : 0});
-      if (count == 2) page.continue_after = name;
+      if (i == 1 || (request.limit != 0 && page.items.size() == request.limit)) page.continue_after = name;
     }
+    is_listing_ = !page.continue_after.empty() && (request.limit == 0 || page.items.size() < request.limit);
     return page;
   }
 
+  kv::set_response answer(const kv::set_keeping_lifetime& request) {
+    auto plain = static_cast<const kv::set_request&>(request);
+    if (const auto* key = present(request, false, true)) plain.expires_ms = key->expires ? 1 : 0;
+    return answer(plain);
+  }
+
+  script::answer answer(const kv::add_request& request) {
+    const auto* key = present(request, true, true);
+    std::int64_t sum = 0;
+    if (key != nullptr && std::from_chars(key->value->data(), key->value->data() + key->value->size(), sum).ec != std::errc{})
+      return error{errc::invalid_argument, "no whole number"};
+    if (__builtin_add_overflow(sum, request.amount, &sum)) return kv::add_response{};
+    const auto set =
+        answer(kv::set_keeping_lifetime{{.key = request.key, .value = std::to_string(sum), .space = request.space}});
+    return kv::add_response{true, set.revision, {}, sum};
+  }
+
+  // Every lock is held.
+  kv::lock_response answer(const kv::require_request& request) const {
+    check_named({kv::script_name_kind::lock, request.space, std::string(kv::lock_name(request.key)), true, false, true});
+    return {};
+  }
+
+  bool is_listing_ = false;
   kv::script_names names_;
   const script_store& before_;
   script_store seen_;

@@ -72,8 +72,29 @@ class tree_maker {
     }
   }
 
+  // Around 2^53, around 2^63 and beyond, as integers, floats and strings.
+  expression large() {
+    const auto power = dice_.chance(1, 2) ? std::int64_t{1} << 53 : std::numeric_limits<std::int64_t>::max() - 2;
+    const auto near = power - 2 + static_cast<std::int64_t>(dice_.below(5));
+    switch (dice_.below(5)) {
+      case 0:
+        return integer(dice_.chance(1, 2) ? near : -near);
+      case 1:
+        return constant(static_cast<double>(near));
+      case 2:
+        return {form::parameter, "", {}, std::to_string(near)};
+      default:
+        return {form::parameter,
+                "",
+                {},
+                one_of({"9223372036854775808", "-9223372036854775809", "18446744073709551617", "25000000000000000000",
+                        "25000000000000000001", "9007199254740992.0", "9007199254740993.0"})};
+    }
+  }
+
   expression number(int depth) {
     if (dice_.chance(1, 150)) return any(0);
+    if (dice_.chance(1, 30)) return large();
     switch (dice_.below(depth > 0 ? 18 : 8)) {
       case 0:
         return variable(one_of({"n", "i"}));
@@ -106,7 +127,7 @@ class tree_maker {
         if (dice_.chance(1, 2)) return call("count", {call("split", {text(depth - 1), constant(one_of({",", "ab", "aa"}))})});
         return call("index_of", {text(depth - 1), text(0)});
       default: {
-        const auto* sign = one_of({"+", "+", "-", "-", "*", "/"});
+        const auto* sign = one_of({"+", "+", "-", "-", "*", "/", "%"});
         return operation(sign, {number(depth - 1), number(depth - 1)});
       }
     }
@@ -183,6 +204,12 @@ class tree_maker {
     if (options_.has_history && made.space == kv::durability::persistent && dice_.chance(1, 5))
       made.parts.push_back(
           {made.word != "BUCKET" && dice_.chance(1, 2) ? "AT" : "AS OF", {}, {}, {}, {integer(1'000'000'000)}});
+    if (made.word != "BUCKET") return made;
+    for (const auto* bound : {"AFTER", "BEFORE"})
+      if (dice_.chance(1, 4))
+        made.parts.push_back({.word = bound, .operands = {constant(options_.keys[dice_.below(options_.keys.size())])}});
+    if (dice_.chance(1, 3)) made.parts.push_back({.word = "REVERSE"});
+    if (dice_.chance(1, 3)) made.parts.push_back({.word = "LIMIT", .operands = {small(1, 3)}});
     return made;
   }
 
@@ -196,6 +223,7 @@ class tree_maker {
     };
     add(one_of({"NX", "XX"}), {});
     add("NOREV", {});
+    add("KEEPTTL", {});
     add("EX", {integer(dice_.chance(1, 20) ? -1 : 3'600'000)});
     add("CMP", {dice_.chance(1, 2) ? variable("v") : small(0, 3)});
     add("CMPREV", {dice_.chance(1, 2) ? call("rev", {variable("v")}) : small(-1, 2)});
@@ -270,7 +298,7 @@ class script_writer {
 
   static int strength_of(const expression& e) {
     static const std::map<std::string, int> binary{{"..", 1}, {"||", 2}, {"&&", 3}, {"==", 4}, {"!=", 4}, {"<", 5}, {"<=", 5},
-                                                   {">", 5},  {">=", 5}, {"+", 6},  {"-", 6},  {"*", 7},  {"/", 7}};
+                                                   {">", 5},  {">=", 5}, {"+", 6},  {"-", 6},  {"*", 7},  {"/", 7}, {"%", 7}};
     if (e.kind == form::binary) return binary.at(e.word);
     if (e.kind == form::unary) return e.word == "-" ? negation : inversion;
     const auto* number = std::get_if<std::int64_t>(&e.constant);
@@ -361,7 +389,7 @@ class script_writer {
     const bool is_read = is_bucket || s.word == "GET" || s.word == "EXISTS";
     named->is_read |= is_read || std::ranges::any_of(s.parts, [](const auto& option) { return option.word == "CMP"; });
     named->is_written |= !is_read;
-    named->is_current |= !is_read || s.parts.empty();
+    named->is_current |= !is_read || !s.is_of_history();
   }
 
   void write(statement& s, bool begins_line = true) {

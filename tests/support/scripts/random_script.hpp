@@ -31,6 +31,8 @@ struct script_statement {
   std::vector<script_expression> operands{};
   std::vector<script_statement> parts{};
   std::uint32_t line = 0;
+
+  bool is_of_history() const { return !parts.empty() && (parts.front().word == "AT" || parts.front().word == "AS OF"); }
 };
 
 struct random_script_options {

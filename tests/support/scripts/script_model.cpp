@@ -6,7 +6,9 @@
 #include <cmath>
 #include <cstdlib>
 #include <limits>
+#include <optional>
 #include <set>
+#include <type_traits>
 
 namespace kahuna::testing {
 
@@ -57,14 +59,29 @@ const datum& typed(const datum& d, script_type type) {
 bool truth_of(const datum& d) { return typed(d, script_type::boolean).number != 0; }
 bool is_numeric(const datum& d) { return d.type == script_type::integer || d.type == script_type::floating; }
 
-datum number_of(const datum& d) {
+// No text of a random script has more than 38 digits.
+std::optional<__int128_t> long_whole_of(const datum& d) {
+  const auto digits = d.text.substr(d.text.starts_with('-') ? 1 : 0);
+  if (d.type != script_type::string || digits.empty() || digits.size() > 38 ||
+      digits.find_first_not_of("0123456789") != std::string::npos)
+    return std::nullopt;
+  __int128_t whole = 0;
+  for (const char digit : digits) whole = 10 * whole + (digit - '0');
+  whole = d.text.starts_with('-') ? -whole : whole;
+  return whole == static_cast<std::int64_t>(whole) ? std::nullopt : std::optional(whole);
+}
+
+datum number_of(const datum& d, bool may_round = false) {
   if (is_numeric(d)) return {d.type, d.number};
+  require(may_round || !long_whole_of(d));
   const auto& text = typed(d, script_type::string).text;
   require(!text.empty() && text.find_first_not_of("0123456789+-.eE") == std::string::npos);
   char* end = nullptr;
   const auto number = std::strtod(text.c_str(), &end);
   require(*end == '\0');
   const auto exact = std::strtold(text.c_str(), nullptr);
+  require(may_round || text.find('.') == std::string::npos || std::abs(number) < 0x1p53 || std::abs(number) >= 0x1p63 ||
+          number == exact);
   return text.find_first_of(".eE") == std::string::npos && exact >= -0x1p63L && exact < 0x1p63L ? of_integer(exact)
                                                                                                 : of_float(number);
 }
@@ -81,7 +98,7 @@ std::string text_of(const datum& d) {
   if (d.type == script_type::integer) return std::to_string(static_cast<std::int64_t>(d.number));
   if (d.type != script_type::floating) return d.text;
   const auto number = static_cast<double>(d.number);
-  const bool is_extreme = number != 0 && (std::abs(number) < 1e-5 || std::abs(number) >= 1e15);
+  const bool is_extreme = number != 0 && (std::abs(number) < 1e-5 || std::abs(number) >= 0x1p63);
   char text[64];
   return {text,
           std::to_chars(text, text + sizeof text, number, is_extreme ? std::chars_format::scientific : std::chars_format::fixed)
@@ -99,17 +116,55 @@ std::string json_of(const datum& d) {
   return '"' + json + '"';
 }
 
+// Returns -1, 0 or 1.
+int order_of(const datum& left, const datum& right) {
+  const auto whole_or_end = [](const datum& d) {
+    const auto whole = long_whole_of(d);
+    return whole ? *whole : static_cast<__int128_t>(std::clamp(number_of(d).number, -0x1.fp126L, 0x1.fp126L));
+  };
+  const auto compare = [](auto a, auto b) { return a < b ? -1 : a > b ? 1 : 0; };
+  if (long_whole_of(left) || long_whole_of(right)) return compare(whole_or_end(left), whole_or_end(right));
+  return compare(number_of(left).number, number_of(right).number);
+}
+
 bool are_equal(const datum& a, const datum& b) {
   if (a.type == script_type::null || b.type == script_type::null) return a.type == b.type;
-  if (is_numeric(a) || is_numeric(b)) return number_of(a).number == number_of(b).number;
+  if (is_numeric(a) || is_numeric(b)) return order_of(a, b) == 0;
   require(a.type == b.type && a.type != script_type::array);
   return a.text == b.text && a.number == b.number;
 }
 
 template <class Number>
 Number calculated(char sign, Number a, Number b) {
-  require(sign != '/' || b != 0);
+  require((sign != '/' && sign != '%') || b != 0);
+  if constexpr (std::is_same_v<Number, double>) {
+    if (sign == '%') return std::fmod(a, b);
+  } else if (sign == '%') {
+    return a % b;
+  }
   return sign == '+' ? a + b : sign == '-' ? a - b : sign == '*' ? a * b : a / b;
+}
+
+// Whole numbers are computed exactly, or not at all.
+datum calculated_as_floats(char sign, const datum& a, const datum& b) {
+  const auto x = static_cast<double>(a.number), y = static_cast<double>(b.number);
+  require(x == a.number && y == b.number);
+  auto result = of_float(calculated(sign, x, y));
+  const auto size = std::max(std::abs(x), std::abs(y));
+  if (sign == '/' || sign == '%' || x != std::trunc(x) || y != std::trunc(y) || (a.type == b.type && size >= 0x1p63))
+    return result;
+  // Dividing by powers of two loses nothing, and makes room for a product.
+  const auto odd = [](double n) {
+    while (n != 0 && std::fmod(n, 2) == 0) n /= 2;
+    return static_cast<__int128_t>(n);
+  };
+  if (sign == '*')
+    require(odd(x) * odd(y) == odd(static_cast<double>(result.number)));
+  else if (size >= 0x1p125)
+    require(x == 0 || y == 0);
+  else
+    require(calculated(sign, static_cast<__int128_t>(x), static_cast<__int128_t>(y)) == static_cast<__int128_t>(result.number));
+  return result;
 }
 
 datum operated(const std::string& sign, const datum& left, const datum& right) {
@@ -119,11 +174,12 @@ datum operated(const std::string& sign, const datum& left, const datum& right) {
     for (auto i = whole_of(left); i <= whole_of(right); ++i) range.elements.push_back(of_integer(i));
     return range;
   }
+  if (sign[0] == '<' || sign[0] == '>') {
+    const auto order = order_of(left, right);
+    return of_bool(order == 0 ? sign.size() == 2 : (order < 0) == (sign[0] == '<'));
+  }
   const auto a = number_of(left), b = number_of(right);
-  if (sign[0] == '<' || sign[0] == '>')
-    return of_bool(a.number == b.number ? sign.size() == 2 : (a.number < b.number) == (sign[0] == '<'));
-  if (a.type == script_type::floating || b.type == script_type::floating)
-    return of_float(calculated(sign[0], static_cast<double>(a.number), static_cast<double>(b.number)));
+  if (a.type == script_type::floating || b.type == script_type::floating) return calculated_as_floats(sign[0], a, b);
   return of_integer(static_cast<long double>(calculated<__int128_t>(sign[0], whole_of(a), whole_of(b))));
 }
 
@@ -158,7 +214,8 @@ datum called(const std::string& name, const std::vector<datum>& arguments) {
   if (name == "to_json") return of_text(json_of(first));
   if (name == "to_int" || name == "to_float") {
     const bool is_plain = first.type == script_type::boolean || (first.type == script_type::string && first.text.empty());
-    const auto number = is_plain ? first.number : number_of(first).number;
+    const auto number = is_plain ? first.number : number_of(first, name == "to_float").number;
+    require(name == "to_float" || first.type != script_type::floating || number != -0x1p63L);
     return name == "to_int" ? of_integer(std::trunc(number)) : of_float(static_cast<double>(number));
   }
   if (name == "min" || name == "max") {
@@ -242,14 +299,24 @@ class interpreter {
     return d;
   }
 
+  // LIMIT is the last option.
+  void cut(std::vector<datum>& listed, const script_statement& option) {
+    const auto operand = option.operands.empty() ? datum{} : evaluate(option.operands[0]);
+    if (option.word == "AFTER") std::erase_if(listed, [&](const datum& d) { return d.key <= operand.text; });
+    if (option.word == "BEFORE") std::erase_if(listed, [&](const datum& d) { return d.key >= operand.text; });
+    if (option.word == "REVERSE") std::ranges::reverse(listed);
+    if (option.word == "LIMIT") listed.resize(std::min<std::size_t>(listed.size(), whole_of(operand)));
+  }
+
   void run_read(const script_statement& s) {
-    const bool is_of_history = !s.parts.empty();
+    const bool is_of_history = s.is_of_history();
     if (s.word == "BUCKET") {
       result_ = of_array({});
       for (const auto& [key, stored] : seen_)
         if (!is_of_history && stored.value && key.first == s.space &&
             key.second.substr(0, key.second.rfind('/') + 1) == s.key + '/')
           result_.elements.push_back(read(key));
+      for (const auto& option : s.parts) cut(result_.elements, option);
     } else {
       result_ = is_of_history ? datum{.key = s.key} : read({s.space, s.key});
     }
@@ -271,8 +338,10 @@ class interpreter {
       if (option.word == "NX" || option.word == "XX") holds &= is_present == (option.word == "XX");
       if (option.word == "CMP") holds &= text_of(operand) == old.text && is_present;
       if (option.word == "CMPREV") holds &= whole_of(operand) == old.revision;
+      made.expires |= option.word == "KEEPTTL" && is_present && seen_[key].expires;
       if (option.word == "EX") require(whole_of(operand) > 0);
-      made.expires |= option.word == "EX";
+      made.expires |=
+          option.word == "EX" && !(is_present && std::ranges::count(s.parts, "KEEPTTL", &script_statement::word) != 0);
     }
     if (holds) seen_[key] = made;
     return holds;

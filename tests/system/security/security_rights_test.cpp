@@ -110,6 +110,9 @@ step-whole-get             no     yes    no     no       no       yes   no  no
 step-script-set            no     no     yes    no       no       yes   no  no
 step-script-get            no     yes    no     no       no       yes   no  no
 step-require               no     yes    no     no       no       yes   no  no
+step-several-require       no     yes    no     no       no       yes   no  no
+step-script-require        no     yes    no     no       no       yes   no  no
+step-script-add            no     no     no     no       no       yes   no  no
 
 member-add                 no     no     no     no       yes      yes   no  no
 member-remove              no     no     no     no       yes      yes   no  no
@@ -326,6 +329,10 @@ std::vector<std::pair<std::string, make_step>> steps() {
       {"step-script-set", [](const asking& a) { return kv::script_step{"IF false THEN SET @k 1 END", {{"k", a.key}}}; }},
       {"step-script-get", [](const asking& a) { return kv::script_step{"GET @k", {{"k", a.key}}}; }},
       {"step-require", [](const asking& a) { return kv::require_request{kv::lock_key(a.key), kahuna::timestamp{1}}; }},
+      {"step-several-require",
+       [](const asking& a) { return kv::several_step{{kv::require_request{kv::lock_key(a.key), kahuna::timestamp{1}}}}; }},
+      {"step-script-require", [](const asking& a) { return kv::script_step{"REQUIRE @k 1", {{"k", a.key}}}; }},
+      {"step-script-add", [](const asking& a) { return kv::script_step{"IF false THEN ADD @k 1 END", {{"k", a.key}}}; }},
   };
 }
 

@@ -321,3 +321,73 @@ CAF_TEST(long scripts change no leader) {
   CAF_CHECK(slowest < std::chrono::seconds(2));
   CAF_CHECK(nodes.settled_terms() == terms);
 }
+
+CAF_TEST(a script and a list of operations can require a lock) {
+  on_both([](client::client& db) {
+    auto held = db.lock("fence").value();
+    const auto token = held.token();
+    const auto fenced = [&](const std::string& more) {
+      return words_of(
+          db.run_script({"STRICT ADD 'fenced/n' 1 REQUIRE fence @token " + more, {{"token", std::to_string(token.value)}}}));
+    };
+    const auto listed = [&] {
+      return db.run_and_commit({kv::add_request{.key = "fenced/n"}, kv::require_request{kv::lock_key("fence"), token}});
+    };
+    const std::string under_locks = "GET BY BUCKET fenced RETURN 7";
+    CAF_CHECK_EQUAL(fenced("RETURN 7"), "committed 7");
+    CAF_CHECK_EQUAL(fenced(under_locks), "committed 7");
+    CAF_CHECK(listed().value().is_done());
+    CAF_REQUIRE(db.unlock("fence", token).has_value());
+    CAF_CHECK(fenced("RETURN 7").starts_with("lost: "));
+    CAF_CHECK(fenced(under_locks).starts_with("lost: "));
+    CAF_CHECK(listed().error().code == errc::lost);
+    CAF_CHECK(run(db, "REQUIRE fence 1").starts_with("lost: "));
+    CAF_CHECK_EQUAL(stored(db, "fenced/n"), "3");
+    CAF_CHECK(!held.wait_while_sure(milliseconds(60'000)));
+    CAF_CHECK(held.is_lost());
+  });
+}
+
+CAF_TEST(a script can keep the expiry and the session of a key) {
+  on_both([](client::client& db) {
+    CAF_REQUIRE(db.session().set({.key = "kept/own", .value = "1"}).has_value());
+    CAF_REQUIRE(db.set({.key = "kept/timed", .value = "1", .expires_ms = 3'600'000}).has_value());
+    const auto expiry = db.get({.key = "kept/timed"}).value().expires_at_ms;
+    CAF_CHECK_EQUAL(run(db,
+                        "SET 'kept/own' 2 KEEPTTL ADD 'kept/own' 1 SET 'kept/timed' 2 KEEPTTL EX 1s SET 'kept/new' 2 KEEPTTL "
+                        "EX 1h RETURN 1"),
+                    "committed 1");
+    CAF_CHECK(db.get({.key = "kept/timed"}).value().expires_at_ms == expiry);
+    CAF_CHECK(db.get({.key = "kept/new"}).value().expires_at_ms != 0);
+    CAF_CHECK_EQUAL(stored(db, "kept/own"), "3");
+    CAF_REQUIRE(!db.session().end());
+    CAF_CHECK_EQUAL(stored(db, "kept/own"), "absent");
+  });
+}
+
+CAF_TEST(lists with an end and in reverse order show own writes and span partitions) {
+  const auto names = [](const result<client::key_list>& list) {
+    std::string all;
+    for (const auto& item : list.value().items) all += item.key.substr(item.key.find('/') + 1) + ' ';
+    return all + (list->has_more ? "more" : "end");
+  };
+  on_both([&](client::client& db) {
+    for (const auto space : {kv::durability::persistent, kv::durability::ephemeral}) {
+      for (const auto* key : {"range/1", "range/2", "range/3", "range/3/a", "range/4", "range/5/b", "range/6"})
+        CAF_REQUIRE(db.set({.key = key, .value = "v", .space = space}).has_value());
+      CAF_CHECK_EQUAL(
+          names(db.scan_by_prefix("range/", {.space = space, .limit = 4, .before = "range/6", .is_reversed = true})),
+          "5/b 4 3/a 3 more");
+      CAF_CHECK_EQUAL(names(db.scan_by_prefix("range/", {.space = space, .after = "range/2", .before = "range/4"})),
+                      "3 3/a end");
+      auto open = db.begin({.timeout = milliseconds(60'000)}).value();
+      CAF_REQUIRE(open.erase({.key = "range/4", .space = space}).has_value());
+      CAF_REQUIRE(open.set({.key = "range/5", .value = "v", .space = space}).has_value());
+      CAF_CHECK_EQUAL(names(open.get_by_bucket("range", {.space = space, .limit = 3, .after = "range/1", .is_reversed = true})),
+                      "6 5 3 more");
+      CAF_REQUIRE(open.commit().has_value());
+      CAF_CHECK(db.erase_by_prefix("range/", space).value() == 7);
+    }
+    CAF_CHECK(!db.erase_by_prefix("").has_value());
+  });
+}

@@ -300,7 +300,7 @@ CAF_TEST(wrong usage is told in one line) {
        "unknown option --prefix; a command's own options have no dashes. For all keys that start so: scan by prefix PREFIX. A key of that name "
        "stands after --: get -- --prefix"},
       {{"etcd", "delete", "--all", "x"}, "unknown option --all; a command's own options have no dashes. A key of that name stands after --: delete -- --all"},
-      {{"keys", "--limit", "5"}, "expected limit, after, as of or end of line, found 5; a command's own options have no dashes"},
+      {{"keys", "--limit", "5"}, "expected limit, after, before, reverse, as of or end of line, found 5; a command's own options have no dashes"},
       {{"exists", "a", "b c"}, "expected as of or end of line, found b c"},
       {{"exists a 'b c'"}, "expected as of or end of line, found quoted text"},
       {{"delete", "by", "prefix", "", "yes"}, "an empty prefix means every key; if you want to delete all keys, write: delete all keys"},

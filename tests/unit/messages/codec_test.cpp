@@ -471,6 +471,24 @@ CAF_TEST(the bytes of questions about leaderships are what they were) {
 }
 
 // What tests/golden has of older levels, and the new fields after it.
+CAF_TEST(ranges and remarks and locks of buckets are written from format level 7 on) {
+  const auto check = [](const auto& grown, const std::string& version, const std::string& more) {
+    const auto found = hex(encode(grown, 7));
+    const auto expected = version + hex(encode(grown, 6)).substr(2) + more;
+    CAF_CHECK_EQUAL(found, expected);
+  };
+  check(kv::get_by_bucket_request{.bucket = "b", .before = "k", .is_reversed = true}, "02", "016b01");
+  check(kv::scan_by_prefix_request{.prefix = "p", .before = "k", .is_reversed = true}, "02", "016b01");
+  check(kv::script_response{.remarks = {{"m", 2, 3}}}, "01", "0100016d0203");
+  check(kv::participant_read{.key = "b/", .is_bucket = true}, "01", "01");
+  check(kv::read_answer{{}, 5, kv::lock_demand::exclusive, true}, "01", "01");
+  const auto level_of_step = [](kv::transaction_step step) { return kv::level_of(kv::transaction_request{{}, 1, 0, std::move(step)}); };
+  CAF_CHECK_EQUAL(level_of_step(kv::get_by_bucket_request{.bucket = "b"}), 1);
+  CAF_CHECK_EQUAL(level_of_step(kv::get_by_bucket_request{.bucket = "b", .is_reversed = true}), 7);
+  CAF_CHECK_EQUAL(level_of_step(kv::require_request{}), 4);
+  CAF_CHECK_EQUAL(level_of_step(kv::run_and_commit_step{{kv::require_request{}}}), 7);
+}
+
 CAF_TEST(grown classes end in what is new) {
   const auto condition = sample_condition();
   CAF_CHECK_EQUAL(hex(encode(condition, 3)), "01" + hex(encode(condition, 2)).substr(2) + "03ac02");

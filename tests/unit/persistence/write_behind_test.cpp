@@ -72,7 +72,7 @@ class watched_cursor final : public store_cursor {
  public:
   watched_cursor(std::unique_ptr<store_cursor> real, std::string damaged_from) : real_(std::move(real)), damaged_from_(std::move(damaged_from)) {}
   void seek(std::string_view key) override { real_->seek(key); }
-  void seek_back(std::string_view key) override { real_->seek_back(key); }
+  void seek_before(std::string_view key) override { real_->seek_before(key); }
   void next() override { real_->next(); }
   bool is_valid() const override { return real_->is_valid() && real_->key() < damaged_from_; }
   std::string_view key() const override { return real_->key(); }
@@ -148,6 +148,14 @@ CAF_TEST(whoever reads through it sees what was put whatever of it is written) {
       for (const auto which : {family::main, family::transaction}) {
         const contents behind(twin[which].lower_bound(asked), twin[which].end());
         CAF_REQUIRE(walk(unwritten, which, asked) == behind);
+        const auto cursor = unwritten.cursor(which);
+        cursor->seek_before(asked);
+        const auto above = twin[which].lower_bound(asked);
+        CAF_REQUIRE_EQUAL(cursor->is_valid(), above != twin[which].begin());
+        if (!cursor->is_valid()) continue;
+        CAF_REQUIRE(cursor->key() == std::prev(above)->first && cursor->value() == std::prev(above)->second);
+        cursor->next();
+        CAF_REQUIRE(above == twin[which].end() ? !cursor->is_valid() : cursor->key() == above->first);
       }
     }
     unwritten.write_all();

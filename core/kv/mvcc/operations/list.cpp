@@ -58,12 +58,15 @@ class page_builder {
   list_page page_;
 };
 
-template <class Offer>
-result<list_page> walk(const version_reader& keys, std::string_view prefix, std::string_view after, std::uint32_t limit,
-                       std::size_t bytes_max, const read_view& view, Offer offer) {
-  page_builder page(view, limit, bytes_max);
-  if (auto damage = keys.walk_keys(prefix, after, view.visible,
-                                   [&](std::string_view key, const version* newest) { return offer(page, key, newest); }))
+template <class List, class Offer>
+result<list_page> walk(const version_reader& keys, const List& request, std::size_t bytes_max, const read_view& view, Offer offer) {
+  page_builder page(view, request.limit, bytes_max);
+  const auto visit = [&](std::string_view key, const version* newest) {
+    return is_within_bounds(request, key) ? offer(page, key, newest) : step{version_reader::walk::stop, {}};
+  };
+  const auto prefix = prefix_of(request);
+  if (auto damage = request.is_reversed ? keys.walk_keys_back(prefix, request.before, view.visible, visit)
+                                        : keys.walk_keys(prefix, request.after, view.visible, visit))
     return *damage;
   return page.take();
 }
@@ -81,7 +84,7 @@ std::string prefix_of(const scan_by_prefix_request& request) { return request.pr
 
 result<list_page> evaluate(const get_by_bucket_request& request, const version_reader& keys, const read_view& view) {
   const auto prefix = prefix_of(request);
-  return walk(keys, prefix, request.after, request.limit, page_bytes_max, view,
+  return walk(keys, request, page_bytes_max, view,
               [&](page_builder& page, std::string_view key, const version* newest) -> step {
                 const auto slash = key.find('/', prefix.size());
                 if (slash == std::string_view::npos) return page.offer(key, newest);
@@ -89,17 +92,19 @@ result<list_page> evaluate(const get_by_bucket_request& request, const version_r
                 // '0' is the byte after '/'.
                 const auto passed = page.pass(key, newest);
                 if (passed.what == version_reader::walk::stop) return passed;
-                return {version_reader::walk::skip_to, std::string(key.substr(0, slash)) + '0'};
+                return {version_reader::walk::skip_to, std::string(key.substr(0, slash)) + (request.is_reversed ? '/' : '0')};
               });
 }
 
 result<list_page> evaluate(const scan_by_prefix_request& request, const version_reader& keys, const read_view& view) {
   const auto bytes_max = request.page_bytes != 0 && request.page_bytes < page_bytes_max ? request.page_bytes : page_bytes_max;
-  return walk(keys, request.prefix, request.after, request.limit, bytes_max, view,
-              [](page_builder& page, std::string_view key, const version* newest) -> step {
+  return walk(keys, request, bytes_max, view,
+              [&](page_builder& page, std::string_view key, const version* newest) -> step {
                 if (!key.starts_with(routing::reserved_prefix)) return page.offer(key, newest);
                 const auto passed = page.pass(key, newest);
-                return passed.what == version_reader::walk::stop ? passed : skip_reserved_keys();
+                if (passed.what == version_reader::walk::stop) return passed;
+                if (!request.is_reversed) return skip_reserved_keys();
+                return {version_reader::walk::skip_to, std::string(routing::reserved_prefix)};
               });
 }
 

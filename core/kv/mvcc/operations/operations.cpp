@@ -51,6 +51,17 @@ write_decision<set_response> evaluate(const set_request& request, const std::opt
   return {{true, next.revision, stamp}, std::move(next)};
 }
 
+write_decision<set_response> evaluate(const set_keeping_lifetime& request, const std::optional<version>& newest,
+                                      timestamp stamp) {
+  auto decision = evaluate(static_cast<const set_request&>(request), newest, stamp);
+  const auto* live = live_version(newest, unix_ms(stamp));
+  if (!decision.effect || live == nullptr) return decision;
+  decision.effect->expires_at_ms = live->expires_at_ms;
+  decision.effect->is_of_session = live->is_of_session;
+  decision.keeps_session = true;
+  return decision;
+}
+
 write_decision<delete_response> evaluate(const delete_request& request, const std::optional<version>& newest, timestamp stamp) {
   const auto* live = live_version(newest, unix_ms(stamp));
   if (live == nullptr) return {};

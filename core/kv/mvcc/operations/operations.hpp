@@ -23,6 +23,9 @@ get_response answer_from_history(const std::optional<version>& found);
 // --- writes, at the commit timestamp ------------------------------------------------------------------------------
 
 write_decision<set_response> evaluate(const set_request& request, const std::optional<version>& newest, timestamp stamp);
+// The request's own expiry applies only if the key is absent.
+write_decision<set_response> evaluate(const set_keeping_lifetime& request, const std::optional<version>& newest,
+                                      timestamp stamp);
 write_decision<delete_response> evaluate(const delete_request& request, const std::optional<version>& newest, timestamp stamp);
 write_decision<extend_response> evaluate(const extend_request& request, const std::optional<version>& newest, timestamp stamp);
 write_decision<add_response> evaluate(const add_request& request, const std::optional<version>& newest, timestamp stamp);

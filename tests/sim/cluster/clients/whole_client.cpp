@@ -74,7 +74,7 @@ kv::script_step whole_client::draw_script() {
     text += "IF NOT FOUND THEN SET" + key + value + " ELSE SET" + key + "concat(" + name + ", ' " + value + "') END ";
   }
   // These make it take locks.
-  if (dice.chance(1, 10)) text += "LET all = GET BY BUCKET t0 ";
+  if (dice.chance(1, 10)) text += std::string("LET all = GET BY BUCKET t0 ") + (dice.chance(1, 2) ? "REVERSE LIMIT 1 " : "");
   if (dice.chance(1, 20)) text += "FOR i IN 1..6000 DO LET last = i END ";
   text += "RETURN [" + lists + "]";
   // Whether it commits depends on what it reads, so two attempts may differ.

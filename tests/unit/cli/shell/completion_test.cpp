@@ -210,7 +210,7 @@ CAF_TEST(what a command takes is told from its arguments on) {
       {"set k v ", "[nx] [xx] [cmp VALUE] [cmprev REVISION] [ex TIME] [session]"},
       {"set k v nx ", ""},
       {"get by ", ""},
-      {"get by bucket ", "BUCKET [limit N] [after KEY] [as of MOMENT]"},
+      {"get by bucket ", "BUCKET [limit N] [after KEY] [before KEY] [reverse] [as of MOMENT]"},
       {"cluster add ", "NODE=HOST:PORT"},
       {"cluster set history-max-age ", "TIME"},
       {"relock db ", "TOKEN TIME"},

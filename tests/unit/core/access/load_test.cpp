@@ -126,3 +126,13 @@ CAF_TEST(renewals and the rest of a transaction are exempt) {
   CAF_CHECK(!is_exempt_from_limits(deletion("jobs/123")));
   CAF_CHECK(!is_exempt_from_limits(kv::get_request{}));
 }
+
+CAF_TEST(each operation of a request counts) {
+  const auto count = [](kv::transaction_step step) {
+    return kv::operations_in(kv::transaction_request{{}, 1, 0, std::move(step)});
+  };
+  CAF_CHECK_EQUAL(kv::operations_in(kv::get_request{.key = "a"}), 1U);
+  CAF_CHECK_EQUAL(count(kv::commit_step{}), 1U);
+  CAF_CHECK_EQUAL(count(kv::run_and_commit_step{std::vector<kv::step_operation>(300, kv::set_request{.key = "a"})}), 300U);
+  CAF_CHECK_EQUAL(count(kv::script_step{.text = "GET a SET a 1 SET b 2 GET BY BUCKET c"}), 3U);
+}

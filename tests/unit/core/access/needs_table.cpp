@@ -117,6 +117,7 @@ const std::vector<row<kv::transaction_step>> step_rows{
 };
 
 const std::vector<row<kv::step_operation>> several_rows{
+    {kv::require_request{.key = kv::lock_key("l")}, "read on key l", "reader editor admin"},
     {kv::set_request{.key = "k", .if_value = "v"}, "write on key k, read on key k", "editor admin"},
     {kv::get_request{.key = "k"}, "read on key k", "reader editor admin"},
     {kv::exists_request{.key = "k"}, "read on key k", "reader editor admin"},

@@ -42,6 +42,9 @@ CAF_TEST(digests are the same in every release) {
 CAF_TEST(requests that differ in one field have different digests) {
   const std::vector<operation> all{set_request{.key = "k", .value = "v"},
                                    set_request{.key = "l", .value = "v"},
+                                   step_of(get_by_bucket_request{.bucket = "b"}),
+                                   step_of(get_by_bucket_request{.bucket = "b", .before = "k"}),
+                                   step_of(get_by_bucket_request{.bucket = "b", .before = "l"}),
                                    set_request{.key = "k", .value = "w"},
                                    set_request{.key = "kv", .value = ""},
                                    set_request{.key = "k", .value = "v", .space = durability::ephemeral},

@@ -20,9 +20,9 @@ class counting_cursor final : public persistence::store_cursor {
     ++moves_;
     all_->seek(key);
   }
-  void seek_back(std::string_view key) override {
+  void seek_before(std::string_view key) override {
     ++moves_;
-    all_->seek_back(key);
+    all_->seek_before(key);
   }
   void next() override {
     ++moves_;

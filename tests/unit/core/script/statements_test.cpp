@@ -221,7 +221,7 @@ CAF_TEST(an error of syntax says where it is and what was expected) {
       {"RETURN @", "invalid 1:8: expected a parameter's name after @"},
       {"GET a;", "invalid 1:6: statements end without a semicolon; expected white space"},
       {"RETURN 1 & 2", "invalid 1:10: & is not an operator; expected &&"},
-      {"RETURN 1 % 2", "invalid 1:10: the character '%' is allowed only within quotes…"},
+      {"RETURN 1 ^ 2", "invalid 1:10: the character '^' is allowed only within quotes…"},
       {"RETURN \u2018a", "invalid 1:8: the character U+2018 is allowed only within quotes…"},
       {"RETURN \x01", "invalid 1:8: the character U+0001 is allowed only within quotes…"},
       {"RETURN \xe2\x80", "invalid 1:8: the byte '\\xe2' is allowed only within quotes…"},
@@ -261,7 +261,7 @@ CAF_TEST(the message of a common mistake says what to do) {
       {"RETURN len([1])", "failed 1:8: len expects a string, not an array; use count for its elements"},
       {"RETURN now()", "invalid 1:8: there is no function 'now'; did you mean current_time?"},
       {"RETURN LEN('a')", "invalid 1:8: there is no function 'LEN'; did you mean len?"},
-      {"SET a 1 EX 60s", "invalid 1:14: a number takes no unit; times are milliseconds…"},
+      {"SET a 1 EX 60sec", "invalid 1:14: a letter follows a number; expected a blank, an operator, or one of the units…"},
   });
   check_outcome("RETURN n", "failed 1:8: the variable 'n' has no value; write '@n' for the parameter", {{"n", "1"}});
   check_outcome("GET @user-id", "invalid 1:5: there is no parameter @user, only @a?, @user-id; pass it with the script, under…",

@@ -6,6 +6,7 @@
 
 #include "caf/test/unit_test.hpp"
 #include "cli/text_input.hpp"
+#include "cli/transfer/formats/env_lines.hpp"
 #include "cli/transfer/formats/format_guess.hpp"
 #include "cli/transfer/key_file.hpp"
 #include "cli/transfer/transfer_arguments.hpp"
@@ -300,4 +301,28 @@ CAF_TEST(random keys come back from every format however it is saved) {
         CAF_REQUIRE_EQUAL(keys_in(saved), expected);
     }
   }
+}
+
+CAF_TEST(values that other readers take differently get a remark) {
+  for (const auto* line : {"A=pa$$1", "A=\"pa$$1\"", "A=abc#def", R"(A="a\$b")", R"(A="a\"b")", R"(A='a\\b')"})
+    CAF_CHECK_EQUAL(std::get<whole_file>(read_file(line, "format env")).remarks.size(), 1U);
+  CAF_CHECK(std::get<whole_file>(read_file(R"(A='pa$$1#\b')", "format env")).remarks.empty());
+}
+
+CAF_TEST(an exported variable is read back unchanged) {
+  prng dice(testing::chosen_seed(1));
+  const std::string parts[] = {"a", "B=", " ", "#", "$", "{", "'", "\"", "`", "\\", "n", "\n", "\r", "\t", "é", ";", "1"};
+  int written = 0;
+  for (int i = 0; i < 5000; ++i) {
+    std::string value;
+    for (auto count = dice.below(6); count > 0; --count) value += parts[dice.below(std::size(parts))];
+    const auto line = env_line("A_1", value);
+    if (!line) continue;
+    ++written;
+    CAF_REQUIRE_EQUAL(keys_in(*line, "", ".env"), "A_1=" + value + "|");
+  }
+  CAF_CHECK(written > 4000);
+  CAF_CHECK(env_line("A", R"({"a": "it's"})").value() == "A={\"a\": \"it's\"}\n");
+  for (const auto* name : {"", "1A", "a/b", "a b"}) CAF_CHECK(!env_line(name, "v"));
+  for (const auto* value : {"${HOME}", "\xff", "\x01", R"(a\\b)"}) CAF_CHECK(!env_line("A", value));
 }

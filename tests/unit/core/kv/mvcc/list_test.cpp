@@ -1,9 +1,11 @@
 #define CAF_SUITE lists
 #include "caf/test/unit_test.hpp"
 
+#include <algorithm>
 #include <map>
 
 #include "core/base/prng.hpp"
+#include "core/kv/mvcc/ephemeral_store.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/routing/partition_map.hpp"
 #include "persistence/data_store.hpp"
@@ -188,6 +190,52 @@ CAF_TEST(random buckets equal a walk over all keys) {
     for (const auto& [key, value] : live)
       if (routing::bucket_of(key) == name) expected += key + '=' + value + ' ';
     CAF_CHECK_EQUAL(bucket(name), expected + "end");
+  }
+}
+
+CAF_TEST(lists with bounds in either order are those of a map in both stores) {
+  prng dice(7);
+  ephemeral_store in_memory(std::make_shared<local_memory_budget>(1 << 30, 1));
+  const auto draw_name = [&] {
+    const std::string parts[] = {"a", "a/", "b", "/", "0", "\xff", "__kahuna:"};
+    std::string name;
+    for (auto count = dice.between(1, 4); count > 0; --count) name += parts[dice.below(std::size(parts))];
+    return name;
+  };
+  std::map<std::string, std::pair<std::int64_t, bool>> known;  // the revision, and whether it is live
+  for (int i = 0; i < 1500; ++i) {
+    const auto key = draw_name();
+    auto& state = known.try_emplace(key, -1, false).first->second;
+    const bool is_deleted = state.second && dice.chance(1, 3);
+    state = {state.first + (is_deleted ? 0 : 1), !is_deleted};
+    put(key, state.first, "v", 0, is_deleted);
+    in_memory.put(key, {state.first, is_deleted, timestamp{stamp}, timestamp{stamp}, 0, std::string("v")});
+  }
+  const auto check = [&](auto request, auto is_member) {
+    request.after = dice.chance(1, 2) ? draw_name() : "";
+    request.before = dice.chance(1, 2) ? draw_name() : "";
+    request.is_reversed = dice.chance(2, 3);
+    request.limit = static_cast<std::uint32_t>(dice.below(4));
+    std::vector<std::string> expected;
+    for (const auto& [key, state] : known)
+      if (state.second && is_member(key) && key > request.after && (request.before.empty() || key < request.before)) expected.push_back(key);
+    if (request.is_reversed) std::ranges::reverse(expected);
+    for (const auto* keys : std::initializer_list<const version_reader*>{store.get(), &in_memory}) {
+      std::vector<std::string> listed;
+      for (auto next = request;;) {
+        const auto page = evaluate(next, *keys, chosen());
+        CAF_REQUIRE(page.has_value());
+        for (const auto& item : page->response.items) listed.push_back(item.key);
+        start_of(next) = page->response.continue_after;
+        if (start_of(next).empty()) break;
+      }
+      CAF_REQUIRE(listed == expected);
+    }
+  };
+  for (int i = 0; i < 300; ++i) {
+    const auto name = i % 10 == 0 ? "" : draw_name().substr(0, dice.between(1, 3));
+    check(scan_by_prefix_request{.prefix = name}, [&](const std::string& key) { return key.starts_with(name) && !key.starts_with("__kahuna:"); });
+    if (!name.empty()) check(get_by_bucket_request{.bucket = name}, [&](const std::string& key) { return routing::bucket_of(key) == name; });
   }
 }
 

@@ -1,10 +1,10 @@
-#include "cli/shell/language/plain_expiry.hpp"
+#include "core/base/text/plain_expiry.hpp"
 
 #include <charconv>
 #include <cstdint>
 #include <system_error>
 
-namespace kahuna::cli {
+namespace kahuna {
 
 std::string doubt_about_expiry(std::string_view written) {
   std::int64_t number = 0;
@@ -19,4 +19,4 @@ std::string doubt_about_expiry(std::string_view written) {
   return "the expiry " + digits + " has no unit, so it means " + digits + " ms; for seconds write " + digits + "s";
 }
 
-}  // namespace kahuna::cli
+}  // namespace kahuna

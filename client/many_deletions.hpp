@@ -1,0 +1,30 @@
+// Deletes the keys of a bucket or with a prefix, by a list and single deletions.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "client/client.hpp"
+
+namespace kahuna::client {
+
+// The error of a deletion that stopped early because of `why`. `is_unknown`: further keys may have been deleted.
+error deletion_stopped(std::uint64_t deleted, bool is_unknown, const error& why);
+
+// Counts the deleted keys of many operations, and keeps the first error.
+struct deletion_tally {
+  std::uint64_t deleted = 0;
+  bool is_unknown = false;  // a key may have been deleted
+  std::optional<error> failure{};
+
+  void take(const kv::operation_response& response);
+  // The number of deleted keys, or deletion_stopped().
+  result<std::uint64_t> outcome() const;
+};
+
+// An empty prefix stands for all keys. Of the query's options only the space counts. `done` runs once, on a thread of the
+// client's or before this returns, and must not block. The client must outlive the deletion.
+void submit_deletions(client& connection, list_query query, std::function<void(result<std::uint64_t>)> done);
+
+}  // namespace kahuna::client
