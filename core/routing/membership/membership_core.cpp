@@ -343,7 +343,9 @@ std::optional<partition_map> membership_core::next_placement(const partition_map
 std::optional<partition_map> membership_core::raised(const partition_map& map) const {
   const auto is_everybody = [&](const auto& holds) {
     return std::all_of(map.members.begin(), map.members.end(), [&](const member& m) {
-      return m.state == member_state::joining || never_met_.contains(m.id) || holds(m.id);
+      // A member of an earlier release may be reached before it has connected in turn, by which it is met.
+      const bool is_absent = never_met_.contains(m.id) && !reachable_.contains(m.id);
+      return m.state == member_state::joining || is_absent || holds(m.id);
     });
   };
   if (map.level < map.noted_level) {

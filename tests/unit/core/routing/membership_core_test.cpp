@@ -804,6 +804,14 @@ CAF_TEST(a founder that nobody has met holds no level back and one that is down 
   CAF_CHECK_EQUAL(w.stored->level, 2);
 }
 
+CAF_TEST(a founder that is reached holds the level back before it is met) {
+  world w(3, 4);
+  w.speaks = {{node_id{1}, 7}, {node_id{2}, 4}, {node_id{3}, 4}};
+  w.never_met = {node_id{2}, node_id{3}};
+  w.pass(milliseconds(500));
+  CAF_CHECK_EQUAL(w.stored->noted_level, 4);
+}
+
 CAF_TEST(a node is drained only while a majority can do without it) {
   world w(3, 4);
   w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}, {node_id{3}, 5}};
