@@ -19,7 +19,7 @@ using namespace kahuna::testing;
 
 namespace {
 
-enum class style : std::uint8_t { script, two_buckets, write_first, list_first, mixed };
+enum class style : std::uint8_t { script, two_buckets, write_first, list_first, mixed, neighbours };
 
 class contention {
  public:
@@ -31,6 +31,7 @@ class contention {
     for (std::size_t i = 0; i < callers; ++i) {
       callers_[i].id = 100 + i;
       callers_[i].how = chosen == style::mixed ? static_cast<style>(i % 4) : chosen;
+      if (chosen == style::neighbours && i < 2) callers_[i].how = i == 0 ? style::script : style::list_first;
       simulation_.time().at(100'000, [this, i] { begin_call(callers_[i]); });
     }
     simulation_.run(std::chrono::milliseconds(4'000));
@@ -39,6 +40,7 @@ class contention {
   std::size_t commits = 0;
   std::size_t aborts = 0;
   std::size_t overtaken_max = 0;
+  std::int64_t pause_us_max = 0;  // between two commits
 
  private:
   struct caller {
@@ -71,7 +73,13 @@ class contention {
       c.steps = {kv::script_step{"GET BY BUCKET show GET BY BUCKET hall SET @seat 1 SET 'hall/a' 1", seat}};
     if (c.how == style::write_first) c.steps = {book, list, kv::commit_step{}};
     if (c.how == style::list_first) c.steps = {list, book, kv::commit_step{}};
-    if (c.steps.size() > 1 && !c.attempts->locks().empty()) c.steps.emplace_front(kv::lock_step{c.attempts->locks()});
+    if (c.how == style::neighbours) {
+      const auto first = dice_.below(3);
+      c.steps = {kv::get_request{.key = "show/" + std::to_string(first)},
+                 kv::set_request{.key = "show/" + std::to_string(first + 1)}, kv::commit_step{}};
+    }
+    if (c.how != style::neighbours && c.steps.size() > 1 && !c.attempts->locks().empty())
+      c.steps.emplace_front(kv::lock_step{c.attempts->locks()});
     const auto began_at = keeps_age_ ? c.attempts->options().began_at : timestamp_at(simulation_.time().wall_now_ms());
     c.last = {{{began_at, c.id, ++c.sequence}, routing::partition_of_bucket(routing::hash_slices{3}, "show")}, 0, 0, {}};
     ask_next(c);
@@ -99,7 +107,9 @@ class contention {
     c.last.heard = kv::digest_of(c.last.heard, response);
     if (!c.steps.empty()) return ask_next(c);
     if (kv::is_refusal(response)) CAF_FAIL("the script has not committed");
-    ++commits;
+    const auto now_us = simulation_.time().now_us();
+    if (commits++ != 0) pause_us_max = std::max(pause_us_max, now_us - committed_us_);
+    committed_us_ = now_us;
     for (auto& other : callers_)
       if (other.began_us < c.began_us) overtaken_max = std::max(overtaken_max, ++other.overtaken);
     begin_call(c);
@@ -109,6 +119,7 @@ class contention {
   prng dice_;
   std::vector<caller> callers_;
   bool keeps_age_;
+  std::int64_t committed_us_ = 0;
 };
 
 constexpr std::size_t callers = 24;
@@ -127,6 +138,15 @@ bool is_fair(style chosen, std::uint64_t seed) {
 CAF_TEST(no call is overtaken more often than there are callers) {
   for (const auto chosen : {style::script, style::two_buckets, style::write_first, style::list_first, style::mixed})
     for (std::uint64_t seed = 1; seed <= 4; ++seed) CAF_CHECK(is_fair(chosen, seed));
+}
+
+// A holder of a key asks for its bucket, whose holder or first waiter depends on that key.
+CAF_TEST(no cycle through a bucket lasts until a wounded transaction is aborted) {
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    const contention run(seed, style::neighbours, 8);
+    CAF_MESSAGE(run.commits << " commits, " << run.aborts << " aborts, " << run.pause_us_max << " us without a commit");
+    CAF_CHECK(run.commits > 100 && run.pause_us_max < 400'000);
+  }
 }
 
 CAF_TEST(both rules for buckets are needed) {

@@ -377,9 +377,18 @@ std::vector<participant::due_request> participant::take_due(proposal_number appl
 
 // --- asking the anchor --------------------------------------------------------------------------------------------
 
-// What it is about to do may need two locks, of which it holds the first.
+// What it is about to do may need two locks, of which it holds the first. A bucket comes before its keys, and only the participant
+// knows which of the two a write waits for.
 wait_order participant::order_of_wait(const operation& op, const txn::transaction_id& owner) const {
   const auto order = order_of(op);
+  const auto* read = order == wait_order::in_order ? std::get_if<participant_read>(&std::get<participant_request>(op).body) : nullptr;
+  if (read != nullptr && read->lock == lock_demand::exclusive) {
+    const auto bucket = resource_of_bucket_of(read->space, read->key);
+    const auto keys = resource_of_key(read->space, std::string(routing::bucket_of(read->key)) + '/');
+    const auto is_its_key = [&](const auto& held) { return held.first.starts_with(keys); };
+    if (!bucket.empty() && !locks_.holds(owner, bucket) && std::ranges::any_of(locks_.held_by(owner), is_its_key))
+      return wait_order::out_of_order;
+  }
   return order == wait_order::first && !is_single_operation(owner) && locks_.holds_any(owner) ? wait_order::in_order : order;
 }
 
@@ -392,9 +401,10 @@ void participant::tell(const txn::transaction_id& id, transaction_query what) {
 }
 
 void participant::tell_if_stuck(parked_request& waiter) {
-  if (waiter.is_told_stuck || order_of(waiter.request.op) != wait_order::out_of_order || !locks_.waits_for_older(*waiter.owner)) return;
+  const auto& op = waiter.request.op;
+  if (waiter.is_told_stuck || order_of_wait(op, *waiter.owner) != wait_order::out_of_order || !locks_.waits_for_older(*waiter.owner)) return;
   waiter.is_told_stuck = true;
-  tell(*waiter.owner, {.order = wait_order::out_of_order, .is_stuck = true});
+  tell(*waiter.owner, {.order = order_of(op), .is_stuck = true});
 }
 
 // The remaining waiters now wait for another transaction, which can close a cycle as a new wait does.

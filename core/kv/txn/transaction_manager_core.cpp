@@ -307,7 +307,8 @@ void transaction_manager_core::hear_of(transaction& t, const transaction_query& 
   constexpr std::string_view why = "an older transaction needs what it holds";
   const bool is_waiting = t.in == phase::active && !t.answer;
   t.is_wanted = t.is_wanted || news.is_wanted;
-  if (news.is_stuck && is_waiting && t.order == wait_order::out_of_order) t.stuck_at = now_;
+  // The news may be of an earlier wait. If it is of one in order, that is for a bucket (participant::order_of_wait).
+  if (news.is_stuck && is_waiting && (t.order == wait_order::out_of_order || news.order == wait_order::in_order)) t.stuck_at = now_;
   const bool is_stuck = is_waiting && t.stuck_at && now_ - *t.stuck_at < stuck_for;
   if (t.is_wanted && is_stuck) return abort(t, "it would wait for another transaction that waits for it");
   if (!news.is_wound) return;
