@@ -246,7 +246,7 @@ export class Client {
     if (isLine && password)
       throw new InvalidArgument('a password cannot go with a line; give the command as an array of words');
     const headers = isLine ? { 'Content-Type': 'text/plain' } : json;
-    const body = isLine ? command : JSON.stringify({ command, password });
+    const body = isLine ? command : JSON.stringify({ command, password }, (_, word) => (typeof word === 'bigint' ? String(word) : word));
     const query = { timeout: timeout && nodeTimeout(timeout) };
     return this.#core.ask({ method: 'POST', path: '/v1/command', query, headers, body, timeout, signal, effect: 'once' });
   }

@@ -137,6 +137,8 @@ export async function runTransaction(core, body, { timeout = core.timeout, locki
         // The error may also come from a write that the body has made outside the transaction.
         const mayRunAgain = (error instanceof Aborted || isPassing(error)) && !mayBeApplied(error);
         if (!mayRunAgain || now() >= deadline) throw error;
+        // Without locks it might lose every time.
+        if (error instanceof Aborted && locking === 'optimistic') settings.locking = 'pessimistic';
       }
       await pauses.take(deadline - now());
     }

@@ -160,6 +160,8 @@ async def run_transaction(core: Core, body: Callable[[AsyncTransaction], Awaitab
                 return result
             except BaseException as error:
                 await attempt.roll_back(error)
+                if isinstance(error, errors.Aborted) and locking == "optimistic":
+                    options = {**options, "locking": "pessimistic"}  # without locks it might lose every time
                 # The error may also be that of another call in the body, which must not be repeated if it may have been applied.
                 is_retryable = isinstance(error, (errors.Aborted, *TRANSIENT)) and error.applied == "no"
                 if not is_retryable or attempt.was_cancelled or not local.is_here or now() >= deadline:

@@ -130,6 +130,12 @@ class Failures(Case):
         self.assertEqual(one["since"], other["since"])
         self.assertNotEqual(one["number"], other["number"])
 
+    def test_an_aborted_optimistic_transaction_runs_again_with_locks(self):
+        self.proxy.rule = first(is_commit, refusal(409, "aborted"))
+        self.proxied().transaction(self.pay, locking="optimistic")
+        begins = self.proxy.seen(lambda request: request.is_step and request.identity)
+        self.assertEqual([b"optimistic" in request.body for request in begins], [True, False])
+
     def test_a_swallowed_error_prevents_the_commit(self):
         def body(t):
             t.set(self.key("a"), "1")

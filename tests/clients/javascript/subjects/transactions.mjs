@@ -114,6 +114,13 @@ export async function abortAfterAnUnknownCommitIsCertain(f) {
   assert.equal(await f.text('a'), '1');
 }
 
+export async function abortedOptimisticTransactionRunsAgainWithLocks(f) {
+  const { proxy, db } = await f.proxied();
+  proxy.once(commit, call => call.refuse(409, 'aborted'));
+  await db.transaction(t => t.add(f.key('a')), { locking: 'optimistic' });
+  assert.deepEqual([proxy.seen(/"optimistic"/).length, proxy.seen(/"pessimistic"/).length], [1, 1]);
+}
+
 export async function unknownWriteOfTheBodyIsNotRepeated(f) {
   const { proxy, db } = await f.proxied();
   proxy.on(/^PATCH/, call => call.lose());
