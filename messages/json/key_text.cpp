@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "core/base/text/json_escapes.hpp"
 #include "core/base/text/utf8.hpp"
 #include "messages/json/bytes.hpp"
 
@@ -22,7 +23,7 @@ constexpr std::string_view hex_digits = "0123456789abcdef";
 // ASCII characters that JSON does not escape.
 constexpr auto plain_bytes = [] {
   std::array<bool, 256> table{};
-  for (std::size_t c = 0x20; c < 0x80; ++c) table[c] = c != '"' && c != '\\';
+  for (std::size_t c = 0x20; c < 0x7F; ++c) table[c] = c != '"' && c != '\\';
   return table;
 }();
 
@@ -32,14 +33,17 @@ bool is_plain(std::string_view text) {
 
 void append_escaped(std::string& out, std::string_view text) {
   while (!text.empty()) {
-    const auto special = std::find_if(text.begin(), text.end(), [](char c) {
-      return !plain_bytes[static_cast<unsigned char>(c)] && static_cast<unsigned char>(c) < 0x80;
+    // In UTF-8, another byte follows 0xC2.
+    const auto special = std::find_if(text.begin(), text.end(), [](const char& c) {
+      return !plain_bytes[static_cast<unsigned char>(c)] &&
+             (c == '"' || c == '\\' || begins_control(c, c == '\xc2' ? (&c)[1] : c));
     });
     const auto plain = static_cast<std::size_t>(special - text.begin());
     out.append(text.substr(0, plain));
     if (plain == text.size()) return;
-    const char c = text[plain];
-    text.remove_prefix(plain + 1);
+    const auto last = plain + (text[plain] == '\xc2' ? 1 : 0);
+    const char c = text[last];
+    text.remove_prefix(last + 1);
     if (const auto known = escaped.find(c); known != std::string_view::npos) {
       out += '\\';
       out += letters[known];
@@ -136,7 +140,8 @@ class key_reader {
     unsigned code = 0;
     if (!skip("u00") || rest_.size() < 2) return false;
     const auto [end, failure] = std::from_chars(rest_.data(), rest_.data() + 2, code, 16);
-    if (failure != std::errc() || end != rest_.data() + 2 || code >= 0x20) return false;
+    if (failure != std::errc() || end != rest_.data() + 2 || (code >= 0x20 && code < 0x7F) || code > 0x9F) return false;
+    if (code > 0x7F) text += '\xc2';
     text += static_cast<char>(code);
     rest_.remove_prefix(2);
     return true;
