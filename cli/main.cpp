@@ -1,4 +1,5 @@
 // kahuna-cli: reads options, connects, and runs commands from options, a terminal or standard input.
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -106,6 +107,12 @@ int run_one_shot(cli::command_runner& runner, cli::session& session, const cli::
 }
 
 bool is_terminal(int descriptor) { return isatty(descriptor) == 1; }
+
+// Otherwise a socket would take the number of a closed stream. The opposite mode lets each use fail as before.
+void occupy_closed_streams() {
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+    if (::fcntl(stream, F_GETFD) < 0) ::open("/dev/null", stream == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+}
 
 bool can_ask() { return is_terminal(STDIN_FILENO) && is_terminal(STDERR_FILENO); }
 
@@ -267,6 +274,7 @@ int run_interactive(client::client& connection, cli::shell_events& events, const
 
 int main(int argc, char** argv) {
   kahuna::client::end_by_signals_as_first_process();
+  occupy_closed_streams();
   std::ios::sync_with_stdio(false);  // else standard input is read byte by byte
   // For bash: no option that people give.
   if (argc > 1 && std::string_view(argv[1]) == "--complete") {

@@ -26,6 +26,8 @@ std::streambuf::int_type polled_input::underflow() {
     const int ready = ::poll(&wanted, 1, between_looks_ms);
     if (ready == 0 || (ready < 0 && errno == EINTR)) continue;
     const auto count = ::read(descriptor_, bytes_.data(), bytes_.size());
+    // A terminal that has hung up reads like one at which the user has ended the input.
+    if (count == 0 && ::isatty(descriptor_) == 0 && errno == EIO) error_number_ = EIO;
     if (count == 0) break;
     if (count > 0) {
       setg(bytes_.data(), bytes_.data(), bytes_.data() + count);

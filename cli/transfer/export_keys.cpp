@@ -65,10 +65,12 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
     if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);
     for (const auto& item : *found) {
       const auto line = formats::env_line(std::string_view(item.key).substr(folder.size()), item.value.view());
-      if (!line)
+      if (!line) {
+        const bool lacks_slash = item.key.starts_with(what.prefix_or_bucket + '/');
         return {"the key " + escape_text(item.key) + " has no form in a .env file: " + line.error().message +
-                    "; export a prefix without this key, or leave out format env",
+                    (lacks_slash ? "; end the prefix with /" : "; export a prefix without this key, or leave out format env"),
                 false};
+      }
       lines += *line;
       expiring += item.expires_at_ms != 0 || item.is_of_session ? 1 : 0;
     }

@@ -45,6 +45,18 @@ class Temporary(unittest.TestCase):
             self.assertEqual(node.wait(), 0)
         self.assertEqual(os.listdir(self.place), [])
 
+    def test_an_import_fails_if_its_input_breaks(self):
+        command = [f"{PROGRAMS}/kahuna-cli", "-c", json.loads(self.start().stdout.readline())["endpoint"], "import"]
+        closed = subprocess.run(command, preexec_fn=lambda: os.close(0), capture_output=True, timeout=60)
+        self.assertNotEqual(closed.returncode, 0)
+        ours, theirs = os.openpty()
+        with subprocess.Popen(command, stdin=theirs, stderr=subprocess.PIPE) as importing:
+            os.close(theirs)
+            os.write(ours, b'{"key":"a","value":"1"}\n')
+            importing.stderr.readline()  # it says that it reads from the terminal
+            os.close(ours)
+            self.assertNotEqual(importing.wait(60), 0)
+
     def test_the_folder_of_a_killed_node_is_removed(self):
         node = self.start()
         node.stdout.readline()
