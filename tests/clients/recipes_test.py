@@ -55,7 +55,7 @@ class Recipes(unittest.TestCase):
 
     def test_a_window_admits_its_limit_and_slides(self):
         def call(_, window=3_600_000, key="window/a"):
-            return self.db.script(SCRIPTS["window"], {"key": key, "limit": 100, "window": window})
+            return self.db.script(SCRIPTS["window"], {"key": key, "limit": 100, "window_ms": window})
 
         self.assertEqual(sum(at_once(300, call)), 100)
         time.sleep(0.1)
@@ -132,6 +132,22 @@ class Recipes(unittest.TestCase):
         print(f"queue: {jobs} jobs, {attempts} attempts, {turn} killed workers, {failovers} killed leaders, {time.monotonic() - began:.0f} s")
         self.assertEqual({entry.key: entry.text for entry in self.db.list(bucket="done")}, {f"done/{number}": "1" for number in numbers})
         self.assertLessEqual(attempts, 1.5 * jobs)
+
+    def test_no_job_is_left_behind_a_number_that_ends_in_zeros(self):
+        def run(name, **parameters):
+            return self.db.script(SCRIPTS[name].replace("mail/", "post/"), parameters)
+
+        def finish_next():
+            job, _ = run("take", claim="post/claims/w", time="1m")
+            run("finish", claim="post/claims/w", job=job)
+            return job[-5:]
+
+        self.assertIsNone(run("take", claim="post/claims/w", time="1m"))
+        for batch in (["10000", "10001"], ["00100", "01000", "09999"]):
+            for number in reversed(batch):
+                run("put", job=f"post/jobs/{number}", task="x")
+            self.assertEqual([finish_next() for _ in batch], batch)
+        self.assertRaises(kahuna.ScriptThrown, run, "put", job="post/jobs/999", task="x")
 
     def restart_leader(self):
         leader = None
