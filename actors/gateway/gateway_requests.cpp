@@ -224,7 +224,7 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   if (const auto moment = kv::moment_read(request.op); moment != timestamp{} && state.settings.clock->is_in_future(moment))
     return answer(self, token, error{errc::invalid_argument, "the moment to read as of is in the future"});
   // Every member understands the cluster's level, so no part of the request gets lost.
-  if (kv::level_of(request.op) > state.settings.level->get()) {
+  if (const auto level = state.settings.level->get(); level < format_level_max && kv::level_of(request.op) > level) {
     // A new cluster gets its level from the first leader of partition 0.
     if (state.routes.leaders().front().leader == no_node)
       return answer(self, token,

@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "core/api/etcd_ranges.hpp"
+#include "core/api/script_level.hpp"
 #include "core/api/script_names.hpp"
 #include "core/routing/hash_slices.hpp"
 
@@ -264,6 +265,8 @@ bool adds_data(const operation& op) {
 }
 
 format_level level_of(const operation& op) {
+  const auto* asked = std::get_if<transaction_request>(&op);
+  if (const auto* script = asked != nullptr ? std::get_if<script_step>(&asked->step) : nullptr) return level_of(*script);
   const auto needed = std::visit([](const auto& request) { return level_needed_by(request); }, op);
   return space_of(op) == durability::etcd ? std::max(needed, format_level_of_etcd) : needed;
 }

@@ -204,6 +204,12 @@ void compiler::refuse_token(std::span<const expected_token> expected) const {
 std::string_view compiler::hint_for_habit(bool is_statement_due) const {
   if (token_.kind == token_kind::found)
     return "; only NOT FOUND exists, so write NOT (NOT FOUND), or compare the value with null";
+  if (token_.kind == token_kind::plus && previous_.kind == token_kind::string)
+    return "; a key can't be computed, so pass it as a parameter such as @key";
+  if (is_statement_due && previous_.kind == token_kind::name && lowered(lexer_.spelling_of(previous_)) == "add")
+    return "; ADD gives no value, so run it first, and then read the sum with GET";
+  if (token_.kind == token_kind::by && previous_.kind == token_kind::delete_word)
+    return "; a script deletes only keys that it names, so use the command delete by prefix";
   if (token_.kind == token_kind::strict) return "; STRICT must be the first word of the script";
   if (token_.kind == token_kind::as && is_statement_due) return "; AS OF must follow the key or the bucket directly";
   if (token_.kind != token_kind::name) return {};
@@ -261,6 +267,8 @@ void compiler::emit_literal(token literal) {
     case token_kind::floating: {
       const auto number = parse_number(lexer_.spelling_of(literal));
       if (!number) fail_at(literal, "the number does not fit into a float; its size must be 0, or from 5e-324 to 1.7e308");
+      if (has_lost_digits(lexer_.spelling_of(literal), *number))
+        doubts_.note("the float is rounded, because it has too many digits; write an integer, or use to_float", literal.offset);
       return emit_constant(*number, literal);
     }
     case token_kind::string: {
@@ -338,16 +346,22 @@ std::uint32_t compiler::resolve(kv::script_name_kind kind, token word, token nam
   return last_name_ = static_cast<std::uint32_t>(or_fail_at(name, symbols_.add(kind, word.space, name)));
 }
 
-// For SET 'rate/@user'.
+// For SET 'rate/@user', and for the forms of other languages: 'rate/{user}', 'rate/$user' and 'rate/'@user.
 void compiler::check_quoted_key(token name) {
   const auto spelling = lexer_.spelling_of(name);
-  for (auto at = spelling.find('@'); at != std::string_view::npos; at = spelling.find('@', at + 1)) {
-    const auto inner = kv::script_lexer(spelling.substr(at)).next();
-    const token parameter{inner.kind, inner.space, static_cast<std::uint32_t>(name.offset + at), inner.size};
-    if (inner.kind != token_kind::parameter || !symbols_.has_parameter(lexer_.spelling_of(parameter).substr(1))) continue;
-    return doubts_.note("the parameter " + script::quoted(lexer_.spelling_of(parameter)) +
-                            " is not replaced within quotes; pass the whole key as a parameter, or write \\x40 for a plain @",
-                        parameter.offset);
+  if (step_.text.view().substr(name.offset + name.size).starts_with('@'))
+    doubts_.note("the parameter is not joined to the key; pass the whole key as a parameter, or put a blank before a value",
+                 name.offset + name.size);
+  constexpr std::string_view marks = "@{$";
+  constexpr std::array<std::string_view, 3> escapes{"\\x40", "\\x7b", "\\x24"};
+  constexpr std::string_view of_names = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+  for (auto at = spelling.find_first_of(marks); at != std::string_view::npos; at = spelling.find_first_of(marks, at + 1)) {
+    const auto form = spelling.substr(at, spelling.find_first_not_of(of_names, at + 1) - at);
+    if (!symbols_.has_parameter(form.substr(1))) continue;
+    return doubts_.note("the parameter " + script::quoted("@" + std::string(form.substr(1))) +
+                            " is not replaced within quotes; pass the whole key as a parameter, or write " +
+                            std::string(escapes[marks.find(form[0])]) + " for a plain " + form[0],
+                        static_cast<std::uint32_t>(name.offset + at));
   }
 }
 
@@ -372,7 +386,12 @@ void compiler::check_bare_keys() {
 void compiler::check_expiry(token first) {
   const auto& last = program_.instructions.back();
   if (first.kind != token_kind::integer || last.code != opcode::push || last.offset != first.offset) return;
-  if (auto doubt = doubt_about_expiry(lexer_.spelling_of(first)); !doubt.empty()) doubts_.note(std::move(doubt), first.offset);
+  const std::string written(lexer_.spelling_of(first));
+  auto doubt = doubt_about_expiry(written);
+  const bool is_short = written.size() < 4 && written != "0" && written.find_first_not_of("0123456789") == std::string::npos;
+  if (is_short && doubts_.is_strict)
+    doubt = "the expiry " + written + " has no unit; write " + written + "s or " + written + "ms";
+  if (!doubt.empty()) doubts_.note(std::move(doubt), first.offset);
 }
 
 void compiler::begin_statement(opcode code, token word, std::uint32_t name) {

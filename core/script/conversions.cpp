@@ -114,7 +114,7 @@ std::optional<value> parse_number(std::string_view text) {
 }
 
 bool has_lost_digits(std::string_view text, const value& number) {
-  if (!number.is(script_type::floating) || std::abs(number.as_floating()) < 0x1p53) return false;
+  if (!number.is(script_type::floating) || std::abs(number.as_floating()) < 0x1p52) return false;
   number_buffer buffer;
   return has_only_digits(text) || significant_digits(text) != significant_digits(text_of_number(number, buffer));
 }

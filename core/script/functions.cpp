@@ -114,7 +114,7 @@ call_result power(const call& c) {
   // Factors of two cost no digits.
   const auto size = static_cast<std::uint64_t>(std::abs(x));
   if (std::pow(static_cast<double>(size >> std::countr_zero(size)), y) >= 0x1p53)
-    fail("the result of pow has more digits than a float holds; to round it, convert an operand with to_float");
+    c.noted.note("the result of pow has more digits than a float holds; to round it, convert an operand with to_float");
   return result;
 }
 

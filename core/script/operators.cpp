@@ -34,6 +34,7 @@ value calculate_floats(std::string_view sign, const value& a, const value& b) {
   const auto x = float_for(sign, a);
   const auto y = sign[0] == '-' ? -float_for(sign, b) : float_for(sign, b);
   if (sign[0] == '/') return value::floating(x / y);
+  if (sign[0] == '%' && !truncated(x)) refuse(sign, "a number that fits into 64 bits", a);
   if (sign[0] == '%') return value::floating(std::fmod(x, y));
   auto result = value::floating(sign[0] == '*' ? x * y : x + y);
   const auto lost = sign[0] == '*' ? std::fma(x, y, -result.as_floating()) : error_of_sum(x, y, result.as_floating());
@@ -93,7 +94,10 @@ bool are_equal(meter& counted, doubts& noted, const value& left, const value& ri
 }
 
 value element_of(meter& counted, const value& array, const value& index) {
-  if (!array.is(script_type::array)) refuse("[]", "an array", array);
+  if (!array.is(script_type::array)) {
+    const bool is_json = array.is(script_type::string) && array.as_string().substr(0, 1).find_first_of("{[") == 0;
+    refuse("[]", "an array", array, is_json ? "read JSON with from_json" : "");
+  }
   const auto elements = array.as_array();
   const auto place = integer_for(counted, "[]", index);
   if (place < 0 || static_cast<std::size_t>(place) >= elements.size())

@@ -106,6 +106,7 @@ void statements::add_bucket_option(opcode code, const value& operand) {
     list.limit = static_cast<std::uint32_t>(std::min<std::int64_t>(limit, kv::script_array_elements_max + 1));
   } else {
     const auto bound = string_for(code == opcode::after ? "AFTER" : "BEFORE", operand);
+    if (code == opcode::before && bound.empty()) refuse("BEFORE", "a string that is not empty", operand);
     meter_.count_work_on(bound.size());
     request_memory_->grow(bound.size());
     (code == opcode::after ? list.after : list.before) = bound;

@@ -138,6 +138,7 @@ template <class Number>
 Number calculated(char sign, Number a, Number b) {
   require((sign != '/' && sign != '%') || b != 0);
   if constexpr (std::is_same_v<Number, double>) {
+    require(sign != '%' || std::abs(a) < 0x1p63);
     if (sign == '%') return std::fmod(a, b);
   } else if (sign == '%') {
     return a % b;

@@ -66,6 +66,7 @@ CAF_TEST(arrays and the names in a bucket) {
   check_scripts({
       {"LET l = GET BY BUCKET q REVERSE LIMIT 1 RETURN key_of(l[0])", "'q/2'"},
       {"GET BY BUCKET q AFTER 'q/1' BEFORE 'q/3'", "found ['4' (q/2 r0)]"},
+      {"GET BY BUCKET q BEFORE ''", "failed 1:17: BEFORE expects a string that is not empty…"},
       {"GET BY BUCKET q LIMIT 0", "failed 1:17: LIMIT expects a number of 1 or more…"},
       {"ADD a max_int()", "failed 1:1: integer overflow: the result of ADD…"},
       {"BEGIN (snapshot=1) REQUIRE l 1 END", "invalid 1:20: a script with a snapshot can't require a lock…"},

@@ -2,6 +2,7 @@
 #define CAF_SUITE script_names
 #include "caf/test/unit_test.hpp"
 
+#include "core/api/operation.hpp"
 #include "core/api/script_names.hpp"
 #include "core/api/transaction_operation.hpp"
 #include "tests/unit/core/script/script_trial.hpp"
@@ -59,6 +60,17 @@ CAF_TEST(a scan is left to the caller only if it is alone) {
                            "SCAN BY PREFIX q AS OF 1 + 1", "SCAN BY PREFIX q AS OF 0", "ESCAN BY PREFIX q AS OF 1",
                            "SCAN BY PREFIX @none", "LET SCAN BY PREFIX q", "SCAN BY PREFIX", "SCAN BY PREFIX q;", "GET a"})
     if (found_in(text).lone_scan) CAF_ERROR(text);
+}
+
+CAF_TEST(forms that older nodes do not know need the newer level) {
+  const auto level_of = [](const char* text) { return kv::level_of(kv::transaction_request{{}, 1, 0, kv::script_step{text}}); };
+  for (const auto* text :
+       {"STRICT GET a", "LET x = 1s SET a 1", "LET x = 1 % 2 SET a 1", "ADD a 1", "REQUIRE l 1", "SET a 1 KEEPTTL",
+        "GET BY BUCKET q LIMIT 1", "RETURN key_of(v)", "RETURN concat(min(1, 2), [1, 2], 'c')"})
+    CAF_CHECK_EQUAL(level_of(text), 7);
+  for (const auto* text :
+       {"LET limit = 0x1d SET add limit", "RETURN concat(substring('a', 0, 1), [1, 2, 3][0])", "LET append = 1"})
+    CAF_CHECK_EQUAL(level_of(text), 6);
 }
 
 CAF_TEST(the search stops at the bounds) {

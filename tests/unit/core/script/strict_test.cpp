@@ -38,7 +38,8 @@ CAF_TEST(whole numbers are computed exactly or not at all) {
       {"9007199254740993 - 0.5", "failed 2:18: - would round the integer 9007199254740993 to a float…"},
       {"1000000000000000000 - '1000.0'", "failed 2:21: the result of - has more digits…"},
       {"3037000501.0 * 3037000501", "failed 2:14: the result of * has more digits…"},
-      {"pow(3, 40)", "failed 2:1: the result of pow has more digits…"},
+      {"'1e23' % 10", "failed 2:8: % expects a number that fits into 64 bits…"},
+      {"to_int('4503599627370497.5')", "failed 2:1: to_int expects a number whose digits fit into a float…"},
       {"min('25000000000000000000', 1)", "failed 2:1: min expects a number that fits into 64 bits…"},
       {"[9007199254740993 - 1, 9007199254740992 + 2.0, pow(10, 18), to_float('25000000000000000001'), 1e300 * 3.0]",
        "[9007199254740992, 9007199254740994.0, 1e+18, 2.5e+19, 3e+300]"},
@@ -51,6 +52,11 @@ CAF_TEST(whole numbers are computed exactly or not at all) {
   });
 }
 
+CAF_TEST(floats that are written or asked for) {
+  check_both("RETURN min(pow(3, 40), 60)", "60 !2:12", "failed 2:12: the result of pow has more digits…");
+  check_both("RETURN to_int(9007199254740993.0)", "9007199254740992 !2:15", "invalid 2:15: the float is rounded…");
+}
+
 CAF_TEST(a key that looks computed) {
   check_both("LET key = concat('rate/', @user) SET key 1", "set null (key r0 written) !2:38",
              "invalid 2:38: this is the key 'key', not the value of the variable…");
@@ -59,9 +65,19 @@ CAF_TEST(a key that looks computed) {
              "invalid 2:5: this is the key 'user', not the value of the parameter…");
   check_both("GET 'rate/@user'", "not found null (rate/@user r-1) !2:11",
              "invalid 2:11: the parameter '@user' is not replaced within quotes…");
+  check_both("GET 'rate/{user}'", "not found null (rate/{user} r-1) !2:11", "invalid 2:11: the parameter '@user' is not…");
+  check_both("SET 'a'@user", "set null (a r1 written) !2:8", "invalid 2:8: the parameter is not joined to the key…");
   for (const std::string text : {"LET a = GET a LET a = a + 1 SET a a", "LET a = 11 SET 'a' a"})
     check_both(text, "set null (a r1 written)", "set null (a r1 written)");
   check_both("GET 'x\\x40user@example'", "not found null (x@user@example r-1)", "not found null (x@user@example r-1)");
+}
+
+CAF_TEST(habits from other languages get a hint) {
+  for (const auto& [text, hint] : {std::pair{"GET 'rate/' + @user", "a key can't be computed"},
+                                   {"LET x = ADD a 1", "ADD gives no value"},
+                                   {"DELETE BY PREFIX a", "use the command delete by prefix"},
+                                   {"RETURN '{}'['qty']", "read JSON with from_json"}})
+    CAF_CHECK(outcome_of(text, given).find(hint) != std::string::npos);
 }
 
 CAF_TEST(absent values and flags) {
@@ -79,6 +95,7 @@ CAF_TEST(absent values and flags) {
 
 CAF_TEST(times) {
   check_both("SET a 1 EX 3600", "set null (a r1 written) !2:12", "invalid 2:12: the expiry 3600 has no unit…");
+  check_both("SET a 1 EX 60", "set null (a r1 written)", "invalid 2:12: the expiry 60 has no unit; write 60s or 60ms");
   check_both("EXTEND a current_time() + 60000", "extended null (a r0 written) !2:1",
              "failed 2:1: EXTEND takes a time from now…");
   check_expressions({{"[60s, 1h30m, 1.5s, 2 * 1D, 3600ms]", "[60000, 5400000, 1500, 172800000, 3600]"},
