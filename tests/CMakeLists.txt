@@ -37,7 +37,7 @@ function(unite_tests variable program)
 endfunction()
 
 # kahuna_test(NAME SOURCES… DEPENDS… [LABELS…] [TIMEOUT s]): a program of suites and its CTest entry. TIMEOUT is ample for two
-# idle cores; the program is ended after three times that.
+# idle cores; the program is ended after three times that, or twelve times under a sanitizer.
 function(kahuna_test name)
   cmake_parse_arguments(arg "PRECOMPILE_CAF" "TIMEOUT" "SOURCES;DEPENDS;LINK;LABELS" ${ARGN})
   kahuna_test_program(${name} ${ARGN})
@@ -75,6 +75,9 @@ function(kahuna_test_entry name timeout labels)
     set(timeout 60)
   endif()
   math(EXPR timeout "3 * ${timeout}")
+  if(KAHUNA_SANITIZE)
+    math(EXPR timeout "4 * ${timeout}")
+  endif()
   math(EXPR ctest_timeout "${timeout} + 10")
   add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/run_suite.sh ${CMAKE_BINARY_DIR}/tests/${arg_PROGRAM} -r ${timeout}
     ${arg_ARGUMENTS})

@@ -63,7 +63,8 @@ class Recipes(unittest.TestCase):
 
     def test_reservations_never_oversell_and_expire(self):
         def reserve(number, time="1h"):
-            return self.db.script(SCRIPTS["reserve"], {"stock": "stock/a", "holds": "holds/a", "hold": f"holds/a/{number}", "amount": 2, "time": time})
+            keys = {"stock": "stock/a", "holds": "holds/a", "hold": f"holds/a/{number}"}
+            return self.db.script(SCRIPTS["reserve"], {**keys, "amount": 2, "time": time})
 
         def confirm(number):
             return self.db.script(SCRIPTS["confirm"], {"stock": "stock/a", "hold": f"holds/a/{number}"})
@@ -129,7 +130,8 @@ class Recipes(unittest.TestCase):
             worker.kill()
             worker.wait()
         attempts = int(self.db.get("attempts").text)
-        print(f"queue: {jobs} jobs, {attempts} attempts, {turn} killed workers, {failovers} killed leaders, {time.monotonic() - began:.0f} s")
+        seconds = time.monotonic() - began
+        print(f"queue: {jobs} jobs, {attempts} attempts, {turn} killed workers, {failovers} killed leaders, {seconds:.0f} s")
         self.assertEqual({entry.key: entry.text for entry in self.db.list(bucket="done")}, {f"done/{number}": "1" for number in numbers})
         self.assertLessEqual(attempts, 1.5 * jobs)
 

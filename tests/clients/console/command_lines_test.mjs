@@ -10,7 +10,8 @@ import { command, http } from './nodes.mjs';
 import { quoted } from './quoted.mjs';
 
 const { cluster } = await http('GET', 'status');
-const env = { PATH: `${process.argv[3]}:${process.env.PATH}`, KAHUNA_CONNECT: cluster.members[0].address };
+const ofSanitizers = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.endsWith('SAN_OPTIONS')));
+const env = { ...ofSanitizers, PATH: `${process.argv[3]}:${process.env.PATH}`, KAHUNA_CONNECT: cluster.members[0].address };
 
 /** Runs the line of each command in a shell, and returns the answers. */
 async function inShell(...commands) {

@@ -134,7 +134,7 @@ class Failures(Case):
         self.proxy.rule = first(is_commit, refusal(409, "aborted"))
         self.proxied().transaction(self.pay, locking="optimistic")
         begins = self.proxy.seen(lambda request: request.is_step and request.identity)
-        self.assertEqual([b"optimistic" in request.body for request in begins], [True, False])
+        self.assertEqual([b'"optimistic"' in request.body for request in begins], [True, False])
 
     def test_a_swallowed_error_prevents_the_commit(self):
         def body(t):

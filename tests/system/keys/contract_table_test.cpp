@@ -3,6 +3,7 @@
 #define CAF_SUITE system_contract_table
 #include "caf/test/unit_test.hpp"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <regex>
 #include <sstream>
@@ -159,11 +160,14 @@ struct cell {
   std::string expected;
 };
 
-// Brings a key of its own for each cell into the cell's state.
-std::vector<cell> prepare_cells(cluster& nodes, int through, bool is_ephemeral, const std::string& generation) {
+// The table is checked in parts, because a node soon forgets the revisions of an ephemeral key that has ended.
+constexpr std::size_t rows_at_once = 10;
+
+// Brings a key of its own for each cell of the rows from `first` on into the cell's state.
+std::vector<cell> prepare_cells(cluster& nodes, int through, bool is_ephemeral, const std::string& generation, std::size_t first) {
   std::string setup, again;
   std::vector<cell> cells;
-  for (std::size_t number = 0; number < table().size(); ++number)
+  for (auto number = first; number < std::min(first + rows_at_once, table().size()); ++number)
     for (std::size_t s = 0; s < states; ++s) {
       if (is_ephemeral && !has_ephemeral_twin(table()[number])) continue;
       const auto key = generation + bucket_of(number, s) + "/k";
@@ -178,8 +182,8 @@ std::vector<cell> prepare_cells(cluster& nodes, int through, bool is_ephemeral, 
   return cells;
 }
 
-void check_table(cluster& nodes, int through, bool is_ephemeral, const std::string& generation) {
-  const auto cells = prepare_cells(nodes, through, is_ephemeral, generation);
+void check_table(cluster& nodes, int through, bool is_ephemeral, const std::string& generation, std::size_t first) {
+  const auto cells = prepare_cells(nodes, through, is_ephemeral, generation, first);
   std::string commands;
   for (const auto& c : cells) {
     commands += command_of(table()[c.number].command, c.key, is_ephemeral) + "\n";
@@ -189,12 +193,13 @@ void check_table(cluster& nodes, int through, bool is_ephemeral, const std::stri
     commands += e + "scan by prefix `" + c.key + "`\n";
   }
   const auto answered = nodes.run_cli(through, {}, commands);
-  CAF_CHECK_EQUAL(answered.status, 1);  // some cells are errors
+  const bool has_errors = std::ranges::any_of(cells, [](const cell& c) { return c.expected.starts_with("error: "); });
+  CAF_CHECK_EQUAL(answered.status, has_errors ? 1 : 0);
   const auto lines = lines_of(answered.output);
   std::size_t at = 0;
   for (const auto& c : cells) {
     const auto& r = table()[c.number];
-    CAF_REQUIRE(at + 5 <= lines.size());
+    CAF_REQUIRE(at + 4 <= lines.size());
     const auto answer = timeless(lines[at++]);
     const auto seen = timeless(lines[at++]);
     const auto what = c.key + ": " + r.command + " -> ";
@@ -290,11 +295,12 @@ int status_of(const std::string& words) {
   return words.find(" not ") != std::string::npos ? 412 : 200;
 }
 
-void check_http(cluster& nodes, int through, bool is_ephemeral, const std::string& generation) {
+// Returns how many cells HTTP's conditions could not express.
+std::size_t check_http(cluster& nodes, int through, bool is_ephemeral, const std::string& generation, std::size_t first) {
   const auto port = nodes.http_port(through);
   const auto session = json::parse(curl(port, "-X POST /v1/sessions?ttl=10m").body)["session"].get<std::string>();
   std::size_t asked_by_line = 0;
-  for (const auto& c : prepare_cells(nodes, through, is_ephemeral, generation)) {
+  for (const auto& c : prepare_cells(nodes, through, is_ephemeral, generation, first)) {
     const auto& r = table()[c.number];
     auto asked = request_of(r.command, c.key, session);
     if (!asked) {
@@ -313,7 +319,7 @@ void check_http(cluster& nodes, int through, bool is_ephemeral, const std::strin
     const auto then = then_of(r, c.s, words);
     CAF_CHECK_EQUAL(what + "then " + words_of(get, ask_port(port, get)), what + "then " + then);
   }
-  CAF_CHECK_EQUAL(asked_by_line, 2 * states);  // xx or delete, with cmprev -1
+  return asked_by_line;
 }
 
 // The same cells as JSON: fields, their order and their values.
@@ -378,9 +384,13 @@ CAF_TEST(every cell of the table through a follower of three) {
   nodes.start_all_and_wait();
   const auto through = nodes.least_leader();
   for (const bool is_ephemeral : {false, true}) {
-    check_table(nodes, through, is_ephemeral, "three/");
+    std::size_t asked_by_line = 0;
+    for (std::size_t first = 0; first < table().size(); first += rows_at_once) {
+      check_table(nodes, through, is_ephemeral, "three/", first);
+      asked_by_line += check_http(nodes, through, is_ephemeral, "http/", first);
+    }
+    CAF_CHECK_EQUAL(asked_by_line, 2 * states);  // xx or delete, with cmprev -1
     check_json(nodes, through, is_ephemeral, "three/");
-    check_http(nodes, through, is_ephemeral, "http/");
   }
 }
 
