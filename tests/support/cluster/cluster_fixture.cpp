@@ -271,8 +271,12 @@ bool cluster::wait_ready(milliseconds patience) {
 std::optional<cluster_view> cluster::view_over_tls(int node) const {
   constexpr milliseconds patience(2000);
   wire_client asking(port(node), administrator_, host(node));
-  if (!asking.shake_hands(static_cast<std::uint64_t>(process_id(node)), patience)) return std::nullopt;
-  if (!asking.say(messages::frame_kind::cluster_request, messages::cluster_request{1, {}})) return std::nullopt;
+  const auto welcome = asking.shake_hands(static_cast<std::uint64_t>(process_id(node)), patience);
+  if (!welcome) return std::nullopt;
+  // The node may be of an earlier release.
+  std::string question;
+  messages::append_frame(question, messages::frame_kind::cluster_request, messages::cluster_request{1, {}}, welcome->version);
+  if (!asking.say(question)) return std::nullopt;
   std::optional<messages::cluster_reply> said;
   while (!said) {
     const auto frame = asking.hear(patience);
