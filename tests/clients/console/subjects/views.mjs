@@ -128,7 +128,7 @@ export default {
     await page.getByText('In all:').scrollIntoViewIfNeeded();
     await sees(page, 'In all: 1,003 keys');
     await page.getByText('Show 1000 more').click();
-    await sees(page, 'many/z');
+    await page.getByRole('link', { name: 'z', exact: true }).waitFor();
     assert.equal(await rows.count(), 1001);
   },
 
@@ -175,7 +175,8 @@ export default {
       await allow(page).check();
       for (const [view, text] of views) {
         await show(page, view);
-        await sees(page, text);
+        // A narrow window hides the row of headings.
+        await page.getByText(text).first().waitFor({ state: 'attached' });
         assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${view} is wider than ${width} pixels`);
         await page.screenshot({ path: `${pictures}/${size}-${view.match(/\w+/)[0]}.png` });
       }
