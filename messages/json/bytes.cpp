@@ -3,15 +3,14 @@
 #include <algorithm>
 #include <array>
 
-#include "core/base/text/json_escapes.hpp"
 #include "core/base/text/utf8.hpp"
+#include "messages/json/escapes.hpp"
 
 namespace kahuna::json {
 
 namespace {
 
 constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-constexpr std::string_view escape_digits = "0123456789abcdef";
 
 std::string dumped(const value& what) { return what.dump(-1, ' ', false, value::error_handler_t::replace); }
 
@@ -19,20 +18,8 @@ std::string dumped(const value& what) { return what.dump(-1, ' ', false, value::
 // they are, although a terminal may act on them.
 void append_string(std::string& line, const std::string& text) {
   if (!is_utf8(text)) return append_string(line, value::parse(dumped(text)).get_ref<const std::string&>());
-  constexpr std::string_view named = "\"\\\b\f\n\r\t", names = "\"\\bfnrt";
-  const auto is_escaped = [](const char& c) { return begins_control(c, (&c)[1]) || c == '"' || c == '\\'; };
   line += '"';
-  for (auto plain = text.begin();;) {
-    auto next = std::find_if(plain, text.end(), is_escaped);
-    line.append(plain, next);
-    if (next == text.end()) break;
-    const auto code = static_cast<unsigned char>(*next == '\xc2' ? *++next : *next);
-    if (const auto* name = std::ranges::find(named, *next); name != named.end())
-      line += {'\\', names[name - named.begin()]};
-    else
-      line += {'\\', 'u', '0', '0', escape_digits[code >> 4], escape_digits[code & 15]};
-    plain = next + 1;
-  }
+  append_escaped(line, text);
   line += '"';
 }
 

@@ -7,18 +7,13 @@
 #include <system_error>
 #include <utility>
 
-#include "core/base/text/json_escapes.hpp"
 #include "core/base/text/utf8.hpp"
 #include "messages/json/bytes.hpp"
+#include "messages/json/escapes.hpp"
 
 namespace kahuna::json {
 
 namespace {
-
-// The letters that follow a backslash, by the characters that they stand for.
-constexpr std::string_view escaped = "\"\\\b\f\n\r\t";
-constexpr std::string_view letters = "\"\\bfnrt";
-constexpr std::string_view hex_digits = "0123456789abcdef";
 
 // ASCII characters that JSON does not escape.
 constexpr auto plain_bytes = [] {
@@ -29,30 +24,6 @@ constexpr auto plain_bytes = [] {
 
 bool is_plain(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return plain_bytes[static_cast<unsigned char>(c)]; });
-}
-
-void append_escaped(std::string& out, std::string_view text) {
-  while (!text.empty()) {
-    // In UTF-8, another byte follows 0xC2.
-    const auto special = std::find_if(text.begin(), text.end(), [](const char& c) {
-      return !plain_bytes[static_cast<unsigned char>(c)] &&
-             (c == '"' || c == '\\' || begins_control(c, c == '\xc2' ? (&c)[1] : c));
-    });
-    const auto plain = static_cast<std::size_t>(special - text.begin());
-    out.append(text.substr(0, plain));
-    if (plain == text.size()) return;
-    const auto last = plain + (text[plain] == '\xc2' ? 1 : 0);
-    const char c = text[last];
-    text.remove_prefix(last + 1);
-    if (const auto known = escaped.find(c); known != std::string_view::npos) {
-      out += '\\';
-      out += letters[known];
-    } else {
-      out += "\\u00";
-      out += hex_digits[static_cast<unsigned char>(c) >> 4];
-      out += hex_digits[static_cast<unsigned char>(c) & 15];
-    }
-  }
 }
 
 // As put_bytes() does.
@@ -132,8 +103,8 @@ class key_reader {
   // Reads the escapes that append_escaped() writes. The general reader knows all others.
   bool take_escape(std::string& text) {
     if (rest_.empty()) return false;
-    if (const auto known = letters.find(rest_.front()); known != std::string_view::npos) {
-      text += escaped[known];
+    if (const auto known = escape_letters.find(rest_.front()); known != std::string_view::npos) {
+      text += named_characters[known];
       rest_.remove_prefix(1);
       return true;
     }
