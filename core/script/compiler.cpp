@@ -60,8 +60,7 @@ std::string summary_of(std::span<const expected_token> expected) {
                                    kind == token_kind::open_parenthesis || kind == token_kind::open_bracket;
     if ((has_expression && begins_expression) || (has_key && is_operand) ||
         (has_operator && kind >= token_kind::open_bracket) ||
-        (has_statement && is_between(kind, token_kind::let, token_kind::strict) &&
-         (kind <= token_kind::require || kind == token_kind::strict)) ||
+        (has_statement && (is_between(kind, token_kind::let, token_kind::require) || kind == token_kind::strict)) ||
         kind == token_kind::end_of_text)
       continue;
     words.push_back(kind >= token_kind::open_parenthesis ? script::quoted(name) : std::string(name));
@@ -144,13 +143,13 @@ program compiler::finish() && {
 }
 
 token compiler::next_token() {
-  const auto previous = previous_ = std::exchange(token_, lexer_.next());
-  if (token_.kind == token_kind::strict && previous.kind == token_kind::end_of_text) doubts_.is_strict = true;
+  previous_ = std::exchange(token_, lexer_.next());
+  if (token_.kind == token_kind::strict && previous_.kind == token_kind::end_of_text) doubts_.is_strict = true;
   if (token_.kind == token_kind::parameter) used_parameters_.push_back(lexer_.spelling_of(token_).substr(1));
-  has_else_if_ = has_else_if_ || (token_.kind == token_kind::if_word && previous.kind == token_kind::else_word);
+  has_else_if_ = has_else_if_ || (token_.kind == token_kind::if_word && previous_.kind == token_kind::else_word);
   // The grammar would take `RETURN GET a` for two statements, of which the second never runs.
-  if (previous.kind == token_kind::return_word && is_between(token_.kind, token_kind::let, token_kind::rollback) &&
-      step_.text.view().substr(previous.offset, token_.offset - previous.offset).find('\n') == std::string_view::npos)
+  if (previous_.kind == token_kind::return_word && is_between(token_.kind, token_kind::let, token_kind::rollback) &&
+      step_.text.view().substr(previous_.offset, token_.offset - previous_.offset).find('\n') == std::string_view::npos)
     fail_at(token_, "RETURN takes an expression, not a statement; run the statement first, as in LET x = GET a RETURN x");
   switch (token_.kind) {
     case token_kind::open_parenthesis:
