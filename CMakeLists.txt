@@ -53,7 +53,7 @@ kahuna_library(core_mvcc DIRECTORY core/kv/mvcc SUBFOLDERS operations DEPENDS co
   LINK absl::flat_hash_map absl::flat_hash_set PLANTED)
 kahuna_library(core_script DIRECTORY core/script DEPENDS core_api PLANTED)
 include(${kahuna_cmake}/script_parser.cmake)
-kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_script codec LINK absl::node_hash_map PLANTED)
+kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_script LINK absl::node_hash_map PLANTED)
 kahuna_library(core_coordination DIRECTORY core/kv/coordination DEPENDS core_txn PLANTED)
 kahuna_library(core_etcd DIRECTORY core/etcd DEPENDS core_coordination PLANTED)
 kahuna_library(core_partition DIRECTORY core/kv/partition DEPENDS core_etcd LINK absl::flat_hash_map PLANTED)
@@ -67,7 +67,7 @@ kahuna_library(config DIRECTORY config DEPENDS core_base core_routing LINK Boost
 set_source_files_properties(config/version.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_VERSION="${KAHUNA_PROGRAM_VERSION}")
 kahuna_library(json DIRECTORY messages/json DEPENDS core_api core_routing core_access LINK nlohmann_json PLANTED)
 kahuna_library(backup DIRECTORY persistence/backup DEPENDS core_access codec json LINK zstd PLANTED)
-kahuna_library(shell DIRECTORY cli/shell SUBFOLDERS language output DEPENDS client json backup LINK nlohmann_json)
+kahuna_library(shell DIRECTORY client/shell SUBFOLDERS language output DEPENDS client json backup LINK nlohmann_json)
 
 kahuna_library(web DIRECTORY web DEPENDS connection json LINK CAF::io boost_beast nghttp2 PRECOMPILE_CAF)
 include(${kahuna_cmake}/console.cmake)

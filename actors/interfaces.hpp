@@ -59,8 +59,8 @@ struct carried_operations {
   std::vector<client_operations> by_partition;
 };
 
-// A partition's note to itself: the pause of the requests that take long is over.
-struct backlog_due {};
+// An actor's note to itself: its long work may go on.
+struct pause_ended {};
 
 // gateway → partition: these requesters are gone, or may not hear the answer any more. What waits there for a change or a lock on
 // their behalf is dropped.
@@ -467,7 +467,7 @@ using gateway_handle = caf::typed_actor<
 
 using partition_handle = caf::typed_actor<
     caf::reacts_to<client_operations>,  // evaluates them, if it leads; every one is answered to the gateway
-    caf::reacts_to<backlog_due>,        // those that take long have waited
+    caf::reacts_to<pause_ended>,        // those that take long have waited
     caf::reacts_to<requesters_gone>,    // but for those that waited for them
     caf::reacts_to<raft_events>,        // applies what is committed, follows changes of leadership
     caf::reacts_to<reads_judged>,       // answers them, or asks its raft_peer
@@ -513,7 +513,7 @@ using transaction_manager_handle = caf::typed_actor<
     caf::reacts_to<manager_update>,   // coordinates, and finds out for its partition what became of other transactions
     caf::reacts_to<manager_answers>,  // goes on with what waited for them
     caf::reacts_to<node_tick>,        // looks at deadlines, and asks again
-    caf::reacts_to<backlog_due>,      // lets long scripts continue
+    caf::reacts_to<pause_ended>,      // lets long scripts continue
     caf::reacts_to<drain>>;
 
 using log_writer_handle = caf::typed_actor<
@@ -667,7 +667,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::make_room)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::room_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::client_operations)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::carried_operations)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::backlog_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::pause_ended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::requesters_gone)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::joint_commit_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::move_step)

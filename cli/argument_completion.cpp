@@ -4,9 +4,9 @@
 #include <string_view>
 
 #include "cli/options.hpp"
-#include "cli/shell/language/command_lexer.hpp"
-#include "cli/shell/language/command_table.hpp"
-#include "cli/shell/language/completion.hpp"
+#include "client/shell/language/command_lexer.hpp"
+#include "client/shell/language/command_table.hpp"
+#include "client/shell/language/completion.hpp"
 
 namespace kahuna::cli {
 

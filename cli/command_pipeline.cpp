@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "cli/shell/command_runner.hpp"
+#include "client/shell/command_runner.hpp"
 #include "core/api/operation.hpp"
 
 namespace kahuna::cli {

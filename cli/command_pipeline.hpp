@@ -16,8 +16,8 @@
 #include <string>
 #include <thread>
 
-#include "cli/shell/language/shell_language.hpp"
-#include "cli/shell/output/output.hpp"
+#include "client/shell/language/shell_language.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 

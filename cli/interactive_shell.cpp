@@ -10,14 +10,14 @@
 #include <mutex>
 #include <utility>
 
-#include "cli/shell/output/cluster_report.hpp"
-#include "cli/shell/language/completion.hpp"
+#include "client/shell/output/cluster_report.hpp"
+#include "client/shell/language/completion.hpp"
 #include "cli/pager.hpp"
 #include "cli/password_prompt.hpp"
 #include "cli/script_lines.hpp"
-#include "cli/shell/command_runner.hpp"
+#include "client/shell/command_runner.hpp"
 #include "cli/session.hpp"
-#include "cli/shell/language/command_lexer.hpp"
+#include "client/shell/language/command_lexer.hpp"
 
 namespace kahuna::cli {
 

@@ -12,9 +12,9 @@
 
 #include "cli/history_file.hpp"
 #include "cli/line_editor.hpp"
-#include "cli/shell/output/output.hpp"
+#include "client/shell/output/output.hpp"
 #include "cli/shell_events.hpp"
-#include "cli/shell/language/shell_language.hpp"
+#include "client/shell/language/shell_language.hpp"
 #include "cli/signals.hpp"
 #include "messages/security/secret_bytes.hpp"
 

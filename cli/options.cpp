@@ -12,14 +12,14 @@
 #include <system_error>
 #include <utility>
 
-#include "cli/shell/language/command_help.hpp"
-#include "cli/shell/output/conditions.hpp"
+#include "client/shell/language/command_help.hpp"
+#include "client/shell/output/conditions.hpp"
 #include "cli/transfer/transfer_arguments.hpp"
-#include "cli/shell/language/command_arguments.hpp"
+#include "client/shell/language/command_arguments.hpp"
 #include "core/base/text/misspelt_variables.hpp"
 #include "core/base/text/nearest_word.hpp"
 #include "core/base/text/units.hpp"
-#include "cli/shell/language/command_lexer.hpp"
+#include "client/shell/language/command_lexer.hpp"
 #include "core/base/text/plain_expiry.hpp"
 
 namespace kahuna::cli {

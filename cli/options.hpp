@@ -9,10 +9,10 @@
 
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/command_pipeline.hpp"
-#include "cli/shell/output/output.hpp"
+#include "client/shell/output/output.hpp"
 #include "cli/run/program_command.hpp"
 #include "cli/session.hpp"
-#include "cli/shell/language/shell_language.hpp"
+#include "client/shell/language/shell_language.hpp"
 #include "cli/transfer/etcd/etcd_import.hpp"
 #include "cli/transfer/transfer_keys.hpp"
 #include "cli/web_console.hpp"

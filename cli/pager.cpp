@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <vector>
 
-#include "cli/shell/output/cluster_report.hpp"
+#include "client/shell/output/cluster_report.hpp"
 
 namespace kahuna::cli {
 

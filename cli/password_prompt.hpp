@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "cli/shell/language/access_language.hpp"
-#include "cli/shell/login_maker.hpp"
 #include "client/internal/password_prompt.hpp"
+#include "client/shell/language/access_language.hpp"
+#include "client/shell/login_maker.hpp"
 #include "core/base/errc.hpp"
 #include "messages/security/secret_bytes.hpp"
 

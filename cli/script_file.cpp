@@ -10,8 +10,8 @@
 #include <utility>
 #include <variant>
 
-#include "cli/shell/output/output.hpp"
 #include "cli/text_input.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 

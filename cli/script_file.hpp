@@ -4,7 +4,7 @@
 #include <istream>
 #include <optional>
 
-#include "cli/shell/language/shell_language.hpp"
+#include "client/shell/language/shell_language.hpp"
 #include "core/base/errc.hpp"
 
 namespace kahuna::cli {

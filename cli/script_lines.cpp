@@ -3,8 +3,8 @@
 #include <sstream>
 #include <variant>
 
-#include "cli/shell/language/command_lexer.hpp"
-#include "cli/shell/language/shell_language.hpp"
+#include "client/shell/language/command_lexer.hpp"
+#include "client/shell/language/shell_language.hpp"
 
 namespace kahuna::cli {
 

@@ -13,9 +13,9 @@
 
 #include "cli/command_pipeline.hpp"
 #include "cli/text_input.hpp"
-#include "cli/shell/output/output.hpp"
+#include "client/shell/output/output.hpp"
 #include "cli/password_prompt.hpp"
-#include "cli/shell/language/shell_language.hpp"
+#include "client/shell/language/shell_language.hpp"
 #include "cli/transaction_guard.hpp"
 #include "core/base/errc.hpp"
 #include "messages/json/bytes.hpp"

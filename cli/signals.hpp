@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/shell/watch_command.hpp"
+#include "client/shell/watch_command.hpp"
 
 namespace kahuna::cli {
 

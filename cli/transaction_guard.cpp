@@ -3,7 +3,7 @@
 #include <string>
 #include <variant>
 
-#include "cli/shell/output/conditions.hpp"
+#include "client/shell/output/conditions.hpp"
 
 namespace kahuna::cli {
 

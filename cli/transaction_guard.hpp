@@ -8,8 +8,8 @@
 #include <cstddef>
 #include <optional>
 
-#include "cli/shell/language/shell_language.hpp"
-#include "cli/shell/output/output.hpp"
+#include "client/shell/language/shell_language.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 

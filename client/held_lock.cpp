@@ -147,7 +147,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
     if (answer != nullptr) return owed.give(held_lock(held));
     const auto* failure = std::get_if<error>(&response);
     auto why = failure != nullptr ? *failure : wrong_reply();
-    if (is_worth_repeating(why) && boot_time_now() < deadline)
+    if (is_retryable(why.code) && boot_time_now() < deadline)
       return of->client.run_later(claim_pause, [self = shared_from_this(), held] { self->hold_on(held); });
     why.message = "lock " + held->name + " was granted, and may be held by token " + std::to_string(held->token.value) +
                   " until it is unlocked or expires: " + why.message;
@@ -177,7 +177,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
       return owed.give(failure);
     }
     is_in_doubt = true;
-    if (is_worth_repeating(failure) && boot_time_now() < deadline) return ask_later();
+    if (is_retryable(failure.code) && boot_time_now() < deadline) return ask_later();
     give_up(failure);
   }
 

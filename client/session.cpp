@@ -38,11 +38,7 @@ std::optional<error> check_session_ttl(std::chrono::milliseconds ttl) {
   return std::nullopt;
 }
 
-bool is_worth_repeating(const error& failure) {
-  return failure.code == errc::unavailable || failure.code == errc::overloaded || failure.code == errc::timeout;
-}
-
-bool is_release_retryable(const error& failure) { return is_worth_repeating(failure) || failure.code == errc::unauthenticated; }
+bool is_release_retryable(const error& failure) { return is_retryable(failure.code) || failure.code == errc::unauthenticated; }
 
 // --- around the core -----------------------------------------------------------------------------------------------
 

@@ -13,6 +13,7 @@
 #include "client/process_mark.hpp"
 #include "client/internal/whole_list.hpp"
 #include "core/api/answer_digest.hpp"
+#include "core/base/refusals.hpp"
 
 namespace kahuna::client {
 
@@ -22,16 +23,6 @@ namespace {
 constexpr std::chrono::seconds long_reading{30};
 
 error only_reads() { return {errc::invalid_argument, "a transaction as of a moment only reads"}; }
-// A node may have said so already.
-error over(const std::string& why, bool is_advice_in_reason) {
-  constexpr std::string_view beginning = "the transaction is over";
-  return {errc::aborted, (why.starts_with(beginning) ? why : std::string(beginning) + ": " + why) + (is_advice_in_reason ? "" : "; begin it again")};
-}
-
-// Where disks are full, or a lock that it required is lost, that is something else than to begin it again.
-bool says_what_to_do(const error& failure) {
-  return failure.code == errc::read_only || failure.code == errc::lost || failure.message.find("; begin it again") != std::string::npos;
-}
 
 // Of none: a step without operations, which the coordinator refuses.
 template <class Operations>
@@ -109,7 +100,7 @@ std::optional<kv::operation_response> transaction::state::answer_here(const kv::
   if (is_under_way && (!is_rollback || is_commit_under_way)) return error{errc::invalid_argument, "the step before is still under way"};
   if (in == phase::ended) return error{errc::invalid_argument, "the transaction has ended"};
   if (in == phase::aborted) {
-    if (!is_rollback) return over(why, is_advice_in_reason);
+    if (!is_rollback) return transaction_over(why, is_advice_in_reason);
     in = phase::ended;
     return kv::rollback_response{};
   }
@@ -218,7 +209,7 @@ void transaction::state::took(const kv::transaction_step& step, const kv::operat
   // Aborted; or nobody knows what the coordinator has of it.
   in = phase::aborted;
   why = failure->message;
-  is_advice_in_reason = says_what_to_do(*failure);
+  is_advice_in_reason = has_advice(*failure);
 }
 
 transaction::transaction(client_channel channel, transaction_options options, timestamp began_at,

@@ -1,8 +1,6 @@
 #include "config/memory_plan.hpp"
 
 #include <algorithm>
-#include <fstream>
-#include <string_view>
 #include <utility>
 
 #include "core/base/text/units.hpp"
@@ -18,8 +16,6 @@ constexpr std::size_t fixed_bytes = 48 * mib;
 constexpr std::size_t password_bytes = 64 * mib;
 // The smallest part has room for a request with two values, and for its answer.
 constexpr std::size_t shared_bytes_min = 128 * mib, shared_values_min = 48;
-// The kernel reports a number near 2^63 for a group without a limit.
-constexpr std::size_t limit_max = std::size_t{1} << 60;
 
 std::string in_mib(std::size_t bytes) { return format_exact_bytes((bytes + mib - 1) / mib * mib); }
 
@@ -57,6 +53,7 @@ result<memory_plan> plan_memory(const node_options& options, std::optional<std::
   at_most(plan.log_cache, percent(2));
   plan.block_cache = percent(7);
   plan.version_cache = percent(4);
+  plan.absent_ranges = percent(2);
   plan.partitions = percent(7);
   plan.transactions = percent(6);
   plan.native_requests = percent(5);
@@ -64,28 +61,6 @@ result<memory_plan> plan_memory(const node_options& options, std::optional<std::
   plan.native_answers = percent(7);
   plan.http = percent(20);
   return plan;
-}
-
-std::optional<std::size_t> read_container_limit(const std::string& root) {
-  std::size_t lowest = limit_max;
-  std::ifstream groups(root + "/proc/self/cgroup");
-  // "0::/system.slice/kahuna.service" in version 2, "4:memory:/docker/1f2e" in version 1.
-  for (std::string line; std::getline(groups, line);) {
-    const auto first = line.find(':'), second = line.find(':', first + 1);
-    if (second == std::string::npos) continue;
-    const auto controllers = ',' + line.substr(first + 1, second - first - 1) + ',';
-    const bool is_version_2 = controllers == ",,";
-    if (!is_version_2 && controllers.find(",memory,") == std::string::npos) continue;
-    // In a container the path may name groups that are not mounted, and the container's own is at the top.
-    for (auto path = line.substr(second + 1);; path.erase(path.rfind('/'))) {
-      std::string name = root;
-      name.append(is_version_2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory").append(path);
-      std::ifstream file(name.append(is_version_2 ? "/memory.max" : "/memory.limit_in_bytes"));
-      if (std::size_t limit = 0; file >> limit && limit != 0) lowest = std::min(lowest, limit);
-      if (path.find('/') == std::string::npos) break;
-    }
-  }
-  return lowest != limit_max ? std::optional(lowest) : std::nullopt;
 }
 
 }  // namespace kahuna::config

@@ -15,6 +15,7 @@ struct memory_plan {
   std::size_t total = 0;  // 0: there is no budget
   std::size_t block_cache = 128 << 20;
   std::size_t version_cache = 64 << 20;
+  std::size_t absent_ranges = 32 << 20;
   std::size_t log_cache = 16 << 20;
   std::size_t memtable = 32 << 20;  // one of them
   std::size_t ephemeral_keys = 256 << 20;
@@ -31,9 +32,5 @@ struct memory_plan {
 
 // `container_limit`: of the node's control group. Error: invalid_argument, if --memory is too little for the other options.
 result<memory_plan> plan_memory(const node_options& options, std::optional<std::size_t> container_limit);
-
-// Returns the lowest limit on the memory of this process's control group and those above it; nullopt: there is none. `root`
-// stands for "/".
-std::optional<std::size_t> read_container_limit(const std::string& root = "");
 
 }  // namespace kahuna::config

@@ -31,10 +31,10 @@
 #include "node/startup/temporary_node.hpp"
 
 // Read by jemalloc when it starts: memory that was freed goes back to the system after 5 s, by a thread of its own. Blocks of 4 MiB and more
-// have an arena of their own (large_blocks.hpp).
+// have an arena of their own (large_blocks.hpp). Each arena keeps freed memory, and by default there would be four for each core.
 extern "C" {
 extern const char* malloc_conf;
-const char* malloc_conf = "background_thread:true,dirty_decay_ms:5000,muzzy_decay_ms:0,oversize_threshold:4194304";
+const char* malloc_conf = "narenas:4,background_thread:true,dirty_decay_ms:5000,muzzy_decay_ms:0,oversize_threshold:4194304";
 }
 
 // Found by older nodes that still run when this program has taken the place of theirs.

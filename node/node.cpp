@@ -24,7 +24,8 @@ std::string running_node::implementation::metrics_text() {
                              {{"partitions", partition_budget->used(), partition_budget->bytes_max()},
                               {"transactions", transaction_budget->used(), transaction_budget->bytes_max()},
                               {"http", http_budget->used(), http_budget->bytes_max()}},
-                             {checker.bytes_read(), checker.finished_ms(), damages->found().has_value(), replaced_ms}};
+                             {checker.bytes_read(), checker.finished_ms(), damages->found().has_value(), replaced_ms},
+                             threads->longest_turn()};
   return metrics.text(known->map, pace.reading(), &reading);
 }
 

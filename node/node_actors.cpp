@@ -82,7 +82,6 @@ void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   settings.access = access;
   settings.audited = &secured.auditor();
   settings.replica_states = replica_states;
-  settings.threads = threads;
   settings.http_load = http_load;
   settings.request_bytes_max = memory.native_requests;
   settings.unread_bytes_max = std::min(settings.unread_bytes_max, memory.native_answers / 2);

@@ -40,6 +40,7 @@
 #include "actors/shared_damage_report.hpp"
 #include "actors/shared_memory_budget.hpp"
 #include "actors/shared_permits.hpp"
+#include "config/machine.hpp"
 #include "config/memory_plan.hpp"
 #include "core/replica/automatic_rejoin.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
@@ -54,6 +55,10 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/data_store.hpp"
 #include "web/web_system.hpp"
+
+namespace kahuna::kv {
+class time_budget;
+}
 
 namespace kahuna::web::common {
 struct front_settings;
@@ -80,16 +85,20 @@ struct system_config : caf::actor_system_config {
   }
 };
 
+inline std::unique_ptr<event_log> event_log_of(const config::node_options& options, log_writing how) {
+  return make_event_log(options.log_level, options.log_format == config::log_format::json ? log_format::json : log_format::text,
+                        options.node_id, how);
+}
+
 struct running_node::implementation {
   explicit implementation(const config::node_options& given)
       : options(given),
-        events(make_event_log(given.log_level,
-                              given.log_format == config::log_format::json ? log_format::json : log_format::text,
-                              given.node_id)),
+        events(event_log_of(given, log_writing::at_once)),
+        elections(event_log_of(given, log_writing::in_background)),
         pace(given.data_dir, disk_pace_of(given), *events),
         clock(actors::system_wall_ms, actors::system_boot_time),
         secured(options, *events),
-        config(partition_threads_of(given)),
+        config(partition_threads),
         system(config) {}
 
   std::optional<start_failure> start();
@@ -119,7 +128,10 @@ struct running_node::implementation {
   void stop_actors();
 
   const config::node_options options;
+  const std::uint32_t cores = kahuna::config::usable_cores();
+  const std::uint32_t partition_threads = partition_threads_of(options, cores);
   std::unique_ptr<event_log> events;
+  std::unique_ptr<event_log> elections;  // a hanging disk may be their reason, and would block the write
   disk_latency_monitor pace;
   actors::node_clock clock;
   node_security secured;
@@ -137,6 +149,7 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_load_meter> http_load = std::make_shared<actors::shared_load_meter>();
   std::shared_ptr<actors::shared_replica_states> replica_states = std::make_shared<actors::shared_replica_states>();
   std::shared_ptr<actors::thread_load> threads = std::make_shared<actors::thread_load>();
+  std::shared_ptr<kv::time_budget> network_time;  // of the partitions on the network's thread
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);
   system_config config;
   membership member;  // as known at the start

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/partition/partition_actor.hpp"
+#include "core/kv/partition/admission_queue.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "node/node_parts.hpp"
 #include "node/recovery/damaged_data.hpp"
@@ -27,6 +28,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   if (!found) return failure_of(persistence::damage_at(options.data_dir + "/log", found.error()));
   opened.store = std::move(*store);
   opened.store->write_at(level);
+  opened.store->remember_in(persistence::absent_ranges(share_of(memory.absent_ranges, partitions)));
   // The partitions hear of the free space only once a second, in which a snapshot can use up the whole reserve of a small disk.
   opened.store->hold_up_while([this] {
     const auto now = disk->look();
@@ -47,7 +49,11 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.raft.metrics = &metrics;
   settings.raft.replica_states = replica_states;
   settings.metrics = &metrics;
-  settings.is_store_lagging = [data = directory->data().get()] { return data->is_held_up(); };
+  settings.raft.elections = elections.get();
+  settings.pressure = [data = directory->data().get()] { return data->write_pressure(); };
+  if (partition_threads == 0 && network_time == nullptr) network_time = std::make_shared<kv::time_budget>();
+  settings.time = network_time;
+  settings.load = threads;
   settings.options.self = member.self;
   settings.options.bounds.value_bytes_max = options.max_value_size;
   settings.options.cache_bytes_max = share_of(memory.version_cache, partitions);

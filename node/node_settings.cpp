@@ -2,15 +2,13 @@
 
 #include <algorithm>
 #include <random>
-#include <thread>
 
 #include "core/replica/logs/epoch.hpp"
 
 namespace kahuna::node {
 
-std::uint32_t partition_threads_of(const config::node_options& options) {
-  const auto cores = std::thread::hardware_concurrency();
-  return options.partition_threads.value_or(cores < 4 ? 0 : cores / 2);
+std::uint32_t partition_threads_of(const config::node_options& options, std::uint32_t cores) {
+  return options.partition_threads.value_or(cores < 4 ? 0 : std::min(cores / 2, options.partitions));
 }
 
 std::uint64_t random_number() {

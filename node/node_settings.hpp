@@ -12,8 +12,9 @@
 namespace kahuna::node {
 
 // Half of the cores: the others serve the threads of the network and the log. One thread too many costs a fifth of the
-// throughput by switching. With few cores, the network's own thread does the work better.
-std::uint32_t partition_threads_of(const config::node_options& options);
+// throughput by switching. With few cores, the network's own thread does the work better. A log runs on one thread at a
+// time, so more threads than partitions would only be woken in vain.
+std::uint32_t partition_threads_of(const config::node_options& options, std::uint32_t cores);
 
 // Declaring a disk slow may cost an election, so this is not too strict.
 disk_pace_options disk_pace_of(const config::node_options& options);

@@ -95,6 +95,8 @@ std::optional<start_failure> running_node::implementation::start() {
                  {"data_dir", options.data_dir},
                  {"members", std::to_string(member.newest.members.size())},
                  {"partitions", std::to_string(member.newest.partitions)},
+                 {"cores", std::to_string(cores)},
+                 {"partition_threads", std::to_string(partition_threads)},
                  {"memory", memory.total != 0 ? format_bytes(memory.total) : "unlimited"}});
   return std::nullopt;
 }

@@ -89,7 +89,7 @@ error damaged_list(const std::string& what) { return {errc::data_corrupted, "the
 class change_list::block_reader {
  public:
   block_reader(const change_list& list, timestamp after)
-      : list_(list), prefix_(list.prefix_ + block_kind), cursor_(list.unwritten_.cursor(family::change)) {
+      : list_(list), cursor_(list.unwritten_.cursor(family::change, range_of_prefix(list.prefix_ + block_kind))) {
     cursor_->seek(list.key_of(block_kind, after + 1));
     next();
     while (is_valid_ && row_.stamp <= after) next();
@@ -104,7 +104,7 @@ class change_list::block_reader {
  private:
   bool open_next() {
     row_.stamp = {};
-    if (cursor_->is_valid() && cursor_->key().starts_with(prefix_)) {
+    if (cursor_->is_valid()) {
       auto block = decode_record<std::string>(cursor_->key(), cursor_->value());
       if (!block) return fail(block.error().message);
       block_ = std::move(*block);
@@ -138,7 +138,6 @@ class change_list::block_reader {
   }
 
   const change_list& list_;
-  std::string prefix_;
   std::unique_ptr<store_cursor> cursor_;
   std::string block_;
   std::string_view rest_;
@@ -151,10 +150,10 @@ class change_list::block_reader {
 // Reads the rows with their own records.
 class change_list::row_reader {
  public:
-  // `from`: a stored key.
-  row_reader(const change_list& list, std::string_view from, reading how = reading::often)
-      : prefix_(list.prefix_ + row_kind), cursor_(list.unwritten_.cursor(family::change, how)) {
-    cursor_->seek(from);
+  // `range`: of stored keys.
+  row_reader(const change_list& list, const key_range& range, reading how = reading::often)
+      : prefix_(list.prefix_ + row_kind), cursor_(list.unwritten_.cursor(family::change, range, how)) {
+    cursor_->seek(range.from);
     take();
   }
 
@@ -170,7 +169,7 @@ class change_list::row_reader {
  private:
   void take() {
     is_valid_ = false;
-    if (!cursor_->is_valid() || !cursor_->key().starts_with(prefix_)) {
+    if (!cursor_->is_valid()) {
       if (auto damage = cursor_->damage()) damage_ = damaged_list(damage->message);
       return;
     }
@@ -244,12 +243,11 @@ std::optional<error> change_list::open(std::string prefix, timestamp applied) {
     has_older_upto_ = std::move(*upto);
   }
 
-  const auto blocks = prefix_ + block_kind;
   const auto batch = store_.make_batch();
   bool is_found = false;
-  const auto cursor = store_.cursor(family::change, reading::once);
+  const auto cursor = store_.cursor(family::change, range_of_prefix(prefix_ + block_kind), reading::once);
   if (applied.value != std::numeric_limits<std::uint64_t>::max()) cursor->seek(key_of(block_kind, applied + 1));
-  for (; cursor->is_valid() && cursor->key().starts_with(blocks); cursor->next()) {
+  for (; cursor->is_valid(); cursor->next()) {
     batch->erase(family::change, cursor->key());
     is_found = true;
   }
@@ -387,12 +385,13 @@ void change_list::collect_below(std::uint64_t below_ms) {
 bool change_list::erase_old(char kind, std::string& kept_from) {
   const auto end = key_of(kind, timestamp_at(collected_below_ms_));
   std::vector<std::string> gone;
-  const auto cursor = unwritten_.cursor(family::change, reading::once);
-  cursor->seek(kept_from.empty() ? prefix_ + kind : kept_from);
-  for (; cursor->is_valid() && cursor->key() < end && gone.size() < erased_max; cursor->next())
-    gone.emplace_back(cursor->key());
+  if (kept_from.empty()) kept_from = prefix_ + kind;
+  const auto cursor = unwritten_.cursor(family::change, {kept_from, end}, reading::once, stepping::with_gaps);
+  cursor->seek(kept_from);
+  for (std::size_t steps = 0; cursor->is_valid() && steps < erased_max; cursor->next(), ++steps)
+    if (!cursor->is_at_gap()) gone.emplace_back(cursor->key());
   // Damage is reported by the next reader.
-  const bool is_done = !cursor->is_valid() || cursor->key() >= end;
+  const bool is_done = !cursor->is_valid();
   kept_from = is_done ? end : std::string(cursor->key());
   for (const auto& key : gone) unwritten_.erase(family::change, key);
   return is_done;
@@ -408,8 +407,8 @@ void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
 
   std::vector<std::string> gone;
   {
-    row_reader rows(*this, from, reading::once);
-    for (; rows.row() != nullptr && rows.row()->stamp < end && left > 0; rows.next(), --left) {
+    row_reader rows(*this, {from, end_key}, reading::once);
+    for (; rows.row() != nullptr && left > 0; rows.next(), --left) {
       const auto what = rows.row()->what;
       if (what != kv::change_row::kind::expires && what != kv::change_row::kind::extended) continue;
       const auto found = judge(*rows.row());
@@ -418,7 +417,7 @@ void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
     }
     // Damage is reported by the next reader.
     if (rows.damage()) return;
-    const bool is_at_end = rows.row() == nullptr || rows.row()->stamp >= end;
+    const bool is_at_end = rows.row() == nullptr;
     looked_upto_ = (is_at_end ? std::string_view(end_key) : rows.stored_key()).substr(prefix_.size());
     if (!is_at_end) to_look_at_ = left;
   }
@@ -430,7 +429,7 @@ std::optional<error> change_list::walk(timestamp after, timestamp upto,
   if (!has_begun() || after >= upto) return std::nullopt;
   const auto place_of_row = [](const kv::change_row* row) { return std::tuple(row->stamp, row->key); };
   block_reader in_blocks(*this, after);
-  row_reader alone(*this, key_of(row_kind, after + 1));
+  row_reader alone(*this, {key_of(row_kind, after + 1), range_of_prefix(key_of(row_kind, upto)).to});
   for (;;) {
     if (in_blocks.damage()) return in_blocks.damage();
     if (alone.damage()) return alone.damage();

@@ -22,7 +22,7 @@ class stored_digest final : public kv::digest_view {
   stored_digest(std::shared_ptr<ordered_store> store, partition_id partition, std::string prefix)
       : store_(std::move(store)), partition_(partition), prefix_(std::move(prefix)) {
     for (const auto f : digested_families) {
-      cursors_.push_back(store_->cursor(f, reading::once));
+      cursors_.push_back(store_->cursor(f, range_of_prefix(prefix_), reading::once, stepping::with_gaps));
       cursors_.back()->seek(prefix_);
     }
   }
@@ -31,8 +31,12 @@ class stored_digest final : public kv::digest_view {
     std::size_t records = 0, bytes = 0;
     for (; place_ < cursors_.size(); ++place_) {
       auto& cursor = *cursors_[place_];
-      for (; cursor.is_valid() && cursor.key().starts_with(prefix_); cursor.next()) {
+      for (; cursor.is_valid(); cursor.next()) {
         if (records++ >= records_max || bytes >= bytes_max) return std::nullopt;
+        if (cursor.is_at_gap()) {
+          bytes += gap_bytes;
+          continue;
+        }
         bytes += cursor.key().size() + cursor.value().size();
         if (const auto damage = add_record(digest, cursor.key(), cursor.value())) return damaged(*damage);
       }

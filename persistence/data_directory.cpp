@@ -275,9 +275,10 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
     for (const auto* leftover : {"log", "data", "log.synced", access_name}) fs::remove_all(path + '/' + leftover, failure);
   }
 
+  opened->room_ = std::make_shared<compaction_room>(buffer_bytes);
   auto log = open_rocksdb({.path = path + "/log", .kept = journal::own, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes, .nearby = raft_log_writes, .room = opened->room_, .calls = calls, .damaged = damaged});
   if (!log) return failure_of(log.error(), path + "/log");
-  auto data = open_rocksdb({.path = path + "/data", .kept = journal::none, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes, .nearby = data_store_writes, .room = opened->room_, .calls = calls, .damaged = damaged});
+  auto data = open_rocksdb({.path = path + "/data", .kept = journal::none, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes, .nearby = data_store_writes, .groups = data_store_groups, .room = opened->room_, .calls = calls, .damaged = damaged});
   if (!data) return failure_of(data.error(), path + "/data");
   auto mark = synced_mark::open(path + "/log.synced", is_new, calls);
   if (!mark) return failure_of(mark.error(), path + "/log.synced");

@@ -140,7 +140,7 @@ class data_directory {
   std::shared_ptr<raft_log_store> log_;
   std::string repaired_;
   std::size_t memtable_bytes_ = 0;
-  std::shared_ptr<compaction_room> room_ = std::make_shared<compaction_room>();
+  std::shared_ptr<compaction_room> room_;
 };
 
 }  // namespace kahuna::persistence

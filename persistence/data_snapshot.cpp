@@ -79,9 +79,9 @@ std::optional<error> data_store::clear(ordered_store& store, partition_id partit
 bool data_store::is_empty_place(bool is_second) const {
   const auto from = prefix_of(is_second);
   for (const auto f : replicated_families) {
-    const auto cursor = store_->cursor(f, reading::once);
+    const auto cursor = store_->cursor(f, range_of_prefix(from), reading::once);
     cursor->seek(from);
-    if (cursor->is_valid() && cursor->key().starts_with(from)) return false;
+    if (cursor->is_valid()) return false;
   }
   return true;
 }
@@ -99,7 +99,7 @@ class data_store::view final : public kv::snapshot_view {
     // A node that has begun a list of changes may not have heard of the level again since it started.
     const bool is_whole = store.level_->get() >= kv::format_level_of_coordination || store.changes_.has_begun();
     for (std::size_t place = 0; place < (is_whole ? replicated_families.size() : first_replicated_families); ++place) {
-      cursors_.push_back(store.store_->cursor(replicated_families[place], reading::once));
+      cursors_.push_back(store.store_->cursor(replicated_families[place], range_of_prefix(prefix_), reading::once, stepping::with_gaps));
       cursors_.back()->seek(prefix_);
     }
   }
@@ -112,8 +112,12 @@ class data_store::view final : public kv::snapshot_view {
       if (f == family::window && KAHUNA_PLANTED("snapshot.without_the_request_window")) continue;
       if (f == family::transaction && KAHUNA_PLANTED("snapshot.without_promises")) continue;
       auto& cursor = *cursors_[place_];
-      for (; cursor.is_valid() && cursor.key().starts_with(prefix_); cursor.next()) {
+      for (; cursor.is_valid(); cursor.next()) {
         if (bytes >= bytes_max) return piece{messages::encode(out, level_->get()), false};
+        if (cursor.is_at_gap()) {
+          bytes += gap_bytes;
+          continue;
+        }
         const auto body = unseal(cursor.key(), cursor.value());
         if (!body) return damaged(partition_, cursor.key().substr(partition_bytes), body.error().message);
         out.records.push_back({static_cast<std::uint8_t>(number_of(place_)), std::string(cursor.key().substr(partition_bytes)), std::string(*body)});
@@ -189,6 +193,7 @@ std::optional<error> data_store::install_staged(const raft::log_start& start) {
   batch->put(family::meta, meta_key(), sealed(meta_key(), applied_));
   if (const auto failure = store_->write(*batch, sync::no)) fatal_(*failure);
   erase_place(old_place);
+  absent_.clear();
   // Where the snapshot has no list of changes, it begins here.
   if (const auto damage = changes_.open(prefix(), applied_.stamp)) fatal_(*damage);
   return std::nullopt;

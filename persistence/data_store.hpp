@@ -37,6 +37,7 @@
 #include "core/base/fields.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "messages/codec/shared_format_level.hpp"
+#include "persistence/absent_ranges.hpp"
 #include "persistence/change_list.hpp"
 #include "persistence/fatal_handler.hpp"
 #include "persistence/ordered_store.hpp"
@@ -51,6 +52,12 @@ inline constexpr std::size_t first_replicated_families = 3;
 
 // Of a partition's number, with which its keys begin.
 inline constexpr std::size_t partition_bytes = 4;
+
+// What a gap of a cursor counts as, where the bytes of a step are bounded.
+inline constexpr std::size_t gap_bytes = 4 << 10;
+
+// The versions of one key: the stored keys that are equal up to the NUL.
+inline constexpr key_groups data_store_groups{partition_bytes};
 
 // How it is written: in the order of the keys of a partition, many at a time. Erased ranges begin with a partition's number.
 inline constexpr nearby_writes data_store_writes{4, 4 + 1};
@@ -77,17 +84,17 @@ class data_store final : public kv::partition_store {
 
   // At the level that the cluster writes at; until then at the newest.
   void write_at(const shared_format_level& level) { level_ = &level; }
+  // Replaces the cache of the absent keys that walks have found.
+  void remember_in(absent_ranges cache) { absent_ = std::move(cache); }
   // Holds up the pieces of a snapshot while this returns true. It is asked before each piece.
   void hold_up_while(std::function<bool()> lacks_room) { lacks_room_ = std::move(lacks_room); }
 
   result<std::optional<kv::version>> latest(std::string_view key) const override;
   result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override;
-  std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
-                                 const visitor& visit) const override;
-  std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
-                                      const visitor& visit) const override;
-  std::optional<error> walk_versions(const std::optional<kv::version_position>& from,
-                                     const version_visitor& visit) const override;
+  std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override;
+  std::optional<error> walk_versions(const std::optional<kv::version_position>& from, const version_visitor& visit,
+                                     std::optional<kv::version_position>* cut = nullptr) const override;
+  std::optional<error> walk_history(const kv::version_position& from, const version_visitor& visit) const override;
   std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit) const override {
     return changes_.walk(after, upto, visit);
   }
@@ -96,13 +103,14 @@ class data_store final : public kv::partition_store {
   std::optional<error> list_older_expiries() override;
   bool has_all_expiries() override;
   void apply(const kv::applied_effects& effects) override;
+  void store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) override;
   void checkpoint(const kv::window_changes& windows) override;
   void write_out() override { unwritten_.write_all(); }
   std::unique_ptr<kv::digest_view> open_digest() const override;
   std::unique_ptr<kv::snapshot_view> open_snapshot() const override;
   std::optional<error> stage(bool is_first, std::string_view piece) override;
   void drop_staged() override;
-  bool is_held_up() const override { return store_->is_held_up() || (lacks_room_ && lacks_room_()); }
+  bool is_held_up() const override { return store_->write_pressure() != store_pressure::none || (lacks_room_ && lacks_room_()); }
   std::optional<error> install_staged(const raft::log_start& start) override;
   raft::log_start snapshot() const override { return applied_.snapshot; }
   log_index applied_index() const override { return applied_.index; }
@@ -125,6 +133,7 @@ class data_store final : public kv::partition_store {
     KAHUNA_FIELDS(applied_state, index, stamp, collected_below_ms, is_in_second_place, snapshot)
   };
   class view;
+  class walker;
 
   data_store(std::shared_ptr<ordered_store> store, partition_id partition, fatal_handler fatal, const write_behind_limits& limits)
       : store_(std::move(store)), partition_(partition), fatal_(std::move(fatal)), unwritten_(store_, limits, fatal_), changes_(*store_, unwritten_, fatal_),
@@ -144,7 +153,8 @@ class data_store final : public kv::partition_store {
   result<kv::client_window> decode_window(std::string_view key, std::string_view record) const;
   std::string versions_key(std::string_view key) const;
   std::string transaction_key(char kind, const txn::transaction_id& id) const;
-  void remove(const std::vector<kv::removal>& removals);
+  void remove(std::span<const kv::removal> removals);
+  void put(std::span<const kv::mutation> mutations);
   void put(const kv::transaction_changes& changes);
   std::string session_key(std::uint64_t number) const;
   void put(const kv::session_changes& changes);
@@ -153,11 +163,20 @@ class data_store final : public kv::partition_store {
   void begin_list();
   static error damaged(partition_id partition, std::string_view key, const std::string& what);
   error damaged(std::string_view key, const std::string& what) const { return damaged(partition_, key, what); }
-  // Where the versions of one key are read.
-  std::unique_ptr<store_cursor> cursor_for(std::string_view user_key) const;
+
+  // --- data_versions.cpp
+  // The stored keys of a key's versions.
+  key_range versions_of(std::string_view key) const;
+  std::unique_ptr<store_cursor> cursor_for(std::string_view key, const key_range& versions, reading how = reading::often) const;
   result<kv::version> decode_version(std::string_view stored_key, std::string_view record) const;
-  // From the newest version of a key, where the cursor stands: the newest one that was created by then, if any.
-  result<std::optional<kv::version>> newest_created_by(timestamp visible, store_cursor& cursor, const std::string& versions_key) const;
+  std::optional<error> walk_after(const std::optional<kv::version_position>& from, store_cursor& cursor, const version_visitor& visit,
+                                  std::optional<kv::version_position>* cut) const;
+  struct seen_version {
+    std::optional<kv::version> version{};
+    bool has_newer = false;  // which was created later
+  };
+  // From the beginning of a key's versions, where the cursor stands: the newest one that was created by then, if any.
+  result<seen_version> newest_created_by(timestamp visible, store_cursor& cursor, const std::string& versions_key) const;
 
   std::shared_ptr<ordered_store> store_;
   partition_id partition_;
@@ -168,6 +187,7 @@ class data_store final : public kv::partition_store {
   std::optional<applied_state> staged_;  // of the snapshot that is being staged, once it came
   write_behind unwritten_;
   change_list changes_;
+  mutable absent_ranges absent_{256 << 10};
   std::size_t older_bytes_max_;  // read in a piece while older expiries are listed
   key_range erased_;                // that the store does not know of yet
   std::uint64_t erased_bytes_ = 0;  // in its files, about

@@ -29,14 +29,11 @@ class disk_calls {
       const auto before = place.load(std::memory_order_relaxed);
       if ((before & disk_place::is_under_way) != 0) return;
       place_ = &place;
-      this_threads_call = {place_, {}};
-      const auto number = before - before % disk_place::next_call + disk_place::next_call;
-      place.store(number | disk_place::is_under_way | static_cast<std::uint64_t>(what), std::memory_order_relaxed);
+      place.store(next_call(before, what), std::memory_order_relaxed);
     }
     ~call() {
       if (place_ == nullptr) return;
       place_->store(place_->load(std::memory_order_relaxed) & ~disk_place::is_under_way, std::memory_order_relaxed);
-      this_threads_call.place = nullptr;
     }
     call(const call&) = delete;
     call& operator=(const call&) = delete;
@@ -45,13 +42,12 @@ class disk_calls {
     std::atomic<std::uint64_t>* place_ = nullptr;
   };
 
-  // This thread has finished a read. The rest of its call counts as a new one, until all its reads have taken too long.
-  static void note_read(duration took) {
-    constexpr std::chrono::seconds reading_max{10};
-    auto& current = this_threads_call;
-    current.read_for += took;
-    if (current.place != nullptr && current.read_for <= reading_max)
-      current.place->fetch_add(disk_place::next_call, std::memory_order_relaxed);
+  // While the store is full, its writers pause outside any call. That time counts as one buffered call.
+  void note_full(bool is_full) {
+    auto& place = places_.back().state;
+    const auto before = place.load(std::memory_order_relaxed);
+    if (is_full == ((before & disk_place::is_under_way) != 0)) return;
+    place.store(is_full ? next_call(before, kind::buffered) : before & ~disk_place::is_under_way, std::memory_order_relaxed);
   }
 
   disk_places look() const {
@@ -75,18 +71,19 @@ class disk_calls {
     std::atomic<std::uint64_t> state{0};
   };
 
+  static std::uint64_t next_call(std::uint64_t before, kind what) {
+    return (before - before % disk_place::next_call + disk_place::next_call) | disk_place::is_under_way |
+           static_cast<std::uint64_t>(what);
+  }
+
+  // The last place is for note_full().
   static std::size_t own_place() {
     static std::atomic<std::size_t> threads{0};
-    thread_local const std::size_t mine = threads.fetch_add(1, std::memory_order_relaxed) % std::tuple_size_v<disk_places>;
+    thread_local const std::size_t mine =
+        threads.fetch_add(1, std::memory_order_relaxed) % (std::tuple_size_v<disk_places> - 1);
     return mine;
   }
 
-  struct running_call {
-    std::atomic<std::uint64_t>* place;  // nullptr: the thread is in no call
-    duration read_for;
-  };
-
-  static inline thread_local running_call this_threads_call{};
   std::array<place, std::tuple_size_v<disk_places>> places_;
   std::atomic<std::uint64_t> sync_us_{0};
   std::atomic<std::uint64_t> syncs_{0};

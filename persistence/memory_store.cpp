@@ -1,5 +1,6 @@
 #include "persistence/memory_store.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -8,7 +9,7 @@ namespace kahuna::persistence {
 
 namespace {
 
-using family_contents = std::map<std::string, std::string, std::less<>>;
+using family_contents = std::map<std::string, std::optional<std::string>, std::less<>>;
 using all_contents = std::array<std::shared_ptr<family_contents>, family_count>;
 
 family_contents& to_be_written(all_contents& contents, family f) {
@@ -19,13 +20,20 @@ family_contents& to_be_written(all_contents& contents, family f) {
 
 class memory_batch final : public store_batch {
  public:
+  explicit memory_batch(bool leaves_gaps) : leaves_gaps_(leaves_gaps) {}
+
   void put(family f, std::string_view key, std::string_view value) override {
     changes_.push_back([f, key = std::string(key), value = std::string(value)](all_contents& contents) {
       to_be_written(contents, f)[key] = value;
     });
   }
   void erase(family f, std::string_view key) override {
-    changes_.push_back([f, key = std::string(key)](all_contents& contents) { to_be_written(contents, f).erase(key); });
+    changes_.push_back([f, key = std::string(key), leaves_gap = leaves_gaps_](all_contents& contents) {
+      if (leaves_gap)
+        to_be_written(contents, f)[key].reset();
+      else
+        to_be_written(contents, f).erase(key);
+    });
   }
   void erase_range(family f, std::string_view from, std::string_view to) override {
     changes_.push_back([f, from = std::string(from), to = std::string(to)](all_contents& contents) {
@@ -39,26 +47,50 @@ class memory_batch final : public store_batch {
   }
 
  private:
+  bool leaves_gaps_;
   std::vector<std::function<void(all_contents&)>> changes_;
 };
 
 class memory_cursor final : public store_cursor {
  public:
-  explicit memory_cursor(std::shared_ptr<const family_contents> contents) : contents_(std::move(contents)), place_(contents_->end()) {}
+  // `gaps_max`: 0 hides the gaps.
+  memory_cursor(std::shared_ptr<const family_contents> contents, key_range range, std::size_t gaps_max)
+      : contents_(std::move(contents)), range_(std::move(range)), gaps_max_(gaps_max), place_(contents_->end()) {}
 
-  void seek(std::string_view key) override { place_ = contents_->lower_bound(key); }
-  void seek_before(std::string_view key) override {
-    place_ = contents_->lower_bound(key);
-    place_ = place_ == contents_->begin() ? contents_->end() : std::prev(place_);
+  void seek(std::string_view key) override {
+    place_ = contents_->lower_bound(std::max<std::string_view>(key, range_.from));
+    while (is_hidden()) ++place_;
+    settle();
   }
-  void next() override { ++place_; }
+  void seek_before(std::string_view key) override {
+    place_ = contents_->lower_bound(range_.to.empty() ? key : std::min<std::string_view>(key, range_.to));
+    do place_ = place_ == contents_->begin() ? contents_->end() : std::prev(place_);
+    while (is_hidden());
+    settle();
+  }
+  void next() override {
+    do ++place_;
+    while (is_hidden());
+    settle();
+  }
   bool is_valid() const override { return place_ != contents_->end(); }
   std::string_view key() const override { return place_->first; }
-  std::string_view value() const override { return place_->second; }
+  std::string_view value() const override { return place_->second.value(); }
+  bool is_at_gap() const override { return !place_->second; }
+  bool is_spent() const override { return gaps_max_ != 0 && gaps_ >= gaps_max_; }
   std::optional<error> damage() const override { return std::nullopt; }
 
  private:
+  bool is_hidden() const { return gaps_max_ == 0 && is_valid() && is_at_gap() && range_.contains(key()); }
+  void settle() {
+    if (is_valid() && !range_.contains(key())) place_ = contents_->end();
+    if (is_valid() && is_at_gap()) ++gaps_;
+  }
+
   std::shared_ptr<const family_contents> contents_;
+  key_range range_;
+  std::size_t gaps_max_;
+  std::size_t gaps_ = 0;
   family_contents::const_iterator place_;
 };
 
@@ -70,7 +102,7 @@ memory_store::contents memory_store::empty_contents() {
   return empty;
 }
 
-std::unique_ptr<store_batch> memory_store::make_batch() { return std::make_unique<memory_batch>(); }
+std::unique_ptr<store_batch> memory_store::make_batch() { return std::make_unique<memory_batch>(gaps_max_ != 0); }
 
 std::optional<error> memory_store::write(store_batch& batch, sync s) {
   static_cast<memory_batch&>(batch).apply(now_);
@@ -82,14 +114,17 @@ std::optional<error> memory_store::write(store_batch& batch, sync s) {
 result<std::optional<std::string>> memory_store::get(family f, std::string_view key) const {
   const auto& contents = *now_[static_cast<std::size_t>(f)];
   const auto found = contents.find(key);
-  return found == contents.end() ? std::optional<std::string>() : std::optional(found->second);
+  return found == contents.end() ? std::nullopt : found->second;
 }
 
-std::unique_ptr<store_cursor> memory_store::cursor(family f, reading) const {
-  return std::make_unique<memory_cursor>(now_[static_cast<std::size_t>(f)]);
+std::unique_ptr<store_cursor> memory_store::cursor(family f, key_range range, reading, stepping steps) const {
+  return std::make_unique<memory_cursor>(now_[static_cast<std::size_t>(f)], std::move(range), steps == stepping::with_gaps ? gaps_max_ : 0);
 }
 
 std::optional<error> memory_store::flush() {
+  const auto is_gap = [](const auto& entry) { return !entry.second; };
+  for (std::size_t f = 0; f < family_count && gaps_max_ != 0; ++f)
+    if (std::ranges::any_of(*now_[f], is_gap)) std::erase_if(to_be_written(now_, static_cast<family>(f)), is_gap);
   durable_ = now_;
   return std::nullopt;
 }

@@ -14,29 +14,34 @@ namespace kahuna::persistence {
 
 class memory_store final : public ordered_store {
  public:
+  // `gaps_max`: not 0: erased keys stay as gaps until the next flush, and a cursor is spent after so many.
+  explicit memory_store(std::size_t gaps_max = 0) : gaps_max_(gaps_max) {}
+
   std::unique_ptr<store_batch> make_batch() override;
   std::optional<error> write(store_batch& batch, sync s) override;
   result<std::optional<std::string>> get(family f, std::string_view key) const override;
   // Sees the store as it was when the cursor was made.
-  std::unique_ptr<store_cursor> cursor(family f, reading how = reading::often) const override;
+  std::unique_ptr<store_cursor> cursor(family f, key_range range = {}, reading how = reading::often,
+                                       stepping steps = stepping::whole) const override;
   std::optional<error> flush() override;
 
-  bool is_held_up() const override { return is_held_up_; }
+  store_pressure write_pressure() const override { return pressure_; }
   // As if the disk did not keep pace.
-  void hold_up(bool is_held_up) { is_held_up_ = is_held_up; }
+  void press(store_pressure now) { pressure_ = now; }
 
   // As if the machine had lost power: back to the last synced write or flush.
   void lose_unsynced();
 
  private:
   // Shared with cursors and with what is durable, and copied by a write where it is: so that reading copies nothing.
-  using family_contents = std::map<std::string, std::string, std::less<>>;
+  using family_contents = std::map<std::string, std::optional<std::string>, std::less<>>;  // without a value: a gap
   using contents = std::array<std::shared_ptr<family_contents>, family_count>;
   static contents empty_contents();
 
   contents now_ = empty_contents();
   contents durable_ = now_;
-  bool is_held_up_ = false;
+  std::size_t gaps_max_;
+  store_pressure pressure_ = store_pressure::none;
 };
 
 }  // namespace kahuna::persistence

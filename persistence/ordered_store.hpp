@@ -13,6 +13,7 @@
 
 #include "core/base/errc.hpp"
 #include "core/base/key_range.hpp"
+#include "core/base/store_pressure.hpp"
 
 namespace kahuna::persistence {
 
@@ -33,6 +34,15 @@ struct nearby_writes {
   bool concern(std::size_t key_bytes) const { return key_bytes >= key_bytes_min && key_bytes <= key_bytes_max; }
 };
 
+// Keys of `main` form a group if they are equal up to the first NUL after `head_bytes`. A cursor whose range lies in one group reads only
+// the files that have keys of this group.
+struct key_groups {
+  std::size_t head_bytes = 0;
+
+  // Empty: the key is in no group.
+  std::string_view of(std::string_view key) const { return key.substr(0, key.find('\0', head_bytes) + 1); }
+};
+
 // One atomic change of the store.
 class store_batch {
  public:
@@ -50,15 +60,17 @@ class store_cursor {
   virtual ~store_cursor() = default;
   // To the first key >= `key`.
   virtual void seek(std::string_view key) = 0;
-  // To the last key <= `key`.
-  void seek_back(std::string_view key) { seek_before(std::string(key) + '\0'); }
-  // To the last key < `key`.
+  // To the last key < `key`. next() may follow only if that is no gap.
   virtual void seek_before(std::string_view key) = 0;
   virtual void next() = 0;
   virtual bool is_valid() const = 0;
   // Requires is_valid(); good until the cursor moves.
   virtual std::string_view key() const = 0;
   virtual std::string_view value() const = 0;
+  // Only with stepping::with_gaps: the step has ended early, among erased keys. key() is one of them, and there is no value.
+  virtual bool is_at_gap() const { return false; }
+  // Whether this cursor has passed erased keys for as long as one step of a partition may take.
+  virtual bool is_spent() const { return false; }
   // What ended the walk, where is_valid() is false because of damage rather than the end.
   virtual std::optional<error> damage() const = 0;
 };
@@ -67,6 +79,9 @@ enum class sync : std::uint8_t { no, yes };
 
 // Whether what is read is likely to be read again, or comes by once and must not push other things out of the cache.
 enum class reading : std::uint8_t { often, once };
+
+// A step passes all erased keys on its way, and their values, until a compaction has dropped them. With gaps it passes only a few.
+enum class stepping : std::uint8_t { whole, with_gaps };
 
 // What is worth merging: parts of which a good share was erased; a small one, where there is little room; the same without waiting
 // for the store to rest; or everything.
@@ -80,7 +95,9 @@ class ordered_store {
   // Atomic; durable on return where `sync::yes`. An error means that nothing on this disk may be trusted further.
   virtual std::optional<error> write(store_batch& batch, sync s) = 0;
   virtual result<std::optional<std::string>> get(family f, std::string_view key) const = 0;
-  virtual std::unique_ptr<store_cursor> cursor(family f, reading how = reading::often) const = 0;
+  // The cursor sees and reads only this range.
+  virtual std::unique_ptr<store_cursor> cursor(family f, key_range range = {}, reading how = reading::often,
+                                               stepping steps = stepping::whole) const = 0;
   // Makes everything written so far durable in files that need no log.
   virtual std::optional<error> flush() = 0;
 
@@ -105,8 +122,8 @@ class ordered_store {
   // The paths of the table files that hold the store now. They never change, but a merge may delete them at any time.
   virtual std::vector<std::string> table_files() const { return {}; }
 
-  // Whether a write would have to wait now, because files can't be written out or merged as fast as it goes on.
-  virtual bool is_held_up() const { return false; }
+  // Of a store without a journal. Thread safe.
+  virtual store_pressure write_pressure() const { return store_pressure::none; }
 };
 
 }  // namespace kahuna::persistence

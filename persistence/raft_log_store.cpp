@@ -36,6 +36,8 @@ std::string entry_key(partition_id partition, log_index index) {
   return key;
 }
 
+key_range entries_of(partition_id partition) { return range_of_prefix(key_of(partition.value, 'E')); }
+
 // After the entry before this one: where a range of entries begins that is erased (nearby_writes).
 std::string before_entry(partition_id partition, log_index index) {
   if (index == log_index{}) return key_of(partition.value, 'E');
@@ -106,8 +108,8 @@ result<std::uint64_t> read_last_batch(const ordered_store& store) {
   auto oldest = ~std::uint64_t{0};
   std::uint64_t count = 0;
   const auto first_key = key_of(node_wide, 'N');
-  const auto cursor = store.cursor(family::main);
-  for (cursor->seek(first_key); cursor->is_valid() && cursor->key().starts_with(first_key); cursor->next()) {
+  const auto cursor = store.cursor(family::main, range_of_prefix(first_key));
+  for (cursor->seek(first_key); cursor->is_valid(); cursor->next()) {
     const auto number = decode_record<std::uint64_t>(cursor->key(), cursor->value());
     if (!number) return number.error();
     if (cursor->key() != batch_key(*number)) return error{errc::data_corrupted, "the log has batch " + std::to_string(*number) + " in another's place"};
@@ -181,7 +183,7 @@ class raft_log_store::partition_reader final : public raft::log_reader {
   std::vector<raft::log_entry> read(log_index from, log_index to, std::size_t bytes_max) const override {
     std::vector<raft::log_entry> entries;
     std::size_t bytes = 0;
-    const auto cursor = store_.cursor(family::main);
+    const auto cursor = store_.cursor(family::main, {entry_key(partition_, from), entry_key(partition_, to)});
     cursor->seek(entry_key(partition_, from));
     for (auto index = from; index < to && (entries.empty() || bytes < bytes_max); ++index, cursor->next()) {
       const auto key = entry_key(partition_, index);
@@ -268,9 +270,8 @@ result<raft::initial_state> raft_log_store::load(partition_id partition, log_ind
     return damaged_entry(partition, found.last_index, "the data was applied up to entry " + std::to_string(applied_index.value) +
                                                           ", which the log does not have");
   if (found.last_index == found.start.index) return found;
-  const auto cursor = store_->cursor(family::main);
-  for (cursor->seek(entry_key(partition, found.start.index + 1)); cursor->is_valid() && cursor->key().starts_with(key_of(partition.value, 'E'));
-       cursor->next())
+  const auto cursor = store_->cursor(family::main, entries_of(partition));
+  for (cursor->seek(entry_key(partition, found.start.index + 1)); cursor->is_valid(); cursor->next())
     found.log_bytes += cursor->value().size();
   if (auto failure = check_entries(partition, std::max(applied_index, found.start.index + 1), found)) return *failure;
   return found;
@@ -284,10 +285,11 @@ result<raft::initial_state> raft_log_store::load_without_partition(partition_id 
 
 // Of the last entry, or `start` where there is none after it.
 result<log_index> raft_log_store::last_index(partition_id partition, log_index start) const {
-  const auto cursor = store_->cursor(family::main);
-  cursor->seek_back(entry_key(partition, log_index{~std::uint64_t{0}}));
+  const auto all = entries_of(partition);
+  const auto cursor = store_->cursor(family::main, all);
+  cursor->seek_before(all.to);
   const auto first_key = entry_key(partition, log_index{0});
-  const bool is_entry = cursor->is_valid() && cursor->key() > first_key && cursor->key().size() == first_key.size();
+  const bool is_entry = cursor->is_valid() && cursor->key().size() == first_key.size();
   if (const auto damage = cursor->damage()) return *damage;
   return is_entry ? std::max(start, log_index{read_be64(cursor->key().data() + first_key.size() - 8)}) : start;
 }
@@ -295,7 +297,7 @@ result<log_index> raft_log_store::last_index(partition_id partition, log_index s
 // Whatever may still be applied or sent must be whole and in order.
 std::optional<error> raft_log_store::check_entries(partition_id partition, log_index from, const raft::initial_state& found) const {
   auto last_term = found.start.term;
-  const auto cursor = store_->cursor(family::main);
+  const auto cursor = store_->cursor(family::main, entries_of(partition));
   cursor->seek(entry_key(partition, from));
   for (auto index = from; index <= found.last_index; ++index, cursor->next()) {
     const auto key = entry_key(partition, index);
@@ -357,8 +359,8 @@ result<std::vector<routing::acquaintance>> raft_log_store::met_members() const {
   std::vector<routing::acquaintance> met;
   for (const char kind : {voted_kind, waiting_kind}) {
     const auto first_key = key_of(node_wide, kind);
-    const auto cursor = store_->cursor(family::main);
-    for (cursor->seek(first_key); cursor->is_valid() && cursor->key().starts_with(first_key); cursor->next()) {
+    const auto cursor = store_->cursor(family::main, range_of_prefix(first_key));
+    for (cursor->seek(first_key); cursor->is_valid(); cursor->next()) {
       const auto key = cursor->key();
       const auto incarnation = decode_record<std::uint64_t>(key, cursor->value());
       if (!incarnation)

@@ -146,8 +146,9 @@ std::array<std::span<const write_behind::change>, 3> write_behind::newest_first(
 // Of the store and what is not written to it yet: where several have a key, the newest one says what stands there.
 class write_behind::merged_cursor final : public store_cursor {
  public:
-  merged_cursor(family f, std::unique_ptr<store_cursor> stored, const std::array<std::span<const change>, 3>& newest_first)
-      : family_(f), stored_(std::move(stored)), unwritten_{place{newest_first[0]}, place{newest_first[1]}, place{newest_first[2]}} {}
+  // `newest_first`: the changes in the range of `stored`.
+  merged_cursor(std::unique_ptr<store_cursor> stored, const std::array<std::span<const change>, 3>& newest_first)
+      : stored_(std::move(stored)), unwritten_{place{newest_first[0]}, place{newest_first[1]}, place{newest_first[2]}} {}
 
   void seek(std::string_view key) override {
     stored_->seek(key);
@@ -162,8 +163,8 @@ class write_behind::merged_cursor final : public store_cursor {
       if (!stored_->is_valid() && stored_->damage()) return;
       const change* last = nullptr;  // the newest change of the greatest key
       for (const auto& place : unwritten_) {
-        const auto above = std::ranges::lower_bound(place.all, std::tuple(family_, std::string_view(bound)), {}, place_of);
-        if (above == place.all.begin() || std::prev(above)->where != family_) continue;
+        const auto above = std::ranges::lower_bound(place.all, std::string_view(bound), {}, &change::key);
+        if (above == place.all.begin()) continue;
         if (last == nullptr || last->key < std::prev(above)->key) last = &*std::prev(above);
       }
       if (stored_->is_valid() && (last == nullptr || last->key < stored_->key())) {
@@ -183,6 +184,8 @@ class write_behind::merged_cursor final : public store_cursor {
   bool is_valid() const override { return is_valid_; }
   std::string_view key() const override { return newest_ != nullptr ? newest_->key : stored_->key(); }
   std::string_view value() const override { return newest_ != nullptr ? newest_->value : stored_->value(); }
+  bool is_at_gap() const override { return newest_ == nullptr && stored_->is_at_gap(); }
+  bool is_spent() const override { return stored_->is_spent(); }
   std::optional<error> damage() const override { return stored_->damage(); }
 
  private:
@@ -191,10 +194,10 @@ class write_behind::merged_cursor final : public store_cursor {
     std::span<const change>::iterator next = all.end();
   };
 
-  bool has_more(const place& p) const { return p.next != p.all.end() && p.next->where == family_; }
+  static bool has_more(const place& p) { return p.next != p.all.end(); }
 
   void place_unwritten(std::string_view key) {
-    for (auto& place : unwritten_) place.next = std::ranges::lower_bound(place.all, std::tuple(family_, key), {}, place_of);
+    for (auto& place : unwritten_) place.next = std::ranges::lower_bound(place.all, key, {}, &change::key);
   }
 
   // To the first key from here on that is not erased.
@@ -223,18 +226,22 @@ class write_behind::merged_cursor final : public store_cursor {
       if (has_more(place) && place.next->key == passed) ++place.next;
   }
 
-  family family_;
   std::unique_ptr<store_cursor> stored_;
   std::array<place, 3> unwritten_;  // newest first
   const change* newest_ = nullptr;  // where the cursor stands, unless what is stored says what stands there
   bool is_valid_ = false;
 };
 
-std::unique_ptr<store_cursor> write_behind::cursor(family f, reading how) const {
-  auto stored = store_->cursor(f, how);
-  if (bytes() == 0) return stored;
+std::unique_ptr<store_cursor> write_behind::cursor(family f, const key_range& range, reading how, stepping steps) const {
+  auto stored = store_->cursor(f, range, how, steps);
   gathering_.sort_second_run();
-  return std::make_unique<merged_cursor>(f, std::move(stored), newest_first());
+  auto runs = newest_first();
+  for (auto& run : runs) {
+    const auto begin = std::ranges::lower_bound(run, std::tuple(f, std::string_view(range.from)), {}, place_of);
+    run = {begin, std::partition_point(begin, run.end(), [&](const change& one) { return one.where == f && range.contains(one.key); })};
+  }
+  if (std::ranges::all_of(runs, [](const auto& run) { return run.empty(); })) return stored;
+  return std::make_unique<merged_cursor>(std::move(stored), runs);
 }
 
 }  // namespace kahuna::persistence

@@ -51,8 +51,9 @@ class write_behind {
   bool may_hold(std::size_t mark) const { return gathering_.marks[mark % gathering_.marks.size()] || leaving_.marks[mark % leaving_.marks.size()]; }
 
   result<std::optional<std::string>> get(family f, std::string_view key) const;
-  // Forward only, and good until something is added or written.
-  std::unique_ptr<store_cursor> cursor(family f, reading how = reading::often) const;
+  // Good until something is added or written.
+  std::unique_ptr<store_cursor> cursor(family f, const key_range& range = {}, reading how = reading::often,
+                                       stepping steps = stepping::whole) const;
 
   // Of keys and values that are not written yet.
   std::size_t bytes() const { return gathering_.bytes + leaving_.bytes; }

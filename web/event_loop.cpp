@@ -2,7 +2,6 @@
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/thread_role.hpp"
 
 namespace kahuna::web {
 
@@ -46,8 +46,7 @@ event_loop::event_loop(std::size_t workers, event_log& events)
   KAHUNA_CHECK(watch(bell_, EPOLLIN, bell_number) && watch(alarm_, EPOLLIN, alarm_number), errno);
   for (std::size_t i = 0; i < workers; ++i)
     workers_.emplace_back([this] {
-      // Long results must not take the processor from the threads that send heartbeats. On Linux this affects only this thread.
-      static_cast<void>(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 10));
+      take_role(thread_role::http_worker);
       serve_jobs(usual_);
     });
   for (std::size_t i = 0; i < probe_workers; ++i) workers_.emplace_back([this] { serve_jobs(probes_); });

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/thread_role.hpp"
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 
@@ -81,8 +82,7 @@ struct web_system::implementation {
         network(dynamic_cast<caf::io::network::default_multiplexer&>(actors->middleman().backend())),
         driver(std::make_unique<loop_driver>(network, *loop)) {
     run_there([this] {
-      // Where processors are short, the node's heartbeats come first. On Linux this affects only this thread.
-      [[maybe_unused]] const int niceness = ::nice(5);
+      take_role(thread_role::http);
       messages::turn_off_logger_of_this_thread();
       driver->begin();
       loop->wake_by([turn = caf::make_counted<posted_turn>(network, *loop)] { turn->come(); });

@@ -50,7 +50,6 @@ void on_tick(self_pointer self) {
 
   members.step(routing::membership_tick{});
   state.access->tick();
-  if (state.settings.threads) state.settings.threads->add_this_one();
   state.leaders->place_leaders();
   state.leaders->place_logs();
 

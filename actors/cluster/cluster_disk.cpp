@@ -50,7 +50,8 @@ void cluster_disk::hand_over_led() {
     if (!is_full(rooms, node)) with_room.insert(node);
   for (const auto& chosen : replica::choose_successors(state.members->map(), state.settings.self, state.leaders->all(),
                                                        with_room, state.pace->in_trouble()))
-    if (state.members->map().placements.at(chosen.partition.value).is_settled()) state.leaders->hand_over(chosen, true);
+    if (state.members->map().placements.at(chosen.partition.value).is_settled())
+      state.leaders->hand_over(chosen, raft::handover_kind::optional);
 }
 
 bool cluster_disk::is_any_full() const {

@@ -64,18 +64,18 @@ void cluster_leaders::tell() { tell({table_.led_by(self_->state.settings.self)})
 
 // --- handing over -------------------------------------------------------------------------------------------------
 
-void cluster_leaders::hand_over(const replica::chosen_handover& chosen, bool is_optional) {
+void cluster_leaders::hand_over(const replica::chosen_handover& chosen, raft::handover_kind kind) {
   const auto& peers = self_->state.members->wiring().raft_peers;
   // Partitions that share a log have one leader.
   const bool is_sharing = replica::is_shared_epoch(replica::epoch_of(of(chosen.partition).term));
   const auto peer = peers.find(is_sharing ? replica::shared_log : chosen.partition);
-  if (peer != peers.end()) tell_raft(self_, peer->second, raft::transfer_leadership{chosen.to, is_optional, true});
+  if (peer != peers.end()) tell_raft(self_, peer->second, raft::transfer_leadership{chosen.to, kind});
 }
 
 void cluster_leaders::hand_over_all() {
   is_leaving_ = true;
   for (const auto& [partition, peer] : self_->state.members->wiring().raft_peers)
-    tell_raft(self_, peer, raft::transfer_leadership{.to = no_node, .is_planned = true});
+    tell_raft(self_, peer, raft::transfer_leadership{no_node, raft::handover_kind::planned});
 }
 
 void cluster_leaders::postpone_placing() { restless_at_ = now_of(*self_); }
@@ -93,7 +93,7 @@ void cluster_leaders::place_leaders() {
   if (is_leaving_ || !std::all_of(active.begin(), active.end(), is_reached)) return;
   if (now_of(*self_) - restless_at_ < quiet || state.disk->is_any_full()) return;
   const auto chosen = replica::choose_handover(map, state.settings.self, all(), spread_turn_++, state.pace->in_trouble());
-  if (chosen) hand_over(*chosen, true);
+  if (chosen) hand_over(*chosen, raft::handover_kind::optional);
 }
 
 void cluster_leaders::place_logs() {
@@ -119,7 +119,7 @@ void cluster_leaders::hand_over_if_drained() {
   if (!is_drained() || is_leaving_) return;
   for (const auto& chosen : replica::choose_successors(state.members->map(), state.settings.self, all(),
                                                        state.peers.connected(), state.pace->in_trouble()))
-    hand_over(chosen, false);
+    hand_over(chosen, raft::handover_kind::planned);
 }
 
 void cluster_leaders::watch_load() {

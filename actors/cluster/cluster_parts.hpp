@@ -28,7 +28,7 @@
 namespace kahuna::actors {
 
 struct cluster_state;
-using cluster_pointer = placed_pointer<cluster_handle, cluster_state>;
+using cluster_pointer = network_pointer<cluster_handle, cluster_state>;
 
 // The other nodes: whether they are connected, and their reports.
 class cluster_peers {
@@ -195,7 +195,7 @@ class cluster_leaders {
   void tell();
 
   // An optional handover is declined by a partition that would lose ephemeral keys.
-  void hand_over(const replica::chosen_handover& chosen, bool is_optional);
+  void hand_over(const replica::chosen_handover& chosen, raft::handover_kind kind);
   void hand_over_all();
   // Whether this node is to lead nothing until its next start.
   bool is_drained() const;

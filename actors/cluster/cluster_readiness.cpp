@@ -81,11 +81,8 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
     verdict = {false, "the cluster's map does not say yet that this node is at " + said};
   // The stores get the map's level only once the map is on disk.
   const auto level = std::min(map.level, state.settings.level->get());
-  // The first clients ask this node for the addresses of the others, which come with their reports. So the same short wait
-  // lasts until those have come.
   has_heard_all_ = has_heard_all_ || peers.conditions().size() + 1 >= map.members.size();
-  if (verdict.is_ready &&
-      waits_for_level_.holds(state.settings.is_forming, has_heard_all_ ? level : format_level_first, now_of(*self_)))
+  if (verdict.is_ready && waits_for_level_.holds(state.settings.is_forming, level, has_heard_all_, now_of(*self_)))
     verdict = {false, level == format_level_first ? "the new cluster does not have its format level yet"
                                                   : "this node has not heard from all founders of the new cluster yet"};
   if (!takes_part(state) && leaderless.empty())

@@ -1,48 +1,63 @@
 #include "actors/cluster/thread_load.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <optional>
 #include <utility>
+
+#include "messages/connection/network_turns.hpp"
 
 namespace kahuna::actors {
 
 namespace {
 
-// nullopt: the thread has ended.
-std::optional<std::chrono::nanoseconds> used_by(clockid_t thread) {
+std::chrono::nanoseconds used_by_this_thread() {
   timespec used{};
-  if (::clock_gettime(thread, &used) != 0) return std::nullopt;
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
   return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
 }
 
+// Reading the CPU time is a system call. The network's thread has many short turns, so those of one coarse moment share a
+// reading.
+thread_local std::chrono::milliseconds read_at{};
+thread_local std::chrono::nanoseconds used_then{};
+
 }  // namespace
 
-void thread_load::add_this_one() {
+thread_load::turn::turn(account* of, bool is_on_network, std::chrono::milliseconds began)
+    : account_(of), is_on_network_(is_on_network), began_(began) {
+  if (account_ != nullptr && (std::exchange(read_at, began) != began || !is_on_network)) used_then = used_by_this_thread();
+}
+
+thread_load::turn::~turn() {
+  if (account_ == nullptr || (is_on_network_ && messages::turn_list::coarse_time() == began_)) return;
+  const auto used = (used_by_this_thread() - used_then).count();
+  if (!is_on_network_) account_->used += used;
+  if (used > account_->longest) account_->longest = used;
+}
+
+std::shared_ptr<thread_load::account> thread_load::open_account() {
   const std::lock_guard lock(mutex_);
-  const auto id = std::this_thread::get_id();
-  if (threads_.contains(id)) return;
-  clockid_t clock{};
-  if (::pthread_getcpuclockid(::pthread_self(), &clock) != 0) return;
-  if (const auto used = used_by(clock)) threads_.emplace(id, watched_thread{clock, *used});
+  return accounts_.emplace_back(std::make_shared<account>());
 }
 
 std::uint32_t thread_load::busiest_percent() {
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
-  const auto passed = now - std::exchange(looked_at_, now);
-  std::chrono::nanoseconds most{};
-  for (auto thread = threads_.begin(); thread != threads_.end();) {
-    const auto used = used_by(thread->second.clock);
-    if (!used) {
-      thread = threads_.erase(thread);
-      continue;
-    }
-    most = std::max(most, *used - std::exchange(thread->second.used, *used));
-    ++thread;
-  }
+  const auto passed = now - std::exchange(looked_at_, now).value_or(now);
+  const auto network_used = used_by_this_thread();
+  auto most = network_used - std::exchange(network_used_, network_used);
+  std::erase_if(accounts_, [&](const auto& one) {
+    most = std::max(most, std::chrono::nanoseconds(one->used.exchange(0)));
+    longest_seen_ = std::max(longest_seen_, one->longest.load());
+    return one.use_count() == 1;
+  });
   return passed.count() > 0 ? static_cast<std::uint32_t>(100 * most / passed) : 0;
+}
+
+std::chrono::nanoseconds thread_load::longest_turn() const {
+  const std::lock_guard lock(mutex_);
+  auto longest = longest_seen_;
+  for (const auto& one : accounts_) longest = std::max(longest, one->longest.load());
+  return std::chrono::nanoseconds(longest);
 }
 
 }  // namespace kahuna::actors

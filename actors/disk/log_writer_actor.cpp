@@ -9,7 +9,7 @@ namespace kahuna::actors {
 
 namespace {
 
-using self_pointer = placed_pointer<log_writer_handle, log_writer_state>;
+using self_pointer = network_pointer<log_writer_handle, log_writer_state>;
 
 constexpr std::size_t batch_bytes_max = 1 << 20;
 constexpr std::size_t small_bytes_max = 64 << 10;

@@ -43,7 +43,7 @@ struct log_writer_state {
 };
 
 // `metrics` outlives it. When `bytes_to_flush` of entries were written, `data_keeper` is told.
-log_writer_handle::behavior_type log_writer_actor(placed_pointer<log_writer_handle, log_writer_state> self, log_disk_handle disk,
+log_writer_handle::behavior_type log_writer_actor(network_pointer<log_writer_handle, log_writer_state> self, log_disk_handle disk,
                                                   node_metrics* metrics, data_keeper_handle data_keeper, std::size_t bytes_to_flush,
                                                   std::shared_ptr<next_log_batch> next);
 

@@ -102,7 +102,6 @@ void on_tick(gateway_pointer self) {
   const auto now = now_of(*self);
   if (auto trouble = state.clock->look(now)) self->send(state.cluster, trouble_told{"clock", std::move(*trouble)});
   state.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
-  state.settings.threads->add_this_one();
   answer_late(self, now);
   state.connections->close_overdue(now);
   state.connections->close_distrusted(now);

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "actors/gateway/gateway_parts.hpp"
-#include "core/api/etcd_ranges.hpp"
-#include "core/kv/partition/work_share.hpp"
+#include "core/base/refusals.hpp"
+#include "core/kv/partition/request_cost.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/frame_table.hpp"
 
@@ -215,11 +215,9 @@ bool is_well_formed(const std::optional<messages::request_origin>& origin) {
 // Whether a client that has left too much unread may still send this request. The callers of an http port share a connection,
 // and those with small requests must not suffer for the others. A large answer to a read of one key is refused when it comes.
 bool goes_on_while_unread(const kv::operation& op) {
-  if (const auto* write = std::get_if<kv::etcd_write_request>(&op)) {
-    const auto ranges = kv::ranges_of(write->method, write->message.view());
-    return !ranges || std::ranges::none_of(*ranges, &kv::named_range::is_read);
-  }
-  return !std::holds_alternative<kv::transaction_request>(op) && (!kv::may_take_long(op) || kv::is_surely_short(op));
+  const auto kind = kv::cost_of(op).kind;
+  return !std::holds_alternative<kv::transaction_request>(op) && kind != kv::cost_class::scan &&
+         !(kind == kv::cost_class::read && kv::is_write(op));
 }
 
 // Returns why the request cannot succeed, however often it is repeated.
@@ -254,7 +252,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
     if (!invalid &&
         ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
          refusal_now(state, request.op, "this node") || (has_too_much_unread && !goes_on_while_unread(request.op)))) {
-      refuse(request, {errc::overloaded, "this node is overloaded; retry after 50 ms"});
+      refuse(request, overloaded_for(std::chrono::milliseconds(50), "this node is overloaded"));
       continue;
     }
     // Invalid requests are load too, so they count toward the user's limits.
@@ -357,7 +355,7 @@ bool is_to_be_noted(gateway_pointer self, gateway_connection& connection, const 
 complaint take(gateway_pointer self, gateway_connection& connection, const messages::transfer_leader& order) {
   if (const auto* peer = self->state.routes.raft_peer_of(order.partition); peer != nullptr && order.to != no_node) {
     raft_inputs news;
-    news.inputs.emplace_back(raft::transfer_leadership{.to = order.to, .is_planned = true});
+    news.inputs.emplace_back(raft::transfer_leadership{order.to, raft::handover_kind::planned});
     self->send(*peer, std::move(news));
     if (!is_to_be_noted(self, connection, order)) return std::nullopt;
     const auto* to = routing::find_member(self->state.settings.map, order.to);

@@ -6,7 +6,6 @@
 #include <memory>
 #include <vector>
 
-#include "actors/cluster/thread_load.hpp"
 #include "actors/node_clock.hpp"
 #include "actors/node_metrics.hpp"
 #include "actors/shared_access_record.hpp"
@@ -44,8 +43,7 @@ struct gateway_settings {
   std::shared_ptr<const shared_access_record> access = std::make_shared<shared_access_record>();
   audit* audited = &silent_audit();  // outlives the actor
   std::shared_ptr<const shared_replica_states> replica_states =
-      std::make_shared<shared_replica_states>();  // of the replicas here
-  std::shared_ptr<thread_load> threads = std::make_shared<thread_load>();
+      std::make_shared<shared_replica_states>();   // of the replicas here
   std::shared_ptr<shared_load_meter> http_load{};  // nullptr: there is no http port
 
   std::size_t connections_max = 4096;

@@ -8,11 +8,11 @@
 #include "actors/fatal.hpp"
 #include "actors/partition/transaction_manager_actor.hpp"
 #include "core/base/overloaded.hpp"
-#include "core/kv/partition/work_share.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/logs/log_moves.hpp"
 #include "core/routing/leader_setting.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/codec/receipts.hpp"
 #include "messages/connection/caf_logger.hpp"
 
 namespace kahuna::actors {
@@ -23,6 +23,8 @@ using self_pointer = evaluating_pointer<partition_handle, partition_state>;
 
 // A partition and the log of its number are looked for in two places at most while it moves from one to the other.
 constexpr std::uint32_t passed_on_max = 3;
+// About 2,000 small writes.
+constexpr std::size_t applied_bytes_max = 256 << 10;
 
 partition_id partition_of(const partition_state& state) { return state.settings.raft.partition; }
 
@@ -137,14 +139,16 @@ partition_status status_of(const partition_state& state, partition_id partition)
 void finish_turn(self_pointer self) {
   auto& state = self->state;
   honour(self, state.driver->finish_turn(std::exchange(state.joint_commits, {}), state.settings.clock->now(), now_of(*self)));
-  if (state.driver->needs_turn() && !std::exchange(state.is_drain_sent, true)) self->send(self, drain{});
+  const auto pause = state.driver->next_turn();
+  if (pause == duration{} && !std::exchange(state.is_drain_sent, true)) self->send(self, drain{});
+  if (pause > duration{} && !std::exchange(state.is_pause_timed, true)) self->delayed_send(self, *pause, pause_ended{});
 }
 
 // Ends every input: at once where nothing else waits, else after what does, so that it all goes together.
 void settle(self_pointer self) {
   auto& state = self->state;
   if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0 && state.deferred.empty()) return finish_turn(self);
+  if (self->mailbox().size() == 0) return finish_turn(self);
   state.is_drain_sent = true;
   self->send(self, drain{});
 }
@@ -156,6 +160,7 @@ replica::carried_partition carried_of(const partition_settings& settings) {
   carried.continue_after = settings.continue_after;
   auto options = settings.options;
   options.slices = settings.manager.options.slices;
+  options.receipts = settings.manager.options.receipts;
   // Partition 0 says from where its log is replayed, for all that it carries: the driver writes that down.
   if (carried.partition == replica::shared_log) options.checkpoint_entries = std::numeric_limits<std::uint32_t>::max();
   carried.make_core = [id = carried.partition, options, store = settings.store] {
@@ -165,7 +170,7 @@ replica::carried_partition carried_of(const partition_settings& settings) {
   return carried;
 }
 
-replica::driver_settings driver_settings_of(const partition_settings& settings) {
+replica::driver_settings driver_settings_of(self_pointer self, const partition_settings& settings) {
   replica::driver_settings driver;
   driver.log = settings.raft.partition;
   driver.encode = [level = settings.level](const kv::write_batch& batch) { return messages::encode(batch, level->get()); };
@@ -178,6 +183,10 @@ replica::driver_settings driver_settings_of(const partition_settings& settings) 
   const auto copy_level_min =
       driver.log == replica::shared_log ? replica::shared_copy_level_min : routing::leader_setting::level_min;
   driver.may_copy_keys = [level = settings.level, copy_level_min] { return level->get() >= copy_level_min; };
+  driver.clock = [self] { return now_of(*self); };
+  if (settings.time != nullptr) driver.budget = settings.time;
+  driver.applied_bytes_max = applied_bytes_max;
+  driver.pressure = settings.pressure;
   return driver;
 }
 
@@ -188,7 +197,7 @@ template <class Message, class Step>
 void take_for(self_pointer self, Message& message, const Step& step) {
   auto& state = self->state;
   const auto partition = message.partition.value_or(partition_of(state));
-  if (auto* core = state.driver->find(partition)) return step(*core);
+  if (state.driver->find(partition) != nullptr) return step(partition);
   const auto to = other_log_of(self, partition);
   if constexpr (requires { message.passed_on; })
     if (!to || ++message.passed_on > passed_on_max) {
@@ -203,114 +212,11 @@ void take_for(self_pointer self, Message& message, const Step& step) {
   if (to) self->send(to, std::move(message));
 }
 
-void evaluate(self_pointer self, client_operations& operations) {
-  take_for(self, operations, [&](kv::partition_core& core) {
-    core.step(kv::operations{std::move(operations.requests), self->state.settings.clock->now()}, now_of(*self));
-  });
-}
-
-// All partitions on a thread share its time.
-thread_local kv::work_share long_work;
-
-void evaluate_long(self_pointer self, client_operations& one) {
-  const auto began = now_of(*self);
-  evaluate(self, one);
-  // Only time that has passed is noted: a simulated clock stands still.
-  if (const auto ended = now_of(*self); ended > began) long_work.note(began, ended);
-}
-
-constexpr std::size_t backlog_bytes_max = 8 << 20;
-
-std::size_t backlog_bytes_of(const client_operations& one) { return 128 + kv::payload_bytes(one.requests.front().op); }
-
-void drop_from_backlog(partition_state& state, std::vector<std::uint64_t> origins) {
-  std::ranges::sort(origins);
-  std::erase_if(state.backlog, [&](const client_operations& one) {
-    const bool is_gone = std::ranges::binary_search(origins, one.requests.front().origin);
-    if (is_gone) state.backlog_bytes -= backlog_bytes_of(one);
-    return is_gone;
-  });
-}
-
-void evaluate_or_backlog(self_pointer self, client_operations& operations) {
-  auto& backlog = self->state.backlog;
-  auto& all = operations.requests;
-  if (all.empty()) return;
-  if (std::ranges::none_of(all, kv::may_take_long, &kv::partition_request::op)) return evaluate(self, operations);
-  client_operations others{{}, operations.partition, operations.passed_on};
-  const auto evaluate_others = [&] {
-    if (!others.requests.empty()) evaluate(self, others);
-    others = {{}, operations.partition, operations.passed_on};
-  };
-  partition_replies refused;
-  for (auto& request : all) {
-    const bool may_take_long = kv::may_take_long(request.op);
-    const auto pause = may_take_long ? long_work.pause_at(now_of(*self)) : duration{};
-    const bool is_to_wait = may_take_long && (!backlog.empty() || pause != duration{});
-    if (!may_take_long || (is_to_wait && kv::is_surely_short(request.op))) {
-      others.requests.push_back(std::move(request));
-      continue;
-    }
-    client_operations one{{}, operations.partition, operations.passed_on};
-    one.requests.push_back(std::move(request));
-    if (const auto origin = one.requests.front().origin;
-        is_to_wait && self->state.backlog_bytes > backlog_bytes_max && !kv::is_from_manager(origin)) {
-      refused.replies.push_back({origin, error{errc::overloaded, "too many long requests wait; retry after 100 ms"}});
-    } else if (is_to_wait) {
-      if (backlog.empty()) self->delayed_send(self, pause, backlog_due{});
-      self->state.backlog_bytes += backlog_bytes_of(one);
-      backlog.push_back(std::move(one));
-    } else {
-      evaluate_others();
-      evaluate_long(self, one);
-    }
-  }
-  evaluate_others();
-  if (!refused.replies.empty()) self->send(self->state.gateway, std::move(refused));
-}
-
 void take_operations(self_pointer self, client_operations& operations) {
-  if (self->are_turns_long()) self->state.deferred.take_from(operations);
-  evaluate_or_backlog(self, operations);
-}
-
-// Evaluates deferred requests for a few milliseconds. Returns whether the time has run out.
-bool take_deferred(self_pointer self) {
-  constexpr std::chrono::milliseconds time_max{5};
   auto& state = self->state;
-  const auto& budget = state.settings.options.request_budget;
-  const auto end = now_of(*self) + time_max;
-  partition_replies refused;
-  for (auto now = now_of(*self); now < end; now = now_of(*self)) {
-    const auto pending_bytes = budget != nullptr ? budget->used() : 0;
-    auto next = state.deferred.next(now, pending_bytes, state.settings.is_store_lagging(), refused.replies);
-    if (!next) break;
-    evaluate_or_backlog(self, *next);
-  }
-  if (!refused.replies.empty()) self->send(state.gateway, std::move(refused));
-  return now_of(*self) >= end;
-}
-
-void take_backlog(self_pointer self) {
-  // An answer after the deadline would be in vain. The client asks again.
-  constexpr std::chrono::milliseconds answer_time{100};
-  auto& backlog = self->state.backlog;
-  bool has_worked = false;
-  partition_replies refused;
-  for (; !backlog.empty() && long_work.pause_at(now_of(*self)) == duration{}; backlog.pop_front()) {
-    self->state.backlog_bytes -= backlog_bytes_of(backlog.front());
-    const auto& request = backlog.front().requests.front();
-    if (request.deadline != instant{} && now_of(*self) + answer_time > request.deadline && !kv::is_from_manager(request.origin)) {
-      refused.replies.push_back({request.origin, error{errc::unavailable, "the node is busy with other long requests; retry"}});
-    } else {
-      evaluate_long(self, backlog.front());
-      has_worked = true;
-    }
-  }
-  if (!refused.replies.empty()) self->send(self->state.gateway, std::move(refused));
-  // After a turn of this partition, those that have waited meanwhile come first.
-  if (!backlog.empty())
-    self->delayed_send(self, long_work.pause_at(now_of(*self)) + std::chrono::microseconds(has_worked ? 500 : 0), backlog_due{});
+  take_for(self, operations, [&](partition_id partition) {
+    state.driver->admit(partition, std::move(operations.requests), operations.held, state.settings.clock->now(), now_of(*self));
+  });
 }
 
 // --- logs
@@ -350,7 +256,10 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
                                                 std::function<void(raft_peer_handle)> announce) {
   die_on_exceptions(self);
   auto& state = self->state;
-  state.driver = std::make_unique<replica::log_driver>(driver_settings_of(settings));
+  settings.manager.options.receipts = messages::receipts();
+  settings.manager.load = settings.load;
+  self->report_turns_to(settings.load);
+  state.driver = std::make_unique<replica::log_driver>(driver_settings_of(self, settings));
   state.driver->carry({carried_of(settings), nullptr, std::nullopt}, now_of(*self));
   state.moves = std::make_unique<replica::log_moves>(settings.raft.partition, *state.driver, *settings.store, *settings.raft.log);
   state.data_keeper = std::move(peers.data_keeper);
@@ -362,8 +271,6 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
                                              peers.cluster, std::move(peers.links));
   state.transaction_manager =
       self->spawn<caf::linked>(transaction_manager_actor, settings.manager, partition_handle(self), std::move(peers.gateway));
-  // A write that blocks on the network's thread would stop the heartbeats too.
-  self->expect_long_turns_while(settings.is_store_lagging);
   state.settings = std::move(settings);
   announce(state.raft_peer);
 
@@ -380,10 +287,6 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       [=](const drain&) {
         self->state.is_drain_sent = false;
         finish_turn(self);
-        if (self->state.deferred.empty()) return;
-        const bool has_more = take_deferred(self);
-        finish_turn(self);
-        if (has_more) settle(self);
       },
       [=](joint_commit_asked& asked) {
         auto& current = self->state;
@@ -411,13 +314,12 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         }
         settle(self);
       },
-      [=](const backlog_due&) {
-        take_backlog(self);
+      [=](const pause_ended&) {
+        self->state.is_pause_timed = false;
         settle(self);
       },
       [=](requesters_gone& gone) {
-        if (!self->state.backlog.empty()) drop_from_backlog(self->state, gone.origins);
-        take_for(self, gone, [&](kv::partition_core& core) { core.step(kv::gone_requesters{std::move(gone.origins)}, now_of(*self)); });
+        take_for(self, gone, [&](partition_id partition) { self->state.driver->forget(partition, std::move(gone.origins), now_of(*self)); });
         settle(self);
       },
       [=](const move_step& step) {
@@ -475,7 +377,6 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         current.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
         sweep(self, due);
         finish_turn(self);
-        if (!current.deferred.empty()) settle(self);
       },
       [=](const get_status&) -> caf::result<partition_status> {
         const auto& current = self->state;

@@ -2,12 +2,10 @@
 // state, also of other partitions that its log carries. A thin shell around a replica::log_driver: message → input → step → drain.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 
-#include "actors/partition/deferred_requests.hpp"
 #include "actors/shared_damage_report.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/network_thread.hpp"
@@ -17,10 +15,15 @@
 #include "actors/shared_permits.hpp"
 #include "actors/partition/transaction_manager_actor.hpp"
 #include "core/base/event_log.hpp"
+#include "core/base/store_pressure.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/partition/partition_options.hpp"
 #include "core/replica/system_records.hpp"
 #include "messages/codec/shared_format_level.hpp"
+
+namespace kahuna::kv {
+class time_budget;
+}
 
 namespace kahuna::replica {
 class log_driver;
@@ -37,8 +40,9 @@ struct partition_settings {
   transaction_manager_settings manager;
   kv::partition_store* store = nullptr;  // outlives the actor
   std::function<void(const raft::log_start&)> continue_after{};  // of the store (replica::carried_partition)
-  // Whether the store's flushes or compactions lag so far that it may soon block a write.
-  std::function<bool()> is_store_lagging = [] { return false; };
+  std::function<store_pressure()> pressure = [] { return store_pressure::none; };  // of the store
+  std::shared_ptr<kv::time_budget> time{};  // shared by the logs of one thread; nullptr: it has its own
+  std::shared_ptr<thread_load> load{};      // is told the turns of the partition and its manager; nullptr: nobody is
   node_clock* clock = nullptr;           // outlives the actor
   const shared_format_level* level = &newest_format_level;  // at which entries are written; outlives the actor
   event_log* events = nullptr;           // outlives the actor
@@ -78,11 +82,7 @@ struct partition_state {
   std::map<partition_id, home_of_carried> homes;
   std::vector<kv::joint_commit> joint_commits;  // for the end of this turn
   bool is_drain_sent = false;
-  // Requests that may take long, one in each message, while their share of the thread is used up (core/kv/partition/work_share.hpp).
-  // A backlog_due is on its way unless this is empty.
-  std::deque<client_operations> backlog;
-  std::size_t backlog_bytes = 0;
-  deferred_requests deferred;
+  bool is_pause_timed = false;  // a pause_ended is on its way
   bool is_fault_told = false;
 };
 

@@ -9,7 +9,7 @@ namespace kahuna::actors {
 
 namespace {
 
-using self_pointer = placed_pointer<raft_peer_handle, raft_peer_state>;
+using self_pointer = network_pointer<raft_peer_handle, raft_peer_state>;
 
 void look_at_exit(self_pointer self) {
   using outcome = replica::log_exit::outcome;
@@ -43,6 +43,9 @@ void honour(self_pointer self, raft::ready ready) {
   auto& state = self->state;
   const auto partition = state.settings.partition;
   state.settings.replica_states->take(partition, ready);
+  if (ready.role && !ready.leadership_reason.empty())
+    state.settings.elections->write(severity::info, ready.role->role == raft::role_kind::leader ? "leadership gained" : "leadership lost",
+                                    {{"log", std::to_string(partition.value)}, {"term", std::to_string(ready.role->term.value)}, {"reason", std::string(ready.leadership_reason)}});
   if (auto report = state.orders->take_news(ready)) self->send(state.partition, group_reported{report->to, std::move(report->report)});
   for (const auto& message : ready.messages)
     if (const auto* append = std::get_if<raft::append_request>(&message.body); append != nullptr && !append->entries.empty())

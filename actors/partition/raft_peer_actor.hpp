@@ -8,6 +8,7 @@
 #include "actors/network_thread.hpp"
 #include "actors/node_metrics.hpp"
 #include "actors/shared_replica_states.hpp"
+#include "core/base/event_log.hpp"
 #include "core/base/prng.hpp"
 #include "core/raft/raft_core.hpp"
 #include "core/replica/voter_changes.hpp"
@@ -24,6 +25,7 @@ struct raft_peer_settings {
   const raft::log_reader* log = nullptr;  // outlives the actor
   std::uint64_t seed = 0;
   bool is_left = false;  // another log carries the partition
+  event_log* elections = &silent_log();  // never blocks; outlives the actor
   node_metrics* metrics = &silent_metrics();  // outlives the actor
   std::shared_ptr<shared_replica_states> replica_states = std::make_shared<shared_replica_states>();
 };
@@ -51,7 +53,7 @@ struct raft_peer_state {
 
 // `partition`, `log_writer`, `cluster` and `links` (one for each other node) are whom it talks to; all outlive it or
 // take no harm from its messages.
-raft_peer_handle::behavior_type raft_peer_actor(placed_pointer<raft_peer_handle, raft_peer_state> self,
+raft_peer_handle::behavior_type raft_peer_actor(network_pointer<raft_peer_handle, raft_peer_state> self,
                                                 raft_peer_settings settings, partition_handle partition,
                                                 log_writer_handle log_writer, cluster_handle cluster,
                                                 std::map<node_id, link_handle> links);

@@ -27,7 +27,7 @@ void step(self_pointer self, kv::manager_input input) {
   state.core->step(std::move(input), state.settings.clock->now(), now_of(*self));
   // After a pause, so that the other actors of this thread come first.
   if (state.core->has_running_scripts() && !std::exchange(state.is_turn_sent, true))
-    self->delayed_send(self, std::chrono::microseconds(100), backlog_due{});
+    self->delayed_send(self, std::chrono::microseconds(100), pause_ended{});
   if (state.is_drain_sent) return;
   if (self->mailbox().size() == 0) return honour(self);
   state.is_drain_sent = true;
@@ -47,6 +47,7 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
   die_on_exceptions(self);
   auto& state = self->state;
   state.core = std::make_unique<kv::transaction_manager_core>(settings.options, prng(settings.seed));
+  self->report_turns_to(settings.load);
   state.settings = std::move(settings);
   state.carrier = std::move(partition);
   state.gateway = std::move(gateway);
@@ -64,7 +65,7 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
         step(self, kv::manager_tick{});
         report(self->state);
       },
-      [=](const backlog_due&) {
+      [=](const pause_ended&) {
         self->state.is_turn_sent = false;
         step(self, kv::manager_turn{});
       },

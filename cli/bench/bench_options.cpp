@@ -42,7 +42,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
       ("connect,c", text(), "nodes to connect to, as HOST:PORT,... (default: 127.0.0.1:4870)")
       ("certs", text(), "use TLS with ca.crt, tls.crt and tls.key from this folder (default: KAHUNA_CERTS)")
       ("user", text(), "log in as this user (default: KAHUNA_USER). The password comes from KAHUNA_PASSWORD_FILE, KAHUNA_PASSWORD or a prompt. --certs then needs only ca.crt.")
-      ("workload", text(), "set, get, mixed, bucket, cas, eset, eget, add, rmw, transfer, transfer-once, limiter, lock, told or sessions (default: mixed)")
+      ("workload", text(), "set, get, mixed, bucket, cas, eset, eget, add, rmw, transfer, transfer-once, limiter, lock, told, sessions or age (default: mixed)")
       ("concurrency", text(), "number of workers, each of which runs one operation at a time (default: 16)")
       ("duration", text(), "seconds to measure (default: 10)")
       ("warmup", text(), "seconds to run before measuring (default: 1)")
@@ -50,8 +50,10 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
       ("value-size", text(), "size of each value in bytes (default: 100)")
       ("read-pct", text(), "percentage of reads in the workload mixed (default: 50)")
       ("watchers", text(), "number of watchers of each key in the workload told. An operation ends when its change has been delivered to all of them (default: 1)")
+      ("rounds", text(), "number of rounds of 40,000 writes in the workload age, which has no duration (default: 1)")
+      ("first-round", text(), "number of rounds of the workload age that the cluster has already had (default: 0)")
       ("durability", text(), "persistent or ephemeral (default: persistent)")
-      ("expires", text(), "expiry of the keys in milliseconds (default: 0, for none). In the workload sessions, it is the TTL of the sessions (default: 15000)")
+      ("expires", text(), "expiry of the keys in milliseconds (default: 0, for none). In the workloads sessions and age, it is the TTL of the sessions (default: 15000 and 30000)")
       ("locking", text(), "pessimistic or optimistic, for the workloads rmw and transfer (default: pessimistic)")
       ("accounts", text(), "spread or bucket. The two accounts of a transfer come from any partitions, or from one bucket (default: spread)")
       ("fill", text(), "yes or no. With yes, a workload that reads keys writes them all first (default: yes)")
@@ -125,7 +127,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
                      {"bucket"s, {workload::bucket, {}}}, {"cas"s, {workload::cas, {}}},
                      {"add"s, {workload::add, {}}}, {"lock"s, {workload::lock, {}}}, {"told"s, {workload::told, {}}}, {"sessions"s, {workload::sessions, {}}},
                      {"rmw"s, {workload::rmw, {}}}, {"transfer"s, {workload::transfer, {}}},
-                     {"transfer-once"s, {workload::transfer_once, {}}}, {"limiter"s, {workload::limiter, {}}},
+                     {"transfer-once"s, {workload::transfer_once, {}}}, {"limiter"s, {workload::limiter, {}}}, {"age"s, {workload::age, {}}},
                      {"eset"s, {workload::set, kv::durability::ephemeral}}, {"eget"s, {workload::get, kv::durability::ephemeral}}});
   options.workload = chosen.first;
   choice("locking", options.locking,
@@ -145,6 +147,8 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
   number("value-size", options.value_bytes, 0, 16u << 20);
   number("read-pct", options.read_percent, 0, 100);
   number("watchers", options.watchers, 1, 100'000);
+  number("rounds", options.rounds, 1, 1'000'000);
+  number("first-round", options.first_round, 0, 1'000'000);
   number("expires", options.expires_ms, 0, kv::expires_ms_max);
   number("rate", options.rate, 0, 10'000'000);
   number("connections", options.connections, 1, 1000);

@@ -15,8 +15,8 @@ namespace kahuna::bench {
 // cas: compare-revision-and-swap of keys that each worker has for itself. eset and eget are set and get of ephemeral keys.
 // add counts keys up. lock, told and sessions: cli/bench/coordination_load.hpp.
 // rmw and transfer are transactions: they read one key, or two accounts, for writing, and write them with the commit: two round trips.
-// transfer_once is a transfer in one request, by two adds. limiter is a script that counts up to a limit.
-enum class workload : unsigned char { set, get, mixed, bucket, cas, rmw, transfer, add, lock, told, sessions, transfer_once, limiter };
+// transfer_once is a transfer in one request, by two adds. limiter is a script that counts up to a limit. age: cli/bench/age_load.hpp.
+enum class workload : unsigned char { set, get, mixed, bucket, cas, rmw, transfer, add, lock, told, sessions, transfer_once, limiter, age };
 enum class output_format : unsigned char { console, json };
 
 struct bench_options {
@@ -42,6 +42,7 @@ struct bench_options {
   std::vector<int> pids;                // of nodes on this machine, whose CPU time is reported
   output_format format = output_format::console;
   std::uint64_t seed = 1;
+  std::uint64_t first_round = 0, rounds = 1;  // of age
 };
 
 // Whether it is about keys that are there.

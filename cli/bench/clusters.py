@@ -122,6 +122,12 @@ class Cluster:
                 process.kill()
                 process.wait()
 
+    def restart(self) -> None:
+        self.stop()
+        self.processes.clear()
+        self.start()
+        self.wait_until_serving()
+
     def last_output(self) -> str:
         """The logs are deleted with the cluster, so an error message gives their end."""
         return "".join(Path(self.directory, f"log{i}").read_text()[-1000:] for i in range(len(self.processes)))

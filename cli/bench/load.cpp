@@ -16,8 +16,6 @@
 #include <string>
 #include <thread>
 
-#include "core/base/prng.hpp"
-
 namespace kahuna::bench {
 
 namespace {
@@ -37,17 +35,6 @@ std::string key_of(const bench_options& options, std::uint64_t number) {
   else
     std::snprintf(text, sizeof text, "key-%08llu", static_cast<unsigned long long>(number));
   return text;
-}
-
-// Printable, and not to be packed by more than a quarter. Ten characters of a throw: one for each would be a noticeable part of what an operation costs here.
-std::string random_value(prng& dice, std::size_t bytes) {
-  std::string value(bytes, '\0');
-  std::uint64_t thrown = 0;
-  for (std::size_t i = 0; i < bytes; ++i, thrown >>= 6) {
-    if (i % 10 == 0) thrown = dice.next();
-    value[i] = static_cast<char>('0' + thrown % 64);
-  }
-  return value;
 }
 
 kv::set_request set_of(const bench_options& options, std::uint64_t number, prng& dice) {
@@ -319,13 +306,24 @@ class load {
 
 }  // namespace
 
+// Ten characters of a throw: one for each would be a noticeable part of what an operation costs here.
+std::string random_value(prng& dice, std::size_t bytes) {
+  std::string value(bytes, '\0');
+  std::uint64_t thrown = 0;
+  for (std::size_t i = 0; i < bytes; ++i, thrown >>= 6) {
+    if (i % 10 == 0) thrown = dice.next();
+    value[i] = static_cast<char>('0' + thrown % 64);
+  }
+  return value;
+}
+
 cpu_watch::cpu_watch(const bench_options& options)
     : pids_(options.pids), began_(clock::now()), own_before_(process_cpu_seconds()), nodes_before_(nodes_seconds()) {}
 
 void cpu_watch::report_to(load_report& report) const {
   const auto elapsed = std::chrono::duration<double>(clock::now() - began_).count();
   report.cpu_cores = (process_cpu_seconds() - own_before_) / elapsed;
-  report.nodes_cpu_cores = (nodes_seconds() - nodes_before_) / elapsed;
+  report.nodes_cpu_cores = nodes_cpu_seconds() / elapsed;
 }
 
 double cpu_watch::nodes_seconds() const {

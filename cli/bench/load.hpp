@@ -11,6 +11,7 @@
 #include "cli/bench/history_file.hpp"
 #include "cli/bench/latency_histogram.hpp"
 #include "client/client.hpp"
+#include "core/base/prng.hpp"
 
 namespace kahuna::bench {
 
@@ -18,6 +19,7 @@ struct operation_report {
   latency_histogram latency;             // of operations that were answered, "not found" included
   std::map<errc, std::uint64_t> errors;  // by code
   std::uint64_t retries = 0;             // of transactions: attempts that were aborted, and begun again
+  double nodes_cpu_seconds = 0;          // only of a workload that runs one kind of operation at a time
 };
 
 struct load_report {
@@ -32,6 +34,7 @@ class cpu_watch {
  public:
   explicit cpu_watch(const bench_options& options);
   void report_to(load_report& report) const;
+  double nodes_cpu_seconds() const { return nodes_seconds() - nodes_before_; }
 
  private:
   double nodes_seconds() const;
@@ -41,6 +44,9 @@ class cpu_watch {
   double own_before_;
   double nodes_before_;
 };
+
+// Printable, and not to be packed by more than a quarter.
+std::string random_value(prng& dice, std::size_t bytes);
 
 // Writes every key of the key space once, so that reads find something. `history` may be null.
 result<std::uint64_t> fill(client::client& client, const bench_options& options, history_file* history);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "cli/bench/age_load.hpp"
 #include "cli/bench/bench_options.hpp"
 #include "cli/bench/coordination_load.hpp"
 #include "cli/bench/load.hpp"
@@ -66,6 +67,7 @@ void print_json(const load_report& report) {
     for (const auto& [label, percent] : percentiles) entry[std::string(label) + "_ms"] = milliseconds(operation.latency.percentile(percent));
     entry["max_ms"] = milliseconds(operation.latency.max());
     if (operation.retries != 0) entry["retries"] = operation.retries;
+    if (operation.nodes_cpu_seconds != 0) entry["nodes_cpu_s"] = operation.nodes_cpu_seconds;
     entry["errors"] = nlohmann::ordered_json::object();
     for (const auto& [code, count] : operation.errors) entry["errors"][std::string(to_string(code))] = count;
     out["operations"].push_back(std::move(entry));
@@ -108,8 +110,9 @@ int main(int argc, char** argv) {
   const auto progress = [](std::chrono::seconds second, std::uint64_t operations) {
     std::fprintf(stderr, "%4lld s %8llu operations/s\n", static_cast<long long>(second.count()), static_cast<unsigned long long>(operations));
   };
-  const auto report = is_coordination(options.workload) ? run_coordination_load(*connected, options, progress)
-                                                        : run_load(*connected, options, noted, progress);
+  const auto report = options.workload == workload::age ? run_age_load(*connected, options)
+                      : is_coordination(options.workload) ? run_coordination_load(*connected, options, progress)
+                                                          : run_load(*connected, options, noted, progress);
   if (history && !history->is_good()) return fail(1, "--history: " + options.history + ": not everything could be written");
   options.format == output_format::json ? print_json(report) : print_console(report);
   bool has_errors = false;

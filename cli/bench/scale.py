@@ -12,17 +12,9 @@ import tempfile
 import threading
 import time
 
+from age import age
 from clusters import Kahuna, run
-
-
-def row(*cells):
-    print("| " + " | ".join(str(cell) for cell in cells) + " |", flush=True)
-
-
-def heading(*cells):
-    print(flush=True)
-    row(*cells)
-    row(*("---" for _ in cells))
+from tables import heading, row
 
 
 def rates(cluster, seconds, *workloads):
@@ -117,7 +109,7 @@ def starts(options):
         shutil.rmtree(directory, ignore_errors=True)
 
 
-PARTS = {"partitions": partitions, "nodes": nodes, "keys": keys, "values": values, "starts": starts}
+PARTS = {"partitions": partitions, "nodes": nodes, "keys": keys, "values": values, "starts": starts, "age": age}
 
 
 def main():
@@ -126,9 +118,10 @@ def main():
     parser.add_argument("--seconds", type=int, default=5, help="duration of each measurement")
     parser.add_argument("--keys-max", type=int, default=1_000_000, help="the largest key space; 10000000 takes ten minutes")
     parser.add_argument("--keys-max-start", type=int, default=1_000_000, help="keys of the node whose start is measured")
-    parser.add_argument("parts", nargs="*", metavar="PART", help="one of " + ", ".join(PARTS) + "; default: all")
+    parser.add_argument("--writes", type=int, default=10_000_000, help="writes of each of the two runs of the part age")
+    parser.add_argument("parts", nargs="*", metavar="PART", help="one of " + ", ".join(PARTS) + "; default: all but age")
     options = parser.parse_args()
-    for part in options.parts or PARTS:
+    for part in options.parts or [name for name in PARTS if name != "age"]:
         if part not in PARTS:
             parser.error(f"there is no part '{part}'; choose from " + ", ".join(PARTS))
         PARTS[part](options)

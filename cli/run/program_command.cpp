@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "cli/shell/language/command_arguments.hpp"
-#include "cli/shell/language/command_lexer.hpp"
+#include "client/shell/language/command_arguments.hpp"
+#include "client/shell/language/command_lexer.hpp"
 #include "core/api/coordination_operation.hpp"
 #include "core/base/text/units.hpp"
 

@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "cli/shell/language/shell_language.hpp"
+#include "client/shell/language/shell_language.hpp"
 
 namespace kahuna::cli {
 

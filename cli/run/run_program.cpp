@@ -13,10 +13,10 @@
 #include <string_view>
 #include <utility>
 
-#include "cli/shell/command_runner.hpp"
-#include "cli/shell/lock_command.hpp"
-#include "cli/shell/output/output.hpp"
-#include "cli/shell/watch_command.hpp"
+#include "client/shell/command_runner.hpp"
+#include "client/shell/lock_command.hpp"
+#include "client/shell/output/output.hpp"
+#include "client/shell/watch_command.hpp"
 #include "messages/json/coordination.hpp"
 
 namespace kahuna::cli {

@@ -1,11 +1,11 @@
 #include <cstddef>
 #include <utility>
 
-#include "cli/shell/language/argument_reader.hpp"
-#include "cli/shell/language/command_lexer.hpp"
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/transfer/backup_commands.hpp"
+#include "client/shell/language/argument_reader.hpp"
+#include "client/shell/language/command_lexer.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/output/output.hpp"
 #include "core/base/text/units.hpp"
 
 namespace kahuna::cli {

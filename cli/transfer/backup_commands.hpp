@@ -16,8 +16,8 @@
 #include <variant>
 #include <vector>
 
-#include "cli/shell/key_changes.hpp"
 #include "cli/transfer/transfer_keys.hpp"
+#include "client/shell/key_changes.hpp"
 
 namespace kahuna::cli {
 

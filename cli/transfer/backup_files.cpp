@@ -11,8 +11,8 @@
 #include <system_error>
 #include <utility>
 
-#include "cli/shell/output/output.hpp"
-#include "cli/shell/spool.hpp"
+#include "client/shell/output/output.hpp"
+#include "client/shell/spool.hpp"
 
 namespace kahuna::cli {
 

@@ -5,10 +5,10 @@
 #include <memory>
 #include <utility>
 
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/output/output.hpp"
 #include "persistence/backup/saved_state.hpp"
 
 namespace kahuna::cli {

@@ -8,12 +8,12 @@
 #include <variant>
 
 #include "cli/progress.hpp"
-#include "cli/shell/key_changes.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/bulk_writer.hpp"
 #include "cli/transfer/exact_plan.hpp"
 #include "client/internal/answers.hpp"
+#include "client/shell/key_changes.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 

@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "cli/progress.hpp"
-#include "cli/shell/language/command_lexer.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/formats/env_lines.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "cli/transfer/transfer_keys.hpp"
+#include "client/shell/language/command_lexer.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 

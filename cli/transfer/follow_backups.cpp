@@ -13,16 +13,16 @@
 #include <thread>
 #include <utility>
 
-#include "cli/shell/cluster_description.hpp"
-#include "cli/shell/cluster_mode.hpp"
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/standby.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/checked_backup.hpp"
 #include "cli/transfer/restore_writer.hpp"
 #include "client/access.hpp"
+#include "client/shell/cluster_description.hpp"
+#include "client/shell/cluster_mode.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/standby.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
 namespace kahuna::cli {

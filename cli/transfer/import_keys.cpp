@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "cli/progress.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/exact_import.hpp"
 #include "cli/transfer/import_tracker.hpp"
 #include "cli/transfer/key_file.hpp"
+#include "client/shell/output/output.hpp"
 #include "core/api/validation.hpp"
 
 namespace kahuna::cli {

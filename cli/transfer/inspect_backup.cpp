@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/key_lines.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/output/output.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
 namespace kahuna::cli {

@@ -7,9 +7,9 @@
 #include <system_error>
 #include <utility>
 
-#include "cli/shell/language/command_lexer.hpp"
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/output/output.hpp"
+#include "client/shell/language/command_lexer.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/output/output.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/elements.hpp"
 

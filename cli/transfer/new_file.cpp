@@ -11,7 +11,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "cli/shell/output/output.hpp"
+#include "client/shell/output/output.hpp"
 #include "persistence/backup/archive.hpp"
 
 namespace kahuna::cli {

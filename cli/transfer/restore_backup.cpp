@@ -8,17 +8,17 @@
 #include <utility>
 
 #include "cli/progress.hpp"
-#include "cli/shell/cluster_description.hpp"
-#include "cli/shell/cluster_mode.hpp"
-#include "cli/shell/etcd_reading.hpp"
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/output/output.hpp"
-#include "cli/shell/undo_command.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/checked_backup.hpp"
 #include "cli/transfer/restore_writer.hpp"
 #include "client/access.hpp"
+#include "client/shell/cluster_description.hpp"
+#include "client/shell/cluster_mode.hpp"
+#include "client/shell/etcd_reading.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/output/output.hpp"
+#include "client/shell/undo_command.hpp"
 #include "core/routing/partition_map.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 

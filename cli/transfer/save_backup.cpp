@@ -14,11 +14,6 @@
 #include <utility>
 
 #include "cli/progress.hpp"
-#include "cli/shell/cluster_description.hpp"
-#include "cli/shell/etcd_reading.hpp"
-#include "cli/shell/full_backup.hpp"
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
@@ -27,6 +22,11 @@
 #include "client/internal/answers.hpp"
 #include "client/internal/machine.hpp"
 #include "client/prefix_reading.hpp"
+#include "client/shell/cluster_description.hpp"
+#include "client/shell/etcd_reading.hpp"
+#include "client/shell/full_backup.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 

@@ -8,9 +8,9 @@
 #include <system_error>
 #include <utility>
 
-#include "cli/shell/language/command_arguments.hpp"
-#include "cli/shell/output/output.hpp"
 #include "cli/transfer/foreign_formats.hpp"
+#include "client/shell/language/command_arguments.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 

@@ -10,9 +10,9 @@
 #include <functional>
 #include <string>
 
-#include "cli/shell/language/command_language.hpp"
 #include "cli/transfer/formats/file_format.hpp"
 #include "client/client.hpp"
+#include "client/shell/language/command_language.hpp"
 #include "core/base/errc.hpp"
 
 namespace kahuna::cli {

@@ -17,29 +17,8 @@ namespace kahuna::cli {
 inline constexpr std::chrono::milliseconds write_retry_pause{250};
 inline constexpr std::chrono::milliseconds write_retry_timeout{60'000};  // counted from the first attempt
 
-// Whether a retry may succeed. All other errors end a bulk change.
-constexpr bool may_pass(errc code) {
-  switch (code) {
-    case errc::unavailable:
-    case errc::overloaded:
-    case errc::aborted:
-    case errc::timeout:  // setting the same value twice is harmless
-    case errc::not_leader:
-    case errc::leadership_lost:
-    case errc::view_lost:
-      return true;
-    case errc::invalid_argument:
-    case errc::permission_denied:
-    case errc::unauthenticated:
-    case errc::data_corrupted:
-    case errc::internal:
-    case errc::read_only:
-    case errc::lost:
-    case errc::history_collected:
-      return false;
-  }
-  return false;  // an error code of a later release
-}
+// Whether a retry may succeed; setting the same value twice is harmless. All other errors end a bulk change.
+constexpr bool may_pass(errc code) { return is_retryable(code) || code == errc::aborted || code == errc::view_lost; }
 
 template <class Write>
 class write_window {

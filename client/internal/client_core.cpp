@@ -6,6 +6,7 @@
 #include "core/base/check.hpp"
 #include "core/api/operation_routing.hpp"
 #include "core/api/validation.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/connection/certificate_rules.hpp"
 
@@ -65,7 +66,7 @@ void client_core::submit(std::uint64_t token, kv::operation op, duration timeout
   const std::chrono::milliseconds wait{kv::wait_ms_of(op)};
   const bool is_long = wait.count() != 0;
   if ((is_long ? long_requests_ : requests_.size() - long_requests_) >= options_.pending_requests_max) {
-    ready_.answers.emplace_back(token, error{errc::overloaded, "the client has too many requests under way; retry after 50 ms"});
+    ready_.answers.emplace_back(token, overloaded_for(std::chrono::milliseconds(50), "the client has too many requests under way"));
     return;
   }
   pending_request request;
@@ -454,12 +455,12 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
         if (known.leader == slots_[slot].node && known.term == request.sent_in) known.leader = no_node;  // until somebody says better
       }
       // The cluster was paused, or the first node's clock was wrong. The next attempt gets the estimate of its own time.
-      if (!request.may_be_applied && failure->message == request_ahead_message) request.issued_at = {};
+      if (!request.may_be_applied && is_request_ahead(*failure)) request.issued_at = {};
       request.last_error = *failure;
       return retry(reply.sequence, now);
     case errc::overloaded:
       if (is_current && is_page(request.op)) {
-        const std::chrono::milliseconds pause(std::min<std::int64_t>(retry_pause_ms(failure->message).value_or(0), 60'000));
+        const auto pause = std::min<std::chrono::milliseconds>(pause_in(*failure).value_or(std::chrono::milliseconds(0)), std::chrono::minutes(1));
         if (now + pause + options_.backoff_max >= request.deadline) break;
         request.last_error = *failure;
         return wait(reply.sequence, now, pause);

@@ -27,10 +27,8 @@
 namespace kahuna::client {
 
 std::optional<error> check_session_ttl(std::chrono::milliseconds ttl);
-// Whether the same request may succeed a little later.
-bool is_worth_repeating(const error& failure);
-// The same for requests that release something. A refused user may be admitted again, and until the session ends only this
-// client releases what is attached to it.
+// Whether a request that releases something is repeated. A refused user may be admitted again, and until the session ends only
+// this client releases what is attached to it.
 bool is_release_retryable(const error& failure);
 
 struct session::state : std::enable_shared_from_this<session::state> {

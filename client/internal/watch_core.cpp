@@ -7,6 +7,7 @@
 #include "client/history_pin.hpp"
 #include "client/internal/answers.hpp"
 #include "core/base/check.hpp"
+#include "core/base/refusals.hpp"
 
 namespace kahuna::client {
 
@@ -27,20 +28,6 @@ constexpr std::uint64_t held_back_ms_max = std::uint64_t{1} << 32;
 std::size_t bytes_of_change(const kv::key_change& change) {
   const auto previous = change.previous && change.previous->value ? change.previous->value->size() : 0;
   return change.key.size() + change.value.size() + previous;
-}
-
-bool is_transient(errc code) {
-  switch (code) {
-    case errc::unavailable:
-    case errc::overloaded:
-    case errc::timeout:
-    case errc::read_only:
-    case errc::not_leader:
-    case errc::leadership_lost:
-      return true;
-    default:
-      return false;
-  }
 }
 
 }  // namespace
@@ -389,7 +376,7 @@ void watch_core::take_failure(part& p, error failure, instant now) {
   if (failure.code == errc::invalid_argument && !is_too_soon && p.is_told && phase_ == phase::following)
     return take_collected({}, now);
   p.is_until_refused = is_too_soon && phase_ == phase::following;
-  if (!is_transient(failure.code) && !is_too_soon) {
+  if (!is_retryable(failure.code) && failure.code != errc::read_only && !is_too_soon) {
     failure_ = std::move(failure);
     return;
   }
@@ -403,9 +390,7 @@ void watch_core::take_failure(part& p, error failure, instant now) {
 // `oldest`: where the history begins; 0: unknown.
 void watch_core::take_collected(timestamp oldest, instant now) {
   if (query_.with_state || phase_ != phase::following) return begin_anew(now);
-  failure_ = error{errc::history_collected,
-                   "the changes after that position are no longer kept; read the state and continue from there" +
-                       (oldest == timestamp{} ? "" : ". The oldest position is " + std::to_string(oldest.value))};
+  failure_ = changes_collected(oldest);
 }
 
 // The next leader may have none of the reported ephemeral keys.

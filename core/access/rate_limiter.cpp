@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "core/api/etcd_ranges.hpp"
+#include "core/base/refusals.hpp"
 
 namespace kahuna::access {
 
@@ -59,8 +60,8 @@ std::optional<error> rate_limiter::refusal(std::string_view user, const rate_lim
   if (debt < 0) return std::nullopt;
   const auto exceeded = own.request_seconds <= own.byte_seconds ? rate_limits{limits.requests_per_second, 0}
                                                                 : rate_limits{0, limits.bytes_per_second};
-  return error{errc::overloaded, "user " + std::string(user) + " has exceeded its limit of " + text_of(exceeded) +
-                                     "; retry after " + std::to_string(std::llround(debt * 1000) + 1) + " ms"};
+  return overloaded_for(std::chrono::milliseconds(std::llround(debt * 1000) + 1),
+                        "user " + std::string(user) + " has exceeded its limit of " + text_of(exceeded));
 }
 
 void rate_limiter::charge(std::string_view user, const rate_limits& limits, std::size_t requests, std::size_t bytes,

@@ -65,9 +65,6 @@ struct etcd_state_page {
   }
 };
 
-// Ends the error's text if a key's `mod_revision` is not the one that an etcd_replace_request expects.
-inline constexpr std::string_view etcd_key_changed = "a key has changed since it was read; read it again";
-
 // Sets and deletes keys, all in one revision.
 //
 // Without `revision_min` each key must have its record's `mod_revision` (0: be absent), or nothing is changed; keys are set

@@ -1,5 +1,5 @@
 // The properties of an operation: one row for each request struct. Metrics, retries, refusals by full disks, the client and the
-// shell use it; tests/unit/cli/shell/operation_row_test.cpp checks all. A request whose level depends on its fields has
+// shell use it; tests/unit/client/shell/operation_row_test.cpp checks all. A request whose level depends on its fields has
 // `level()`.
 #pragma once
 

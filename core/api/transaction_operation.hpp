@@ -80,8 +80,6 @@ struct several_step {
 };
 
 inline constexpr std::size_t operations_max = 512;
-// How the refusal of a step begins whose answers would be too large. Its operations can be done in several steps.
-inline constexpr std::string_view step_reads_too_much = "what is read in one step has at most ";
 
 // The order is on the wire: append only.
 class write_request : public std::variant<set_request, delete_request, extend_request, add_request> {

@@ -42,9 +42,14 @@ constexpr bool is_outcome_unknown(errc code) {
   return code == errc::timeout || code == errc::internal || code == errc::leadership_lost;
 }
 
+// Whether the same request may succeed a little later. A write whose outcome is unknown has to keep its identity, or be harmless twice.
+constexpr bool is_retryable(errc code) {
+  return code == errc::unavailable || code == errc::overloaded || code == errc::timeout || code == errc::not_leader || code == errc::leadership_lost;
+}
+
 struct error {
   errc code = errc::internal;
-  std::string message;  // for people: what is wrong and what to do
+  std::string message;  // for people: what is wrong and what to do. Programs read it only through refusals.hpp
 
   friend bool operator==(const error&, const error&) = default;
 

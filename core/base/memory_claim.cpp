@@ -41,11 +41,6 @@ std::shared_ptr<memory_budget> share_of_reserve(std::shared_ptr<memory_budget> w
   return whole == nullptr ? nullptr : std::make_shared<reserve_share>(std::move(whole), shares);
 }
 
-error no_memory_left() {
-  return {errc::overloaded,
-          "this node's memory for requests and answers (--memory) is in use; ask for less, or retry after 100 ms"};
-}
-
 bool memory_claim::fits(std::size_t bytes) const {
   if (budget_ == nullptr || bytes <= bytes_) return true;
   const auto most = budget_->bytes_max();

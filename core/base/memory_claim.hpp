@@ -9,14 +9,12 @@
 
 #include "core/base/errc.hpp"
 #include "core/base/memory_budget.hpp"
+#include "core/base/refusals.hpp"
 
 namespace kahuna {
 
 // Requests and answers up to this size are small: they go on while large ones are refused.
 inline constexpr std::size_t small_bytes_max = 16 << 10;
-
-// The refusal of a request for which the budget has no room: overloaded.
-error no_memory_left();
 
 // Bytes that one owner holds. They are given back by the destructor. Not thread safe, but the budget may be shared.
 class memory_claim {

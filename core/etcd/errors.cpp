@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/api/etcd_state.hpp"
+#include "core/base/refusals.hpp"
 
 namespace kahuna::etcd {
 
@@ -38,7 +39,7 @@ constexpr std::array rows{
     row{failure::authentication_not_enabled, grpc_code::failed_precondition, "authentication is not enabled"},
     row{failure::user_name_empty, grpc_code::invalid_argument, "user name is empty"},
     row{failure::authentication_failed, grpc_code::invalid_argument, "authentication failed, invalid user ID or password"},
-    row{failure::key_changed, grpc_code::failed_precondition, kv::etcd_key_changed},
+    row{failure::key_changed, grpc_code::failed_precondition, etcd_key_changed},
 };
 
 const row& row_of(failure what) {

@@ -1,6 +1,7 @@
 #include "core/etcd/evaluate.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "core/etcd/checks.hpp"
@@ -11,7 +12,7 @@ namespace kahuna::etcd {
 
 namespace {
 
-// A request is evaluated in one step, which blocks its partition meanwhile. Only a Range outside of a txn is read in pages.
+// The other requests of its partition wait while a request is evaluated. Only a Range outside of a txn is read in pages.
 constexpr std::size_t keys_looked_at_max = 100'000;
 // Of keys and values that comparisons and operations read. Those that are deleted count a quarter, since they are read once.
 constexpr std::size_t bytes_looked_at_max = 64 << 20;
@@ -57,15 +58,119 @@ bool holds(const compare& one, const key_value& found) {
   return true;
 }
 
-// Evaluates one request. After a failure the functions return false, and the evaluation ends.
-class evaluator {
+}  // namespace
+
+// A single operation is evaluated as a txn with only that one. The functions return false after a failure, which sets `why_`,
+// and at the end of a slice. In that case the same call continues at `place_`.
+class sliced_evaluation::evaluator {
  public:
-  explicit evaluator(const key_space& space) : space_(space), current_(space.newest(), written_) {}
+  evaluator(kv::etcd_method method, std::string_view message, const key_space& space)
+      : method_(method), space_(space), current_(space.newest(), written_) {
+    if (method == kv::etcd_method::put)
+      decode(message, asked_.success.emplace_back().request_put.emplace());
+    else if (method == kv::etcd_method::delete_range)
+      decode(message, asked_.success.emplace_back().request_delete_range.emplace());
+    else if (has_too_many_parts(message))
+      fail(error_of(failure::too_many_operations));
+    else
+      decode(message, asked_);
+  }
 
-  std::optional<error> why{};
-  std::vector<key_change> changes{};
+  std::optional<result<evaluation>> go_on(std::size_t keys) {
+    keys_left_ = keys;
+    const bool is_done = !why_ && choose() && run();
+    if (why_) return *why_;
+    if (!is_done) return std::nullopt;
+    return evaluation{encoded_answer(), std::move(changes_)};
+  }
 
-  bool put(const put_request& asked, put_response& answer) {
+ private:
+  template <class Request>
+  void decode(std::string_view message, Request& into) {
+    auto decoded = protobuf::decode<Request>(message);
+    if (const auto wrong = decoded ? check(*decoded) : std::optional(failure::malformed))
+      fail(error_of(*wrong));
+    else
+      into = std::move(*decoded);
+  }
+
+  std::string encoded_answer() const {
+    if (method_ == kv::etcd_method::txn) return protobuf::encode(answer_);
+    const auto& part = answer_.responses.front();
+    return part.response_put ? protobuf::encode(*part.response_put) : protobuf::encode(*part.response_delete_range);
+  }
+
+  // Chooses the branches of the txn and of the inner ones, in order, before any operation is done.
+  bool choose() {
+    while (!to_choose_.empty()) {
+      const auto& txn = *to_choose_.back();
+      bool holds_all = true;
+      for (; holds_all && compared_ < txn.compare.size(); ++compared_)
+        if (!judge(txn.compare[compared_], holds_all)) return false;
+      compared_ = 0;
+      to_choose_.pop_back();
+      branches_.push_back(holds_all);
+      const auto& chosen = holds_all ? txn.success : txn.failure;
+      for (auto op = chosen.rbegin(); op != chosen.rend(); ++op)
+        if (op->request_txn) to_choose_.push_back(op->request_txn.get());
+      if (to_choose_.empty()) return plan();
+    }
+    return true;
+  }
+
+  // Lists the operations that will be done, and checks them.
+  bool plan() {
+    std::size_t branch = 0;
+    add_parts(asked_, branch, answer_);
+    for (const auto& [op, answer] : parts_)
+      if (op->request_put && !check_put(*op->request_put)) return false;
+    for (const auto& [op, answer] : parts_)
+      if (const auto wrong = op->request_range ? why_not_at(op->request_range->revision, space_) : std::nullopt)
+        return fail(*wrong);
+    return true;
+  }
+
+  void add_parts(const txn_request& asked, std::size_t& branch, txn_response& answer) {
+    answer.succeeded = branches_[branch++];
+    const auto& chosen = answer.succeeded ? asked.success : asked.failure;
+    answer.responses.resize(chosen.size());
+    for (std::size_t i = 0; i < chosen.size(); ++i) {
+      auto& part = answer.responses[i];
+      if (!chosen[i].request_txn) {
+        parts_.emplace_back(&chosen[i], &part);
+        continue;
+      }
+      part.response_txn = std::make_unique<txn_response>();
+      part.response_txn->header.emplace();
+      add_parts(*chosen[i].request_txn, branch, *part.response_txn);
+    }
+  }
+
+  // Of two faults, etcd reports another one for a put in a txn than for one alone.
+  bool check_put(const put_request& asked) {
+    return method_ == kv::etcd_method::txn ? check_present(asked) && check_lease(asked)
+                                           : check_lease(asked) && check_present(asked);
+  }
+
+  bool run() {
+    const auto run_part = [&](const auto& asked, auto& answer) {
+      if (!answer) answer.emplace();
+      if (!evaluate(asked, *answer)) return false;
+      if (method_ == kv::etcd_method::txn) answer->header = header();
+      return true;
+    };
+    for (; parts_done_ < parts_.size(); ++parts_done_) {
+      const auto [op, answer] = parts_[parts_done_];
+      const bool is_done =
+          op->request_range ? run_part(*op->request_range, answer->response_range)
+          : op->request_put ? run_part(*op->request_put, answer->response_put)
+                            : !op->request_delete_range || run_part(*op->request_delete_range, answer->response_delete_range);
+      if (!is_done) return false;
+    }
+    return true;
+  }
+
+  bool evaluate(const put_request& asked, put_response& answer) {
     auto before = find(asked.key);
     if (!before) return false;
     auto& found = *before;
@@ -84,92 +189,65 @@ class evaluator {
     return change({asked.key, std::move(made), lease_before});
   }
 
-  bool erase(const delete_range_request& asked, delete_range_response& answer) {
+  bool evaluate(const delete_range_request& asked, delete_range_response& answer) {
     const auto range = range_of(asked.key, asked.range_end);
-    if (!pass_written(range)) return false;
-    std::vector<key_value> found;
-    std::size_t name_bytes = 0;
-    const auto damage = current_.walk(range, [&](key_value&& one) {
+    if (place_.empty() && !pass_written(range)) return false;
+    return walk(current_, range, [&](key_value&& one) {
       const auto bytes = bytes_of(one);
       hidden_bytes_ += bytes;
-      if (asked.prev_kv && !add_to_answer(one)) return false;
-      if (!asked.prev_kv) std::string().swap(one.value);
-      if ((name_bytes += one.key.size()) > space_.changed_bytes_max()) return fail(error_of(failure::request_too_large));
-      found.push_back(std::move(one));
-      return look(bytes / 4);
+      ++answer.deleted;
+      if (!asked.prev_kv) return look(bytes / 4) && change({std::move(one.key), std::nullopt, one.lease});
+      if (!add_to_answer(one) || !look(bytes / 4) || !change({one.key, std::nullopt, one.lease})) return false;
+      answer.prev_kvs.push_back(std::move(one));
+      return true;
     });
-    if (damage) return fail(*damage);
-    if (why) return false;
-    answer.deleted = static_cast<std::int64_t>(found.size());
-    for (const auto& one : found)
-      if (!change({one.key, std::nullopt, one.lease})) return false;
-    if (asked.prev_kv) answer.prev_kvs = std::move(found);
-    return true;
   }
 
-  bool read(const range_request& asked, range_response& answer) {
-    if (!pass_written(range_of(asked.key, asked.range_end))) return false;
+  bool evaluate(const range_request& asked, range_response& answer) {
+    const bool is_first = place_.empty();
+    if (is_first && !pass_written(range_of(asked.key, asked.range_end))) return false;
+    if (is_first) page_bytes_ = 0;
     // A page is cut once it has reached a limit, so each has one more than is left.
-    const page_limits limits{keys_looked_at_max - std::min(looked_at_, keys_looked_at_max),
-                             answer_bytes_max - answer_bytes_ + 1, bytes_looked_at_max - bytes_looked_at_ + 1};
-    result<range_page> page{range_page{}};
-    if (asked.revision <= 0) {
-      page = evaluate_range(asked, current_, {}, limits, 0, nullptr);
-    } else if (asked.revision == space_.revision()) {
-      page = evaluate_range(asked, space_.newest(), {}, limits, 0, nullptr);
-    } else {
-      const auto then = space_.at(asked.revision);
-      if (!then) return fail(then.error());
-      page = evaluate_range(asked, **then, {}, limits, 0, nullptr);
+    const auto keys_allowed = keys_looked_at_max - std::min(looked_at_, keys_looked_at_max);
+    const page_limits limits{std::min(keys_allowed, std::max<std::size_t>(keys_left_, 1)),
+                             answer_bytes_max - answer_bytes_ - page_bytes_ + 1, bytes_looked_at_max - bytes_looked_at_ + 1};
+    std::unique_ptr<key_state> then;
+    if (asked.revision > 0 && asked.revision != space_.revision()) {
+      auto found = space_.at(asked.revision);
+      if (!found) return fail(found.error());
+      then = std::move(*found);
     }
+    const key_state& present = asked.revision > 0 ? space_.newest() : current_;
+    auto page = evaluate_range(asked, then ? *then : present, place_, limits, 0, nullptr);
     if (!page) return fail(page.error());
-    if (!page->next.empty()) return fail(error_of(failure::answer_too_large));
-    answer = std::move(page->answer);
-    looked_at_ += static_cast<std::size_t>(answer.count);
-    return std::ranges::all_of(answer.kvs, [&](const key_value& one) { return add_to_answer(one); }) &&
-           look_at(0, page->bytes_looked_at);
+    place_ = std::move(page->next);
+    const bool is_at_limit =
+        page->keys_looked_at == keys_allowed || page->bytes >= limits.bytes || page->bytes_looked_at >= limits.bytes_looked_at;
+    if (!place_.empty() && is_at_limit) return fail(error_of(failure::answer_too_large));
+    page_bytes_ += page->bytes;
+    keys_left_ -= std::min(keys_left_, page->keys_looked_at);
+    std::ranges::move(page->answer.kvs, std::back_inserter(answer.kvs));
+    answer.more = answer.more || page->answer.more;
+    answer.count = page->answer.count;
+    if (!look_at(page->keys_looked_at, page->bytes_looked_at) || !place_.empty()) return false;
+    if (!is_first && is_sorted(asked)) finish_range(asked, answer);
+    return std::ranges::all_of(answer.kvs, [&](const key_value& one) { return add_to_answer(one); });
   }
 
-  // Chooses the branches of this txn and of the inner ones, in order, before any operation is done.
-  bool choose(const txn_request& asked, std::vector<bool>& branches) {
-    const auto place = branches.size();
-    branches.push_back(true);
-    for (const auto& one : asked.compare) {
-      const auto is_true = judge(one);
-      if (!is_true) return false;
-      if (!*is_true) {
-        branches[place] = false;
-        break;
-      }
-    }
-    for (const auto& op : branches[place] ? asked.success : asked.failure)
-      if (op.request_txn && !choose(*op.request_txn, branches)) return false;
-    return true;
-  }
-
-  // Calls `check(op)` for each operation that will be done.
-  template <class Check>
-  bool check_each(const txn_request& asked, const std::vector<bool>& branches, std::size_t& next, Check check) {
-    for (const auto& op : branches[next++] ? asked.success : asked.failure)
-      if (op.request_txn ? !check_each(*op.request_txn, branches, next, check) : !check(op)) return false;
-    return true;
-  }
-
-  bool check_puts(const txn_request& asked, const std::vector<bool>& branches) {
-    std::size_t next = 0;
-    return check_each(asked, branches, next, [&](const request_op& op) {
-      if (!op.request_put) return true;
-      return check_present(*op.request_put) && check_lease(*op.request_put);
-    });
-  }
-
-  bool check_ranges(const txn_request& asked, const std::vector<bool>& branches) {
-    std::size_t next = 0;
-    return check_each(asked, branches, next, [&](const request_op& op) {
-      if (!op.request_range) return true;
-      const auto wrong = why_not_at(op.request_range->revision, space_);
-      return !wrong || fail(*wrong);
-    });
+  // Visits the keys of the range, as long as `visit` returns true.
+  template <class Visit>
+  bool walk(const key_state& state, key_range range, const Visit& visit) {
+    const bool is_one_key = range.is_one_key();
+    if (!place_.empty()) range.from = std::exchange(place_, {}) + '\0';
+    const auto visit_in_slice = [&](key_value&& found) {
+      auto last = keys_left_ <= 1 && !is_one_key ? found.key : std::string();
+      keys_left_ -= std::min<std::size_t>(keys_left_, 1);
+      if (!visit(std::move(found))) return false;
+      place_ = std::move(last);
+      return place_.empty();
+    };
+    if (const auto damage = state.walk(range, visit_in_slice, &place_)) fail(*damage);
+    return !why_ && place_.empty();
   }
 
   // A put that keeps the value or the lease needs a key that has them.
@@ -183,23 +261,13 @@ class evaluator {
     return asked.lease == 0 || space_.has_lease(asked.lease) || fail(error_of(failure::lease_not_found));
   }
 
-  bool run(const txn_request& asked, const std::vector<bool>& branches, std::size_t& next, txn_response& answer) {
-    answer.succeeded = branches[next++];
-    for (const auto& op : answer.succeeded ? asked.success : asked.failure) {
-      auto& part = answer.responses.emplace_back();
-      if (!run_part(op, branches, next, part)) return false;
-    }
-    return true;
-  }
-
- private:
   std::int64_t next_revision() const { return space_.revision() + 1; }
   // The revision after the operations so far.
-  std::int64_t revision() const { return changes.empty() ? space_.revision() : next_revision(); }
+  std::int64_t revision() const { return changes_.empty() ? space_.revision() : next_revision(); }
   response_header header() const { return {.revision = revision()}; }
 
   bool fail(error reason) {
-    why = std::move(reason);
+    why_ = std::move(reason);
     return false;
   }
 
@@ -224,8 +292,8 @@ class evaluator {
 
   result<std::optional<key_value>> find(const std::string& key) {
     auto found = current_.find(key);
-    if (!found) why = found.error();
-    if (found && *found && !look_at(0, bytes_of(**found))) return *why;
+    if (!found) why_ = found.error();
+    if (found && *found && !look_at(0, bytes_of(**found))) return *why_;
     return found;
   }
 
@@ -233,46 +301,40 @@ class evaluator {
     changed_bytes_ += entry_bytes_of(one);
     if (one.key.size() > key_bytes_max || changed_bytes_ > space_.changed_bytes_max())
       return fail(error_of(failure::request_too_large));
-    written_[one.key] = one.put;
-    changes.push_back(std::move(one));
+    if (parts_done_ + 1 < parts_.size()) written_[one.key] = one.put;
+    changes_.push_back(std::move(one));
     return true;
   }
 
-  std::optional<bool> judge(const compare& one) {
-    bool is_any = false, is_true = true;
-    const auto damage = space_.newest().walk(range_of(one.key, one.range_end), [&](key_value&& found) {
-      is_any = true;
+  bool judge(const compare& one, bool& is_true) {
+    if (place_.empty()) has_compared_key_ = false;
+    const bool is_done = walk(space_.newest(), range_of(one.key, one.range_end), [&](key_value&& found) {
+      has_compared_key_ = true;
       is_true = holds(one, found);
       return look(bytes_of(found)) && is_true;
     });
-    if (damage) fail(*damage);
-    if (why) return std::nullopt;
     // An absent key has no value to compare with, and 0 for everything else.
-    return is_any ? is_true : one.target != compare_target::value && holds(one, {});
+    if (!has_compared_key_) is_true = one.target != compare_target::value && holds(one, {});
+    return is_done;
   }
 
-  bool run_part(const request_op& op, const std::vector<bool>& branches, std::size_t& next, response_op& part) {
-    if (op.request_range) {
-      auto& answer = part.response_range.emplace();
-      if (!read(*op.request_range, answer)) return false;
-      answer.header = header();
-    } else if (op.request_put) {
-      auto& answer = part.response_put.emplace();
-      if (!put(*op.request_put, answer)) return false;
-      answer.header = header();
-    } else if (op.request_delete_range) {
-      auto& answer = part.response_delete_range.emplace();
-      if (!erase(*op.request_delete_range, answer)) return false;
-      answer.header = header();
-    } else if (op.request_txn) {
-      part.response_txn = std::make_unique<txn_response>();
-      part.response_txn->header.emplace();
-      return run(*op.request_txn, branches, next, *part.response_txn);
-    }
-    return true;
-  }
-
+  const kv::etcd_method method_;
   const key_space& space_;
+  txn_request asked_;
+  txn_response answer_;
+  std::vector<key_change> changes_;
+  std::optional<error> why_;
+
+  std::vector<const txn_request*> to_choose_{&asked_};  // the next one is the last
+  std::size_t compared_ = 0;                            // of its comparisons
+  bool has_compared_key_ = false;
+  std::vector<bool> branches_;
+  std::vector<std::pair<const request_op*, response_op*>> parts_;
+  std::size_t parts_done_ = 0;
+  std::string place_;  // not empty: where the last slice has ended in a range
+  std::size_t keys_left_ = 0;
+  std::size_t page_bytes_ = 0;  // of the present range's pages
+
   layered_state::changes written_;
   const layered_state current_;
   std::size_t changed_bytes_ = 0;
@@ -283,19 +345,12 @@ class evaluator {
   std::size_t answer_bytes_ = 0;
 };
 
-template <class Request, class Run>
-result<evaluation> evaluate_as(std::string_view message, const key_space& space, Run run) {
-  const auto asked = protobuf::decode<Request>(message);
-  if (!asked) return error_of(failure::malformed);
-  if (const auto wrong = check(*asked)) return error_of(*wrong);
-  evaluator one(space);
-  evaluation made;
-  if (!run(one, *asked, made.answer)) return *one.why;
-  made.changes = std::move(one.changes);
-  return made;
-}
+sliced_evaluation::sliced_evaluation(kv::etcd_method method, std::string_view message, const key_space& space)
+    : evaluator_(std::make_unique<evaluator>(method, message, space)) {}
 
-}  // namespace
+sliced_evaluation::~sliced_evaluation() = default;
+
+std::optional<result<evaluation>> sliced_evaluation::go_on(std::size_t keys) { return evaluator_->go_on(keys); }
 
 std::size_t entry_bytes_of(const key_change& change) {
   constexpr std::size_t record_bytes = 64;  // besides its name and value
@@ -312,36 +367,6 @@ std::optional<error> why_not_at(std::int64_t revision, const key_space& space) {
   if (revision > space.revision()) return error_of(failure::future_revision);
   if (revision < space.compacted()) return error_of(failure::compacted);
   return std::nullopt;
-}
-
-result<evaluation> evaluate(kv::etcd_method method, std::string_view message, const key_space& space) {
-  if (method == kv::etcd_method::put)
-    return evaluate_as<put_request>(message, space, [](evaluator& one, const put_request& asked, std::string& out) {
-      put_response answer;
-      if (!one.check_lease(asked) || !one.check_present(asked) || !one.put(asked, answer)) return false;
-      out = protobuf::encode(answer);
-      return true;
-    });
-  if (method == kv::etcd_method::delete_range)
-    return evaluate_as<delete_range_request>(message, space,
-                                             [](evaluator& one, const delete_range_request& asked, std::string& out) {
-                                               delete_range_response answer;
-                                               if (!one.erase(asked, answer)) return false;
-                                               out = protobuf::encode(answer);
-                                               return true;
-                                             });
-  if (has_too_many_parts(message)) return error_of(failure::too_many_operations);
-  return evaluate_as<txn_request>(message, space, [](evaluator& one, const txn_request& asked, std::string& out) {
-    std::vector<bool> branches;
-    if (!one.choose(asked, branches)) return false;
-    if (!is_read_only(asked) && !one.check_puts(asked, branches)) return false;
-    if (!one.check_ranges(asked, branches)) return false;
-    txn_response answer;
-    std::size_t next = 0;
-    if (!one.run(asked, branches, next, answer)) return false;
-    out = protobuf::encode(answer);
-    return true;
-  });
 }
 
 }  // namespace kahuna::etcd

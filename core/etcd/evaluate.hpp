@@ -34,7 +34,7 @@ class key_space {
 };
 
 inline constexpr std::size_t key_bytes_max = 4'096;
-// Of the answer to a request that is evaluated in one step. It travels in one frame.
+// Of an answer that has no pages. It travels in one frame.
 inline constexpr std::size_t answer_bytes_max = 4 << 20;
 
 struct key_change {
@@ -51,8 +51,20 @@ struct evaluation {
   std::vector<key_change> changes{};  // all of one revision: the next one
 };
 
-// `method`: put, delete_range or txn. Errors: those of errors.hpp, data_corrupted.
-result<evaluation> evaluate(kv::etcd_method method, std::string_view message, const key_space& space);
+// Evaluates a request in slices, each of which walks over a bounded number of keys. The space must not change in between.
+class sliced_evaluation {
+ public:
+  // `method`: put, delete_range or txn. `space` must outlive this.
+  sliced_evaluation(kv::etcd_method method, std::string_view message, const key_space& space);
+  ~sliced_evaluation();
+
+  // nullopt: another slice is needed. Errors: those of errors.hpp, data_corrupted.
+  std::optional<result<evaluation>> go_on(std::size_t keys);
+
+ private:
+  class evaluator;
+  std::unique_ptr<evaluator> evaluator_;
+};
 
 // Returns why a range can't be read as of this revision; nullopt: it can.
 std::optional<error> why_not_at(std::int64_t revision, const key_space& space);

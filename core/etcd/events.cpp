@@ -6,15 +6,16 @@ namespace kahuna::etcd {
 
 namespace {
 
+// Of a page, unless a single revision has more, and the request has no position.
+constexpr std::size_t page_events_max = 2'000, page_event_bytes_max = 1 << 20;
+constexpr std::size_t revisions_looked_at_max = 20'000;
+// For a request without a position: further previous values are left out.
+constexpr std::size_t previous_bytes_max = 2 << 20;
+
 class page_writer {
  public:
-  page_writer(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
-              const events_limits& limits)
-      : store_(store),
-        asked_(asked),
-        limits_(limits),
-        range_(range_of(asked.first, asked.range_end)),
-        page_{.upto = from - 1} {}
+  page_writer(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from)
+      : store_(store), asked_(asked), range_(range_of(asked.first, asked.range_end)), page_{.upto = from - 1} {}
 
   // A revision is split only if it is the first one of the page, and the cluster's level lets the rest be asked for.
   std::optional<error> add(std::int64_t revision, const log_revision& changed) {
@@ -38,7 +39,7 @@ class page_writer {
     return std::nullopt;
   }
 
-  bool is_full() const { return events_ >= limits_.events || message_.size() >= limits_.bytes; }
+  bool is_full() const { return events_ >= page_events_max || message_.size() >= page_event_bytes_max; }
 
   bool is_cut() const { return page_.is_cut; }
 
@@ -64,7 +65,7 @@ class page_writer {
     if (asked_.with_previous && !is_new) {
       auto previous = value_before(store_, change.key, revision);
       if (!previous) return previous.error();
-      if (*previous && (may_split_ || previous_bytes_ + (*previous)->value.size() <= limits_.previous_bytes)) {
+      if (*previous && (may_split_ || previous_bytes_ + (*previous)->value.size() <= previous_bytes_max)) {
         previous_bytes_ += (*previous)->value.size();
         told.prev_kv = std::move(*previous);
       }
@@ -77,7 +78,6 @@ class page_writer {
 
   const kv::partition_store& store_;
   const kv::etcd_watch_request& asked_;
-  const events_limits& limits_;
   const key_range range_;
   const bool may_split_ =
       asked_.position > 1 || (asked_.position == 1 && store_.level() >= kv::format_level_of_large_revisions);
@@ -87,12 +87,10 @@ class page_writer {
   std::size_t previous_bytes_ = 0;
 };
 
-}  // namespace
-
 result<events_page> events_between(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
-                                   std::int64_t upto, const events_limits& limits) {
+                                   std::int64_t upto) {
   const change_log log(store);
-  page_writer page(store, asked, from, limits);
+  page_writer page(store, asked, from);
   std::size_t looked_at = 0;
   // A watch usually continues at the beginning of a record, which is found without a cursor.
   auto record = log.beginning_at(from);
@@ -101,7 +99,7 @@ result<events_page> events_between(const kv::partition_store& store, const kv::e
     if (!record) return record.error();
     if (!*record) return damaged(log_name);
     for (; revision < (*record)->next() && revision <= upto; ++revision, ++looked_at) {
-      if (page.is_full() || looked_at == limits.revisions) {
+      if (page.is_full() || looked_at == revisions_looked_at_max) {
         auto cut = page.take();
         cut.is_cut = true;
         return cut;
@@ -116,6 +114,8 @@ result<events_page> events_between(const kv::partition_store& store, const kv::e
   whole.upto = std::max(upto, from - 1);
   return whole;
 }
+
+}  // namespace
 
 result<events_page> last_events::read(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
                                       std::int64_t upto) {

@@ -10,13 +10,6 @@
 
 namespace kahuna::etcd {
 
-struct events_limits {
-  std::size_t events = 2'000;  // both: unless a single revision has more, and the request has no position
-  std::size_t bytes = 1 << 20;
-  std::size_t revisions = 20'000;        // looked at
-  std::size_t previous_bytes = 2 << 20;  // for a request without a position: further previous values are left out
-};
-
 struct events_page {
   shared_bytes message{};  // encoded events, as in watch_response
   std::int64_t upto = 0;   // all events up to this revision are in the pages so far
@@ -25,15 +18,11 @@ struct events_page {
   std::uint32_t position = 0;
 };
 
-// Returns the events of revisions `from` to `upto`, which must be stored. The request's position applies to its own first
-// revision.
-result<events_page> events_between(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
-                                   std::int64_t upto, const events_limits& limits = {});
-
 // Keeps the last page of events, so that watches of the same range share one reading and one copy of it.
 class last_events {
  public:
-  // The same as events_between().
+  // Returns the events of revisions `from` to `upto`, which must be stored. The request's position applies to its own first
+  // revision.
   result<events_page> read(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
                            std::int64_t upto);
   // To be called whenever the store has changed, and regularly to free the page.

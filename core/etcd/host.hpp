@@ -21,6 +21,8 @@ class host : public kv::participant_host {
     kv::partition_mode mode{};
     routing::disk_room tightest_disk{};
     std::size_t value_bytes_max = 0;
+    std::size_t slice_keys = 0;  // see partition_options
+    bool is_busy = false;        // nothing else may be evaluated now
   };
   virtual replica_view view() const = 0;
   // Takes the replica out of service.
@@ -41,6 +43,11 @@ class host : public kv::participant_host {
                               kv::operation_response answer) = 0;
   // What is written next goes into a new entry.
   virtual void close_batch() = 0;
+
+  // --- long work. The partition evaluates nothing else meanwhile.
+  // The next slice evaluates the request again. nullptr: it calls state_machine::go_on_ending_lease().
+  virtual void continue_later(const kv::partition_request* request) = 0;
+  virtual void pause_until_applied(kv::proposal_number proposal) = 0;
 
   // --- waiting. The request is evaluated again afterwards.
   virtual void await_proposal(kv::proposal_number proposal, const kv::partition_request& request, instant now) = 0;

@@ -15,8 +15,8 @@ std::string end_of_prefix(std::string prefix) {
   return end.empty() ? std::string(1, '\0') : end;
 }
 
-std::optional<error> key_state::walk(const key_range& range, const visitor& visit) const {
-  if (!range.is_one_key()) return walk(range.from, range.to, visit);
+std::optional<error> key_state::walk(const key_range& range, const visitor& visit, std::string* cut) const {
+  if (!range.is_one_key()) return walk(range.from, range.to, visit, cut);
   auto found = find(range.from);
   if (!found) return found.error();
   if (*found) visit(std::move(**found));
@@ -28,7 +28,8 @@ result<std::optional<key_value>> layered_state::find(std::string_view key) const
   return newer != over_.end() ? newer->second : below_.find(key);
 }
 
-std::optional<error> layered_state::walk(std::string_view first, std::string_view end, const visitor& visit) const {
+std::optional<error> layered_state::walk(std::string_view first, std::string_view end, const visitor& visit,
+                                         std::string* cut) const {
   auto newer = over_.lower_bound(first);
   const auto is_in_range = [&] { return newer != over_.end() && (end.empty() || newer->first < end); };
   // Returns false if the visitor stops the walk.
@@ -37,13 +38,15 @@ std::optional<error> layered_state::walk(std::string_view first, std::string_vie
     return !value || visit(key_value(*value));
   };
   bool goes_on = true;
-  const auto damage = below_.walk(first, end, [&](key_value&& found) {
+  const auto merge = [&](key_value&& found) {
     while (goes_on && is_in_range() && newer->first < found.key) goes_on = visit_newer();
     if (goes_on) goes_on = is_in_range() && newer->first == found.key ? visit_newer() : visit(std::move(found));
     return goes_on;
-  });
-  if (damage) return damage;
-  while (goes_on && is_in_range()) goes_on = visit_newer();
+  };
+  std::string passed;
+  if (auto damage = below_.walk(first, end, merge, cut != nullptr ? &passed : nullptr)) return damage;
+  while (goes_on && is_in_range() && (passed.empty() || newer->first <= passed)) goes_on = visit_newer();
+  if (goes_on && !passed.empty()) *cut = std::move(passed);
   return std::nullopt;
 }
 

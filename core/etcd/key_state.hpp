@@ -24,11 +24,13 @@ class key_state {
   virtual ~key_state() = default;
 
   virtual result<std::optional<key_value>> find(std::string_view key) const = 0;
-  // Calls `visit` for the keys from `first` on, up to `end` or all, in order, as long as it returns true.
+  // Calls `visit` for the keys from `first` on, up to `end` or all, in order, as long as it returns true. With `cut`, the walk
+  // may end early among deleted keys, and then stores there the last key that it has passed.
   using visitor = std::function<bool(key_value&& found)>;
-  virtual std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit) const = 0;
+  virtual std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit,
+                                    std::string* cut) const = 0;
 
-  std::optional<error> walk(const key_range& range, const visitor& visit) const;
+  std::optional<error> walk(const key_range& range, const visitor& visit, std::string* cut) const;
 };
 
 // Lays newer versions of some keys over a state: those of proposals under way, or of a txn's earlier operations.
@@ -41,7 +43,8 @@ class layered_state final : public key_state {
 
   result<std::optional<key_value>> find(std::string_view key) const override;
   using key_state::walk;
-  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit) const override;
+  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit,
+                            std::string* cut) const override;
 
  private:
   const key_state& below_;

@@ -122,14 +122,13 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     page.answer.count = *known;
     return page;
   }
-  std::size_t looked_at = 0;
   bool is_cut = false;
-  const auto damage = state.walk(range, [&](key_value&& found) {
-    if (looked_at == limits.keys || page.bytes >= limits.bytes || page.bytes_looked_at >= limits.bytes_looked_at) {
+  const auto add = [&](key_value&& found) {
+    if (page.keys_looked_at == limits.keys || page.bytes >= limits.bytes || page.bytes_looked_at >= limits.bytes_looked_at) {
       is_cut = true;
       return false;
     }
-    ++looked_at;
+    ++page.keys_looked_at;
     page.bytes_looked_at += found.key.size() + found.value.size();
     ++at.count;
     at.last = found.key;
@@ -149,8 +148,13 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     else
       page.answer.kvs.push_back(std::move(found));
     return true;
-  });
-  if (damage) return *damage;
+  };
+  std::string passed;
+  if (auto damage = state.walk(range, add, &passed)) return *damage;
+  if (!passed.empty()) {
+    is_cut = true;
+    at.last = std::move(passed);
+  }
   if (is_counted && !known && after.empty() && (is_cut || at.count >= followed_keys_min))
     counts->begin_counting(revision, whole);
   if (is_cut) {

@@ -26,6 +26,7 @@ struct range_page {
   range_response answer{};
   std::string next{};     // not empty: more pages follow
   std::size_t bytes = 0;  // about those of the encoded answer
+  std::size_t keys_looked_at = 0;
   std::size_t bytes_looked_at = 0;
 };
 

@@ -39,6 +39,10 @@ std::string stored_name(std::string_view key) {
   return name;
 }
 
+key_range stored_range(std::string_view first, std::string_view end) {
+  return {stored_name(first), end.empty() ? range_of_prefix(std::string(key_prefix)).to : stored_name(end)};
+}
+
 std::string key_of_stored(std::string_view stored) {
   if (stored.find('\1') == stored.npos) return std::string(stored);
   std::string key;

@@ -20,6 +20,7 @@
 
 #include "core/api/version.hpp"
 #include "core/base/ids.hpp"
+#include "core/base/key_range.hpp"
 #include "core/etcd/messages.hpp"
 #include "core/routing/hash_slices.hpp"
 
@@ -32,6 +33,8 @@ inline constexpr std::string_view lease_prefix = "__kahuna:etcd-lease/";
 inline constexpr std::string_view leased_prefix = "__kahuna:etcd-leased/";
 
 std::string stored_name(std::string_view key);
+// An empty `end` is none.
+key_range stored_range(std::string_view first, std::string_view end);
 // `stored`: after its prefix.
 std::string key_of_stored(std::string_view stored);
 std::string lease_name(std::int64_t id);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/memory_claim.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/etcd/checks.hpp"
@@ -73,6 +74,34 @@ class state_machine::past_view final : public key_space {
   const stored_state newest_;
 };
 
+// A read's state changes when earlier proposals are applied, and its evaluation then begins again.
+template <class Space, class... Arguments>
+result<evaluation> state_machine::evaluate_slice(kv::etcd_method method, std::string_view message, Arguments&&... of_space) {
+  if (evaluation_ == nullptr || evaluation_->revision != evaluation_->space->revision() ||
+      evaluation_->compacted != evaluation_->space->compacted()) {
+    std::unique_ptr<key_space> space = std::make_unique<Space>(std::forward<Arguments>(of_space)...);
+    const auto& seen = *space;
+    evaluation_.reset(new unfinished_evaluation{std::move(space), seen.revision(), seen.compacted(), {method, message, seen}});
+  }
+  auto made = evaluation_->work.go_on(host_.view().slice_keys);
+  is_unfinished_ = !made;
+  if (!made) return under_way_yet;
+  evaluation_.reset();
+  return std::move(*made);
+}
+
+bool state_machine::continues_later(const kv::partition_request& request) {
+  if (!std::exchange(is_unfinished_, false)) return false;
+  KAHUNA_SOMETIMES("etcd.evaluated_in_slices");
+  host_.continue_later(&request);
+  return true;
+}
+
+void state_machine::forget_slices() {
+  evaluation_.reset();
+  lease_keys_.reset();
+}
+
 // --- serving ------------------------------------------------------------------------------------------------------
 
 void state_machine::begin(instant now) {
@@ -122,6 +151,7 @@ void state_machine::end(const error& why) {
   events_.forget();
   counts_ = {};
   sweep_under_way_ = 0;
+  forget_slices();
 }
 
 void state_machine::evaluate(const kv::partition_request& request, instant now) {
@@ -157,7 +187,8 @@ bool state_machine::answer_repeated(const kv::partition_request& request, instan
   }
   if (host_.refuse_reused_number(request, known.result)) return true;
   KAHUNA_SOMETIMES("etcd.write_repeated");
-  host_.reply_now(request.origin, answer_again(request, asked, known.result));
+  auto answer = answer_again(request, asked, known.result);
+  if (!continues_later(request)) host_.reply_now(request.origin, std::move(answer));
   return true;
 }
 
@@ -173,8 +204,7 @@ kv::operation_response state_machine::answer_again(const kv::partition_request&,
       const auto visible = KAHUNA_PLANTED("etcd.repeated_write_finds_the_present")
                                ? any_time
                                : result.modified - static_cast<std::uint64_t>(before);
-      const key_space& found = past_view(store_, result.revision - before, visible);
-      auto again = etcd::evaluate(asked.method, asked.message.view(), found);
+      auto again = evaluate_slice<past_view>(asked.method, asked.message.view(), store_, result.revision - before, visible);
       if (!again) return again.error();
       return response(std::move(again->answer), result.revision);
     }
@@ -201,6 +231,7 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
   is_to_wait_ = false;
   const auto stamp = host_.next_stamp({});
   auto made = apply_write(asked, stamp, now);
+  if (continues_later(request)) return;
   if (is_to_wait_) {
     KAHUNA_SOMETIMES("etcd.write_waits_for_an_earlier_one");
     return host_.await_proposal(last_proposal(), request, now);
@@ -223,7 +254,7 @@ result<state_machine::written> state_machine::apply_write(const kv::etcd_write_r
     case kv::etcd_method::put:
     case kv::etcd_method::delete_range:
     case kv::etcd_method::txn: {
-      auto made = etcd::evaluate(asked.method, asked.message.view(), space_view(*this, true));
+      auto made = evaluate_slice<space_view>(asked.method, asked.message.view(), *this, true);
       if (!made) return made.error();
       if (made->answer.size() > answer_bytes_max) return error_of(failure::answer_too_large);
       const bool has_changed = !made->changes.empty();
@@ -275,7 +306,14 @@ void state_machine::write(std::vector<key_change> changes, timestamp stamp) {
   for (const auto& change : changes) bytes += entry_bytes_of(change);
   auto& entry = open_entry(bytes);
   entry.revision = ++revision_;
+  const bool is_large = changes.size() > host_.view().slice_keys;
+  if (is_large) {
+    host_.pause_until_applied(entry.proposal);
+    open_batch().mutations.reserve(open_batch().mutations.size() + changes.size() + 1);
+    entry.changed.reserve(entry.changed.size() + changes.size());
+  }
   log_revision logged{stamp.value, {}};
+  logged.changes.reserve(changes.size());
   for (const auto& change : changes) logged.changes.push_back({change.key, !change.put});
   const auto are_put_again = put_again(logged.changes);
   for (std::size_t i = 0; i < changes.size(); ++i) {
@@ -289,9 +327,12 @@ void state_machine::write(std::vector<key_change> changes, timestamp stamp) {
     // A tombstone of the same revision would hide the value.
     if (!are_put_again[i])
       open_batch().mutations.push_back({stored_name(change.key), version_of(change.put, revision_, stamp)});
-    writer_of_[change.key] = entry.proposal;
-    entry.changed.push_back({revision_, change.key, !change.put ? -1 : change.put->version == 1 ? 1 : 0});
-    ahead_[std::move(change.key)] = std::move(change.put);
+    const auto keys_added = !change.put ? -1 : change.put->version == 1 ? 1 : 0;
+    if (!is_large) {
+      writer_of_[change.key] = entry.proposal;
+      ahead_[change.key] = std::move(change.put);
+    }
+    entry.changed.push_back({revision_, std::move(change.key), keys_added});
   }
   if (open_log_.revisions.empty()) open_log_first_ = revision_;
   open_log_.revisions.push_back(std::move(logged));
@@ -339,7 +380,7 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
       rests_on = 0;
       break;
     case kv::etcd_method::txn: {
-      auto made = etcd::evaluate(asked.method, asked.message.view(), space_view(*this, false));
+      auto made = evaluate_slice<space_view>(asked.method, asked.message.view(), *this, false);
       if (!made)
         answer = made.error();
       else if (!made->changes.empty())
@@ -370,6 +411,7 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
     default:
       answer = error_of(failure::malformed);
   }
+  if (continues_later(request)) return;
   if (answer && answer->size() > answer_bytes_max) answer = error_of(failure::answer_too_large);
   if (!answer) {
     if (!failure_of(answer.error())) return host_.reply_now(request.origin, answer.error());
@@ -442,7 +484,7 @@ void state_machine::await_events(const kv::partition_request& request, waiting_w
                                  instant now) {
   if (watches_.size() >= waiting_events_max)
     return host_.reply_now(request.origin,
-                           error{errc::overloaded, "too many watches wait in this partition; retry after 1000 ms"});
+                           overloaded_for(std::chrono::milliseconds(1000), "too many watches wait in this partition"));
   wait.over = now + std::chrono::milliseconds(wait_ms);
   if (request.deadline != instant{}) wait.over = std::max(now, std::min(wait.over, request.deadline - kv::reply_margin));
   watches_.add(std::move(wait));

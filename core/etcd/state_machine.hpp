@@ -9,6 +9,8 @@
 //      needed for that is kept for as long as answers are remembered.
 //   4. a key is attached to the lease that its newest version names. A lease's mark for a key may be outdated, but is never
 //      missing.
+//   5. while a request is evaluated in slices, and until a revision with more changes than a slice is applied, the partition
+//      evaluates nothing else. So such a revision needs no place among the changes under way.
 #pragma once
 
 #include <cstdint>
@@ -46,6 +48,12 @@ class state_machine {
   // Requires an operation on etcd's key space.
   void evaluate(const kv::partition_request& request, instant now);
 
+  // --- the slices that host::continue_later() has asked for
+  // False: the slice is for a request.
+  bool go_on_ending_lease();
+  // After a slice that has not asked for another one.
+  void forget_slices();
+
   // Adds the log of its changes to the open batch, which is about to be proposed.
   void finish_batch(kv::write_batch& batch);
   void take_applied(kv::proposal_number proposal);
@@ -79,13 +87,8 @@ class state_machine {
     result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override {
       return keys_.versions().at_revision(key, revision);
     }
-    std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
-                                   const visitor& visit) const override {
-      return keys_.versions().walk_keys(prefix, after, visible, visit);
-    }
-    std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
-                                        const visitor& visit) const override {
-      return keys_.versions().walk_keys_back(prefix, before, visible, visit);
+    std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override {
+      return keys_.versions().walk_range(asked, visit);
     }
 
    private:
@@ -93,6 +96,21 @@ class state_machine {
   };
   class space_view;
   class past_view;
+
+  struct unfinished_evaluation {
+    std::unique_ptr<key_space> space;
+    std::int64_t revision = 0, compacted = 0;  // of the space when it began
+    sliced_evaluation work;
+  };
+  // The keys of a lease, while they are read.
+  struct lease_keys {
+    std::int64_t id = 0;
+    std::int64_t revision = 0;            // applied when the reading began
+    bool is_silent = false;               // they are read to end the lease, and no request waits for that
+    std::string after{};                  // the name of the last mark that was read
+    std::vector<std::string> attached{};  // in order
+    std::vector<std::string> outdated{};  // the names of the other marks
+  };
 
   struct under_way {
     kv::proposal_number proposal = 0;
@@ -124,6 +142,11 @@ class state_machine {
     std::string answer{};
     bool has_changed = false;
   };
+  // Takes the next slice of a Put, DeleteRange or Txn. Sets `is_unfinished_` if more are needed.
+  template <class Space, class... Arguments>
+  result<evaluation> evaluate_slice(kv::etcd_method method, std::string_view message, Arguments&&... of_space);
+  // Returns true if the request has to wait for its next slice.
+  bool continues_later(const kv::partition_request& request);
   // Errors: those that etcd's clients know, data_corrupted.
   result<written> apply_write(const kv::etcd_write_request& asked, timestamp stamp, instant now);
   result<std::string> answer_range(const kv::etcd_read_request& asked, std::string& next);
@@ -176,15 +199,15 @@ class state_machine {
   result<std::string> keep_alive(std::string_view message, instant now);
   result<std::string> time_to_live(std::string_view message, instant now);
   std::string list_leases(instant now) const;
-  // Returns the keys attached to a lease in the applied state with the `newer` versions, in order. `outdated`: receives the
-  // names of its other marks.
-  result<std::vector<std::string>> keys_of_lease(std::int64_t id, const layered_state::changes& newer,
-                                                 std::vector<std::string>* outdated) const;
+  // Reads the next slice of `lease_keys_`: the keys that are attached in the applied state with the `newer` versions. Sets
+  // `is_unfinished_` if more are needed.
+  std::optional<error> read_keys_of_lease(std::int64_t id, const layered_state::changes& newer);
   // Returns the keys of a lease's first and last mark, if it has more than `count` marks; otherwise nothing.
   result<std::vector<std::string>> outer_keys_of_lease(std::int64_t id, std::uint64_t count) const;
   // Deletes a lease, its keys and its records. `named`: fails if other keys are attached too; its list is sorted.
   std::optional<error> end_lease(std::int64_t id, const lease_revoke_request* named, timestamp stamp);
   void end_silent_leases(instant now);
+  void end_silent_lease(std::int64_t id);
 
   // --- state_machine_compaction.cpp
   result<written> compact(std::string_view message, timestamp stamp);
@@ -225,7 +248,10 @@ class state_machine {
   std::uint64_t history_age_ms_max_ = 0;
   bool are_leases_kept_ = false;  // while a backup is restored none ends
 
-  bool is_to_wait_ = false;  // the present evaluation needs something that is under way
+  bool is_to_wait_ = false;     // the present evaluation needs something that is under way
+  bool is_unfinished_ = false;  // it needs another slice
+  std::unique_ptr<unfinished_evaluation> evaluation_;
+  std::optional<lease_keys> lease_keys_;
 };
 
 }  // namespace kahuna::etcd

@@ -107,7 +107,7 @@ std::optional<error> state_machine::add_keys(const kv::etcd_state_request& wante
   std::size_t bytes = 0;
   const auto limit = wanted.limit != 0 ? std::min<std::uint64_t>(wanted.limit, page_records_max) : page_records_max;
   const stored_state state(store_, timestamp{wanted.as_of});
-  return state.walk_stamped(range.from, range.to, [&](key_value&& found, timestamp modified) {
+  const auto add = [&](key_value&& found, timestamp modified) {
     if (records.size() == limit || bytes >= kv::page_bytes_max) {
       answer.next = records.back().key;
       return false;
@@ -115,7 +115,8 @@ std::optional<error> state_machine::add_keys(const kv::etcd_state_request& wante
     records.push_back(record_of(std::move(found), modified));
     bytes += bytes_of(records.back());
     return true;
-  });
+  };
+  return state.walk_stamped(range.from, range.to, add, nullptr);
 }
 
 // A page ends with a revision, whose number is the next page's `after`.

@@ -31,22 +31,24 @@ class plain_keys final : public kv::version_reader {
   result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override {
     return plain(stored_.at_revision(stored_name(key), revision));
   }
-  result<std::optional<kv::version>> latest_by(std::string_view key, timestamp moment) const {
-    const auto name = stored_name(key);
-    std::optional<kv::version> found;
-    const auto damage = stored_.walk_keys(name, {}, moment, [&](std::string_view first, const kv::version* newest) {
-      if (first == name && newest != nullptr) found = *newest;
-      return step{walk::stop, {}};
+  std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override {
+    auto of_names = asked;
+    of_names.range =
+        asked.range.is_one_key() ? range_of_key(stored_name(asked.range.from)) : stored_range(asked.range.from, asked.range.to);
+    std::optional<error> damage;
+    const auto unread = stored_.walk_range(of_names, [&](std::string_view name, const kv::version* newest) {
+      const auto key = key_of_stored(name.substr(key_prefix.size()));
+      auto seen = plain(newest != nullptr ? std::optional(*newest) : std::nullopt);
+      if (!seen) {
+        damage = seen.error();
+        return step{walk::stop, {}};
+      }
+      auto next = visit(key, *seen ? &**seen : nullptr);
+      if (next.what == walk::skip_to) next.target = stored_name(next.target);
+      return next;
     });
-    return damage ? result<std::optional<kv::version>>(*damage) : plain(std::move(found));
-  }
-  std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
-                                 const visitor& visit) const override {
-    return walk_by(&kv::version_reader::walk_keys, prefix, after, visible, visit);
-  }
-  std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
-                                      const visitor& visit) const override {
-    return walk_by(&kv::version_reader::walk_keys_back, prefix, before, visible, visit);
+    if (asked.cut != nullptr && !asked.cut->empty()) *asked.cut = key_of_stored(asked.cut->substr(key_prefix.size()));
+    return damage ? damage : unread;
   }
 
   static result<std::optional<kv::version>> plain(result<std::optional<kv::version>> stored) {
@@ -58,25 +60,6 @@ class plain_keys final : public kv::version_reader {
   }
 
  private:
-  std::optional<error> walk_by(decltype(&kv::version_reader::walk_keys) walker, std::string_view prefix, std::string_view start,
-                               timestamp visible, const visitor& visit) const {
-    std::optional<error> damage;
-    const auto from = start.empty() ? std::string() : stored_name(start);
-    const auto unread =
-        (stored_.*walker)(stored_name(prefix), from, visible, [&](std::string_view name, const kv::version* newest) {
-          const auto key = key_of_stored(name.substr(key_prefix.size()));
-          auto seen = plain(newest != nullptr ? std::optional(*newest) : std::nullopt);
-          if (!seen) {
-            damage = seen.error();
-            return step{walk::stop, {}};
-          }
-          auto next = visit(key, *seen ? &**seen : nullptr);
-          if (next.what == walk::skip_to) next.target = stored_name(next.target);
-          return next;
-        });
-    return damage ? damage : unread;
-  }
-
   const kv::version_reader& stored_;
 };
 
@@ -100,14 +83,7 @@ kv::operation_response value_at(const kv::partition_store& store, const kv::get_
   const auto name = stored_name(asked.key);
   // Newer versions come first. The first one after this place is the newest up to the revision.
   const auto after = std::min(*asked.at_revision, std::numeric_limits<std::int64_t>::max() - 1) + 1;
-  std::optional<kv::version> found;
-  const auto damage =
-      store.walk_versions(kv::version_position{name, after, false}, [&](std::string_view next, const kv::version& v) {
-        if (next == name) found = v;
-        return false;
-      });
-  if (damage) return *damage;
-  const auto seen = plain_keys::plain(std::move(found));
+  const auto seen = plain_keys::plain(first_after(store, {name, after, false}));
   if (!seen) return seen.error();
   if (!*seen || !(*seen)->is_tombstone) return kv::answer_from_history(*seen);
   return kv::get_response{.revision = (*seen)->revision, .modified = (*seen)->modified};

@@ -52,62 +52,76 @@ result<state_machine::written> state_machine::revoke(std::string_view message, t
   return written{{}, true};
 }
 
-result<std::vector<std::string>> state_machine::keys_of_lease(std::int64_t id, const layered_state::changes& newer,
-                                                              std::vector<std::string>* outdated) const {
-  std::vector<std::string> marked;
+std::optional<error> state_machine::read_keys_of_lease(std::int64_t id, const layered_state::changes& newer) {
+  auto& found = lease_keys_ ? *lease_keys_ : lease_keys_.emplace(lease_keys{id, applied_revision_});
   const auto prefix = leased_names(id);
-  const auto unread = store_.walk_keys(prefix, {}, any_time, [&](std::string_view name, const kv::version*) {
+  const auto keys_max = host_.view().slice_keys;
+  std::vector<std::string> marked;
+  std::string last;
+  const kv::key_walk marks{.range = kv::keys_between(prefix, found.after), .visible = any_time, .cut = &last};
+  const auto unread = store_.walk_range(marks, [&](std::string_view name, const kv::version*) {
     marked.push_back(key_of_stored(name.substr(prefix.size())));
-    return kv::version_reader::step{};
+    if (marked.size() < keys_max) return kv::version_reader::step{};
+    last = name;
+    return kv::version_reader::step{kv::version_reader::walk::stop, {}};
   });
-  if (unread) return *unread;
+  if (unread) return unread;
   std::vector<bool> are_attached(marked.size());
   std::size_t at = 0;
-  const auto damage = applied_.find_each(marked, [&](key_value&& found) {
-    while (marked[at] != found.key) ++at;
-    are_attached[at] = found.lease == id;
+  const auto damage = applied_.find_each(marked, [&](key_value&& one) {
+    while (marked[at] != one.key) ++at;
+    are_attached[at] = one.lease == id;
   });
-  if (damage) return *damage;
-  std::vector<std::string> keys;
+  if (damage) return damage;
   for (at = 0; at < marked.size(); ++at) {
     const auto changed = newer.find(marked[at]);
     if (changed == newer.end() ? are_attached[at] : changed->second && changed->second->lease == id)
-      keys.push_back(std::move(marked[at]));
-    else if (outdated != nullptr)
-      outdated->push_back(leased_name(id, marked[at]));
+      found.attached.push_back(std::move(marked[at]));
+    else
+      found.outdated.push_back(leased_name(id, marked[at]));
   }
-  return keys;
+  is_unfinished_ = !last.empty();
+  found.after = std::move(last);
+  return std::nullopt;
 }
 
 result<std::vector<std::string>> state_machine::outer_keys_of_lease(std::int64_t id, std::uint64_t count) const {
   const auto prefix = leased_names(id);
   std::string first, last;
   std::uint64_t marks = 0;
-  const auto unread = store_.walk_keys(prefix, {}, any_time, [&](std::string_view name, const kv::version*) {
-    (marks++ == 0 ? first : last) = name.substr(prefix.size());
-    return kv::version_reader::step{};
+  using walk = kv::version_reader::walk;
+  auto unread = store_.walk_keys(prefix, {}, any_time, [&](std::string_view name, const kv::version*) {
+    if (marks++ == 0) first = name.substr(prefix.size());
+    return kv::version_reader::step{marks > count ? walk::stop : walk::next, {}};
   });
   if (unread) return *unread;
-  return marks > count ? std::vector{key_of_stored(first), key_of_stored(last)} : std::vector<std::string>();
+  if (marks <= count) return std::vector<std::string>();
+  unread = store_.walk_range({range_of_prefix(prefix), any_time, true}, [&](std::string_view name, const kv::version*) {
+    last = name.substr(prefix.size());
+    return kv::version_reader::step{walk::stop, {}};
+  });
+  if (unread) return *unread;
+  return std::vector{key_of_stored(first), key_of_stored(last)};
 }
 
 // The keys of a lease that is too large for one revision are deleted in several.
 std::optional<error> state_machine::end_lease(std::int64_t id, const lease_revoke_request* named, timestamp stamp) {
-  std::vector<std::string> outdated;
-  auto keys = keys_of_lease(id, ahead_, &outdated);
-  if (!keys) return keys.error();
+  const auto damage = read_keys_of_lease(id, ahead_);
+  if (is_unfinished_) return std::nullopt;
+  auto found = *std::exchange(lease_keys_, std::nullopt);
+  if (damage) return damage;
   if (named != nullptr) {
     const auto range = named->range ? std::optional(range_of(named->range->key, named->range->range_end)) : std::nullopt;
     const auto is_named = [&](const std::string& key) {
       return (range && range->contains(key)) || std::ranges::binary_search(named->keys, key);
     };
-    if (!std::ranges::all_of(*keys, is_named)) return error_of(failure::not_all_keys_named);
+    if (!std::ranges::all_of(found.attached, is_named)) return error_of(failure::not_all_keys_named);
   }
 
   const auto bytes_max = revision_bytes_max();
   std::vector<key_change> changes;
   std::size_t bytes = 0;
-  for (auto& key : *keys) {
+  for (auto& key : found.attached) {
     key_change change{std::move(key), std::nullopt, id};
     const auto more = entry_bytes_of(change);
     if (bytes + more > bytes_max) {
@@ -119,8 +133,8 @@ std::optional<error> state_machine::end_lease(std::int64_t id, const lease_revok
     changes.push_back(std::move(change));
   }
   if (!changes.empty()) write(std::move(changes), stamp);
-  outdated.push_back(lease_name(id));
-  for (auto& name : outdated) {
+  found.outdated.push_back(lease_name(id));
+  for (auto& name : found.outdated) {
     open_entry(name.size());
     remove_record(std::move(name));
   }
@@ -138,7 +152,7 @@ void state_machine::end_silent_leases(instant now) {
   if (std::exchange(are_leases_kept_, false))
     for (const auto& [id, one] : leases_) silence_.heard(static_cast<std::uint64_t>(id), std::chrono::seconds(one.ttl), now);
   silence_.look(now);
-  for (std::size_t ended = 0; ended < leases_ended_per_sweep_max; ++ended) {
+  for (std::size_t ended = 0; ended < leases_ended_per_sweep_max && !host_.view().is_busy; ++ended) {
     const auto number = silence_.take_silent();
     if (number == 0) return;
     const auto id = static_cast<std::int64_t>(number);
@@ -146,8 +160,21 @@ void state_machine::end_silent_leases(instant now) {
     // take_silent() returns it again soon.
     if (found == leases_.end() || found->second.changed > host_.view().applied_proposals) continue;
     KAHUNA_SOMETIMES("etcd.lease_ended_by_silence");
-    if (const auto damage = end_lease(id, nullptr, host_.next_stamp({}))) return host_.fail(*damage);
+    end_silent_lease(id);
   }
+}
+
+void state_machine::end_silent_lease(std::int64_t id) {
+  if (const auto damage = end_lease(id, nullptr, host_.next_stamp({}))) return host_.fail(*damage);
+  if (!std::exchange(is_unfinished_, false)) return;
+  lease_keys_->is_silent = true;
+  host_.continue_later(nullptr);
+}
+
+bool state_machine::go_on_ending_lease() {
+  if (!lease_keys_ || !lease_keys_->is_silent) return false;
+  end_silent_lease(lease_keys_->id);
+  return true;
 }
 
 result<std::string> state_machine::keep_alive(std::string_view message, instant now) {
@@ -166,16 +193,18 @@ result<std::string> state_machine::time_to_live(std::string_view message, instan
   if (found == leases_.end()) return protobuf::encode(lease_time_to_live_response{{}, asked->id, -1, 0, {}});
   const auto left = std::chrono::floor<std::chrono::seconds>(silence_.left(static_cast<std::uint64_t>(asked->id), now));
   lease_time_to_live_response answer{{}, asked->id, left.count(), found->second.ttl, {}};
-  if (asked->keys && asked->keys_max != 0 && store_.level() >= kv::format_level_of_large_revisions) {
+  // The applied state changes between slices, as long as earlier proposals are under way.
+  if (lease_keys_ && lease_keys_->revision != applied_revision_) lease_keys_.reset();
+  if (asked->keys && asked->keys_max != 0 && !lease_keys_ && store_.level() >= kv::format_level_of_large_revisions) {
     auto outer = outer_keys_of_lease(asked->id, asked->keys_max);
     if (!outer) return outer.error();
     answer.keys = std::move(*outer);
     answer.is_abridged = !answer.keys.empty();
   }
   if (asked->keys && !answer.is_abridged) {
-    auto keys = keys_of_lease(asked->id, {}, nullptr);
-    if (!keys) return keys.error();
-    answer.keys = std::move(*keys);
+    const auto damage = read_keys_of_lease(asked->id, {});
+    if (!is_unfinished_) answer.keys = std::exchange(lease_keys_, std::nullopt)->attached;
+    if (damage) return *damage;
   }
   return protobuf::encode(answer);
 }

@@ -17,61 +17,52 @@ result<std::optional<change_log::record>> read_record(const std::optional<kv::ve
   return std::optional(change_log::record{stored->revision, std::move(entry->revisions)});
 }
 
-// The first stored version of a key after this place, in the order from the newest to the oldest.
-std::optional<error> first_after(const kv::partition_store& store, const kv::version_position& place,
-                                 std::optional<kv::version>& found) {
-  return store.walk_versions(place, [&](std::string_view name, const kv::version& v) {
-    if (name == place.key) found = v;
+}  // namespace
+
+result<std::optional<kv::version>> first_after(const kv::partition_store& store, const kv::version_position& place) {
+  std::optional<kv::version> found;
+  const auto damage = store.walk_history(place, [&](std::string_view, const kv::version& v) {
+    found = v;
     return false;
   });
+  if (damage) return *damage;
+  return found;
 }
-
-}  // namespace
 
 error damaged(std::string_view name) { return {errc::data_corrupted, "the record " + std::string(name) + " can't be read"}; }
 
 result<std::optional<key_value>> stored_state::find(std::string_view key) const {
   const auto name = stored_name(key);
-  std::optional<kv::version> newest;
-  if (visible_ == any_time) {
-    auto latest = versions_.latest(name);
-    if (!latest) return latest.error();
-    newest = std::move(*latest);
-  } else {
-    const auto damage = versions_.walk_keys(name, {}, visible_, [&](std::string_view found, const kv::version* v) {
-      if (found == name && v != nullptr) newest = *v;
-      return kv::version_reader::step{walk::stop, {}};
-    });
-    if (damage) return *damage;
-  }
-  if (!newest || newest->is_tombstone) return std::optional<key_value>();
-  auto made = key_value_of(std::string(key), *newest);
+  const auto newest = visible_ == any_time ? versions_.latest(name) : versions_.latest_by(name, visible_);
+  if (!newest) return newest.error();
+  if (!*newest || (*newest)->is_tombstone) return std::optional<key_value>();
+  auto made = key_value_of(std::string(key), **newest);
   if (!made) return damaged(name);
   return made;
 }
 
-std::optional<error> stored_state::walk(std::string_view first, std::string_view end, const visitor& visit) const {
-  return walk_stamped(first, end, [&](key_value&& found, timestamp) { return visit(std::move(found)); });
+std::optional<error> stored_state::walk(std::string_view first, std::string_view end, const visitor& visit,
+                                        std::string* cut) const {
+  return walk_stamped(first, end, [&](key_value&& found, timestamp) { return visit(std::move(found)); }, cut);
 }
 
-std::optional<error> stored_state::walk_stamped(std::string_view first, std::string_view end,
-                                                const stamped_visitor& visit) const {
-  // All keys of the range have this prefix; no others are read.
-  const auto prefix = stored_name(shared_prefix(first, end));
-  const auto begin = stored_name(first);
-  // A later page begins with the last key and a NUL byte, so it continues after that key.
-  const auto after = first.ends_with('\0') && first.size() > 1 ? stored_name(first.substr(0, first.size() - 1)) : std::string();
-  const auto stop = end.empty() ? std::string() : stored_name(end);
+std::optional<error> stored_state::walk_stamped(std::string_view first, std::string_view end, const stamped_visitor& visit,
+                                                std::string* cut) const {
+  std::string passed;
+  // These keys have no expiry.
+  const kv::key_walk asked{.range = stored_range(first, end),
+                           .visible = visible_,
+                           .live_at_ms = UINT64_MAX,
+                           .cut = cut != nullptr ? &passed : nullptr};
   std::optional<error> damage;
-  const auto unread = versions_.walk_keys(prefix, after, visible_, [&](std::string_view name, const kv::version* newest) {
-    if (name < begin) return kv::version_reader::step{walk::skip_to, begin};
-    if (!stop.empty() && name >= stop) return kv::version_reader::step{walk::stop, {}};
+  const auto unread = versions_.walk_range(asked, [&](std::string_view name, const kv::version* newest) {
     if (newest == nullptr || newest->is_tombstone) return kv::version_reader::step{};
     auto found = key_value_of(key_of_stored(name.substr(key_prefix.size())), *newest);
     if (!found) damage = damaged(name);
     const bool goes_on = found && visit(std::move(*found), newest->modified);
     return kv::version_reader::step{goes_on ? walk::next : walk::stop, {}};
   });
+  if (!passed.empty()) *cut = key_of_stored(passed.substr(key_prefix.size()));
   return damage ? damage : unread;
 }
 
@@ -88,21 +79,22 @@ std::optional<error> stored_state::find_each(const std::vector<std::string>& key
   }
   auto wanted = keys.begin();
   std::optional<error> damage;
-  const auto prefix = stored_name(shared_prefix(keys.front(), keys.back() + '\0'));
-  const auto unread = versions_.walk_keys(prefix, {}, visible_, [&](std::string_view name, const kv::version* newest) {
-    auto key = key_of_stored(name.substr(key_prefix.size()));
-    while (wanted != keys.end() && *wanted < key) ++wanted;
-    if (wanted != keys.end() && *wanted == key) {
-      ++wanted;
-      if (newest != nullptr && !newest->is_tombstone) {
-        auto found = key_value_of(std::move(key), *newest);
-        if (found) visit(std::move(*found));
-        if (!found) damage = damaged(name);
-      }
-    }
-    if (damage || wanted == keys.end()) return kv::version_reader::step{walk::stop, {}};
-    return kv::version_reader::step{walk::skip_to, stored_name(*wanted)};
-  });
+  const auto unread = versions_.walk_range({stored_range(keys.front(), keys.back() + '\0'), visible_},
+                                           [&](std::string_view name, const kv::version* newest) {
+                                             auto key = key_of_stored(name.substr(key_prefix.size()));
+                                             while (wanted != keys.end() && *wanted < key) ++wanted;
+                                             if (wanted != keys.end() && *wanted == key) {
+                                               ++wanted;
+                                               if (newest != nullptr && !newest->is_tombstone) {
+                                                 auto found = key_value_of(std::move(key), *newest);
+                                                 if (found) visit(std::move(*found));
+                                                 if (!found) damage = damaged(name);
+                                               }
+                                             }
+                                             if (damage || wanted == keys.end())
+                                               return kv::version_reader::step{walk::stop, {}};
+                                             return kv::version_reader::step{walk::skip_to, stored_name(*wanted)};
+                                           });
   return damage ? damage : unread;
 }
 
@@ -113,10 +105,10 @@ result<std::optional<change_log::record>> change_log::newest() const {
 }
 
 result<std::optional<change_log::record>> change_log::containing(std::int64_t revision) const {
-  std::optional<kv::version> found;
   // A tombstone of a revision comes before its version.
-  if (const auto damage = first_after(store_, {std::string(log_name), revision, true}, found)) return *damage;
-  auto made = read_record(found);
+  const auto found = first_after(store_, {std::string(log_name), revision, true});
+  if (!found) return found.error();
+  auto made = read_record(*found);
   if (made && *made && (*made)->next() <= revision) return std::optional<record>();
   return made;
 }
@@ -136,20 +128,20 @@ result<std::optional<timestamp>> change_log::stamp_of(std::int64_t revision) con
 
 result<std::optional<key_value>> value_before(const kv::partition_store& store, const std::string& key, std::int64_t revision) {
   const auto name = stored_name(key);
-  std::optional<kv::version> found;
-  if (const auto damage = first_after(store, {name, revision, false}, found)) return *damage;
-  if (!found || found->is_tombstone) return std::optional<key_value>();
-  auto made = key_value_of(key, *found);
+  const auto found = first_after(store, {name, revision, false});
+  if (!found) return found.error();
+  if (!*found || (*found)->is_tombstone) return std::optional<key_value>();
+  auto made = key_value_of(key, **found);
   if (!made) return damaged(name);
   return made;
 }
 
 result<std::optional<kv::removal>> version_before(const kv::partition_store& store, const std::string& name,
                                                   std::int64_t revision) {
-  std::optional<kv::version> found;
-  if (const auto damage = first_after(store, {name, revision, false}, found)) return *damage;
-  if (!found) return std::optional<kv::removal>();
-  return std::optional(kv::removal{name, found->revision, found->is_tombstone});
+  const auto found = first_after(store, {name, revision, false});
+  if (!found) return found.error();
+  if (!*found) return std::optional<kv::removal>();
+  return std::optional(kv::removal{name, (*found)->revision, (*found)->is_tombstone});
 }
 
 }  // namespace kahuna::etcd

@@ -24,10 +24,12 @@ class stored_state final : public key_state {
 
   result<std::optional<key_value>> find(std::string_view key) const override;
   using key_state::walk;
-  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit) const override;
+  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit,
+                            std::string* cut) const override;
   // The same, with the stamp at which each key was set.
   using stamped_visitor = std::function<bool(key_value&& found, timestamp modified)>;
-  std::optional<error> walk_stamped(std::string_view first, std::string_view end, const stamped_visitor& visit) const;
+  std::optional<error> walk_stamped(std::string_view first, std::string_view end, const stamped_visitor& visit,
+                                    std::string* cut) const;
   // Visits those of the sorted `keys` that exist. For many keys this costs far less than find() for each.
   std::optional<error> find_each(const std::vector<std::string>& keys, const std::function<void(key_value&&)>& visit) const;
 
@@ -59,6 +61,8 @@ class change_log {
   const kv::partition_store& store_;
 };
 
+// The first version of a key after this place, in the order from the newest to the oldest.
+result<std::optional<kv::version>> first_after(const kv::partition_store& store, const kv::version_position& place);
 // The newest version of a key that is older than `revision`; a deleted key has none.
 result<std::optional<key_value>> value_before(const kv::partition_store& store, const std::string& key, std::int64_t revision);
 // The place of that version, tombstones included.

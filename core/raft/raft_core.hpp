@@ -228,7 +228,8 @@ class raft_core {
   void advance_change();
 
   // --- raft_election.cpp
-  void become_follower(term_id term, node_id leader);
+  // `reason`: why a leader steps down.
+  void become_follower(term_id term, node_id leader, std::string_view reason = "another node has a later term");
   void become_leader();
   enum class campaign_kind : std::uint8_t { pre_vote, vote, transfer };
   void campaign(campaign_kind kind);
@@ -252,6 +253,8 @@ class raft_core {
   void take_transfer(const transfer_leadership& input);
   void begin_transfer(const transfer_leadership& order);
   void take_handover_prepared(const handover_prepared& input);
+  template <class IsAble>
+  node_id furthest_voter(const IsAble& is_able) const;
   void ask_to_campaign();
   void end_transfer();
   void name_successor();
@@ -354,6 +357,7 @@ class raft_core {
   std::deque<promise> promises_;
 
   role_change published_role_;
+  std::string_view campaign_reason_ = "the log had no leader";  // for ready::leadership_reason
   bool is_role_dirty_ = false;
   ready out_;
 };

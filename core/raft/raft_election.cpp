@@ -35,12 +35,14 @@ void raft_core::restart_election_timer() {
 }
 
 // The one place where a replica's term rises, but for its own campaigns.
-void raft_core::become_follower(term_id term, node_id leader) {
+void raft_core::become_follower(term_id term, node_id leader, std::string_view reason) {
   KAHUNA_CHECK(term >= state_.term, term, describe());
   if (const auto* leading = std::get_if<leader_state>(&role_)) {
     // Reads may be answered here until the lease ends, whatever this replica has learned meanwhile: until then it must
     // help nobody else to lead.
     vote_blackout_until_ = std::max(vote_blackout_until_, leading->lease_until);
+    out_.leadership_reason = leading->handing_over && leading->handing_over->is_asked ? "it has handed over" : reason;
+    campaign_reason_ = "the log had no leader";
     refuse_reads();
     restart_election_timer();
     out_.snapshot_orders.clear();  // who leads no more closes its views by itself
@@ -51,6 +53,7 @@ void raft_core::become_follower(term_id term, node_id leader) {
     is_state_unwritten_ = true;
   }
   role_ = follower_state{leader};
+  if (leader != no_node) campaign_reason_ = "the former leader was silent for an election timeout";
   const role_change change{role_kind::follower, state_.term, leader, {}};
   if (change.role == published_role_.role && change.term == published_role_.term && change.leader == published_role_.leader) return;
   published_role_ = change;
@@ -69,6 +72,7 @@ void raft_core::become_leader() {
   open_round();
   published_role_ = {role_kind::leader, state_.term, self_, std::get<leader_state>(role_).no_op_index};
   is_role_dirty_ = true;
+  out_.leadership_reason = campaign_reason_;
 }
 
 // The leader may have paused because its last heartbeat, or the answer, was lost. So a follower repeats its answer while it is bound.
@@ -99,6 +103,7 @@ void raft_core::take_connection_lost(node_id peer) {
   const auto early = leader_heard_at_ + options_.election_timeout + slack + static_cast<duration::rep>(turn_of(self_).number) * (2 * slack);
   if (early < election_deadline_) KAHUNA_SOMETIMES("raft.campaign_put_forward");
   election_deadline_ = std::min(election_deadline_, early);
+  campaign_reason_ = "the connection to the former leader broke";
 }
 
 // This follower has refused the pre-vote of the one before it, which lacks entries or has lost the leader sooner. It campaigns

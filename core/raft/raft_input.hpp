@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -86,11 +87,16 @@ struct connection_lost {
   node_id peer;
 };
 
+enum class handover_kind : std::uint8_t {
+  forced,
+  planned,   // the order is repeated, so it may be declined for a while, to lose less
+  optional,  // likewise, and only for evenness: it is declined where something would be lost
+};
+
 // Hands the leadership over, if this replica leads [Ongaro14 §3.10].
 struct transfer_leadership {
   node_id to;                // no_node: to whoever is best, and this replica will not campaign any more: it is about to stop
-  bool is_optional = false;  // only for evenness: not where something is lost by it
-  bool is_planned = false;   // the order is repeated, so it may be declined for a while, to lose less
+  handover_kind kind = handover_kind::forced;
 };
 
 // This committed entry ends the log's present epoch (epoch.hpp): every voter has all entries before it, and no leader answers by
@@ -170,9 +176,8 @@ struct handover {
   term_id term;
   std::uint64_t number = 0;  // rises from one to the next: what is said of one says nothing of another of the same term
   bool is_under_way = false;
-  bool is_optional = false;  // may be declined
-  bool is_planned = false;   // may be declined for a while
-  bool is_urgent = false;    // for a shorter while: this replica is about to stop
+  handover_kind kind = handover_kind::forced;
+  bool is_urgent = false;  // it may be declined only for a short while: this replica is about to stop
 };
 
 // A read answered. Safe: whoever applied up to `read_index` may evaluate it. Refused: this replica is not the leader
@@ -234,6 +239,7 @@ struct change_answer {
 struct ready {
   // Published before anything else of this ready acts.
   std::optional<role_change> role;
+  std::string_view leadership_reason;  // constant text: why this replica has begun or ceased to lead with `role`; empty: it has not
   std::optional<lease_grant> lease;
   std::optional<raft::handover> handover;
   // To be written and synced; then `persisted` with its number. Nothing else waits for it here: the core itself keeps

@@ -209,7 +209,7 @@ void raft_core::advance_change() {
   if (!current.is_voter(self_)) {
     KAHUNA_SOMETIMES("raft.leader_that_is_left_out_steps_down");
     // Its followers hear that it is committed by the next leader.
-    return become_follower(state_.term, no_node);
+    return become_follower(state_.term, no_node, "it is no longer a voter");
   }
   if (!leading->goal || leading->handing_over) return;
   const auto& goal = *leading->goal;

@@ -175,7 +175,7 @@ void raft_core::on_leader_tick(bool was_held_up) {
     if (now_ - majority_heard_at() > options_.election_timeout) {
       KAHUNA_SOMETIMES("raft.leader_without_a_majority_steps_down");
       name_successor();
-      return become_follower(state_.term, no_node);
+      return become_follower(state_.term, no_node, "no majority answered within an election timeout");
     }
     for (auto& [node, follower] : leading.followers) give_up_silent(node, follower);
     pause_if_unanswered();

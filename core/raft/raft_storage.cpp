@@ -50,7 +50,7 @@ void raft_core::seek_relief() {
   leading.relief.reset();
   if (std::exchange(leading.has_sought_relief, true)) {
     KAHUNA_SOMETIMES("raft.leader_without_a_disk_steps_down");
-    return become_follower(state_.term, no_node);
+    return become_follower(state_.term, no_node, "its disk hangs");
   }
   KAHUNA_SOMETIMES("raft.leader_without_a_disk_hands_over");
   begin_transfer({no_node});

@@ -18,27 +18,30 @@ void raft_core::take_transfer(const transfer_leadership& input) {
   begin_transfer(input);
 }
 
+// Of those that are able; no_node: there is none. Requires that this replica leads.
+template <class IsAble>
+node_id raft_core::furthest_voter(const IsAble& is_able) const {
+  std::optional<std::pair<node_id, log_index>> furthest;
+  for (const auto& [node, follower] : std::get<leader_state>(role_).followers)
+    if (std::ranges::binary_search(members().voters, node) && is_able(node, follower) && (!furthest || follower.match_index > furthest->second))
+      furthest.emplace(node, follower.match_index);
+  return furthest ? furthest->first : no_node;
+}
+
 // To one who votes from now on and whom this leader hears; nothing happens where there is none.
 void raft_core::begin_transfer(const transfer_leadership& order) {
   auto* leading = std::get_if<leader_state>(&role_);
   if (leading == nullptr || leading->handing_over) return;
-  const auto is_able = [&](const auto& entry) {
-    const auto& [node, follower] = entry;
-    return std::binary_search(members().voters.begin(), members().voters.end(), node) && follower.sending == progress::mode::replicate && now_ - follower.heard_at <= options_.election_timeout;
-  };
-  auto to = leading->followers.end();
-  if (order.to != no_node) {
-    to = leading->followers.find(order.to);
-  } else {
-    for (auto it = leading->followers.begin(); it != leading->followers.end(); ++it)
-      if (is_able(*it) && (to == leading->followers.end() || it->second.match_index > to->second.match_index)) to = it;
-  }
-  if (to == leading->followers.end() || !is_able(*to)) return;
+  const auto to = furthest_voter([&](node_id node, const progress& follower) {
+    return (order.to == no_node || node == order.to) && follower.sending == progress::mode::replicate &&
+           now_ - follower.heard_at <= options_.election_timeout;
+  });
+  if (to == no_node) return;
   // The driver of a planned handover first waits for its writes, which takes two syncs of a disk that may be slow. The timeout
   // begins when it is done, but no later than this.
-  const auto began = order.is_planned ? now_ + 2 * options_.election_timeout : now_;
-  leading->handing_over = leadership_transfer{++last_handover_, to->first, began, false, false};
-  out_.handover = handover{state_.term, last_handover_, true, order.is_optional, order.is_planned, is_leaving_};
+  const auto began = order.kind != handover_kind::forced ? now_ + 2 * options_.election_timeout : now_;
+  leading->handing_over = leadership_transfer{++last_handover_, to, began, false, false};
+  out_.handover = handover{state_.term, last_handover_, true, order.kind, is_leaving_};
 }
 
 void raft_core::take_handover_prepared(const handover_prepared& input) {
@@ -69,7 +72,7 @@ void raft_core::ask_to_campaign() {
 void raft_core::end_transfer() {
   auto& leading = std::get<leader_state>(role_);
   KAHUNA_SOMETIMES("raft.handover_comes_to_nothing");
-  out_.handover = handover{state_.term, leading.handing_over->number, false, false};
+  out_.handover = handover{state_.term, leading.handing_over->number, false};
   leading.handing_over.reset();
 }
 
@@ -78,13 +81,7 @@ void raft_core::end_transfer() {
 void raft_core::name_successor() {
   const auto& leading = std::get<leader_state>(role_);
   if (now_ < leading.lease_until || has_epoch_ended()) return;
-  auto to = no_node;
-  auto furthest = leading.no_op_index - 1;
-  for (const auto& [node, follower] : leading.followers) {
-    if (!std::ranges::binary_search(members().voters, node) || follower.match_index <= furthest) continue;
-    to = node;
-    furthest = follower.match_index;
-  }
+  const auto to = furthest_voter([&](node_id, const progress& follower) { return follower.match_index >= leading.no_op_index; });
   if (to == no_node) return;
   KAHUNA_SOMETIMES("raft.successor_named");
   send(to, timeout_now{state_.term});
@@ -97,6 +94,7 @@ void raft_core::on_transfer_tick() {
 
 void raft_core::take_timeout_now(node_id peer, const timeout_now& request) {
   if (request.term != state_.term || leader() != peer || is_leaving_ || is_storage_hanging_ || !may_campaign()) return;
+  campaign_reason_ = "the former leader handed over";
   campaign(campaign_kind::transfer);
 }
 

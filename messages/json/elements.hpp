@@ -5,17 +5,17 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
 
+#include "messages/json/reader.hpp"
+
 namespace kahuna::json {
 
-inline constexpr std::size_t depth_max = 1'000;       // nested objects and arrays
-inline constexpr std::size_t elements_max = 100'000;  // in the outermost one
+inline constexpr std::size_t elements_max = 100'000;  // of the outermost object or array
 
 struct element {
   std::string name{};                 // of a field; empty in an array
@@ -33,19 +33,6 @@ struct element_list {
   // Returns a field's bytes as messages/json/bytes.hpp writes them: base64 under NAME_base64, else text under NAME. Other
   // values, such as numbers and objects, give their original text. nullopt: no such field, or invalid base64.
   std::optional<std::string> bytes_of(const std::string& name) const;
-};
-
-enum class flaw_kind : std::uint8_t {
-  syntax,    // not JSON
-  single,    // neither an object nor an array
-  too_deep,  // more than depth_max levels
-  too_many,  // more than elements_max elements
-};
-
-struct flaw {
-  flaw_kind kind = flaw_kind::syntax;
-  std::size_t at = 0;     // the byte where reading ended
-  std::string message{};  // "NaN is no JSON; …"
 };
 
 // The text must outlive `raw`.

@@ -428,6 +428,8 @@ std::string prometheus_metrics::text(const routing::partition_map& map, const pa
         .add(static_cast<double>(reading->ephemeral_bytes));
     family_builder(families, "kahuna_ephemeral_max_bytes", "What ephemeral keys may take (ephemeral-max-bytes).", MetricType::Gauge)
         .add(static_cast<double>(reading->ephemeral_bytes_max));
+    family_builder(families, "kahuna_longest_turn_seconds", "The most CPU time that a partition has used without a break.", MetricType::Gauge)
+        .add(reading->longest_turn.count());
     family_builder(families, "kahuna_memory_budget_bytes", "The node's memory budget (memory); 0: it has none.", MetricType::Gauge)
         .add(static_cast<double>(reading->memory_bytes_max));
     {

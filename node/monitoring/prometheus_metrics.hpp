@@ -59,6 +59,7 @@ struct node_reading {
     std::uint64_t replaced_ms = 0;  // likewise
   };
   file_figures files{};
+  std::chrono::duration<double> longest_turn{};
 };
 
 class prometheus_metrics final : public actors::node_metrics {

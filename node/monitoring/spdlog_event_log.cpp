@@ -1,6 +1,7 @@
 #include "node/monitoring/spdlog_event_log.hpp"
 
 #include <nlohmann/json.hpp>
+#include <spdlog/async.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
@@ -31,17 +32,24 @@ bool needs_quotes(const std::string& value) {
 
 class spdlog_event_log final : public event_log {
  public:
-  spdlog_event_log(const std::string& level, log_format format, std::string node)
-      : format_(format), node_(std::move(node)), logger_("kahuna", std::make_shared<spdlog::sinks::stderr_sink_mt>()) {
-    logger_.set_level(spdlog::level::from_str(level));
-    logger_.set_pattern(format == log_format::json ? "%v" : "%Y-%m-%dT%H:%M:%S.%e%z %l %v");
-    logger_.flush_on(spdlog::level::trace);
+  spdlog_event_log(const std::string& level, log_format format, std::string node, log_writing how) : format_(format), node_(std::move(node)) {
+    constexpr std::size_t queued_lines_max = 1024;
+    const auto sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+    if (how == log_writing::in_background) {
+      writer_ = std::make_shared<spdlog::details::thread_pool>(queued_lines_max, 1);
+      logger_ = std::make_shared<spdlog::async_logger>("kahuna", sink, writer_, spdlog::async_overflow_policy::overrun_oldest);
+    } else {
+      logger_ = std::make_shared<spdlog::logger>("kahuna", sink);
+    }
+    logger_->set_level(spdlog::level::from_str(level));
+    logger_->set_pattern(format == log_format::json ? "%v" : "%Y-%m-%dT%H:%M:%S.%e%z %l %v");
+    logger_->flush_on(spdlog::level::trace);
   }
 
   void write(severity level, std::string_view event, std::initializer_list<event_field> fields) override {
     const auto spd_level = level_of(level);
-    if (!logger_.should_log(spd_level)) return;
-    logger_.log(spd_level, format_ == log_format::json ? json_line(level, event, fields) : text_line(event, fields));
+    if (!logger_->should_log(spd_level)) return;
+    logger_->log(spd_level, format_ == log_format::json ? json_line(level, event, fields) : text_line(event, fields));
   }
 
  private:
@@ -70,13 +78,14 @@ class spdlog_event_log final : public event_log {
 
   log_format format_;
   std::string node_;
-  spdlog::logger logger_;
+  std::shared_ptr<spdlog::details::thread_pool> writer_;  // writes the queued lines before it ends
+  std::shared_ptr<spdlog::logger> logger_;
 };
 
 }  // namespace
 
-std::unique_ptr<event_log> make_event_log(const std::string& level, log_format format, const std::string& node) {
-  return std::make_unique<spdlog_event_log>(level, format, node);
+std::unique_ptr<event_log> make_event_log(const std::string& level, log_format format, const std::string& node, log_writing how) {
+  return std::make_unique<spdlog_event_log>(level, format, node, how);
 }
 
 }  // namespace kahuna::node

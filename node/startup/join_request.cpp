@@ -18,9 +18,6 @@ constexpr std::chrono::seconds patience{10};
 constexpr std::chrono::milliseconds attempt_time{3000};
 constexpr std::chrono::milliseconds pause{100};
 
-// Whether the same may be answered otherwise in a moment, or by another member.
-bool is_passing(errc code) { return code == errc::unavailable || code == errc::not_leader || code == errc::leadership_lost || code == errc::overloaded; }
-
 error no_answer(const std::string& address) {
   return {errc::unavailable, address + " does not answer; give --join the address of a member that runs"};
 }
@@ -98,7 +95,7 @@ result<admission> ask_to_join(const std::vector<std::string>& members, const rou
     for (int hops = 0; hops < 2; ++hops) {
       std::string leader;
       auto answer = ask(address, wanted, leader, ways[turn % ways.size()], condition);
-      if (answer || (condition == nullptr && !is_passing(answer.error().code))) return answer;
+      if (answer || (condition == nullptr && (!is_retryable(answer.error().code) || answer.error().code == errc::timeout))) return answer;
       last = answer.error();
       if (leader.empty()) break;
       address = leader;

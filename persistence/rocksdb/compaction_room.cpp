@@ -1,11 +1,14 @@
 #include "persistence/rocksdb/compaction_room.hpp"
 
 #include <algorithm>
+#include <thread>
+#include <utility>
 
 #include <rocksdb/env.h>
+#include <rocksdb/rate_limiter.h>
 #include <rocksdb/sst_file_manager.h>
 
-#include "persistence/rocksdb/compaction_pace.hpp"
+#include "persistence/steady_now.hpp"
 
 namespace kahuna::persistence {
 
@@ -14,26 +17,51 @@ namespace {
 // Merges are paced while compaction_room allows so much.
 constexpr std::uint64_t paced_room_min = 1 << 30;
 // Freeing the blocks of large files delays the syncs of the log, above all where the file system discards them. So files are
-// deleted in pieces, at least at this rate, as long as those that wait are not larger than the others, nor than the limit: they
-// count as used space.
-constexpr double deleted_bytes_a_second = 16 << 20;
-constexpr double deleted_factor = 12;  // times the writers' rate
+// deleted in pieces, at a multiple of the pace, as long as those that wait are not larger than the others, nor than the limit:
+// they count as used space.
 constexpr std::uint64_t deleted_piece_bytes = 4 << 20;
+// Journals and the log's tables are deleted too, besides what the compactions of the data replace.
+constexpr double deleted_factor = 3;
 constexpr double undeleted_share_max = 0.5;
 constexpr double undeleted_bytes_max = 512 << 20;
 
+// RocksDB's own limiter loses wake-ups when two threads wait, before version 8.7.
+class paced_limiter final : public rocksdb::RateLimiter {
+ public:
+  explicit paced_limiter(std::shared_ptr<compaction_room> room) : RateLimiter(Mode::kAllIo), room_(std::move(room)) {}
+
+  using RateLimiter::Request;
+  // Flushes are IO_HIGH. Most bytes of a compaction are both read and written.
+  void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) override {
+    if (priority == rocksdb::Env::IO_LOW) std::this_thread::sleep_for(room_->take(static_cast<std::uint64_t>(bytes) / 2));
+  }
+  std::int64_t GetSingleBurstBytes() const override { return 256 << 10; }
+  void SetBytesPerSecond(std::int64_t) override {}
+  std::int64_t GetBytesPerSecond() const override { return static_cast<std::int64_t>(compaction_pace::limit_min); }
+  std::int64_t GetTotalBytesThrough(rocksdb::Env::IOPriority) const override { return 0; }
+  std::int64_t GetTotalRequests(rocksdb::Env::IOPriority) const override { return 0; }
+
+ private:
+  const std::shared_ptr<compaction_room> room_;
+};
+
 }  // namespace
 
-compaction_room::compaction_room()
-    : files_(rocksdb::NewSstFileManager(rocksdb::Env::Default(), nullptr, "", 0, true, nullptr, undeleted_share_max,
+compaction_room::compaction_room(std::uint64_t memtable_bytes)
+    : pace_(memtable_bytes, steady_now()),
+      files_(rocksdb::NewSstFileManager(rocksdb::Env::Default(), nullptr, "", 0, true, nullptr, undeleted_share_max,
                                         deleted_piece_bytes)) {}
 
-bool compaction_room::is_paced() const { return left_ >= paced_room_min; }
+std::shared_ptr<rocksdb::RateLimiter> compaction_room::limiter_of(std::shared_ptr<compaction_room> room) {
+  return std::make_shared<paced_limiter>(std::move(room));
+}
 
-bool compaction_room::may_yield(std::size_t memtable_bytes) const {
-  // The bytes since the last measurement show a burst before the rate does.
-  return is_paced() && !is_awaited() &&
-         std::max<double>(writers_rate_, static_cast<double>(stored_)) < static_cast<double>(memtable_bytes);
+bool compaction_room::is_paced() const { return left_ >= paced_room_min && awaiting_ == 0 && !is_lagging_; }
+
+duration compaction_room::take(std::uint64_t bytes) {
+  if (!is_paced()) return {};
+  const std::lock_guard guard(pacing_);
+  return pace_.take(bytes, stored_, steady_now());
 }
 
 std::shared_ptr<void> compaction_room::await() {
@@ -49,13 +77,8 @@ void compaction_room::pace_deletions() {
   const std::lock_guard guard(pacing_);
   files_->SetMaxTrashDBRatio(
       std::min(undeleted_share_max, undeleted_bytes_max / static_cast<double>(files_->GetTotalSize() + 1)));
-  const auto now = std::chrono::steady_clock::now();
-  if (const std::chrono::duration<double> passed = now - measured_at_; passed >= compaction_pace::tuning_period) {
-    writers_rate_ = static_cast<double>(stored_.exchange(0)) / passed.count();
-    measured_at_ = now;
-  }
-  const auto rate = std::max(deleted_bytes_a_second, deleted_factor * writers_rate_);
-  files_->SetDeleteRateBytesPerSecond(is_paced() && !is_awaited() ? static_cast<std::int64_t>(rate) : 0);
+  files_->SetDeleteRateBytesPerSecond(
+      is_paced() ? static_cast<std::int64_t>(deleted_factor * pace_.limit(stored_, steady_now())) : 0);
 }
 
 void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) {

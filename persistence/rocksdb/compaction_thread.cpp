@@ -1,15 +1,10 @@
 #include "persistence/rocksdb/compaction_thread.hpp"
 
-#include <unistd.h>
-
 #include <utility>
 
-namespace kahuna::persistence {
+#include "core/base/thread_role.hpp"
 
-void lower_priority_of_this_thread() {
-  // On Linux this affects only the calling thread.
-  [[maybe_unused]] thread_local const int niceness = ::nice(5);
-}
+namespace kahuna::persistence {
 
 std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Status()> call) {
   std::unique_lock guard(lock_);
@@ -17,7 +12,7 @@ std::optional<rocksdb::Status> compaction_thread::run(std::function<rocksdb::Sta
   result_.reset();
   is_busy_ = true;
   thread_ = std::thread([this, call = std::move(call)] {
-    lower_priority_of_this_thread();
+    take_role(thread_role::compaction);
     auto status = call();
     const std::lock_guard done(lock_);
     result_ = std::move(status);

@@ -18,9 +18,6 @@
 
 namespace kahuna::persistence {
 
-// For each thread that compacts: where processors are short, heartbeats and requests come first.
-void lower_priority_of_this_thread();
-
 class compaction_thread {
  public:
   compaction_thread() = default;

@@ -11,7 +11,7 @@ namespace kahuna::persistence {
 
 namespace {
 
-constexpr std::size_t block_bytes = 32 << 10;
+constexpr std::size_t journal_block_bytes = 32 << 10;
 constexpr std::size_t header_bytes = 7;
 constexpr std::size_t kind_at = 6;
 constexpr std::size_t batch_header_bytes = 12;
@@ -32,7 +32,7 @@ std::uint32_t unmasked(std::uint32_t crc) {
   return rotated >> 17 | rotated << 15;
 }
 
-std::size_t end_of_block(std::size_t position) { return (position / block_bytes + 1) * block_bytes; }
+std::size_t end_of_block(std::size_t position) { return (position / journal_block_bytes + 1) * journal_block_bytes; }
 
 // After a record: where the next one begins.
 std::size_t next_header(std::size_t position) {
@@ -101,11 +101,11 @@ std::optional<std::size_t> end_of_journal(std::string_view file) {
 
 std::uint64_t end_of_records(std::istream& file) {
   std::uint64_t end = 0;
-  std::string buffer(block_bytes, '\0');
-  for (std::uint64_t begin = 0;; begin += block_bytes) {
-    file.read(buffer.data(), block_bytes);
+  std::string buffer(journal_block_bytes, '\0');
+  for (std::uint64_t begin = 0;; begin += journal_block_bytes) {
+    file.read(buffer.data(), journal_block_bytes);
     const std::string_view block(buffer.data(), static_cast<std::size_t>(file.gcount()));
-    for (std::size_t at = 0; at <= block_bytes - header_bytes;) {
+    for (std::size_t at = 0; at <= journal_block_bytes - header_bytes;) {
       const auto found = record_at(block, at);
       if (!found) return end;
       at = found->end;

@@ -26,16 +26,16 @@
 #include <rocksdb/write_batch.h>
 
 #include "core/base/check.hpp"
+#include "core/base/thread_role.hpp"
 #include "persistence/steady_now.hpp"
 #include "persistence/tombstone_space.hpp"
 #include "persistence/rocksdb/journal_files.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
-#include "persistence/rocksdb/compaction_rate.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
-#include "persistence/rocksdb/idle_priority.hpp"
 #include "persistence/rocksdb/level0_files.hpp"
 #include "persistence/rocksdb/manifest_files.hpp"
 #include "persistence/rocksdb/info_log.hpp"
+#include "persistence/rocksdb/rocksdb_cursor.hpp"
 #include "persistence/rocksdb/writeback.hpp"
 
 namespace kahuna::persistence {
@@ -73,8 +73,10 @@ constexpr int compaction_pauses_max = 600;
 // Flushes and merges of all stores run on two threads each, so that neither the log nor the data waits for the other.
 constexpr int threads_of_each_kind = 2;
 
-// RocksDB stops writes when so many memtables of a family are full and not flushed.
+// Writes wait while so many memtables of a family are full and not flushed. The store lags with one less.
 constexpr int memtables_max = 3;
+// The data lags, or its writes wait, with so many files on level 0. A follower cannot slow its leader down, so it needs the leeway.
+constexpr std::uint64_t files_lagging = 20, files_max = 64;
 
 // Levels of the data's files that are not packed; 256 MiB and the newest files are on them.
 constexpr int young_levels = 2;
@@ -82,7 +84,6 @@ constexpr int young_levels = 2;
 constexpr std::array<const char*, family_count> family_names{"default", "window", "meta", "transaction", "change", "session"};
 
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
-std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
 
 error error_of(const rocksdb::Status& status, const std::string& path) {
   auto code = errc::unavailable;
@@ -113,7 +114,7 @@ class damage_listener final : public rocksdb::EventListener {
 class compaction_listener final : public rocksdb::EventListener {
  public:
   void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
-    lower_priority_of_this_thread();
+    take_role(thread_role::compaction);
     ++begun_;
   }
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
@@ -130,14 +131,16 @@ class compaction_listener final : public rocksdb::EventListener {
   std::atomic<std::chrono::steady_clock::time_point> ended_at_{};
 };
 
-// One step of a cursor reads all erased values on its way, until they are compacted. After the history of large values was collected, that
-// takes seconds on a healthy disk. So the time limit for a hanging disk applies to each read of a file, and not to the step.
-class read_listener final : public rocksdb::EventListener {
+// Tables keep this name. With another one their filters would be ignored.
+class group_prefix final : public rocksdb::SliceTransform {
  public:
-  bool ShouldBeNotifiedOnFileIO() override { return true; }
-  void OnFileReadFinish(const rocksdb::FileOperationInfo& read) override {
-    disk_calls::note_read(std::chrono::duration_cast<duration>(read.duration));
-  }
+  explicit group_prefix(const key_groups& groups) : groups_(groups) {}
+  const char* Name() const override { return "kahuna.group_prefix"; }
+  bool InDomain(const rocksdb::Slice& key) const override { return !groups_.of(key.ToStringView()).empty(); }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return groups_.of(key.ToStringView()); }
+
+ private:
+  key_groups groups_;
 };
 
 class nearby_prefix final : public rocksdb::SliceTransform {
@@ -228,56 +231,12 @@ class rocksdb_batch final : public store_batch {
   rocksdb::Status failure_;
 };
 
-// Of a family that is not there.
-class empty_cursor final : public store_cursor {
- public:
-  void seek(std::string_view) override {}
-  void seek_before(std::string_view) override {}
-  void next() override {}
-  bool is_valid() const override { return false; }
-  std::string_view key() const override { return {}; }
-  std::string_view value() const override { return {}; }
-  std::optional<error> damage() const override { return std::nullopt; }
-};
-
-class rocksdb_cursor final : public store_cursor {
- public:
-  rocksdb_cursor(std::unique_ptr<rocksdb::Iterator> iterator, const rocksdb_settings& settings)
-      : iterator_(std::move(iterator)), path_(settings.path), calls_(settings.calls) {}
-
-  void seek(std::string_view key) override {
-    const disk_calls::call waiting(calls_, disk_calls::kind::brief);
-    iterator_->Seek(slice(key));
-  }
-  void seek_before(std::string_view key) override {
-    const disk_calls::call waiting(calls_, disk_calls::kind::brief);
-    iterator_->SeekForPrev(slice(key));
-    if (iterator_->Valid() && iterator_->key() == slice(key)) iterator_->Prev();
-  }
-  void next() override {
-    const disk_calls::call waiting(calls_, disk_calls::kind::brief);
-    iterator_->Next();
-  }
-  bool is_valid() const override { return iterator_->Valid(); }
-  std::string_view key() const override { return view(iterator_->key()); }
-  std::string_view value() const override { return view(iterator_->value()); }
-  std::optional<error> damage() const override {
-    if (iterator_->status().ok()) return std::nullopt;
-    return error{errc::data_corrupted, path_ + ": " + iterator_->status().ToString()};
-  }
-
- private:
-  std::unique_ptr<rocksdb::Iterator> iterator_;
-  const std::string& path_;
-  disk_calls* calls_;
-};
-
 class rocksdb_store final : public ordered_store {
  public:
   rocksdb_store(std::unique_ptr<rocksdb::Env> environment, std::unique_ptr<rocksdb::DB> db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
-                rocksdb_settings settings, std::shared_ptr<const compaction_listener> own_compactions, std::shared_ptr<compaction_rate> rate)
+                rocksdb_settings settings, std::shared_ptr<const compaction_listener> own_compactions)
       : environment_(std::move(environment)), db_(std::move(db)), settings_(std::move(settings)), families_(*db_, families, settings_),
-        own_compactions_(std::move(own_compactions)), rate_(std::move(rate)) {}
+        own_compactions_(std::move(own_compactions)) {}
 
   ~rocksdb_store() override {
     compacting_.stop();
@@ -303,8 +262,8 @@ class rocksdb_store final : public ordered_store {
     if (s == sync::yes && settings_.calls != nullptr)
       settings_.calls->synced(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now() - began));
     if (!status.ok()) return error_of(status, settings_.path);
-    if (rate_) rate_->note_stored(changes.batch().GetDataSize());
-    if (settings_.kept == journal::none) was_held_up_ = is_near_stall();
+    if (settings_.room) settings_.room->note_stored(changes.batch().GetDataSize());
+    measure_pressure();
     if (changes.erased() != 0 && (erased_ += changes.erased()) >= erased_per_flush) {
       erased_ = 0;
       rocksdb::FlushOptions later;
@@ -326,12 +285,8 @@ class rocksdb_store final : public ordered_store {
     return std::optional(std::move(value));
   }
 
-  std::unique_ptr<store_cursor> cursor(family f, reading how) const override {
-    auto* const place = families_.find(f);
-    if (place == nullptr) return std::make_unique<empty_cursor>();
-    rocksdb::ReadOptions options;
-    options.fill_cache = how == reading::often;
-    return std::make_unique<rocksdb_cursor>(std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options, place)), settings_);
+  std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override {
+    return open_cursor(*db_, families_.find(f), settings_, std::move(range), how, steps);
   }
 
   std::optional<error> flush() override {
@@ -381,8 +336,7 @@ class rocksdb_store final : public ordered_store {
 
   void compact_what_fits() override {
     if (settings_.room && !compacting_.is_stopped()) newest_.relieve(families_.all(), settings_.room->left());
-    // That may have brought back the limits of level 0.
-    was_held_up_ = is_near_stall();
+    measure_pressure();
   }
 
   bool is_merging() const override {
@@ -409,15 +363,22 @@ class rocksdb_store final : public ordered_store {
     return paths;
   }
 
-  // Takes RocksDB's lock only if the last look has found the store held up.
-  bool is_held_up() const override { return was_held_up_ && (was_held_up_ = is_near_stall()); }
+  // Takes RocksDB's lock only if the last look has found some.
+  store_pressure write_pressure() const override { return pressure_ == store_pressure::none ? store_pressure::none : measure_pressure(); }
 
  private:
-  // Too many files on level 0 first delay writes, but full memtables stop them without a warning.
-  bool is_near_stall() const {
-    std::uint64_t full = 0;
-    return newest_.is_holding_up_writes() ||
-           (db_->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &full) && full + 1 >= memtables_max);
+  store_pressure measure_pressure() const {
+    if (settings_.kept == journal::own) return store_pressure::none;
+    std::uint64_t memtables = 0;
+    db_->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &memtables);
+    // Waiting does not help files that there is no room to merge.
+    const auto files = newest_.lack_room() ? 0 : newest_.count(families_.find(family::main));
+    auto found = store_pressure::none;
+    if (memtables + 1 >= memtables_max || files >= files_lagging) found = store_pressure::lagging;
+    if (memtables >= memtables_max || files >= files_max) found = store_pressure::full;
+    if (settings_.room) settings_.room->note_lagging(found != store_pressure::none);
+    if (settings_.calls != nullptr) settings_.calls->note_full(found == store_pressure::full);
+    return pressure_ = found;
   }
 
   bool is_set(const std::string& property) const {
@@ -472,11 +433,10 @@ class rocksdb_store final : public ordered_store {
   rocksdb_settings settings_;
   mutable family_handles families_;
   std::shared_ptr<const compaction_listener> own_compactions_;
-  std::shared_ptr<compaction_rate> rate_;  // null without a compaction_room
   compaction_thread compacting_;
   level0_files newest_{*db_, compacting_};
   std::atomic<std::size_t> erased_{0};  // since a flush was asked for last
-  mutable std::atomic<bool> was_held_up_{true};
+  mutable std::atomic<store_pressure> pressure_{store_pressure::lagging};  // as last measured
   mutable std::mutex erased_lock_;
   tombstone_space tombstone_space_;
 };
@@ -515,16 +475,24 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.compaction_readahead_size = read_piece_bytes;
   options.writable_file_max_buffer_size = written_piece_bytes;
   if (settings.room) options.sst_file_manager = settings.room->files();
-  // The rate at which writes begin to be delayed. By default RocksDB takes the rate limiter's, which is low at the start.
-  options.delayed_write_rate = settings.kept == journal::none ? 512 << 20 : 16 << 20;
-  if (settings.calls != nullptr) options.listeners.push_back(std::make_shared<read_listener>());
+  // The log's compactions drop most of what they read, and the log would grow while they wait.
+  if (settings.room && settings.kept == journal::none) options.rate_limiter = compaction_room::limiter_of(settings.room);
+  // By default RocksDB would take the rate limiter's.
+  options.delayed_write_rate = 512 << 20;
   if (settings.damaged) options.listeners.push_back(std::make_shared<damage_listener>(settings.path, settings.damaged));
   return options;
 }
 
-rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
+rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, family f) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = settings.block_cache;
+  // Indexes and filters grow with the data. So they are read in small blocks, and stay in memory only as long as the cache has room.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.cache_index_and_filter_blocks = true;
+  // The list of those blocks stays in the cache: with long keys it may be larger than a shard, and each seek would read it again.
+  table.pin_top_level_index_and_filter = true;
+  table.metadata_block_size = 16 << 10;  // has several of the longest keys
   rocksdb::ColumnFamilyOptions options;
   // The defaults of RocksDB 7.8, which cannot read the tables that version 9 writes by default. So a data directory opens with either.
   table.format_version = 5;
@@ -541,20 +509,24 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
         rocksdb::NewCompactOnDeletionCollectorFactory(erased_window, erased_in_window));
   } else {
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-    // A seek looks at the next key of every file. With these two it does not read that key's value, which may be large: each large
-    // value has a block of its own, and the index has the first key of each block.
+    // A filter then has one entry for all versions of a key, and serves the seek for the newest one.
+    if (settings.groups && f == family::main) {
+      options.prefix_extractor = std::make_shared<group_prefix>(*settings.groups);
+      table.whole_key_filtering = false;
+    }
+    // Each large value has a block of its own, so that it is not read with its neighbours.
     table.block_size_deviation = 99;  // RocksDB takes 100 for 0
-    table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
-    // With the exact last key of each block in the index, it does not read the value before its key either.
+    // With the exact last key of each block in the index, a seek does not read the value before its key.
     table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
     // Packing the young levels, which are written soonest and merged most often, was two fifths of what it cost to write them out.
     options.compression_per_level.assign(young_levels, rocksdb::kNoCompression);
     options.compression_per_level.push_back(rocksdb::kLZ4Compression);
   }
   options.write_buffer_size = settings.write_buffer_bytes;
-  options.max_write_buffer_number = memtables_max;
-  options.level0_slowdown_writes_trigger = level0_files::files_delaying;
-  options.level0_stop_writes_trigger = level0_files::files_blocking;
+  // The data is written by threads that must not block, and that heed write_pressure() instead.
+  options.max_write_buffer_number = settings.kept == journal::own ? memtables_max : 2 * memtables_max;
+  // Without room for a compaction, RocksDB would block writes for ever.
+  options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 1'000'000;
   options.target_file_size_base = buffers_a_file * settings.write_buffer_bytes;
   options.max_bytes_for_level_base = buffers_of_first_level * settings.write_buffer_bytes;
   options.max_compaction_bytes = files_merged_max * options.target_file_size_base;
@@ -564,13 +536,11 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings) {
 }
 
 rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHandle*& found) {
-  // A running flush has the lock, and must not yield meanwhile.
-  const auto awaited = settings_.room ? settings_.room->await() : nullptr;
   const std::unique_lock guard(making_);
   found = find(f);
   if (found != nullptr) return rocksdb::Status::OK();
   const auto place = static_cast<std::size_t>(f);
-  auto status = db_.CreateColumnFamily(family_options(settings_), family_names[place], &found);
+  auto status = db_.CreateColumnFamily(family_options(settings_, f), family_names[place], &found);
   if (status.ok()) handles_[place].store(found, std::memory_order_release);
   return status;
 }
@@ -590,10 +560,6 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   auto options = database_options(settings);
   const auto own_compactions = std::make_shared<compaction_listener>();
   options.listeners.push_back(own_compactions);
-  const auto rate = settings.room ? std::make_shared<compaction_rate>(settings) : nullptr;
-  options.rate_limiter = rate;
-  if (rate) options.listeners.push_back(rate->stall_listener());
-  if (rate && idle_priority::is_available()) options.listeners.push_back(std::make_shared<idle_priority>([rate] { return rate->may_yield(); }));
   if (auto failure = cut_manifest(settings.path)) return *failure;
   if (settings.kept == journal::own)
     if (auto failure = cut_journals(settings.path)) return *failure;
@@ -609,7 +575,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
       if (i < families_from_the_beginning || std::ranges::find(there, family_names[i]) != there.end()) families.push_back(i);
   }
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
-  for (const auto i : families) descriptors.emplace_back(family_names[i], family_options(settings));
+  for (const auto i : families) descriptors.emplace_back(family_names[i], family_options(settings, static_cast<family>(i)));
   std::vector<rocksdb::ColumnFamilyHandle*> opened;
   rocksdb::DB* db = nullptr;
   const auto status = rocksdb::DB::Open(options, settings.path, descriptors, &opened, &db);
@@ -622,7 +588,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   std::vector<rocksdb::ColumnFamilyHandle*> handles(family_count);
   for (std::size_t i = 0; i < families.size(); ++i) handles[families[i]] = opened[i];
   return std::unique_ptr<ordered_store>(
-      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_compactions, rate));
+      std::make_unique<rocksdb_store>(std::move(environment), std::unique_ptr<rocksdb::DB>(db), handles, settings, own_compactions));
 }
 
 }  // namespace kahuna::persistence

@@ -26,7 +26,7 @@ enum class journal : std::uint8_t {
 
 // What the stores of a data directory may keep in memory.
 struct store_memory {
-  std::size_t block_cache_bytes = 128 << 20;  // of all
+  std::size_t block_cache_bytes = 128 << 20;  // of all, with the indexes and filters of their files
   std::size_t write_buffer_bytes = 32 << 20;  // of one memtable; a family has up to three
 };
 
@@ -39,6 +39,7 @@ struct rocksdb_settings {
   std::shared_ptr<rocksdb::Cache> block_cache = nullptr;  // of all families, and perhaps of other stores; nullptr: its own
   std::size_t write_buffer_bytes = 32 << 20;
   std::optional<nearby_writes> nearby = std::nullopt;  // of all families
+  std::optional<key_groups> groups = std::nullopt;     // of a store without a journal
   std::shared_ptr<compaction_room> room = nullptr;
   disk_calls* calls = nullptr;  // told whenever somebody may wait for the disk; outlives the store
   damage_handler damaged = nullptr;  // none: the store takes no writes after such damage

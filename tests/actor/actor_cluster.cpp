@@ -217,7 +217,7 @@ void actor_cluster::cut_off(int node, std::int64_t length_us) {
 void actor_cluster::transfer_leaderships(int from, int to, bool is_optional) {
   for (auto& peer : at(from).raft_peers) {
     raft_inputs order;
-    order.inputs.emplace_back(raft::transfer_leadership{at(to).id, is_optional});
+    order.inputs.emplace_back(raft::transfer_leadership{at(to).id, is_optional ? raft::handover_kind::optional : raft::handover_kind::forced});
     caf::anon_send(peer, std::move(order));
   }
 }

@@ -55,7 +55,7 @@ class told {
 
 partition_handle::behavior_type silent_partition(partition_handle::pointer self, std::shared_ptr<told> heard) {
   return {[](const client_operations&) {},
-          [](const backlog_due&) {},
+          [](const pause_ended&) {},
           [=](const requesters_gone& gone) { heard->take(gone); },
           [](const raft_events&) {},
           [](const reads_judged&) {},

@@ -381,7 +381,7 @@ CAF_TEST(a group is settled when it has committed the order or a later one) {
   net->reports.clear();
   const auto& peer = net->raft_peers[leader].at(1);
   raft_inputs transfer;
-  transfer.inputs.push_back(raft::transfer_leadership{driver, false});
+  transfer.inputs.push_back(raft::transfer_leadership{driver});
   anon_send(peer, std::move(transfer));
   anon_send(peer, group_ordered{driver, {partition_id{1}, map.version + 3, map.placements[1].voters}});
   run_jobs();
@@ -498,7 +498,7 @@ CAF_TEST(a leadership is handed over at once and nothing is lost) {
   for (int i = 0; i < 5; ++i) writes.push_back(set(old_leader, 1, "k", std::to_string(i), ++sequence));
   const node_id to{old_leader.value % 3 + 1};
   raft_inputs order;
-  order.inputs.emplace_back(raft::transfer_leadership{to, false});
+  order.inputs.emplace_back(raft::transfer_leadership{to});
   anon_send(net->raft_peers[old_leader].at(1), std::move(order));
   for (int i = 5; i < 10; ++i) writes.push_back(set(old_leader, 1, "k", std::to_string(i), ++sequence));
   // Without a tick: nothing of it waits for a timeout.
@@ -537,7 +537,7 @@ CAF_TEST(leaders spread and take ephemeral keys along) {
   const node_id crowded = leader_of(0);
   if (leader_of(1) != crowded) {
     raft_inputs order;
-    order.inputs.emplace_back(raft::transfer_leadership{crowded, false});
+    order.inputs.emplace_back(raft::transfer_leadership{crowded});
     anon_send(net->raft_peers[leader_of(1)].at(1), std::move(order));
     run_jobs();
   }
@@ -986,7 +986,7 @@ CAF_TEST(whoever waits for a change hears of it unless they are gone or the lead
   CAF_CHECK_EQUAL(heard->changes[0].value.str(), "w");
 
   raft_inputs order;
-  order.inputs.emplace_back(raft::transfer_leadership{leader == node_id{1} ? node_id{2} : node_id{1}, false});
+  order.inputs.emplace_back(raft::transfer_leadership{leader == node_id{1} ? node_id{2} : node_id{1}});
   anon_send(nodes[leader].raft_peers[0], std::move(order));
   pass(std::chrono::milliseconds(500));
   CAF_CHECK_EQUAL(answer(leader, quiet), "not_leader");

@@ -6,6 +6,7 @@
 
 #include "core/etcd/errors.hpp"
 #include "core/etcd/range.hpp"
+#include "tests/support/etcd_evaluation.hpp"
 
 namespace kahuna::testing {
 
@@ -36,7 +37,7 @@ class etcd_checker::known_state final : public etcd::key_state {
     return found != all_.end() ? std::optional(found->second) : std::nullopt;
   }
   using key_state::walk;
-  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit) const override {
+  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit, std::string*) const override {
     for (auto i = all_.lower_bound(first); i != all_.end() && (end.empty() || i->first < end); ++i)
       if (!visit(etcd::key_value(i->second))) break;
     return std::nullopt;

@@ -18,6 +18,7 @@
 #include "tests/fuzz/allocation_meter.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
+#include "tests/support/etcd_evaluation.hpp"
 #include "web/common/json_messages.hpp"
 #include "web/common/protocol_forms.hpp"
 #include "web/http2_session.hpp"
@@ -116,7 +117,7 @@ class watched_state final : public etcd::key_state {
     return found != keys_.end() ? std::optional(found->second) : std::nullopt;
   }
   using key_state::walk;
-  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit) const override {
+  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit, std::string*) const override {
     looked_at.push_back({std::string(first), std::string(end)});
     for (auto i = keys_.lower_bound(first); i != keys_.end() && (end.empty() || i->first < end); ++i)
       if (!visit(etcd::key_value(i->second))) break;
@@ -152,7 +153,7 @@ void fuzz_etcd_request(std::string_view input) {
   // An operation of two bytes has 400 in memory, but there are at most so many; the constant is theirs.
   constexpr allocation_bound request_bound{128, 32 << 20};
   const watched_space space;
-  const auto made = read_within(request_bound, message.size(), [&] { return etcd::evaluate(method, message, space); });
+  const auto made = read_within(request_bound, message.size(), [&] { return etcd::evaluate(method, message, space, 1); });
   const auto named = kv::ranges_of(method, message);
   KAHUNA_CHECK(named || !made, message.size());
   if (!made) {
@@ -184,9 +185,7 @@ void fuzz_etcd_json(std::string_view input) {
   byte_source source(input);
   const auto check = checks[source.take_byte() % std::size(checks)];
   const time_bound in_time(input.size());
-  const auto values = web::common::values_in(source.rest());
-  if (!values) return;
-  for (const auto value : *values) check(value);
+  for (const auto value : web::common::values_in(source.rest())) check(value);
 }
 
 std::vector<std::string> etcd_json_seeds() {

@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "core/base/check.hpp"
-#include "cli/shell/language/command_language.hpp"
+#include "client/shell/language/command_language.hpp"
 #include "tests/fuzz/allocation_meter.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
 

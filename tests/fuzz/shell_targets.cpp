@@ -4,13 +4,13 @@
 #include <string>
 #include <variant>
 
-#include "cli/shell/language/command_arguments.hpp"
-#include "cli/shell/language/completion.hpp"
-#include "cli/shell/language/json_request.hpp"
+#include "client/shell/language/command_arguments.hpp"
+#include "client/shell/language/completion.hpp"
+#include "client/shell/language/json_request.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "cli/options.hpp"
-#include "cli/shell/output/output.hpp"
-#include "cli/shell/language/shell_language.hpp"
+#include "client/shell/output/output.hpp"
+#include "client/shell/language/shell_language.hpp"
 #include "core/base/check.hpp"
 #include "core/base/text/utf8.hpp"
 #include "messages/json/elements.hpp"

@@ -53,7 +53,7 @@ class SmallSet(NamedTuple):
 def start_cluster(options: argparse.Namespace, is_secured: bool) -> Cluster:
     limits = ["--history-max-revisions", str(expensive.REVISIONS), "--history-max-age", "1m"]
     timeout = ["--election-timeout", options.election_timeout] if options.election_timeout else []
-    return Cluster(3, [*limits, *timeout], memory=options.memory * MIB, is_secured=is_secured)
+    return Cluster(3, [*limits, *timeout], memory=options.memory * MIB, is_secured=is_secured, cores=options.cores)
 
 
 def election_count(cluster: Cluster) -> int:
@@ -229,6 +229,9 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
             print(f"{name:44}", ", ".join(f"{count} {outcome}" for outcome, count in (+flood.outcomes[name]).most_common()) or "none ended")
         print()
         print_nodes(cluster)
+        if not faults:
+            turn = max(node.metric("kahuna_longest_turn_seconds") for node in cluster.nodes)
+            print(f"longest turn of a partition: {1000 * turn:.0f} ms of CPU time")
         print_events(cluster, log_sizes)
     print(f"disk: at most {disk // MIB} MiB for all nodes; the native sets paused for {flood.paused_seconds} s")
     print(f"new leaders and terms, over all partitions: {'unknown' if changes is None else changes}")
@@ -288,6 +291,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, help="the duration (default: 600, or 30 in the mode user)")
     parser.add_argument("--callers", type=int, default=64, help="the number of callers (default: 64)")
     parser.add_argument("--memory", type=int, default=512, metavar="MIB", help="each node's budget (default: 512); its cap is 25%% more")
+    parser.add_argument("--cores", type=int, default=0, help="tell the nodes that the machine has so many cores")
     parser.add_argument("--election-timeout", metavar="TIME", help="for the nodes, whose default suits only a release build")
     parser.add_argument("--only", default="", metavar="TEXT", help="at the http port, send only the kinds whose names contain this text")
     parser.add_argument("--limit", default="500/s 5MiB/s", help="the rates for `user limit` (default: %(default)s)")

@@ -41,10 +41,27 @@ def wait_for(what: str, look: Callable[[], object], seconds: float = PATIENCE_SE
     return found
 
 
+def simulate_cores(cores: int, folder: Path) -> str:
+    """Builds a library that makes a process and its allocator see so many cores, and returns its path."""
+    source = """
+        #define _GNU_SOURCE
+        #include <sched.h>
+        int get_nprocs(void) { return CORES; }
+        int sched_getaffinity(pid_t process, size_t size, cpu_set_t* set) {
+          CPU_ZERO_S(size, set);
+          for (int core = 0; core < CORES; ++core) CPU_SET_S(core, size, set);
+          return 0;
+        }"""
+    library = str(folder / "cores.so")
+    subprocess.run(["cc", "-shared", "-fPIC", f"-DCORES={cores}", "-xc", "-o", library, "-"], input=source, text=True, check=True)
+    return library
+
+
 class Node:
     """A process that is killed when the peak of its resident memory, as the kernel records it, exceeds its cap."""
 
-    def __init__(self, name: str, port: int, http_port: int, folder: Path, command: list[str], cap: int, open_files: int) -> None:
+    def __init__(self, name: str, port: int, http_port: int, folder: Path, command: list[str], cap: int, open_files: int,
+                 environment: dict[str, str]) -> None:
         self.name, self.port, self.http_port, self.cap = name, port, http_port, cap
         self.log = folder / f"{name}.log"
         self.peak = 0  # resident bytes
@@ -58,7 +75,7 @@ class Node:
         with open(self.log, "wb") as log:
             # A large disk would count as nearly full with 20 GiB free.
             self.process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log, preexec_fn=prepare,
-                                            env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20"})
+                                            env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20", **environment})
         threading.Thread(target=self._watch, daemon=True).start()
 
     def _watch(self) -> None:
@@ -108,14 +125,15 @@ class Node:
 
 class Cluster:
     def __init__(self, count: int = 1, options: Sequence[str] = (), *, memory: int = 512 * MIB, is_secured: bool = False,
-                 open_files: int = 0) -> None:
-        """Each node has `memory` as its budget, and a quarter more as its cap."""
+                 open_files: int = 0, cores: int = 0) -> None:
+        """Each node has `memory` as its budget, and a quarter more as its cap. With `cores`, it is told that the machine has so many."""
         self.folder = Path(tempfile.mkdtemp(prefix="kahuna-limits-"))
         self.is_secured = is_secured
         self.nodes: list[Node] = []
         ports = {f"n{number + 1}": free_ports(2) for number in range(count)}
         members = ",".join(f"{name}=127.0.0.1:{port}" for name, (port, _) in ports.items())
         try:
+            environment = {"LD_PRELOAD": simulate_cores(cores, self.folder)} if cores else {}
             if is_secured:
                 for name in ports:
                     self.make_certificate("node", f"{name}=127.0.0.1")
@@ -124,7 +142,7 @@ class Cluster:
                 command = [program("kahuna-node"), "--node-id", name, "--data-dir", name, "--initial-cluster", members,
                            "--listen", f"127.0.0.1:{port}", "--http", f"127.0.0.1:{http_port}", "--memory", f"{memory // MIB}MiB",
                            *(["--certs", f"certs/{name}"] if is_secured else []), *options]
-                self.nodes.append(Node(name, port, http_port, self.folder, command, memory // 4 * 5, open_files))
+                self.nodes.append(Node(name, port, http_port, self.folder, command, memory // 4 * 5, open_files, environment))
             for node in self.nodes:
                 wait_for(f"{node.name} to be ready", node.is_ready)
         except BaseException:

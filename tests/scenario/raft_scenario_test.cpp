@@ -433,7 +433,7 @@ class scenario {
 
   void transfer(std::istringstream& in) {
     auto& replica = take_node(in);
-    replica.step(raft::transfer_leadership{node_id{static_cast<std::uint32_t>(take_number(in))}, false}, now_);
+    replica.step(raft::transfer_leadership{node_id{static_cast<std::uint32_t>(take_number(in))}}, now_);
     drain(replica);
   }
 

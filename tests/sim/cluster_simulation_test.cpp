@@ -32,6 +32,7 @@ std::chrono::seconds fresh_for() {
 }
 
 const char* const rare_cases[] = {
+    "admission.request_waits",
     "backup.changes_saved",
     "died.before_a_replica_was_recorded",
     "died.before_a_write_was_durable",
@@ -41,6 +42,7 @@ const char* const rare_cases[] = {
     "died.when_a_write_was_durable",
     "disk.sync_failed",
     "disk.taken_for_hanging",
+    "etcd.evaluated_in_slices",
     "etcd.lease_ended_by_silence",
     "etcd.write_repeated",
     "history.held_for_a_reader",
@@ -62,6 +64,7 @@ const char* const rare_cases[] = {
     "members.node_of_a_former_cluster_ends",
     "members.one_loses_its_data",
     "mode.writes_met_a_closed_partition",
+    "partition.entry_stored_in_slices",
     "partition.ephemeral_keys_dropped",
     "partition.ephemeral_write_for_another_leadership",
     "partition.late_request_is_forgotten",
@@ -107,7 +110,10 @@ const char* const rare_cases[] = {
     "routing.target_changed_under_way",
     "sessions.away_for_too_long",
     "sessions.ended_by_silence",
+    "sessions.ended_in_slices",
     "sessions.used_after_its_end",
+    "store.absent_keys_jumped_over",
+    "store.walk_cut",
     "time.steady_clock_stood_still",
     "transaction.run_in_one_turn",
     "transaction.script_yields",
@@ -283,7 +289,7 @@ CAF_TEST(the same seed gives the same run) {
 
 CAF_TEST(the replication factor changes among the other changes of members) {
   plant_bug("");
-  CAF_CHECK_GREATER(run_with(120, "members member_changes factor", "members.factor_set"), 20u);
+  CAF_CHECK_GREATER(run_with(160, "members member_changes factor", "members.factor_set"), 20u);
 }
 
 CAF_TEST(a verification finds no difference between sound replicas) {

@@ -33,6 +33,7 @@ class memory_backend final : public web::original::backend {
   // If set, it keeps the callbacks of the operations that are not answered.
   std::vector<std::function<void(kv::operation_response)>>* unanswered = nullptr;
   std::string user{};
+  std::atomic<std::size_t> item_calls{0};
   std::vector<client::transaction_options> begun{};
   manual_executor thread{};  // of the open transactions
 
@@ -98,6 +99,7 @@ class memory_backend final : public web::original::backend {
 
   web::original::open_transactions& transactions() override { return *transactions_; }
   const std::string& user_name() const override { return user; }
+  std::atomic<std::size_t>& calls_with_items() override { return item_calls; }
 
   void work(std::function<void()> job, std::function<void()> then) override {
     job();

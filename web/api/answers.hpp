@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/shell/output/output.hpp"
+#include "client/shell/output/output.hpp"
 #include "web/api/call.hpp"
 
 namespace kahuna::web::api {

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <limits>
 
-#include "cli/shell/language/moment.hpp"
+#include "client/shell/language/moment.hpp"
 #include "core/base/text/units.hpp"
 
 namespace kahuna::web::api {

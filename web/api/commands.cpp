@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/shell/key_history.hpp"
-#include "cli/shell/output/output.hpp"
-#include "cli/shell/single_command.hpp"
+#include "client/shell/key_history.hpp"
+#include "client/shell/output/output.hpp"
+#include "client/shell/single_command.hpp"
 #include "web/api/answers.hpp"
 #include "web/api/services.hpp"
 

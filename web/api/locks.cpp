@@ -10,8 +10,8 @@
 #include <memory>
 #include <utility>
 
-#include "cli/shell/language/moment.hpp"
 #include "client/internal/machine.hpp"
+#include "client/shell/language/moment.hpp"
 #include "core/api/claim_wait.hpp"
 #include "core/api/validation.hpp"
 #include "messages/security/client_number.hpp"

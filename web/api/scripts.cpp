@@ -1,7 +1,7 @@
 // Runs a script: POST /v1/script.
 #include <utility>
 
-#include "cli/shell/whole_transaction.hpp"
+#include "client/shell/whole_transaction.hpp"
 #include "messages/json/transactions.hpp"
 #include "web/api/script_request.hpp"
 #include "web/api/services.hpp"

@@ -17,11 +17,12 @@
 #include <utility>
 #include <vector>
 
-#include "cli/shell/language/moment.hpp"
-#include "cli/shell/whole_transaction.hpp"
 #include "client/internal/machine.hpp"
+#include "client/shell/language/moment.hpp"
+#include "client/shell/whole_transaction.hpp"
 #include "core/api/answer_digest.hpp"
 #include "core/api/request_digest.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/text/json_escapes.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/transactions.hpp"
@@ -63,9 +64,6 @@ txn::transaction_id id_for(const std::optional<request_identity>& identity, bool
   const auto earlier_ms = std::min<std::uint64_t>(since_ms, std::uint64_t{identity->tries - 1} * 1000);
   return {timestamp_at(since_ms - earlier_ms), owner, random_transaction_number()};
 }
-
-// Whether the caller may send the same request again, and get another answer.
-bool is_passing(errc code) { return code == errc::unavailable || code == errc::overloaded || is_outcome_unknown(code); }
 
 bool is_of_done_write(const json::value& result) {
   const auto& status = result.at("status");
@@ -169,7 +167,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
   // Replaces a step that has read too much, and so was not taken, by its two halves. False: the failure has another cause.
   bool split(const kv::transaction_step& step, const error& why) {
     const auto* several = std::get_if<kv::several_step>(&step);
-    if (several == nullptr || several->operations.size() < 2 || !why.message.starts_with(kv::step_reads_too_much)) return false;
+    if (several == nullptr || several->operations.size() < 2 || !is_step_reading_too_much(why)) return false;
     const auto& all = several->operations;
     const auto middle = all.begin() + static_cast<std::ptrdiff_t>(all.size() / 2);
     steps.emplace_front(kv::several_step{{middle, all.end()}});
@@ -204,7 +202,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
   // --- the end
 
   void fail(error why) {
-    if (has_receipt && !is_passing(why.code)) {
+    if (has_receipt && !is_retryable(why.code) && !is_outcome_unknown(why.code)) {
       // Another try has overtaken this one, or a late copy of a step that was split has taken the place of its half.
       if (why == kv::outdated_step() || (why == kv::reused_step() && !order.goes_on)) why = continued_by_another();
       return record_failure(status_of(why.code), object_of(why));
@@ -324,7 +322,7 @@ void run_order(const call_pointer& call, transaction_order order) {
   auto take = [call, order = std::move(order), operations = *operations](result<kv::run_and_commit_response> response) mutable {
     if (response) return answer_whole(*call, std::move(operations), std::move(*response));
     // The anchor keeps this refusal under the request's identity, so every other try gets it too.
-    if (response.error().message.starts_with(kv::step_reads_too_much)) return run_in_steps(call, std::move(order));
+    if (is_step_reading_too_much(response.error())) return run_in_steps(call, std::move(order));
     call->fail(response.error());
   };
   call->run_and_commit(std::move(*operations), options, std::move(take));

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/shell/watch_command.hpp"
 #include "client/internal/watch_core.hpp"
+#include "client/shell/watch_command.hpp"
 #include "web/api/answers.hpp"
 #include "web/api/services.hpp"
 #include "web/api/tickets.hpp"

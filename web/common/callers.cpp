@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "cli/shell/language/moment.hpp"
+#include "client/shell/language/moment.hpp"
 #include "messages/json/bytes.hpp"
 #include "messages/security/scram.hpp"
 #include "web/common/json_fields.hpp"

@@ -2,6 +2,7 @@
 // server's thread.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -46,6 +47,7 @@ struct call_context {
   std::shared_ptr<memory_budget> memory;  // nullptr: there is no bound
   std::shared_ptr<memory_budget> watch_memory = share_of_reserve(memory, 8);
   lasting_requests lasting{};
+  std::atomic<std::size_t> calls_with_items{0};  // see original::backend
 };
 
 class cluster_call {
@@ -56,6 +58,7 @@ class cluster_call {
   cluster_call(const cluster_call&) = delete;
   cluster_call& operator=(const cluster_call&) = delete;
 
+  call_context& context() const { return *context_; }
   executor& thread() const { return context_->thread; }
   const std::shared_ptr<memory_budget>& memory() const { return context_->memory; }
   // The same budget, for watches of which one call may have many.

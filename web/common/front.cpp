@@ -16,7 +16,7 @@ client::client_options relaying(const front_settings& settings) {
 
 front::front(front_settings settings, executor& thread)
     : settings_(std::move(settings)),
-      context_(std::make_shared<call_context>(call_context{thread, settings_.memory})),
+      context_(new call_context{thread, settings_.memory}),
       logins_(relaying(settings_), settings_.certs, thread),
       callers_(settings_.users, thread) {}
 

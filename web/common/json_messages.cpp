@@ -5,7 +5,6 @@
 #include <cmath>
 
 #include "messages/json/bytes.hpp"
-#include "messages/json/elements.hpp"
 
 namespace kahuna::web::common {
 
@@ -27,29 +26,40 @@ std::optional<Number> number_in(const scalar& from) {
   return is_whole && (std::is_signed_v<Number> || real >= 0) ? std::optional(static_cast<Number>(real)) : std::nullopt;
 }
 
-// Takes the events of the library's parser, which is not recursive.
-class message_filler {
+class message_filler final : public json::consumer {
  public:
   message_filler(slot message, std::size_t& items_left) : next_(message), items_left_(items_left) {}
 
-  // Stands for a field that is left out.
-  bool null() const { return skipped_ != 0 || (!open_.empty() && open_.back().is_object); }
-  bool boolean(bool value) { return take({scalar::kind::truth, value ? "true" : "false"}); }
-  bool number_integer(std::int64_t value) { return take({scalar::kind::number, std::to_string(value)}); }
-  bool number_unsigned(std::uint64_t value) { return take({scalar::kind::number, std::to_string(value)}); }
-  bool number_float(double, const std::string& written) { return take({scalar::kind::number, written}); }
-  bool string(std::string& value) { return take({scalar::kind::text, std::move(value)}); }
-  static bool binary(std::vector<std::uint8_t>&) { return false; }  // does not occur in JSON
+  bool value(scalar&& one) override {
+    if (skipped_ != 0) return true;
+    // It stands for a field that is left out.
+    if (one.what == scalar::kind::null) return !open_.empty() && open_.back().is_object;
+    return find_slot() && (next_.place == nullptr || next_.of->set(next_.place, one));
+  }
 
-  bool start_object(std::size_t) { return open(true); }
-  bool end_object() { return close(); }
-  bool start_array(std::size_t) { return open(false); }
-  bool end_array() { return close(); }
-  bool key(const std::string& name) {
+  bool open(bool is_object, std::size_t) override {
+    if (skipped_ == 0 && !find_slot()) return false;
+    if (skipped_ != 0 || next_.place == nullptr) return ++skipped_ != 0;
+    // Nested messages are written and destroyed recursively.
+    if (is_object && messages_++ > protobuf::depth_max) return false;
+    open_.push_back({next_.of->open(next_.place, is_object), is_object});
+    return open_.back().parts.place != nullptr;
+  }
+
+  bool close(std::size_t) override {
+    if (skipped_ != 0) {
+      --skipped_;
+    } else {
+      messages_ -= open_.back().is_object ? 1 : 0;
+      open_.pop_back();
+    }
+    return true;
+  }
+
+  bool key(std::string&& name) override {
     if (skipped_ == 0) next_ = open_.back().parts.of->part(open_.back().parts.place, name);
     return true;
   }
-  static bool parse_error(std::size_t, const std::string&, const nlohmann::json::exception&) { return false; }
 
  private:
   struct level {
@@ -63,29 +73,6 @@ class message_filler {
     if (items_left_ == 0) return false;
     --items_left_;
     next_ = open_.back().parts.of->part(open_.back().parts.place, {});
-    return true;
-  }
-
-  bool take(scalar value) {
-    return skipped_ != 0 || (find_slot() && (next_.place == nullptr || next_.of->set(next_.place, value)));
-  }
-
-  bool open(bool is_object) {
-    if (skipped_ == 0 && !find_slot()) return false;
-    if (skipped_ != 0 || next_.place == nullptr) return open_.size() + ++skipped_ <= json::depth_max;
-    // Nested messages are written and destroyed recursively.
-    if (is_object && messages_++ > protobuf::depth_max) return false;
-    open_.push_back({next_.of->open(next_.place, is_object), is_object});
-    return open_.back().parts.place != nullptr;
-  }
-
-  bool close() {
-    if (skipped_ != 0) {
-      --skipped_;
-    } else {
-      messages_ -= open_.back().is_object ? 1 : 0;
-      open_.pop_back();
-    }
     return true;
   }
 
@@ -136,54 +123,45 @@ bool is_name_of(std::string_view field, std::string_view written) {
 
 bool read_json(std::string_view text, slot message, std::size_t& items_left) {
   message_filler filler(message, items_left);
-  return nlohmann::json::sax_parse(text.begin(), text.end(), &filler);
+  return std::holds_alternative<std::size_t>(json::read(text, filler));
 }
 
 }  // namespace detail
 
 std::optional<std::string> excess_nesting_in(std::string_view text) {
-  std::ptrdiff_t objects = 0, lists = 0, objects_most = 0;
-  bool is_in_text = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '"') is_in_text = !is_in_text;
-    if (is_in_text) {
-      if (c == '\\') ++i;
-      continue;
+  struct counter final : json::consumer {
+    bool open(bool is_object, std::size_t) override {
+      objects.push_back((objects.empty() ? 0 : objects.back()) + (is_object ? 1 : 0));
+      objects_most = std::max(objects_most, objects.back());
+      return true;
     }
-    objects += c == '{' ? 1 : c == '}' ? -1 : 0;
-    lists += c == '[' ? 1 : c == ']' ? -1 : 0;
-    objects_most = std::max(objects_most, objects);
-    if (std::cmp_greater(objects + lists, json::depth_max))
-      return "more than " + std::to_string(json::depth_max) + " lists or objects are nested";
-  }
-  if (objects_most <= protobuf::depth_max + 1) return std::nullopt;
+    bool close(std::size_t) override {
+      objects.pop_back();
+      return true;
+    }
+    std::vector<int> objects;  // that are open at each level
+    int objects_most = 0;
+  } counted;
+  auto outcome = json::read(text, counted);
+  if (auto* wrong = std::get_if<json::flaw>(&outcome); wrong != nullptr && wrong->kind == json::flaw_kind::too_deep)
+    return std::move(wrong->message);
+  if (counted.objects_most <= protobuf::depth_max + 1) return std::nullopt;
   return "more than " + std::to_string(protobuf::depth_max) + " messages are nested";
 }
 
-std::optional<std::vector<std::string_view>> values_in(std::string_view body, std::size_t most) {
+std::vector<std::string_view> values_in(std::string_view body, std::size_t most) {
+  constexpr std::string_view blanks = " \t\r\n";
   std::vector<std::string_view> values;
-  int depth = 0;
-  bool is_in_text = false;
-  std::size_t begin = 0;
-  for (std::size_t i = 0; i < body.size() && values.size() <= most; ++i) {
-    const char c = body[i];
-    if (is_in_text) {
-      if (c == '\\') ++i;
-      if (c == '"') is_in_text = false;
-    } else if (c == '"') {
-      if (depth == 0) return std::nullopt;
-      is_in_text = true;
-    } else if (c == '{' || c == '[') {
-      if (depth++ == 0) begin = i;
-    } else if (c == '}' || c == ']') {
-      if (depth == 0) return std::nullopt;
-      if (--depth == 0) values.push_back(body.substr(begin, i + 1 - begin));
-    } else if (depth == 0 && c != ' ' && c != '\n' && c != '\r' && c != '\t') {
-      return std::nullopt;
-    }
+  json::consumer ignoring;
+  for (auto at = body.find_first_not_of(blanks); at != std::string_view::npos && values.size() <= most;) {
+    const bool is_bracket = body[at] == '{' || body[at] == '[';
+    const auto outcome =
+        most > 1 && is_bracket ? json::read(body.substr(at), ignoring, json::extent::first_value) : json::flaw{};
+    const auto* bytes = std::get_if<std::size_t>(&outcome);
+    values.push_back(body.substr(at, bytes != nullptr ? *bytes : std::string_view::npos));
+    at = body.find_first_not_of(blanks, at + values.back().size());
   }
-  return depth == 0 && !is_in_text ? std::optional(std::move(values)) : std::nullopt;
+  return values;
 }
 
 }  // namespace kahuna::web::common

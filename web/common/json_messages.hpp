@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "core/base/protobuf.hpp"
+#include "messages/json/reader.hpp"
 
 namespace kahuna::web::common {
 
@@ -31,12 +32,7 @@ namespace detail {
 void append_text(std::string& out, std::string_view text);
 void append_base64(std::string& out, std::string_view bytes);
 
-// A value that is neither an object nor an array.
-struct scalar {
-  enum class kind : std::uint8_t { truth, number, text };
-  kind what = kind::text;
-  std::string text{};  // "true", the number as it was written, or the string without quotes and escapes
-};
+using json::scalar;
 std::optional<std::string> bytes_in(scalar& from);
 std::optional<std::int64_t> signed_in(const scalar& from);
 std::optional<std::uint64_t> unsigned_in(const scalar& from);
@@ -267,8 +263,8 @@ std::optional<std::string> message_of_json(std::string_view text, std::size_t& i
 // Returns the limit on nesting that a text exceeds, which from_json() has refused; nullopt: it exceeds none.
 std::optional<std::string> excess_nesting_in(std::string_view text);
 
-// Splits a body into its values, which follow each other as in a stream; nullopt: it is not JSON. Ends after `most`
-// values and one more.
-std::optional<std::vector<std::string_view>> values_in(std::string_view body, std::size_t most = items_max);
+// Splits a body into its values, which follow each other as in a stream. The last one is the whole rest if that is not JSON, or
+// if `most` is 1. Ends after `most` values and one more.
+std::vector<std::string_view> values_in(std::string_view body, std::size_t most = items_max);
 
 }  // namespace kahuna::web::common

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "core/base/refusals.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/json/answers.hpp"
 
@@ -49,7 +50,7 @@ json::value object_of(const error& why) {
 
 std::optional<std::chrono::milliseconds> pause_for(const error& why) {
   if (why.code != errc::overloaded && why.code != errc::unavailable) return std::nullopt;
-  return std::chrono::milliseconds(retry_pause_ms(why.message).value_or(100));
+  return pause_in(why).value_or(std::chrono::milliseconds(100));
 }
 
 void add_retry_after(fields& head, std::optional<std::chrono::milliseconds> pause) {

@@ -11,12 +11,11 @@ namespace kahuna::web::etcd {
 result<std::deque<std::string>> messages_in(const method& what, std::string_view body) {
   const error unreadable{errc::invalid_argument, "the body is not a JSON request of this method"};
   const auto values = common::values_in(body, what.is_stream ? json_messages_max : 1);
-  if (!values || (!what.is_stream && values->size() > 1)) return unreadable;
-  if (values->size() > json_messages_max)
+  if (values.size() > json_messages_max)
     return error{errc::invalid_argument, "the body has more than 8,192 messages; send them in several requests"};
   std::deque<std::string> messages;
   auto items_left = common::items_max;
-  for (const auto value : *values) {
+  for (const auto value : values) {
     auto message = what.message_of(value, items_left);
     if (!message && items_left == 0)
       return error{errc::invalid_argument, "the lists of the body have more than 16,384 items; send fewer"};

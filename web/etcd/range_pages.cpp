@@ -29,7 +29,7 @@ void range_pages::read() {
 }
 
 void range_pages::take_page(result<kv::etcd_response> told) {
-  if (!told) return !head_.empty() && is_transient(told.error()) ? wait(told.error()) : call_->fail(told.error());
+  if (!told) return !head_.empty() && is_retryable(told.error().code) ? wait(told.error()) : call_->fail(told.error());
   waits_since_.reset();
   if (head_.empty()) {
     header_ = call_->header_of(*told);

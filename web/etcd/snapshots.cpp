@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "cli/shell/cluster_description.hpp"
-#include "cli/shell/full_backup.hpp"
+#include "client/shell/cluster_description.hpp"
+#include "client/shell/full_backup.hpp"
 #include "web/etcd/service_messages.hpp"
 #include "web/etcd/services.hpp"
 

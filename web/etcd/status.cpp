@@ -31,10 +31,6 @@ status status_of(const error& why) {
   }
 }
 
-bool is_transient(const error& why) {
-  return why.code == errc::unavailable || why.code == errc::timeout || why.code == errc::overloaded;
-}
-
 status refused(kahuna::etcd::failure what) {
   // Clients compare only the texts that etcd has too.
   const auto* limits =

@@ -21,8 +21,6 @@ struct status {
 };
 
 status status_of(const error& why);
-// Whether a read that has failed in this way is worth repeating.
-bool is_transient(const error& why);
 // "etcdserver: …", in etcd's words.
 status refused(kahuna::etcd::failure what);
 

@@ -51,7 +51,7 @@ void read(const call_pointer& call, const messages::range_request& range, bool i
           std::function<void(messages::range_response, response_header)> then) {
   call->submit(kv::etcd_read_request{etcd_method::range, protobuf::encode(range), 0, {}},
                [=, then = std::move(then)](const result<kv::etcd_response>& told) {
-                 if (!told && is_in_queue && is_transient(told.error()))
+                 if (!told && is_in_queue && is_retryable(told.error().code))
                    return call->after(pause, [=] { read(call, range, true, then); });
                  if (!told) return call->fail(told.error());
                  auto answer = protobuf::decode<messages::range_response>(told->message.view());
@@ -178,7 +178,7 @@ void await_event(const call_pointer& call, kv::etcd_watch_request question, std:
   if (question.watch == 0) question.watch = client::random_number();
   call->submit(question, [=, then = std::move(then)](const result<kv::etcd_response>& told) mutable {
     if (!told) {
-      if (!is_transient(told.error())) return call->fail(told.error());
+      if (!is_retryable(told.error().code)) return call->fail(told.error());
       // No event is lost: the request is repeated from the same revision.
       return call->after(pause, [=] { await_event(call, question, then); });
     }

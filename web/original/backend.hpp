@@ -2,6 +2,7 @@
 // backend.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -41,6 +42,8 @@ class backend {
   // Those of the node, of which the caller may use its user's.
   virtual open_transactions& transactions() = 0;
   virtual const std::string& user_name() const = 0;
+  // Counts the calls of the port that are serving several keys.
+  virtual std::atomic<std::size_t>& calls_with_items() = 0;
 
   // Runs `job` on a worker, and `then` on the server's thread.
   virtual void work(std::function<void()> job, std::function<void()> then) = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/prefix_reading.hpp"
+#include "core/base/refusals.hpp"
 #include "web/common/bucket_pages.hpp"
 #include "web/common/protocol_forms.hpp"
 
@@ -63,7 +64,7 @@ void cluster_backend::run_script(kv::script_step script, std::function<void(resu
 bool cluster_backend::repeat_later(const error& failure, std::function<void()> again) {
   if (failure.code != errc::overloaded || has_caller_left()) return false;
   // A call that holds much memory must not wait for more.
-  if (has_long_result() && failure.message == no_memory_left().message) return false;
+  if (has_long_result() && is_no_memory_left(failure)) return false;
   const auto pause = std::max(pause_min, common::pause_for(failure).value_or(pause_min));
   if (thread().now() + pause >= deadline_) return false;
   const auto timer = std::make_shared<executor::timer>();

@@ -31,6 +31,7 @@ class cluster_backend final : public backend,
   void begin(client::transaction_options options, std::function<void(result<step_sender>)> done) override;
   open_transactions& transactions() override { return *transactions_; }
   const std::string& user_name() const override { return user(); }
+  std::atomic<std::size_t>& calls_with_items() override { return context().calls_with_items; }
   void work(std::function<void()> job, std::function<void()> then) override;
   std::int64_t elapsed_ms() const override;
   std::optional<error> count_answer(std::size_t bytes) override { return meter()->add(bytes); }

@@ -7,7 +7,7 @@
 #include <random>
 #include <utility>
 
-#include "cli/shell/language/moment.hpp"
+#include "client/shell/language/moment.hpp"
 #include "core/api/validation.hpp"
 #include "web/original/outcomes.hpp"
 

@@ -1,6 +1,5 @@
 // The original's calls about several keys. As in the original, each key is served separately.
 #include <algorithm>
-#include <atomic>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -13,29 +12,21 @@ namespace kahuna::web::original {
 
 namespace {
 
-// The calls of a node share a number of items under way, so that other requests do not wait for thousands of them.
-class item_share {
- public:
-  item_share() { ++calls; }
-  ~item_share() { --calls; }
-  item_share(const item_share&) = delete;
-  item_share& operator=(const item_share&) = delete;
-
-  static std::size_t items_at_a_time() { return std::clamp<std::size_t>(128 / calls, 2, 64); }
-
- private:
-  static inline std::atomic<std::size_t> calls = 0;
-};
-
 // Serves all items, and keeps their answers in the items' order.
 template <class Request, class Answer>
 struct several : std::enable_shared_from_this<several<Request, Answer>> {
   static constexpr bool is_read = !std::is_same_v<Answer, write_answer>;
   using service = void (*)(const backend_pointer&, Request, answered<Answer>);
 
+  explicit several(backend_pointer by) : cluster(std::move(by)) { ++cluster->calls_with_items(); }
+  ~several() { --cluster->calls_with_items(); }
+
+  // The calls of a port share a number of items under way, so that other requests do not wait for thousands of them.
+  std::size_t items_at_a_time() const { return std::clamp<std::size_t>(128 / cluster->calls_with_items(), 2, 64); }
+
   void go_on() {
     if (std::exchange(is_starting, true)) return;
-    while (next < requests.size() && under_way < item_share::items_at_a_time()) {
+    while (next < requests.size() && under_way < items_at_a_time()) {
       const auto place = next++;
       if (!stopped && is_read && cluster->has_caller_left()) stopped = error{errc::unavailable, "the caller has left"};
       // Such an item would time out at once, and the next ones would follow it faster than the cluster can work.
@@ -68,9 +59,8 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
     return !stopped;
   }
 
-  item_share share;
-  backend_pointer cluster;
-  service serve;
+  const backend_pointer cluster;
+  service serve = nullptr;
   std::vector<Request> requests;
   std::vector<Answer> answers;
   std::function<void(std::vector<Answer>)> done;
@@ -84,8 +74,7 @@ struct several : std::enable_shared_from_this<several<Request, Answer>> {
 template <class Request, class Answer>
 void serve_each(const backend_pointer& cluster, void (*serve)(const backend_pointer&, Request, answered<Answer>),
                 std::vector<Request> requests, std::function<void(std::vector<Answer>)> done) {
-  const auto all = std::make_shared<several<Request, Answer>>();
-  all->cluster = cluster;
+  const auto all = std::make_shared<several<Request, Answer>>(cluster);
   all->serve = serve;
   all->answers.resize(requests.size());
   all->requests = std::move(requests);

@@ -30,11 +30,6 @@ void read_as_of(kv::transaction_step& step, timestamp moment) {
       step);
 }
 
-// After these errors the client has given the transaction up, so only beginning it again can help.
-bool is_worth_another_attempt(errc code) {
-  return code == errc::unavailable || code == errc::overloaded || code == errc::timeout || code == errc::view_lost;
-}
-
 }  // namespace
 
 std::optional<error> open_transactions::add(const transaction_name& name, step_sender send, std::chrono::milliseconds timeout,
@@ -160,7 +155,8 @@ void open_transactions::take_answer(const transaction_name& name, kv::operation_
   } else if (answered.is_commit && is_outcome_unknown(failure->code)) {
     finish(name, ending::in_doubt);
   } else if (answered.is_commit || failure->code != errc::invalid_argument) {
-    if (is_worth_another_attempt(failure->code)) failure->code = errc::aborted;
+    // After these errors the client has given the transaction up, so only beginning it again can help.
+    if (is_retryable(failure->code) || failure->code == errc::view_lost) failure->code = errc::aborted;
     finish(name, ending::rolled_back);
   }
   answered.done(std::move(response));

@@ -3,7 +3,7 @@
 #include <random>
 #include <string_view>
 
-#include "cli/shell/language/moment.hpp"
+#include "client/shell/language/moment.hpp"
 #include "core/base/text/utf8.hpp"
 
 namespace kahuna::web::original {

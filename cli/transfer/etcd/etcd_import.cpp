@@ -7,13 +7,13 @@
 #include <optional>
 
 #include "cli/progress.hpp"
-#include "cli/shell/cluster_mode.hpp"
-#include "cli/shell/etcd_reading.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/etcd/etcd_server.hpp"
 #include "cli/transfer/restore_writer.hpp"
 #include "client/internal/answers.hpp"
+#include "client/shell/cluster_mode.hpp"
+#include "client/shell/etcd_reading.hpp"
 #include "core/etcd/errors.hpp"
 #include "core/etcd/evaluate.hpp"
 #include "core/etcd/messages.hpp"

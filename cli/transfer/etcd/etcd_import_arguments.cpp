@@ -2,8 +2,8 @@
 #include <optional>
 #include <string_view>
 
-#include "cli/shell/output/output.hpp"
 #include "cli/transfer/etcd/etcd_import.hpp"
+#include "client/shell/output/output.hpp"
 #include "core/routing/addressing.hpp"
 
 namespace kahuna::cli {

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "cli/shell/language/command_lexer.hpp"
 #include "cli/transfer/formats/json_keys.hpp"
+#include "client/shell/language/command_lexer.hpp"
 #include "messages/json/bytes.hpp"
 
 namespace kahuna::cli::formats {

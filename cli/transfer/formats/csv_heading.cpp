@@ -4,8 +4,8 @@
 #include <initializer_list>
 #include <utility>
 
-#include "cli/shell/language/command_lexer.hpp"
 #include "cli/transfer/formats/found_keys.hpp"
+#include "client/shell/language/command_lexer.hpp"
 
 namespace kahuna::cli::formats {
 

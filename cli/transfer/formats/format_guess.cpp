@@ -7,10 +7,10 @@
 #include <variant>
 #include <vector>
 
-#include "cli/shell/language/command_lexer.hpp"
 #include "cli/transfer/formats/csv_heading.hpp"
 #include "cli/transfer/formats/env_keys.hpp"
 #include "cli/transfer/formats/found_keys.hpp"
+#include "client/shell/language/command_lexer.hpp"
 #include "messages/json/elements.hpp"
 
 namespace kahuna::cli::formats {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/shell/output/output.hpp"
 #include "cli/transfer/transfer_keys.hpp"
+#include "client/shell/output/output.hpp"
 #include "messages/json/elements.hpp"
 
 namespace kahuna::cli::formats {

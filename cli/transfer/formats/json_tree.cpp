@@ -1,72 +1,51 @@
 #include "cli/transfer/formats/json_tree.hpp"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
-#include <sstream>
 #include <unordered_set>
 #include <utility>
 #include <variant>
 
 #include "cli/transfer/formats/found_keys.hpp"
 #include "messages/json/bytes.hpp"
-#include "messages/json/elements.hpp"
+#include "messages/json/reader.hpp"
 
 namespace kahuna::cli::formats {
 
 namespace {
 
-// Receives the library's parse events.
-class tree_builder {
+class tree_builder final : public json::consumer {
  public:
   std::vector<json_node> roots;
-  std::size_t error_at = 0;  // counted from the beginning of the present root
 
-  bool null() { return add(json_kind::null, "null"); }
-  bool boolean(bool is_true) { return add(json_kind::literal, is_true ? "true" : "false"); }
-  // The library reports only numbers with a minus sign here. It reports integers beyond 64 bits as floats, with their text.
-  bool number_integer(std::int64_t number) { return add(json_kind::literal, number == 0 ? "-0" : std::to_string(number)); }
-  bool number_unsigned(std::uint64_t number) { return add(json_kind::literal, std::to_string(number)); }
-  bool number_float(double, const std::string& written) { return add(json_kind::literal, written); }
-  bool string(std::string& decoded) { return add(json_kind::string, decoded); }
-  bool binary(std::vector<std::uint8_t>&) { return false; }  // does not occur in JSON
-
-  bool start_object(std::size_t) { return open(json_kind::object); }
-  bool end_object() { return close(); }
-  bool start_array(std::size_t) { return open(json_kind::array); }
-  bool end_array() { return close(); }
-
-  bool key(std::string& name) {
-    name_ = name;
+  bool value(json::scalar&& one) override {
+    using kind = json::scalar::kind;
+    add(one.what == kind::text   ? json_kind::string
+        : one.what == kind::null ? json_kind::null
+                                 : json_kind::literal,
+        std::move(one.text));
     return true;
   }
-
-  // The library counts bytes from 1.
-  bool parse_error(std::size_t byte, const std::string&, const nlohmann::json::exception&) {
-    error_at = byte == 0 ? 0 : byte - 1;
-    return false;
-  }
-
- private:
-  std::vector<json_node>& siblings() { return open_.empty() ? roots : open_.back()->items; }
-
-  bool add(json_kind kind, std::string text) {
-    if (++nodes_ > tree_nodes_max) throw file_mistake{0, "the file has more than 10 million JSON values; split it"};
-    siblings().push_back({kind, std::exchange(name_, {}), std::move(text), {}});
-    return true;
-  }
-
-  bool open(json_kind kind) {
+  bool open(bool is_object, std::size_t) override {
     if (open_.size() == tree_depth_max)
       throw file_mistake{0, "more than " + std::to_string(tree_depth_max) + " arrays or objects are nested; " +
                                 std::string(whole_value_advice)};
-    add(kind, {});
-    open_.push_back(&siblings().back());
+    open_.push_back(&add(is_object ? json_kind::object : json_kind::array, {}));
+    return true;
+  }
+  bool close(std::size_t) override {
+    open_.pop_back();
+    return true;
+  }
+  bool key(std::string&& name) override {
+    name_ = std::move(name);
     return true;
   }
 
-  bool close() {
-    open_.pop_back();
-    return true;
+ private:
+  json_node& add(json_kind kind, std::string text) {
+    if (++nodes_ > tree_nodes_max) throw file_mistake{0, "the file has more than 10 million JSON values; split it"};
+    return (open_.empty() ? roots : open_.back()->items)
+        .emplace_back(json_node{kind, std::exchange(name_, {}), std::move(text), {}});
   }
 
   std::vector<json_node*> open_;  // only the last one gets new items, so the others do not move
@@ -74,13 +53,10 @@ class tree_builder {
   std::size_t nodes_ = 0;
 };
 
-file_mistake why_no_tree(std::string_view text, std::size_t begin, std::size_t at) {
+file_mistake why_no_tree(std::string_view text, std::size_t at, const std::string& message) {
   if (at >= text.size()) return mistake_at(text, text.size(), "the JSON ends too early; check whether the file was cut off");
   if (text[at] == '/' || text[at] == '#') return mistake_at(text, at, "a comment, which JSON does not have; remove it");
-  const auto read = json::read_elements(text.substr(begin));
-  const auto* wrong = std::get_if<json::flaw>(&read);
-  if (wrong != nullptr && wrong->kind == json::flaw_kind::syntax) return mistake_at(text, begin + wrong->at, wrong->message);
-  return mistake_at(text, at, "this is not valid JSON; correct it");
+  return mistake_at(text, at, message);
 }
 
 void append_json(const json_node& node, std::string& text) {
@@ -107,7 +83,6 @@ const json_node* json_node::find(std::string_view field) const {
 
 std::vector<json_node> read_json_trees(std::string_view text) {
   constexpr std::string_view between = " \t\r\n";
-  std::istringstream input{std::string(text)};
   tree_builder built;
   for (auto at = text.find_first_not_of(between); at != std::string_view::npos;) {
     if (text[at] != '{' && text[at] != '[')
@@ -115,11 +90,9 @@ std::vector<json_node> read_json_trees(std::string_view text) {
                        built.roots.empty()
                            ? "the file does not begin with a JSON object or array; remove any title or comment above it"
                            : "text follows the end of the JSON; remove it");
-    input.seekg(static_cast<std::streamoff>(at));
-    // Without strictness, the library stops after the closing bracket.
-    if (!nlohmann::json::sax_parse(input, &built, nlohmann::json::input_format_t::json, false))
-      throw why_no_tree(text, at, at + built.error_at);
-    at = text.find_first_not_of(between, static_cast<std::size_t>(input.tellg()));
+    const auto outcome = json::read(text.substr(at), built, json::extent::first_value);
+    if (const auto* wrong = std::get_if<json::flaw>(&outcome)) throw why_no_tree(text, at + wrong->at, wrong->message);
+    at = text.find_first_not_of(between, at + std::get<std::size_t>(outcome));
   }
   return std::move(built.roots);
 }

@@ -17,9 +17,6 @@ namespace kahuna {
 
 // A partition refuses a request whose time is further ahead of its own. It would still look new after its client is forgotten.
 inline constexpr std::uint64_t request_lead_ms_max = 120'000;
-// The message of that refusal. Released clients recognize it by its text.
-inline constexpr std::string_view request_ahead_message =
-    "the request's time is more than 120 s ahead of the cluster's; retry with the time that the node tells";
 
 class time_estimate {
  public:

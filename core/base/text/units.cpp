@@ -129,15 +129,6 @@ std::string format_bytes(std::uint64_t bytes) {
   return std::to_string(whole) + (unit != 0 && whole < 10 ? "." + std::to_string(tenth) : "") + std::string(byte_units[unit]);
 }
 
-std::optional<std::int64_t> retry_pause_ms(std::string_view message) {
-  constexpr std::string_view before = "retry after ", after = " ms";
-  const auto at = message.rfind(before);
-  if (at == std::string_view::npos || !message.ends_with(after)) return std::nullopt;
-  message.remove_suffix(after.size());
-  const auto pause = parse_duration_ms(message.substr(std::min(at + before.size(), message.size())));
-  return pause && *pause >= 0 ? pause : std::nullopt;
-}
-
 std::string format_utc(std::uint64_t unix_ms, const char* form) {
   const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
   std::tm parts{};

@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "core/api/claim_wait.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/coordination/paused_clock.hpp"
@@ -219,7 +220,7 @@ void session_manager::evaluate(const partition_request& request, const claim_req
   // A claim with a place needs no new one.
   if (!before && waiting_at_.size() >= waiting_claims_max)
     return host_.reply_now(request.origin,
-                           error{errc::overloaded, "too many claims wait in this partition; retry after 1000 ms"});
+                           overloaded_for(std::chrono::milliseconds(1000), "too many claims wait in this partition"));
   if (read->record.free_from_ms != 0) want_look(asked.key, read->record.free_from_ms);
   if (const auto earlier = take_waiting(asked.key, identity)) host_.reply_now(*earlier, repeated_claim());
   note_waiting(claim);

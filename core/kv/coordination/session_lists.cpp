@@ -88,8 +88,11 @@ void session_manager::evaluate(const partition_request& request, const locks_req
     return go_on();
   };
   const auto after = asked.after.empty() ? std::string() : lock_key(asked.after);
-  if (auto failure = keys.versions().walk_keys(lock_key(asked.prefix), after, keys.visible(), offer))
+  std::string cut;
+  if (auto failure = keys.versions().walk_range(
+          {.range = keys_between(lock_key(asked.prefix), after), .visible = keys.visible(), .cut = &cut}, offer))
     damage = std::move(failure);
+  if (!cut.empty()) page.continue_after = lock_name(cut);
   if (damage) return host_.reply_now(request.origin, std::move(*damage));
   host_.note_expiry(expired_ms);
   host_.answer_when_certain(0, request.origin, std::move(page), now);

@@ -4,18 +4,13 @@
 #include <chrono>
 
 #include "core/base/check.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
-#include "core/kv/mvcc/operations/operations.hpp"
 
 namespace kahuna::kv {
 
 namespace {
-
-// Twice as long as any request may be on its way.
-constexpr std::uint64_t ended_kept_ms = 300'000;
-constexpr std::size_t forgotten_per_sweep_max = 1'000;
-constexpr std::size_t keys_ended_per_sweep_max = 2'000;
 
 error session_lost() { return {errc::lost, "the session has ended; its keys and locks are gone. Open a new one"}; }
 
@@ -55,6 +50,8 @@ void session_manager::end(const error& why) {
   silent_.clear();
   silence_ = {};
   waiting_ends_.clear();
+  ending_.clear();
+  read_ahead_.clear();
   queues_.clear();
   waiting_at_.clear();
   waiting_of_.clear();
@@ -146,9 +143,9 @@ std::optional<session_manager::refusal> session_manager::why_lost(const session_
 
 std::optional<error> session_manager::why_full() const {
   if (ahead_.alive() < sessions_max && ahead_.all().size() < sessions_known_max) return std::nullopt;
-  return error{errc::overloaded, "the partition has " + std::to_string(ahead_.alive()) + " sessions, and remembers " +
-                                     std::to_string(ahead_.all().size() - ahead_.alive()) +
-                                     " that have ended: too many; retry after 1000 ms"};
+  return overloaded_for(std::chrono::milliseconds(1000),
+                        "the partition has " + std::to_string(ahead_.alive()) + " sessions, and remembers " +
+                            std::to_string(ahead_.all().size() - ahead_.alive()) + " that have ended: too many");
 }
 
 std::optional<session_manager::refusal> session_manager::why_not(const session_reference& session,
@@ -201,6 +198,7 @@ bool session_manager::is_of_session(const std::string& key, timestamp modified) 
 
 bool session_manager::key_written(const std::string& key, timestamp created, const session_reference* session,
                                   bool keeps_session, instant now) {
+  if (!read_ahead_.empty()) read_ahead_.erase(key);
   const auto known = session_of_.find(key);
   if (session == nullptr) {
     if (known == session_of_.end() || KAHUNA_PLANTED("sessions.overwritten_key_deleted")) return false;
@@ -251,132 +249,6 @@ void session_manager::evaluate(const partition_request& request, const end_sessi
   if (!try_end_whole(number, now)) return waiting_ends_.push_back({request.origin, number, request.deadline});
   if (was_alive) return host_.answer_when_applied(rests_on(number), request.origin, end_session_response{});
   host_.answer_when_certain(rests_on(number), request.origin, end_session_response{}, now);
-}
-
-bool session_manager::try_end_whole(std::uint64_t session, instant now) {
-  if (!try_end(session, false, now)) return false;
-  if (!letting_go_.contains(session) || KAHUNA_PLANTED("sessions.ended_with_locks_left")) return true;
-  KAHUNA_SOMETIMES("sessions.end_waits_for_a_lock");
-  return false;
-}
-
-bool session_manager::try_end(std::uint64_t session, bool is_silent, instant now) {
-  const auto* found = ahead_.find(session);
-  if (found == nullptr || !found->is_alive()) return true;
-  std::vector<std::string> keys;
-  std::vector<std::string> locks;
-  for (const auto& [key, created] : found->held) (is_lock_key(key) ? locks : keys).push_back(key);
-  if (!transactions_.is_free(keys)) {
-    KAHUNA_SOMETIMES("sessions.end_waits_for_a_transaction");
-    return false;
-  }
-  auto& space = host_.keys_of(durability::persistent);
-  host_.make_room(2 * found->held_bytes + 64 * keys.size());
-  for (const auto& key : keys) {
-    const auto created = found->held.at(key);
-    const auto newest = space.written(key);
-    const bool is_its_own = newest && newest->newest && newest->newest->created == created;
-    if (!newest || (!is_its_own && !KAHUNA_PLANTED("sessions.overwritten_key_deleted"))) continue;
-    delete_request deletion;
-    deletion.key = key;
-    auto decision = kv::evaluate(deletion, newest->newest, host_.next_stamp());
-    if (!decision.effect) continue;
-    host_.open_entry(64);
-    host_.write(key, std::move(*decision.effect), false);
-  }
-  // The other keys had been deleted or overwritten before.
-  for (const auto& key : keys)
-    if (found->held.contains(key)) {
-      session_of_.erase(key);
-      change(session_hold{session, key, {}});
-    }
-
-  auto part = found->part;
-  part.ended = host_.next_stamp();
-  part.done.clear();
-  change(std::move(part));
-  silence_.forget(session);
-  refuse_claims_of(session);
-  if (!locks.empty()) letting_go_.insert(session);
-  if (is_silent) silent_.insert(session);
-  for (const auto& key : locks) pass_on(key, session, is_silent, now);
-  if (found->held.empty()) {
-    letting_go_.erase(session);
-    silent_.erase(session);
-  }
-  return true;
-}
-
-void session_manager::end_silent(std::uint64_t now_ms, instant now) {
-  std::size_t keys = 0;
-  while (keys < keys_ended_per_sweep_max) {
-    const auto session = silence_.take_silent();
-    if (session == 0) break;
-    const auto* found = ahead_.find(session);
-    if (found == nullptr || !found->is_alive()) {
-      silence_.forget(session);
-      continue;
-    }
-    keys += found->held.size() + 1;
-    if (!try_end(session, true, now)) continue;
-    KAHUNA_SOMETIMES("sessions.ended_by_silence");
-    ++ended_by_silence_;
-  }
-  std::vector<std::pair<std::uint64_t, std::uint64_t>> over;
-  for (const auto& [at_ms, session] : ends_at_) {
-    if (at_ms > now_ms || over.size() == keys_ended_per_sweep_max) break;
-    over.emplace_back(at_ms, session);
-  }
-  for (const auto& [at_ms, session] : over) {
-    const auto* found = ahead_.find(session);
-    // Its time may have been extended.
-    const bool is_due = found != nullptr && found->is_alive() && found->part.expires_at_ms == at_ms;
-    if (!is_due || try_end(session, true, now)) ends_at_.erase({at_ms, session});
-  }
-}
-
-void session_manager::forget_ended(std::uint64_t now_ms) {
-  std::size_t forgotten = 0;
-  for (auto at = ended_.begin(); at != ended_.end() && forgotten < forgotten_per_sweep_max;) {
-    const auto [when, session] = *at;
-    if (unix_ms(when) + ended_kept_ms > now_ms) return;
-    if (letting_go_.contains(session)) {
-      ++at;
-      continue;
-    }
-    at = ended_.erase(at);
-    const auto* found = ahead_.find(session);
-    if (found == nullptr || found->part.ended != when) continue;
-    change(session_changes{{}, {}, {session}}, 16);
-    ++forgotten;
-  }
-}
-
-void session_manager::sweep(std::uint64_t now_ms, instant now) {
-  silence_.look(now);
-  end_silent(now_ms, now);
-  for (const auto session : std::vector<std::uint64_t>(letting_go_.begin(), letting_go_.end())) {
-    const auto* found = ahead_.find(session);
-    if (found != nullptr)
-      for (const auto& [key, created] : std::map<std::string, timestamp>(found->held))
-        pass_on(key, session, silent_.contains(session), now);
-    if (found != nullptr && !found->held.empty()) continue;
-    letting_go_.erase(session);
-    silent_.erase(session);
-  }
-  std::erase_if(waiting_ends_, [&](const waiting_end& waiting) {
-    if (try_end_whole(waiting.session, now)) {
-      host_.answer_when_certain(rests_on(waiting.session), waiting.origin, end_session_response{}, now);
-      return true;
-    }
-    if (waiting.deadline == instant{} || now < waiting.deadline) return false;
-    host_.reply_now(waiting.origin,
-                    error{errc::timeout, "the deadline passed while a transaction held keys or locks of the session"});
-    return true;
-  });
-  answer_late_claims(now);
-  look_again(now_ms, now);
-  forget_ended(now_ms);
 }
 
 void session_manager::forget(std::uint64_t origin) {

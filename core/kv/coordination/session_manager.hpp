@@ -40,8 +40,8 @@ inline constexpr std::size_t session_hold_bytes_max = 1 << 20;
 class session_manager {
  public:
   // All must outlive this.
-  session_manager(participant_host& host, participant& transactions, const session_table& applied)
-      : host_(host), transactions_(transactions), applied_(applied) {}
+  session_manager(participant_host& host, participant& transactions, const session_table& applied, std::size_t slice_keys)
+      : host_(host), transactions_(transactions), applied_(applied), slice_keys_(slice_keys) {}
   session_manager(const session_manager&) = delete;
   session_manager& operator=(const session_manager&) = delete;
 
@@ -78,6 +78,10 @@ class session_manager {
   void take_applied(proposal_number proposal);
   // To be called a few times a second. `now_ms`: Unix time by the partition's clock.
   void sweep(std::uint64_t now_ms, instant now);
+  // A large session ends in slices: its keys are read before the entry that deletes them, and its locks are released
+  // afterwards.
+  bool has_slice() const { return !ending_.empty(); }
+  void take_slice(instant now);
   // The client disconnected or lost the right to an answer.
   void forget(std::uint64_t origin);
 
@@ -109,14 +113,21 @@ class session_manager {
   proposal_number change(const session_changes& one, std::size_t bytes);
   proposal_number change(session_part part);
   proposal_number change(session_hold hold);
-  // Ends the session in the open entry, unless a transaction holds one of its keys. Locks that a transaction requires are
-  // released later.
+  void index(const session_part& part);
+
+  // --- session_ends.cpp
+  // Ends the session in the open entry, unless a transaction holds one of its keys, or another slice is needed. Locks that a
+  // transaction requires are released later.
   bool try_end(std::uint64_t session, bool is_silent, instant now);
   // Returns false also while locks are still to be released.
   bool try_end_whole(std::uint64_t session, instant now);
+  // Reads a slice of the keys into `read_ahead_`. Returns true once at most a slice is missing there.
+  bool read_ahead(const std::vector<std::string>& keys);
+  // Releases a slice of the locks of an ended session.
+  void release_locks(std::uint64_t session, instant now);
+  void answer_waiting_ends(instant now);
   void end_silent(std::uint64_t now_ms, instant now);
   void forget_ended(std::uint64_t now_ms);
-  void index(const session_part& part);
 
   // --- session_claims.cpp
   void evaluate(const partition_request& request, const claim_request& asked, instant now);
@@ -164,6 +175,7 @@ class session_manager {
   participant_host& host_;
   participant& transactions_;
   const session_table& applied_;
+  const std::size_t slice_keys_;
 
   session_table ahead_;                                            // also has changes under way
   std::unordered_map<std::uint64_t, proposal_number> under_way_;   // the last proposal that changes each session's part
@@ -175,6 +187,9 @@ class session_manager {
   std::set<std::uint64_t> silent_;                                 // of these, ended by silence
   session_expiry silence_;
   std::vector<waiting_end> waiting_ends_;
+  std::map<std::uint64_t, bool> ending_;  // sessions that need another slice, and whether they end by silence
+  // The newest versions of their keys, without the values. A write takes its key out.
+  std::unordered_map<std::string, std::optional<version>> read_ahead_;
 
   std::unordered_map<std::string, claim_queue> queues_;           // by key of the record; never empty
   std::unordered_map<std::uint64_t, place_in_line> waiting_at_;   // by origin

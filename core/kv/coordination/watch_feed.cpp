@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 
 namespace kahuna::kv {
@@ -59,7 +60,7 @@ void watch_feed::evaluate(const partition_request& request, instant now) {
   if (request.deadline != instant{}) w.over = std::max(now, std::min(w.over, request.deadline - reply_margin));
   if (waits_.size() >= waiting_watches_max)
     return host_.reply_now(request.origin,
-                           error{errc::overloaded, "too many watches wait at this partition; retry after a pause"});
+                           overloaded_for(std::chrono::milliseconds(1000), "too many watches wait at this partition"));
 
   auto& range = waits_.add(std::move(w));
   if (asked.after == timestamp{}) return;

@@ -1,5 +1,7 @@
 #include "core/kv/mvcc/ephemeral_space.hpp"
 
+#include "core/base/refusals.hpp"
+
 namespace kahuna::kv {
 
 result<written_version> ephemeral_space::written(const std::string& key) {
@@ -28,8 +30,8 @@ result<read_view> ephemeral_space::open_view(std::string_view prefix, const read
 std::optional<error> ephemeral_space::keep_view(std::string_view prefix, std::string_view after, const read_view& view,
                                                 std::uint64_t now_ms) {
   if (store_->keep_view(prefix, after, view.visible, now_ms)) return std::nullopt;
-  return error{errc::overloaded,
-               "partition " + std::to_string(id_.value) + " has too many lists under way; retry after 1000 ms"};
+  return overloaded_for(std::chrono::milliseconds(1000),
+                        "partition " + std::to_string(id_.value) + " has too many lists under way");
 }
 
 }  // namespace kahuna::kv

@@ -46,28 +46,15 @@ result<std::optional<version>> ephemeral_store::at_revision(std::string_view key
   return std::optional<version>();
 }
 
-std::optional<error> ephemeral_store::walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
-                                                const visitor& visit) const {
-  auto place = after < prefix ? records_.lower_bound(prefix) : records_.upper_bound(after);
-  while (place != records_.end() && place->first.starts_with(prefix)) {
-    const auto step = visit(place->first, newest_created_by(visible, place->second.versions));
-    if (step.what == walk::stop) return std::nullopt;
-    if (step.what == walk::skip_to && place->first < step.target)
-      place = records_.lower_bound(step.target);
-    else
-      ++place;
-  }
-  return std::nullopt;
-}
-
-std::optional<error> ephemeral_store::walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
-                                                     const visitor& visit) const {
-  const auto end = end_of(prefix, before);
-  auto place = end.empty() ? records_.end() : records_.lower_bound(end);
-  while (place != records_.begin() && (--place)->first.starts_with(prefix)) {
-    const auto step = visit(place->first, newest_created_by(visible, place->second.versions));
+std::optional<error> ephemeral_store::walk_range(const key_walk& asked, const visitor& visit) const {
+  const auto& [from, to] = asked.range;
+  auto place = !asked.is_reversed ? records_.lower_bound(from) : to.empty() ? records_.end() : records_.lower_bound(to);
+  while (place != (asked.is_reversed ? records_.begin() : records_.end())) {
+    const auto& [key, r] = asked.is_reversed ? *--place : *place++;
+    if (!asked.range.contains(key)) break;
+    const auto step = visit(key, newest_created_by(asked.visible, r.versions));
     if (step.what == walk::stop) break;
-    if (step.what == walk::skip_to && step.target < place->first) place = records_.lower_bound(step.target);
+    if (step.what == walk::skip_to && (asked.is_reversed ? step.target < key : key < step.target)) place = records_.lower_bound(step.target);
   }
   return std::nullopt;
 }

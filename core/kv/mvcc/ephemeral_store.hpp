@@ -52,10 +52,7 @@ class ephemeral_store final : public version_reader {
 
   result<std::optional<version>> latest(std::string_view key) const override;
   result<std::optional<version>> at_revision(std::string_view key, std::int64_t revision) const override;
-  std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
-                                 const visitor& visit) const override;
-  std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
-                                      const visitor& visit) const override;
+  std::optional<error> walk_range(const key_walk& asked, const visitor& visit) const override;
 
   // The key was used now.
   void touch(std::string_view key);

@@ -74,15 +74,19 @@ result<history_sweep::found> history_sweep::step_over(const partition_store& sto
     next_due_ms_ = 0;
     oldest_held_ms_ = history_hold::nothing;
   }
-  // A key that the last step did not reach the end of: what it began is not whole any more.
-  if (current_) current_->is_whole = false;
+  // A key that the last step did not reach the end of may have been written since.
+  if (current_ && current_->newest) {
+    const auto newest = store.latest(current_->key);
+    if (!newest) return newest.error();
+    if (is_in_use(current_->key) || !*newest || (*newest)->modified != current_->modified) current_->is_whole = false;
+  }
 
   std::size_t looked_at = 0;
   std::size_t bytes = 0;
   std::size_t removals_counted = 0;
   std::size_t removal_bytes = 0;
   bool is_cut = false;
-  auto damage = store.walk_versions(position_, [&](std::string_view key, const version& v) {
+  const auto visit = [&](std::string_view key, const version& v) {
     if (key.starts_with(routing::etcd_prefix)) {
       end_key(out);
       position_ = after_etcd();
@@ -105,8 +109,14 @@ result<history_sweep::found> history_sweep::step_over(const partition_store& sto
     look_at(v, now_ms, out);
     position_ = version_position{std::string(key), v.revision, v.is_tombstone};
     return true;
-  });
-  if (damage) return *damage;
+  };
+  std::optional<version_position> gap;
+  if (auto damage = store.walk_versions(position_, visit, &gap)) return *damage;
+  if (gap) {
+    if (current_ && current_->key != gap->key) end_key(out);
+    position_ = gap->key.starts_with(routing::etcd_prefix) ? after_etcd() : std::move(*gap);
+    is_cut = true;
+  }
   if (!is_cut) end_key(out);
   has_removed_ |= !out.removals.empty();
   if (!is_cut) end_round(now_ms);
@@ -118,6 +128,7 @@ void history_sweep::begin_key(std::string_view key, const version& newest, std::
   state.key = key;
   state.is_in_use = is_in_use;
   state.is_whole = true;
+  state.modified = newest.modified;
   if (newest.is_tombstone)
     state.absent_ms = unix_ms(newest.created);
   else if (newest.expires_at_ms != 0)

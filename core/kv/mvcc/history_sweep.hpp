@@ -89,7 +89,8 @@ class history_sweep {
   struct key_state {
     std::string key;
     bool is_in_use = false;
-    bool is_whole = false;      // this step has seen it from its newest version on
+    bool is_whole = false;      // it is unchanged since its newest version was seen
+    timestamp modified;         // of that version
     bool is_forgotten = false;  // all of it may go
     std::uint64_t absent_ms = 0;
     std::uint64_t values_kept = 0;

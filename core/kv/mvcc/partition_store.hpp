@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,7 @@ struct applied_effects {
   std::uint64_t collected_below_ms = 0;            // never falls; see write_batch
   const transaction_changes* transactions = nullptr;  // nullptr: none
   const session_changes* sessions = nullptr;          // nullptr: none
+  bool are_versions_stored = false;                   // the removals and mutations, by store_versions()
 };
 
 // One row of the list of changes, which has them in the order of their stamps. What a row says may be void by now: that is for its
@@ -90,9 +92,12 @@ class partition_store : public version_reader {
  public:
   // Calls `visit` for every stored version after `from` (of all keys where nothing is given), in key order and within a
   // key from the newest to the oldest, a tombstone before the version that it deleted; as long as visit returns true.
+  // With `cut`, the walk may end early among removed versions. It then stores there the place up to which it has come.
   using version_visitor = std::function<bool(std::string_view key, const version& v)>;
-  virtual std::optional<error> walk_versions(const std::optional<version_position>& from,
-                                             const version_visitor& visit) const = 0;
+  virtual std::optional<error> walk_versions(const std::optional<version_position>& from, const version_visitor& visit,
+                                             std::optional<version_position>* cut = nullptr) const = 0;
+  // The same for the versions of one key.
+  virtual std::optional<error> walk_history(const version_position& from, const version_visitor& visit) const = 0;
 
   // --- the list of changes, of persistent keys
   // Calls `visit` for every row with after < stamp <= upto, by rising stamps, as long as it returns true. Those of one stamp are in the
@@ -113,6 +118,8 @@ class partition_store : public version_reader {
   // effects of later entries or parts of them, and applies the log again from there: applying an entry twice does what applying it once does,
   // and nothing is read before all that was ever applied is applied again.
   virtual void apply(const applied_effects& effects) = 0;
+  // Stores a slice of the next entry's versions ahead of apply(), all removals before the first mutation. Nothing is read until then.
+  virtual void store_versions(std::span<const removal> removals, std::span<const mutation> mutations) = 0;
   // Records how far was applied, and what the request window became by it. Atomic, and durable no sooner than the effects.
   virtual void checkpoint(const window_changes& windows) = 0;
   // When it returns, all of that is where a flush finds it.
@@ -128,7 +135,7 @@ class partition_store : public version_reader {
   virtual std::optional<error> stage(bool is_first, std::string_view piece) = 0;
   // What was staged is of no use any more.
   virtual void drop_staged() {}
-  // Whether a write would have to wait now, because the disk does not keep pace or has no room for a snapshot.
+  // Whether the pieces of a snapshot have to wait, because the disk does not keep pace or has no room for them.
   virtual bool is_held_up() const { return false; }
   // Puts what was staged in the place of the state: atomic, and durable no sooner than flushed. Error: data_corrupted, where it is
   // not the whole state as of `start.at`; then the state is as it was.

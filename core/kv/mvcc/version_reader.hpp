@@ -10,9 +10,29 @@
 #include <string_view>
 
 #include "core/base/errc.hpp"
+#include "core/base/key_range.hpp"
 #include "core/kv/mvcc/write_batch.hpp"
 
 namespace kahuna::kv {
+
+// Which keys a walk visits.
+struct key_walk {
+  key_range range{};
+  timestamp visible{};  // later versions are not seen
+  bool is_reversed = false;
+  // The walk may leave out keys that are absent for a read which judges expiry at this Unix time.
+  std::optional<std::uint64_t> live_at_ms{};
+  // The walk may end early, after it has passed much history. It then stores here the last key that it has passed.
+  std::string* cut = nullptr;
+};
+
+// The keys with the prefix that are greater than `after` and less than `before`; an empty one is no bound.
+inline key_range keys_between(std::string_view prefix, std::string_view after, std::string_view before = {}) {
+  auto range = range_of_prefix(std::string(prefix));
+  if (!after.empty() && after >= range.from) range.from.assign(after).push_back('\0');
+  if (!before.empty() && (range.to.empty() || before < range.to)) range.to = before;
+  return range;
+}
 
 class version_reader {
  public:
@@ -24,29 +44,30 @@ class version_reader {
   // The version of that revision (not its tombstone).
   virtual result<std::optional<version>> at_revision(std::string_view key, std::int64_t revision) const = 0;
 
-  // Calls `visit` for the keys that start with `prefix` and are greater than `after`, in key order, each with its newest
-  // version whose `created` is not above `visible`, tombstones and expired ones included; with nullptr where there is none,
-  // so that the visitor can bound the walk by what was looked at. Goes on while `visit` says so; where it returns a non-empty
-  // skip target, continues at the first key >= that target.
+  // Calls `visit` for the keys in order, each with its newest version whose `created` is not above `visible`, tombstones and
+  // expired ones included; with nullptr where there is none, so that the visitor can bound the walk by what was looked at. After
+  // `skip_to` it continues at the first key >= the target; in descending order, at the last key that is less.
   enum class walk : std::uint8_t { next, skip_to, stop };
   struct step {
     walk what = walk::next;
     std::string target;  // for skip_to
   };
   using visitor = std::function<step(std::string_view key, const version* newest)>;
-  virtual std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible,
-                                         const visitor& visit) const = 0;
-  // The same in descending order, for the keys that are less than `before`, unless that is empty. After a skip it continues at the
-  // last key that is less than the target.
-  virtual std::optional<error> walk_keys_back(std::string_view prefix, std::string_view before, timestamp visible,
-                                              const visitor& visit) const = 0;
+  virtual std::optional<error> walk_range(const key_walk& asked, const visitor& visit) const = 0;
 
- protected:
-  // The least string that is greater than all keys with the prefix and less than `before`. Empty: there is no such bound.
-  static std::string end_of(std::string_view prefix, std::string_view before) {
-    std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
-    if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-    return !before.empty() && (end.empty() || before < end) ? std::string(before) : end;
+  std::optional<error> walk_keys(std::string_view prefix, std::string_view after, timestamp visible, const visitor& visit) const {
+    return walk_range({keys_between(prefix, after), visible}, visit);
+  }
+
+  // The newest version of a key that was created by then, live or not.
+  result<std::optional<version>> latest_by(std::string_view key, timestamp moment) const {
+    std::optional<version> found;
+    const auto damage = walk_range({range_of_key(std::string(key)), moment}, [&](std::string_view, const version* newest) {
+      if (newest != nullptr) found = *newest;
+      return step{walk::stop, {}};
+    });
+    if (damage) return *damage;
+    return found;
   }
 };
 

@@ -114,7 +114,7 @@ bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
   write(keys, all, stamp);
   const auto entry = anchor.open_entry(0);
   if (whole.may_write() && (!KAHUNA_PLANTED("transaction.whole_applied_twice") || request.attempt == 1)) {
-    request.receipt = receipt_of(answer);
+    request.receipt = receipt_of(anchor.options_.receipts, answer);
     written_bytes_ += request.receipt.size();
     anchor.remember(request, {request.sequence, true, no_revision, stamp});
   }

@@ -26,7 +26,7 @@ constexpr std::uint32_t wanted_checkpoint_entries_min = 64;
 partition_core::partition_core(partition_id id, partition_options options, partition_store& store, batch_decoder decode)
     : id_(id), options_(options), store_(store), decode_(std::move(decode)), applied_index_(store.applied_index()),
       held_(options.history_held_for), persistent_(store, options.cache_bytes_max, held_), ephemeral_(id, clock_, options.ephemeral_budget), participant_(*this, transactions_),
-      session_manager_(*this, participant_, sessions_), feed_(*this, store, transactions_, ephemeral_, participant_, held_), history_(options.history),
+      session_manager_(*this, participant_, sessions_, options.slice_keys), feed_(*this, store, transactions_, ephemeral_, participant_, held_), history_(options.history),
       claim_(options.request_budget) {
   etcd_ = std::make_unique<etcd::state_machine>(static_cast<etcd::host&>(*this), store, persistent_);
   clock_.observe(store.applied_stamp());
@@ -46,28 +46,21 @@ partition_core::partition_core(partition_id id, partition_options options, parti
 partition_core::~partition_core() = default;
 
 void partition_core::step(partition_input input, instant now) {
-  now_ = now;
-  held_.take_time(now);
-  const auto answer_watches = [&] {
-    if (!is_serving()) return;
-    feed_.answer_due(now);
-    etcd_->continue_after_applied();
-  };
+  begin_step(now);
   std::visit(overloaded{
                  [&](operations& work) {
-                   take_operations(std::move(work), now);
+                   clock_.observe(work.stamp);
+                   for (auto& request : work.requests) take_request(std::move(request), now);
                    wake(now);
                  },
                  [&](const committed_entries& entries) {
                    take_committed(entries, now);
-                   evaluate_waiting(now);  // the no-op may have been among them
-                   answer_watches();
+                   resume(now);  // the no-op may have been among them
                  },
                  [&](const kv::sweep& due) {
                    history_.limit(limits_by(due.history, options_.history));
                    etcd_->limit_history(limits_by(due.history, options_.history).age_ms_max);
                    sweep(due.stamp, now);
-                   wake(now);
                  },
                  [&](const raft::role_change& change) { take_role(change, now); },
                  [&](const raft::lease_grant& lease) {
@@ -75,14 +68,38 @@ void partition_core::step(partition_input input, instant now) {
                  },
                  [&](const raft::handover& change) {
                    take_handover(change);
-                   evaluate_waiting(now);
-                   answer_watches();  // of what was applied meanwhile
+                   resume(now);
                  },
                  [&](const std::vector<raft::read_answer>& answers) { take_read_answers(answers); },
                  [&](const routing::partition_room& room) { take_room(room); },
                  [&](const gone_requesters& gone) { forget(gone); },
+                 [&](const next_slice& due) { take_slice(due.stamp, now); },
              },
              input);
+  end_step(now);
+}
+
+partition_core::progress partition_core::take(std::span<partition_request> requests, timestamp stamp, instant now) {
+  const auto answered_bytes = [this] { return large_pending_bytes_ + delivered_bytes_ + dropped_bytes_ + proposed_bytes(); };
+  begin_step(now);
+  clock_.observe(stamp);
+  progress done;
+  while (done.taken < requests.size() && !done.is_last_large) {
+    const auto before = answered_bytes();
+    take_request(std::move(requests[done.taken++]), now);
+    done.is_last_large = answered_bytes() > before + small_bytes_max;
+  }
+  wake(now);
+  end_step(now);
+  return done;
+}
+
+void partition_core::begin_step(instant now) {
+  now_ = now;
+  held_.take_time(now);
+}
+
+void partition_core::end_step(instant now) {
   if (is_serving()) {
     expired_ms_ = 0;  // of the last operation
     feed_.answer_ephemeral(now);
@@ -90,16 +107,35 @@ void partition_core::step(partition_input input, instant now) {
   claim_.force(large_bytes());
 }
 
-void partition_core::evaluate_waiting(instant now) {
+void partition_core::resume(instant now) {
   if (is_serving() && !has_begun_serving_) begin_serving(now);
-  while (is_serving() && !waiting_for_no_op_.empty()) {
-    auto [request, bytes] = std::move(waiting_for_no_op_.front());
-    waiting_for_no_op_.pop_front();
-    let_go(bytes);
-    stamp_ = clock_.last();
-    evaluate(std::move(request), now);
-  }
+  while (is_serving() && !waiting_for_no_op_.empty()) evaluate_first_waiting(now);
   wake(now);
+  if (!is_serving()) return;
+  feed_.answer_due(now);
+  etcd_->continue_after_applied();
+  if (is_sweep_missed_) sweep(clock_.last(), now);
+}
+
+void partition_core::evaluate_first_waiting(instant now) {
+  auto [request, bytes] = std::move(waiting_for_no_op_.front());
+  waiting_for_no_op_.pop_front();
+  let_go(bytes);
+  stamp_ = clock_.last();
+  evaluate(std::move(request), now);
+}
+
+void partition_core::take_slice(timestamp stamp, instant now) {
+  if (!has_slice()) return;
+  clock_.observe(stamp);
+  stamp_ = clock_.last();
+  expired_ms_ = 0;
+  if (!std::exchange(is_unfinished_, false))
+    session_manager_.take_slice(now);
+  else if (!etcd_->go_on_ending_lease())
+    evaluate_first_waiting(now);
+  if (!is_unfinished_) etcd_->forget_slices();
+  resume(now);
 }
 
 bool partition_core::has_ready() const {
@@ -180,6 +216,8 @@ void partition_core::drop_overlay() {
   ephemeral_window_ = {};
   ephemeral_from_ = {};
   sweep_under_way_ = 0;
+  is_unfinished_ = is_sweep_missed_ = false;
+  paused_for_ = 0;
   history_.reset();
   held_.clear();
   end_serving();
@@ -195,17 +233,40 @@ void partition_core::take_committed(const committed_entries& input, instant now)
   }
 }
 
+bool partition_core::store_ahead(const raft::log_entry& entry) {
+  KAHUNA_CHECK(entry.index == applied_index_ + 1 && entry.kind == raft::entry_kind::command, entry.index, describe());
+  if (fault_) return true;
+  if (!is_storing_ahead()) {
+    auto decoded = is_own(entry) ? result<write_batch>(write_batch{}) : decode_(entry.payload.view());
+    if (!decoded) {
+      fail(decoded.error());
+      return true;
+    }
+    ahead_.batch = is_own(entry) ? proposals_.front().batch : std::make_shared<const write_batch>(std::move(*decoded));
+  }
+  const std::span removals(ahead_.batch->removals);
+  const std::span mutations(ahead_.batch->mutations);
+  const auto from = ahead_.versions_stored, all = removals.size() + mutations.size();
+  if (all <= options_.slice_keys || from == all) return true;
+  KAHUNA_SOMETIMES("partition.entry_stored_in_slices");
+  const auto to = ahead_.versions_stored = std::min(all, from + options_.slice_keys);
+  const auto first = std::min(from, removals.size()), last = std::min(to, removals.size());
+  store_.store_versions(removals.subspan(first, last - first), mutations.subspan(from - first, (to - last) - (from - first)));
+  return false;
+}
+
 void partition_core::apply(const raft::log_entry& entry, instant now) {
   KAHUNA_CHECK(entry.index == applied_index_ + 1, entry.index, describe());
-  const bool is_own = is_leader() && entry.term == role_.term && entry.kind == raft::entry_kind::command;
   if (entry.kind != raft::entry_kind::command) {
     apply_batch(entry.index, write_batch{});
     return;
   }
-  if (!is_own) {
-    auto batch = decode_(entry.payload.view());
-    if (!batch) return fail(batch.error());
-    if (recall_clients(*batch)) apply_batch(entry.index, *batch);
+  if (!is_own(entry)) {
+    const auto known = ahead_.batch;
+    const auto decoded = known ? result<write_batch>(write_batch{}) : decode_(entry.payload.view());
+    if (!decoded) return fail(decoded.error());
+    const auto& batch = known ? *known : *decoded;
+    if (recall_clients(batch)) apply_batch(entry.index, batch);
     return;
   }
 
@@ -254,10 +315,13 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
   const auto collected_below_ms = std::max(store_.collected_below_ms(), batch.collected_below_ms);
   transactions_.apply(batch.transactions);
   if (batch.sessions) sessions_.apply(*batch.sessions);
+  const auto versions_stored = std::exchange(ahead_, {}).versions_stored;
+  const bool is_stored = versions_stored != 0 && versions_stored == batch.removals.size() + batch.mutations.size();
   store_.apply({index, stamp, &batch.mutations, &batch.removals, collected_below_ms,
-                batch.transactions.is_empty() ? nullptr : &batch.transactions, batch.sessions ? &*batch.sessions : nullptr});
+                batch.transactions.is_empty() ? nullptr : &batch.transactions, batch.sessions ? &*batch.sessions : nullptr, is_stored});
   if (++entries_since_checkpoint_ >= options_.checkpoint_entries) note_checkpoint();
-  persistent_.took_applied(batch, is_leader());
+  // So many versions would only push others out of the cache.
+  persistent_.took_applied(batch, is_leader() && !is_stored);
   versions_collected_ += batch.removals.size();
   if (!batch.mutations.empty()) history_.note_written();
   applied_index_ = index;
@@ -293,11 +357,12 @@ void partition_core::fail(error damage) {
 // --- in the background --------------------------------------------------------------------------------------------
 
 void partition_core::sweep(timestamp stamp, instant now) {
-  if (!fault_)
+  if (!fault_ && !is_storing_ahead())
     if (auto damage = store_.list_older_expiries()) fail(std::move(*damage));
   go_on_verifying();
+  is_sweep_missed_ = has_begun_serving_ && (is_busy() || is_storing_ahead());
+  if (is_serving() || is_sweep_missed_) clock_.observe(stamp);
   if (!is_serving()) return;
-  clock_.observe(stamp);
   // While proposals wait, their application shows that the partition serves: the disk may hang.
   if (proposals_.empty()) served_.note(unix_ms(clock_.last()));
   participant_.sweep(unix_ms(clock_.last()), now);
@@ -308,7 +373,11 @@ void partition_core::sweep(timestamp stamp, instant now) {
   etcd_->sweep(unix_ms(clock_.last()), now);
   if (fault_) return;
   ephemeral_.store().sweep(unix_ms(clock_.last()), keys_forgotten_per_sweep_max);
+  sweep_history();
+  wake(now);
+}
 
+void partition_core::sweep_history() {
   // One piece at a time: the last one must be applied first, or its versions would be found again.
   if (sweep_under_way_ > applied_proposals_) return;
   history_.hold(held_.held_from_ms(room_.tightest != routing::disk_room::enough));

@@ -20,6 +20,7 @@
 //   8. Where no majority of those who hold the partition has room for more, nothing is proposed that adds data but what was promised before.
 //   9. What a transaction has promised to write (prepared) nobody reads, and what it read or is to write nobody changes, until it
 //      is resolved; a commit's entry leaves only if nothing that the transaction read has changed (docs/internals/transactions.md).
+//  10. Nothing else is evaluated while a request is evaluated in slices, or an entry is stored in slices: so both take effect at once.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +29,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -72,6 +74,18 @@ class partition_core final : private etcd::host {
   ~partition_core() override;
 
   void step(partition_input input, instant now);
+  struct progress {
+    std::size_t taken = 0;
+    bool is_last_large = false;
+  };
+  // As a step with `operations`, but it ends after the first request with a large answer or effect.
+  progress take(std::span<partition_request> requests, timestamp stamp, instant now);
+  // Whether a step with `next_slice` is due.
+  bool has_slice() const { return is_unfinished_ ? may_evaluate() : is_serving() && session_manager_.has_slice(); }
+  // Stores a slice of the versions of the next entry, which is committed. Returns true once applying that entry is no long step.
+  bool store_ahead(const raft::log_entry& entry);
+  // Whether the store has a part of the next entry.
+  bool is_storing_ahead() const { return ahead_.batch != nullptr; }
 
   // Moves out everything owed so far.
   partition_ready take_ready();
@@ -108,7 +122,13 @@ class partition_core final : private etcd::host {
   timestamp last_stamp() const override { return clock_.last(); }
 
   // Whether operations are evaluated here now.
-  bool is_serving() const { return is_leader() && applied_index_ >= role_.no_op_index && !is_handing_over_ && !fault_; }
+  bool is_serving() const { return may_evaluate() && !is_busy(); }
+  // Whether they are evaluated here, except during long work.
+  bool is_in_charge() const { return is_leader() && applied_index_ >= role_.no_op_index && !is_handing_over_ && !fault_; }
+  // 0: this replica does not lead.
+  term_id leading_term() const { return is_leader() && !fault_ ? role_.term : term_id{}; }
+  // Of the entries that this leader has proposed and not applied.
+  std::size_t proposed_bytes() const { return proposed_bytes_ + open_batch_bytes_; }
   log_index applied_index() const { return applied_index_; }
   // Every modification up to this stamp is applied here, and no other will come: not by what is on its way, nor by a promise, nor by a
   // later leader. Rises; the same on every replica that has applied as much.
@@ -144,9 +164,17 @@ class partition_core final : private etcd::host {
     std::uint64_t confirmed_reads_upto = 0;  // by id; they were asked before it was proposed
   };
 
+  struct entry_ahead {
+    std::shared_ptr<const write_batch> batch{};
+    std::size_t versions_stored = 0;  // its removals, and then its mutations
+  };
+
   static constexpr std::size_t request_overhead_bytes = 256;  // of one that waits, beside what it carries
 
   bool is_leader() const { return role_.role == raft::role_kind::leader; }
+  bool may_evaluate() const { return is_in_charge() && !is_storing_ahead(); }
+  bool is_busy() const { return is_unfinished_ || paused_for_ > applied_proposals_; }
+  bool is_own(const raft::log_entry& entry) const { return is_leader() && entry.term == role_.term; }
   std::size_t pending_requests() const { return pending_requests_ + participant_.waiting_requests(); }
   std::size_t pending_bytes() const { return pending_bytes_ + participant_.waiting_bytes(); }
 
@@ -154,8 +182,14 @@ class partition_core final : private etcd::host {
   void take_role(const raft::role_change& change, instant now);
   void take_handover(const raft::handover& change);
   void take_room(const routing::partition_room& room);
-  void evaluate_waiting(instant now);
+  void begin_step(instant now);
+  void end_step(instant now);
+  // Goes on with what has waited while this replica did not serve.
+  void resume(instant now);
+  void evaluate_first_waiting(instant now);
+  void take_slice(timestamp stamp, instant now);
   void sweep(timestamp stamp, instant now);
+  void sweep_history();
   void forget(const gone_requesters& gone);
 
   void apply(const raft::log_entry& entry, instant now);
@@ -166,7 +200,8 @@ class partition_core final : private etcd::host {
   void fail(error damage) override;
 
   // --- partition_evaluation.cpp; of ephemeral keys partition_ephemeral.cpp
-  void take_operations(operations input, instant now);
+  void take_request(partition_request request, instant now);
+  void wait_until_serving(partition_request request, bool is_first = false);
   // `holder`: the name under which it has waited for a transaction (participant::pass).
   void evaluate(partition_request request, instant now, std::optional<txn::transaction_id> holder = std::nullopt);
   void hand_to_manager(partition_request request);
@@ -273,6 +308,8 @@ class partition_core final : private etcd::host {
   proposal_number proposal_with(const partition_request& request) const override;
   void propose_answer(const partition_request& request, const write_result& result, operation_response answer) override;
   void await_proposal(proposal_number proposal, const partition_request& request, instant now) override;
+  void continue_later(const partition_request* request) override;
+  void pause_until_applied(proposal_number proposal) override { paused_for_ = proposal; }
 
   partition_id id_;
   partition_options options_;
@@ -282,6 +319,10 @@ class partition_core final : private etcd::host {
   raft::role_change role_;
   std::optional<raft::lease_grant> lease_;
   bool is_handing_over_ = false;  // what comes waits: this leadership ends, or goes on, in a moment
+  bool is_unfinished_ = false;    // etcd's state machine wants another slice; a request for it is the first that waits
+  proposal_number paused_for_ = 0;
+  entry_ahead ahead_;
+  bool is_sweep_missed_ = false;  // because of long work
   log_index applied_index_;
   hlc clock_;
   timestamp stamp_;               // of the operations being evaluated
@@ -319,7 +360,7 @@ class partition_core final : private etcd::host {
   proposal_number sweep_under_way_ = 0;  // what the last sweep found, until it is applied
   std::uint64_t versions_collected_ = 0;
 
-  std::deque<std::pair<partition_request, std::size_t>> waiting_for_no_op_;  // or for the end of a handover
+  std::deque<std::pair<partition_request, std::size_t>> waiting_for_no_op_;  // or for the end of a handover, or of long work
   absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, std::pair<proposal_number, write_result>> window_overlay_;
 
   std::unordered_set<std::uint64_t> clients_under_way_;  // with a first write that is not applied yet

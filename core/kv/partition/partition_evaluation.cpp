@@ -5,6 +5,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/clocks/time_estimate.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/etcd/state_machine.hpp"
@@ -49,26 +50,26 @@ timestamp moment_of(const operation& op) {
 
 }  // namespace
 
-void partition_core::take_operations(operations input, instant now) {
-  clock_.observe(input.stamp);
-  for (auto& request : input.requests) {
-    // Before allow_for_paused_clock() changes it. A manager's request has the digest of its client's.
-    if (!request.is_internal && request.digest == 0) request.digest = digest_of(request.op);
-    if (fault_) {
-      reply_now(request.origin, *fault_);
-    } else if (!is_leader()) {
-      reply_now(request.origin, not_leader(id_));
-    } else if (auto refusal = admit(request)) {
-      reply_now(request.origin, std::move(*refusal));
-    } else if (!is_serving()) {
-      const auto bytes = payload_bytes(request.op) + request_overhead_bytes;
-      hold(bytes);
-      waiting_for_no_op_.emplace_back(std::move(request), bytes);
-    } else {
-      stamp_ = clock_.last();
-      evaluate(std::move(request), now);
-    }
-  }
+void partition_core::take_request(partition_request request, instant now) {
+  // Before allow_for_paused_clock() changes it. A manager's request has the digest of its client's.
+  if (!request.is_internal && request.digest == 0) request.digest = digest_of(request.op);
+  if (fault_) return reply_now(request.origin, *fault_);
+  if (!is_leader()) return reply_now(request.origin, not_leader(id_));
+  if (auto refusal = admit(request)) return reply_now(request.origin, std::move(*refusal));
+  if (!is_serving()) return wait_until_serving(std::move(request));
+  stamp_ = clock_.last();
+  evaluate(std::move(request), now);
+}
+
+void partition_core::wait_until_serving(partition_request request, bool is_first) {
+  const auto bytes = payload_bytes(request.op) + request_overhead_bytes;
+  hold(bytes);
+  waiting_for_no_op_.emplace(is_first ? waiting_for_no_op_.begin() : waiting_for_no_op_.end(), std::move(request), bytes);
+}
+
+void partition_core::continue_later(const partition_request* request) {
+  is_unfinished_ = true;
+  if (request != nullptr) wait_until_serving(*request, true);
 }
 
 // Checks all that does not depend on keys.
@@ -100,8 +101,7 @@ std::optional<error> partition_core::admit(const partition_request& request) con
   if (unix_ms(request.issued_at) + request_age_ms_max < unix_ms(clock_.last()))
     return error{errc::timeout, "the request was first sent more than " + std::to_string(request_age_ms_max / 1000) +
                                     " s ago; whether it was applied then is not remembered"};
-  if (unix_ms(request.issued_at) > unix_ms(clock_.last()) + request_lead_ms_max)
-    return error{errc::unavailable, std::string(request_ahead_message)};
+  if (unix_ms(request.issued_at) > unix_ms(clock_.last()) + request_lead_ms_max) return request_ahead();
   return std::nullopt;
 }
 
@@ -129,8 +129,8 @@ std::optional<error> partition_core::admit_to_window(const request_window& windo
   const bool is_full = window.results() >= options_.window_results_max ||
                        (!is_known && window.clients() + clients_under_way_.size() >= clients_max);
   if (!is_client_full && (!is_full || window.has_overdue(clock_.last(), unserved_ms(clock_.last())))) return std::nullopt;
-  return error{errc::overloaded, "partition " + std::to_string(id_.value) +
-                                     " remembers too many answers that clients have not confirmed; retry after 1000 ms"};
+  return overloaded_for(std::chrono::milliseconds(1000), "partition " + std::to_string(id_.value) +
+                                                             " remembers too many answers that clients have not confirmed");
 }
 
 // Below that level the entry would not carry it to the followers.
@@ -330,7 +330,7 @@ operation_response partition_core::answer_again(const partition_request& request
   if (std::holds_alternative<mode_request>(request.op) || std::holds_alternative<restore_request>(request.op))
     return answer_of_mode();
   if (is_whole(request.op))
-    return result.is_accepted ? answer_in_receipt(result.receipt, result.modified)
+    return result.is_accepted ? answer_in_receipt(options_.receipts, result.receipt, result.modified)
                               : error{errc::aborted, "the transaction was aborted: an earlier attempt was given up"};
   auto answer = repeated_answer(request.op, result);
   if (auto* attached = std::get_if<attach_response>(&answer); attached != nullptr && result.is_accepted)

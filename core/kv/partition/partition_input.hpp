@@ -34,6 +34,11 @@ struct sweep {
   routing::history_setting history{};  // set by operators; the partition's own options apply where it has no value
 };
 
+// Continues long work, if partition_core::has_slice(). `stamp`: fresh from the node's clock.
+struct next_slice {
+  timestamp stamp;
+};
+
 // Drops waiting requests whose clients disconnected or lost the right to an answer.
 struct gone_requesters {
   std::vector<std::uint64_t> origins;
@@ -41,7 +46,7 @@ struct gone_requesters {
 
 // routing::partition_room: whether the replicas' disks have room for more.
 using partition_input = std::variant<operations, committed_entries, sweep, raft::role_change, raft::lease_grant, raft::handover,
-                                     std::vector<raft::read_answer>, routing::partition_room, gone_requesters>;
+                                     std::vector<raft::read_answer>, routing::partition_room, gone_requesters, next_slice>;
 
 // --- outputs ------------------------------------------------------------------------------------------------------
 

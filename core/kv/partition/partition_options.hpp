@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "core/api/receipt_codec.hpp"
 #include "core/api/validation.hpp"
 #include "core/base/memory_budget.hpp"
 #include "core/kv/mvcc/history_hold.hpp"
@@ -39,6 +40,9 @@ struct partition_options {
   std::shared_ptr<memory_budget> ephemeral_budget = std::make_shared<local_memory_budget>(std::size_t{256} << 20, 1);
   // Of the cluster, if the driver runs partition_ready::whole (one_turn.hpp). Otherwise the manager gets all transactions.
   std::optional<routing::hash_slices> slices{};
+  receipt_codec receipts{};  // needed for those transactions
+  // Work on more keys is done in slices of so many, between which other partitions and the network have their turns.
+  std::size_t slice_keys = 1'024;
 };
 
 }  // namespace kahuna::kv

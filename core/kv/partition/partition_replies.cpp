@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/partition/partition_core.hpp"
@@ -33,7 +34,7 @@ error partition_core::not_leader(partition_id id) {
 }
 
 error partition_core::overloaded_here() const {
-  return {errc::overloaded, "partition " + std::to_string(id_.value) + " is overloaded; retry after 50 ms"};
+  return overloaded_for(std::chrono::milliseconds(50), "partition " + std::to_string(id_.value) + " is overloaded");
 }
 
 void partition_core::hold(std::size_t bytes) {

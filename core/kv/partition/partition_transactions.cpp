@@ -70,7 +70,13 @@ void partition_core::wake(instant now) {
     if (due.empty()) return;
     for (auto& [request, holder] : due) {
       stamp_ = clock_.last();
-      evaluate(std::move(request), now, holder);
+      if (!is_busy()) {
+        evaluate(std::move(request), now, holder);
+        continue;
+      }
+      // An earlier one has begun long work.
+      if (holder) participant_.release(*holder);
+      wait_until_serving(std::move(request));
     }
   }
 }
@@ -138,7 +144,9 @@ etcd::host::replica_view partition_core::view() const {
           applied_proposals_,
           mode_.mode,
           room_.tightest,
-          options_.bounds.value_bytes_max};
+          options_.bounds.value_bytes_max,
+          options_.slice_keys,
+          is_busy()};
 }
 
 proposal_number partition_core::proposal_with(const partition_request& request) const {
@@ -205,15 +213,10 @@ result<operation_response> partition_core::answer_as_of(const operation& op, tim
     if (!page) return page.error();
     return operation_response(std::move(page->response));
   }
-  const auto key = prefix_of_keys(op);
-  std::optional<version> current;
-  const auto damage = store_.walk_keys(key, "", moment, [&](std::string_view found, const version* newest) {
-    if (found == key && newest != nullptr) current = *newest;
-    return version_reader::step{version_reader::walk::stop, {}};
-  });
-  if (damage) return *damage;
-  if (const auto* get = std::get_if<get_request>(&op)) return operation_response(kv::evaluate(*get, current, unix_ms(moment)));
-  return operation_response(kv::evaluate(std::get<exists_request>(op), current, unix_ms(moment)));
+  const auto current = store_.latest_by(prefix_of_keys(op), moment);
+  if (!current) return current.error();
+  if (const auto* get = std::get_if<get_request>(&op)) return operation_response(kv::evaluate(*get, *current, unix_ms(moment)));
+  return operation_response(kv::evaluate(std::get<exists_request>(op), *current, unix_ms(moment)));
 }
 
 }  // namespace kahuna::kv

@@ -4,23 +4,13 @@
 #include <utility>
 #include <variant>
 
-#include "messages/codec/portable_archive.hpp"
-
 namespace kahuna::kv {
 
 namespace {
 
 static_assert(kept_answer_bytes_max <= receipt_bytes_max);
 
-// The order is on disk: append only.
-using kept_form = std::variant<error, run_and_commit_response, script_response>;
-
 constexpr std::size_t kept_message_bytes_max = 1024;
-
-template <class Answer>
-std::string encode_kept(const Answer& answer) {
-  return messages::encode(kept_form(answer), format_level_of_receipts);
-}
 
 error shortened(const error& whole) { return {whole.code, whole.message.substr(0, kept_message_bytes_max)}; }
 
@@ -38,10 +28,10 @@ script_response shortened(const script_response& whole) {
 
 // An encoding is never shorter than a sixteenth of the bytes in memory.
 template <class Answer>
-shared_bytes receipt_with(const Answer& answer, std::size_t bytes_in_memory) {
+shared_bytes receipt_with(const receipt_codec& codec, const Answer& answer, std::size_t bytes_in_memory) {
   if (bytes_in_memory <= 16 * kept_answer_bytes_max)
-    if (const auto whole = encode_kept(answer); whole.size() <= kept_answer_bytes_max) return shared_bytes::copy_of(whole);
-  return shared_bytes::copy_of(encode_kept(shortened(answer)));
+    if (const auto whole = codec.encode(answer); whole.size() <= kept_answer_bytes_max) return shared_bytes::copy_of(whole);
+  return shared_bytes::copy_of(codec.encode(shortened(answer)));
 }
 
 // Of an answer that has a revision, only one that was found or done has a stamp.
@@ -56,11 +46,11 @@ void stamp_if_provisional([[maybe_unused]] Answer& answer, [[maybe_unused]] time
 
 }  // namespace
 
-shared_bytes receipt_of(const operation_response& answer) {
+shared_bytes receipt_of(const receipt_codec& codec, const operation_response& answer) {
   const auto bytes = payload_bytes(answer);
-  if (const auto* list = std::get_if<run_and_commit_response>(&answer)) return receipt_with(*list, bytes);
-  if (const auto* script = std::get_if<script_response>(&answer)) return receipt_with(*script, bytes);
-  return receipt_with(std::get<error>(answer), bytes);
+  if (const auto* list = std::get_if<run_and_commit_response>(&answer)) return receipt_with(codec, *list, bytes);
+  if (const auto* script = std::get_if<script_response>(&answer)) return receipt_with(codec, *script, bytes);
+  return receipt_with(codec, std::get<error>(answer), bytes);
 }
 
 operation_response with_commit_stamp(operation_response answer, timestamp committed) {
@@ -76,8 +66,8 @@ operation_response with_commit_stamp(operation_response answer, timestamp commit
   return answer;
 }
 
-operation_response answer_in_receipt(const shared_bytes& receipt, timestamp committed) {
-  auto kept = messages::decode<kept_form>(receipt.view());
+operation_response answer_in_receipt(const receipt_codec& codec, const shared_bytes& receipt, timestamp committed) {
+  auto kept = codec.decode(receipt.view());
   if (!kept) return error{errc::timeout, "the request was applied before, and its answer is forgotten"};
   return with_commit_stamp(std::visit([](auto& one) { return operation_response(std::move(one)); }, *kept), committed);
 }

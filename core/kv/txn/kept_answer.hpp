@@ -5,7 +5,7 @@
 
 #include <cstddef>
 
-#include "core/api/operation.hpp"
+#include "core/api/receipt_codec.hpp"
 
 namespace kahuna::kv {
 
@@ -13,11 +13,11 @@ namespace kahuna::kv {
 inline constexpr std::size_t kept_answer_bytes_max = 16 << 10;
 
 // Requires an answer of whole_transaction.
-shared_bytes receipt_of(const operation_response& answer);
+shared_bytes receipt_of(const receipt_codec& codec, const operation_response& answer);
 
 operation_response with_commit_stamp(operation_response answer, timestamp committed);
 
 // Returns the answer to a repetition.
-operation_response answer_in_receipt(const shared_bytes& receipt, timestamp committed);
+operation_response answer_in_receipt(const receipt_codec& codec, const shared_bytes& receipt, timestamp committed);
 
 }  // namespace kahuna::kv

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/kv/mvcc/lock_record.hpp"
@@ -194,7 +195,7 @@ void participant::evaluate(const partition_request& request, const participant_r
     // What is on its way is not in what a list shows, and would count as a change of it.
     if (const auto last = keys.last_change_within(prefix); last != 0) return await_proposal(last, request, now);
     if (!watched_buckets_.watch(resource, keys.visible(), asked.deadline_ms + watch_margin_ms))
-      return host_.reply_now(request.origin, error{errc::overloaded, "too many buckets are being read by transactions; retry after 1000 ms"});
+      return host_.reply_now(request.origin, overloaded_for(std::chrono::milliseconds(1000), "too many buckets are being read by transactions"));
   }
   auto found = evaluate_read(keys, wanted, unix_ms(host_.stamp()));
   if (wanted.space == durability::persistent) host_.note_expiry(found.expired_ms);

@@ -177,8 +177,8 @@ void transaction_manager_core::took_decision(transaction& t, const transaction_s
   finish_committed(t, status.committed, {others.begin(), others.end()});
 }
 
-operation_response transaction_manager_core::repeated_commit(const request_identity& asked, const transaction_status& status) {
-  return asked.is_whole ? answer_in_receipt(status.receipt, status.committed) : commit_response{status.committed, status.receipt};
+operation_response transaction_manager_core::repeated_commit(const request_identity& asked, const transaction_status& status) const {
+  return asked.is_whole ? answer_in_receipt(options_.receipts, status.receipt, status.committed) : commit_response{status.committed, status.receipt};
 }
 
 void transaction_manager_core::finish_committed(transaction& t, timestamp committed, const std::vector<partition_id>& to_tell) {

@@ -28,11 +28,6 @@ constexpr duration idle_grace = std::chrono::milliseconds(100);
 // That it waits for an older one is said again while it does so; after so long without a word the older one has gone.
 constexpr duration stuck_for = std::chrono::milliseconds(400);
 
-bool is_worth_repeating(errc code) {
-  return code == errc::not_leader || code == errc::unavailable || code == errc::overloaded || code == errc::timeout ||
-         code == errc::leadership_lost;
-}
-
 }  // namespace
 
 transaction_manager_core::transaction_manager_core(manager_options options, prng dice)
@@ -148,7 +143,7 @@ void transaction_manager_core::hand_out(std::uint64_t token, const call& c) {
 }
 
 bool transaction_manager_core::repeat_later(std::uint64_t token, const call& c, const error& why) {
-  if (!is_worth_repeating(why.code) || now_ >= c.ends) return false;
+  if (!is_retryable(why.code) || now_ >= c.ends) return false;
   auto again = c;
   const auto pause = std::min(repeat_max, repeat_min * (std::int64_t{1} << std::min<std::uint32_t>(again.failures, 4)));
   ++again.failures;
@@ -265,7 +260,7 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
     }
     // The step can't be done; the transaction goes on.
     auto why = *failure;
-    if (is_worth_repeating(why.code)) why = {errc::unavailable, "partition " + std::to_string(asked.partition.value) + " can't be asked: " + why.message};
+    if (is_retryable(why.code)) why = {errc::unavailable, "partition " + std::to_string(asked.partition.value) + " can't be asked: " + why.message};
     return answer(t, std::move(why));
   }
   if (asked.what == purpose::history) return answer_read(t, std::move(response));

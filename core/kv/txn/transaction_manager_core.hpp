@@ -27,6 +27,7 @@
 #include <absl/container/node_hash_map.h>
 #include <absl/hash/hash.h>
 
+#include "core/api/receipt_codec.hpp"
 #include "core/base/memory_claim.hpp"
 #include "core/base/prng.hpp"
 #include "core/kv/txn/partition_request.hpp"
@@ -48,6 +49,7 @@ struct manager_options {
   std::shared_ptr<memory_budget> budget{};             // for what is kept, shared with the node's other managers; nullptr: none
   bool may_commit_jointly = false;                     // whoever drives it takes joint_commits
   limits bounds{};                                     // for the values that scripts compute
+  receipt_codec receipts{};                            // needed for transactions in one request
 };
 
 // --- inputs: manager_news of the partition (partition_request.hpp), and
@@ -273,7 +275,7 @@ class transaction_manager_core {
   std::set<partition_id> participants_of(const transaction& t) const;
 
   // The answer to a commit that an earlier request has made.
-  static operation_response repeated_commit(const request_identity& asked, const transaction_status& status);
+  operation_response repeated_commit(const request_identity& asked, const transaction_status& status) const;
   void answer(transaction& t, operation_response response);
   void reply(std::uint64_t origin, operation_response response);
   participant_request about(const transaction& t, partition_id partition, participant_body body) const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/api/answer_digest.hpp"
@@ -77,8 +78,8 @@ void transaction_manager_core::take_step(partition_request request) {
   if (asked.number != 1)
     return reply(request.origin, over("the node that coordinated it does not lead partition " + std::to_string(options_.self.value) + " any more"));
   if (transactions_.size() >= options_.transactions_max || kept_bytes_ >= options_.kept_bytes_max)
-    return reply(request.origin, error{errc::overloaded, "partition " + std::to_string(options_.self.value) +
-                                                             " has too many transactions open; retry after 100 ms"});
+    return reply(request.origin, overloaded_for(std::chrono::milliseconds(100), "partition " + std::to_string(options_.self.value) +
+                                                             " has too many transactions open"));
   auto& t = transactions_[id];
   t.header = asked.transaction;
   t.deadline = now_ + std::chrono::milliseconds(t.header.timeout_ms);
@@ -473,8 +474,7 @@ void transaction_manager_core::run_several(transaction& t, const several_step& s
   operation_response response = std::move(all);
   if (payload_bytes(response) <= options_.answered_bytes_max) return answer(t, std::move(response));
   take_back(t, std::move(before));
-  answer(t, error{errc::invalid_argument, std::string(step_reads_too_much) + std::to_string(options_.answered_bytes_max) +
-                                              " bytes; read it in several steps"});
+  answer(t, step_reads_too_much(options_.answered_bytes_max));
 }
 
 void transaction_manager_core::run_last_writes(transaction& t, const write_and_commit_step& step) {

@@ -79,7 +79,7 @@ void transaction_manager_core::continue_scripts() {
 void transaction_manager_core::commit_whole(transaction& t) {
   auto& outcome = t.outcome.emplace(t.whole->take_answer());
   if (t.whole->may_write() && (t.has_writes() || !KAHUNA_PLANTED("transaction.refused_whole_not_kept")))
-    t.commit_identity.receipt = receipt_of(outcome);
+    t.commit_identity.receipt = receipt_of(options_.receipts, outcome);
   t.whole.reset();
   const auto bytes = payload_bytes(outcome);
   kept_bytes_ = kept_bytes_ - t.whole_bytes + bytes;

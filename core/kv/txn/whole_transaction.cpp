@@ -5,6 +5,7 @@
 
 #include "core/api/script_names.hpp"
 #include "core/base/check.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/hash_slices.hpp"
 
@@ -120,8 +121,7 @@ operation_response whole_transaction::run_operations(working_set& keys, timestam
         all.answers[i]);
   operation_response response = std::move(all);
   if (payload_bytes(response) <= limits_.answered_bytes_max) return response;
-  return error{errc::invalid_argument, std::string(step_reads_too_much) + std::to_string(limits_.answered_bytes_max) +
-                                           " bytes; read it in several steps"};
+  return step_reads_too_much(limits_.answered_bytes_max);
 }
 
 // --- a script -----------------------------------------------------------------------------------------------------

@@ -167,7 +167,7 @@ log_driver::carried* log_driver::own() {
 bool log_driver::is_alone_at_home() const {
   const auto found = carried_.find(settings_.log);
   return found != carried_.end() && carried_.size() == 1 && belongs_here(found->second) && !found->second.is_leaving &&
-         found->second.core->is_serving();
+         found->second.core->is_in_charge();
 }
 
 // A log to which a partition has returned has terms of the partition's epoch.
@@ -285,9 +285,14 @@ void log_driver::serve_others(instant now) {
 
 void log_driver::apply_committed(instant now) {
   // Damage stops all partitions: one of them could otherwise move to its next log without the damaged entries.
-  while (!committed_.empty() && !fault()) {
+  is_applying_ = false;
+  for (std::size_t bytes = 0; !committed_.empty() && !fault();) {
     auto& entry = committed_.front();
     const auto index = entry.index;
+    is_applying_ =
+        bytes >= settings_.applied_bytes_max || settings_.pressure() == store_pressure::full || !store_ahead(entry, now);
+    if (is_applying_ || fault()) break;
+    bytes += entry.payload.size();
     const bool is_last = !is_shared() && entry.kind == raft::entry_kind::command && is_leave(entry.payload.view());
     if (!(is_shared() ? apply_of_shared_log(entry, now) : apply_of_own_log(entry, now))) break;
     pending_.raft.applied = index;
@@ -300,6 +305,23 @@ void log_driver::apply_committed(instant now) {
   serve_others(now);
   go_on_handing_over(now);
   go_on_leaving(now);
+}
+
+// Returns false after a slice of a large entry. All parts are then applied together, once their versions are stored.
+bool log_driver::store_ahead(const raft::log_entry& entry, instant now) {
+  const auto payload = entry.payload.view();
+  if (payload.size() <= settings_.applied_bytes_max || entry.kind != raft::entry_kind::command || is_copy(payload)) return true;
+  step_added(now);
+  if (fault() || own() == nullptr || entry.index <= last_added(*own())) return true;
+  const auto parts = is_shared() && is_joint(payload) ? parts_of(payload) : std::vector{entry_part{settings_.log, {}, payload}};
+  return !parts || std::ranges::all_of(*parts, [&](const entry_part& part) {
+    const bool is_own = part.partition == settings_.log;
+    const auto index = is_own ? entry.index : part.index;
+    auto* core = find(part.partition);
+    if (core == nullptr || index != core->applied_index() + 1 || is_leave(part.payload)) return true;
+    const auto term = is_own ? entry.term : term_in_epoch(epoch_of(index), entry.term);
+    return core->store_ahead({term, index, raft::entry_kind::command, entry.payload.share(part.payload)});
+  });
 }
 
 log_index log_driver::last_added(const carried& c) { return c.added.empty() ? c.core->applied_index() : c.added.back().index; }
@@ -511,7 +533,7 @@ void log_driver::go_on_leaving(instant now) {
   auto* c = own();
   const auto shared_term = KAHUNA_PLANTED("logs.keys_join_after_another_leader") ? term_id{1} : order.shared_term;
   // Where another node leads the shared log, ephemeral keys would end. Leaders gather, so the partition can join later.
-  const bool is_able = c != nullptr && !is_shared() && is_alone_at_home() && !is_handing_over_ &&
+  const bool is_able = c != nullptr && !is_shared() && is_alone_at_home() && c->core->is_serving() && !is_handing_over_ &&
                        (shared_term != term_id{} || c->core->look().ephemeral_keys == 0);
   if (!is_able) return;
   c->is_leaving = true;
@@ -643,8 +665,8 @@ void log_driver::check_invariants() const {
     KAHUNA_CHECK((is_own || is_shared()) && !elsewhere_.contains(partition) && c.added.empty(), settings_.log, partition);
     if (c.core->is_serving()) KAHUNA_CHECK(leads && belongs_here(c) && (is_own || serves_others_), settings_.log, partition);
   }
-  // A committed entry waits only for a partition that is not here.
-  if (!committed_.empty() && !is_stopped_by_damage_)
+  // A committed entry waits only for its turn, or for a partition that is not here.
+  if (!committed_.empty() && !is_stopped_by_damage_ && !is_applying_)
     KAHUNA_CHECK(is_shared() ? !awaited().empty() : !carried_.contains(settings_.log), settings_.log, committed_.front().index);
 }
 

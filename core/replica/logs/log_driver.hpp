@@ -1,7 +1,7 @@
 // Passes Raft's events, handovers, snapshots and flushes to the cores of all partitions that one replica of a log carries.
 //
 // A log carries its own partition, or none; the log of partition 0 carries others too (epoch.hpp). Owned by the partition actor
-// (or the simulation's replica), which steps operations through find(). Has no clock or thread, and uses the disk only through
+// (or the simulation's replica), which hands it the requests. Has no thread, and uses the disk only through
 // the stores.
 //
 // Invariants:
@@ -32,7 +32,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/store_pressure.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
+#include "core/kv/partition/admission_queue.hpp"
 #include "core/kv/partition/one_turn.hpp"
 #include "core/kv/partition/partition_core.hpp"
 #include "core/raft/leadership_rounds.hpp"
@@ -73,6 +75,13 @@ struct driver_settings {
   std::function<bool()> may_copy_keys{};                             // into the log, for a handover; missing: always
   // How long changes that can wait do so while transactions are open.
   duration timeout_with_transactions{};
+  // Measures the work of a turn, which `budget` bounds.
+  std::function<instant()> clock = [] { return instant{}; };
+  std::shared_ptr<kv::time_budget> budget = std::make_shared<kv::time_budget>();
+  // Entries are applied so many bytes at a time, and a larger one in slices. The rest is left for finish_turn().
+  std::size_t applied_bytes_max = SIZE_MAX;
+  // Bulk requests slow down while the store lags, and no entry is applied while it is full.
+  std::function<store_pressure()> pressure = [] { return store_pressure::none; };
 };
 
 // Process immediately, in field order.
@@ -122,6 +131,13 @@ class log_driver {
   // Whether this log carries its own partition, and no other: its voters may be changed.
   bool is_alone_at_home() const;
 
+  // Evaluates the requests now, or when their turn comes (core/kv/partition/admission_queue.hpp). Requires that the partition
+  // is here.
+  void admit(partition_id partition, std::vector<kv::partition_request> requests,
+             const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now);
+  // Drops waiting requests whose clients have gone.
+  void forget(partition_id partition, std::vector<std::uint64_t> origins, instant now);
+
   // Returns the outputs of a handover; all others may wait for take_ready().
   std::optional<driver_outputs> take(raft_events events, instant now);
   driver_outputs take(snapshot_work work, instant now);
@@ -129,11 +145,12 @@ class log_driver {
   void take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now);
   driver_outputs take_ready();
 
-  // Ends a turn, in place of take_ready(). It commits these transactions, and runs those that have come in one request
-  // (core/kv/partition/one_turn.hpp). All parts of a transaction are in one entry, or none is. Transactions share entries.
+  // Ends a turn, in place of take_ready(). It goes on with entries and requests that have waited. It commits these
+  // transactions, and runs those that have come in one request (core/kv/partition/one_turn.hpp). All parts of a transaction are
+  // in one entry, or none is. Transactions share entries.
   driver_outputs finish_turn(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
-  // Whether transactions were left for another turn.
-  bool needs_turn() const { return !whole_.empty(); }
+  // After what time another turn is needed for the work that this one has left; nullopt: none is.
+  std::optional<duration> next_turn() const { return whole_.empty() ? next_turn_ : duration{}; }
 
   // --- moving. Each does nothing unless this replica leads and no other change is under way.
   // The own partition goes to the shared log, once it has no open transactions; not if that would end its ephemeral keys.
@@ -205,6 +222,7 @@ class log_driver {
     bool is_withdrawn = false;  // that entry is on its way; nothing is served before
     bool is_over = false;       // it is applied
   };
+  class admitting;
   enum class readiness : std::uint8_t { ready, past, absent };
 
   bool is_shared() const { return settings_.log == shared_log; }
@@ -233,6 +251,7 @@ class log_driver {
   void maintain_handover_keys(instant now);
 
   void apply_committed(instant now);
+  bool store_ahead(const raft::log_entry& entry, instant now);
   bool apply_of_own_log(raft::log_entry& entry, instant now);
   void add_of_own_log(carried& c, raft::log_entry entry, instant now);
   bool apply_of_shared_log(raft::log_entry& entry, instant now);
@@ -247,7 +266,7 @@ class log_driver {
   void collect(partition_id partition, kv::partition_ready& ready);
   static log_index next_index(carried& c);
 
-  // --- log_driver_transactions.cpp
+  // --- log_driver_turns.cpp
   void commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
   void run_whole(timestamp stamp, instant now);
   std::optional<std::string> commit(kv::joint_commit& wanted, timestamp stamp, instant now, std::set<partition_id>& partitions);
@@ -285,9 +304,12 @@ class log_driver {
   bool takes_snapshots_ = true;
 
   std::deque<raft::log_entry> committed_;  // not applied yet
+  bool is_applying_ = false;               // they wait only for the next turn, or for the store
   bool is_stopped_by_damage_ = false;      // they stay so, also if the damaged partition is released
   std::optional<log_index> left_at_;       // the last entry by which the own partition has gone to the shared log
   driver_outputs pending_;
+  kv::admission_queue admission_{settings_.budget};
+  std::optional<duration> next_turn_;
   std::deque<kv::partition_request> whole_;  // for the end of the turn
 
   std::map<node_id, open_view> views_;

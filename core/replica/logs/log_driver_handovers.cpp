@@ -23,7 +23,7 @@ constexpr duration after_failure = std::chrono::seconds(10);
 // --- handovers ----------------------------------------------------------------------------------------------------
 
 void log_driver::pause(carried& c, bool is_paused, instant now) {
-  c.core->step(raft::handover{told_role(c).term, 0, is_paused, false}, now);
+  c.core->step(raft::handover{told_role(c).term, 0, is_paused}, now);
 }
 
 // A partition that is leaving stays paused.
@@ -41,10 +41,10 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
   }
   const bool has_ephemeral_keys =
       std::ranges::any_of(carried_, [](const auto& entry) { return entry.second.core->look().ephemeral_keys != 0; });
-  const bool has_time = change.is_optional || change.is_planned;
+  const bool has_time = change.kind != raft::handover_kind::forced;
   const bool is_copied = has_time && has_ephemeral_keys && may_copy_keys(now);
   const auto timeout = settings_.timeout_with_transactions;
-  const bool is_declined = (change.is_optional && has_ephemeral_keys && !is_copied) ||
+  const bool is_declined = (change.kind == raft::handover_kind::optional && has_ephemeral_keys && !is_copied) ||
                            (has_time && handover_wait_.is_to_wait(holds_transactions(), timeout, now, change.is_urgent));
   if (!is_declined) {
     is_handing_over_ = true;
@@ -90,7 +90,7 @@ void log_driver::go_on_handing_over(instant now) {
   if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->has_proposals(); })) return;
   const auto change = *std::exchange(copying_.wanted_for, std::nullopt);
   const auto batches = copy_keys();
-  const bool is_declined = !batches && change.is_optional;
+  const bool is_declined = !batches && change.kind == raft::handover_kind::optional;
   if (batches && !batches->empty()) {
     for (auto& payload : copy_payloads(*batches)) pending_.raft.proposals.emplace_back(std::move(payload));
     pending_.raft.proposal_term = role_.term;

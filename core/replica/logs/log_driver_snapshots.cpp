@@ -68,6 +68,7 @@ void log_driver::open_for(const raft::snapshot_order& order, driver_outputs& out
   views_.erase(order.peer);
   // Raft does not know yet that the partition has returned to this log.
   if (own() == nullptr || is_installing() || fault()) return;
+  if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->is_storing_ahead(); })) return;
   auto permit = settings_.take_permit();
   if (!permit) return;
   checkpoint();
@@ -118,7 +119,7 @@ void log_driver::close_for(const raft::snapshot_order& order) {
 
 // --- receiving ----------------------------------------------------------------------------------------------------
 
-// Pieces wait here while the store is overloaded: a write would block the thread that heartbeats need. Likewise until their
+// Pieces wait here while the store lags, or its disk has no room. Likewise until their
 // partition comes to this log. They are few, since the leader waits for their acknowledgement.
 void log_driver::store_pieces(driver_outputs& outputs, instant now) {
   while (!pieces_.empty() && own() != nullptr && !own()->settings.store->is_held_up()) {

@@ -68,8 +68,9 @@ class level_wait {
   static constexpr std::chrono::seconds timeout{5};
 
   // Asked whenever the node is ready otherwise. `is_forming`: it forms the cluster with this start.
-  bool holds(bool is_forming, format_level level, instant now) {
-    if (!is_forming || level != format_level_first) return false;
+  // `has_heard_all`: the other founders have reported their addresses, which the first clients ask for.
+  bool holds(bool is_forming, format_level level, bool has_heard_all, instant now) {
+    if (!is_forming || (level != format_level_first && has_heard_all)) return false;
     if (!since_) since_ = now;
     return now - *since_ < timeout;
   }

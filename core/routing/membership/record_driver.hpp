@@ -20,6 +20,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/errc.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/time.hpp"
 
 namespace kahuna::routing {
@@ -116,7 +117,7 @@ class record_driver {
     if (!is_leading_)
       refuse(asked, {errc::not_leader, "this node does not lead partition 0"});
     else if (waiting_.size() >= options_.commands_max)
-      refuse(asked, {errc::overloaded, "too many changes are waiting; retry after 100 ms"});
+      refuse(asked, overloaded_for(std::chrono::milliseconds(100), "too many changes are waiting"));
     else
       waiting_.push_back(std::move(asked));
   }

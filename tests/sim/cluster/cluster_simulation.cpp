@@ -150,7 +150,7 @@ void cluster_simulation::inject_faults() {
     const auto to = node_id{static_cast<std::uint32_t>(world_.dice.below(board_.nodes.size())) + 1};
     auto& from = victim();
     if (!from.is_up() || from.is_paused()) return;
-    for (auto* r : from.replicas()) r->transfer_leadership(to, world_.dice.chance(1, 2), to.value % 2 == 0);
+    for (auto* r : from.replicas()) r->transfer_leadership(to, static_cast<raft::handover_kind>(world_.dice.below(3)));
     // Whoever is asked to campaign may find it much later.
     auto& asked = *board_.nodes[to.value - 1];
     if (world_.options.pause_interval_ms != 0 && world_.dice.chance(1, 3)) asked.pause(world_.draw(200, 700) * ms);
@@ -203,7 +203,7 @@ node* cluster_simulation::leader_of_log(partition_id log) const {
 void cluster_simulation::gather(partition_id partition, bool is_optional) {
   auto* from = leader_of_log(partition);
   auto* to = leader_of_log(kahuna::replica::shared_log);
-  if (from != nullptr && to != nullptr && from != to) from->find_replica(partition)->transfer_leadership(to->id(), is_optional);
+  if (from != nullptr && to != nullptr && from != to) from->find_replica(partition)->transfer_leadership(to->id(), is_optional ? raft::handover_kind::optional : raft::handover_kind::forced);
 }
 
 bool cluster_simulation::is_everything_served() const {

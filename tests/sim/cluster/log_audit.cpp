@@ -82,7 +82,8 @@ void cluster_simulation::audit_cut_link() {
     });
     const auto shared = static_cast<int>(leader_of_log(kahuna::replica::shared_log)->id().value) - 1;
     const auto other = (shared + static_cast<int>(world_.draw(1, count - 1))) % count;
-    leader_of_log(partition)->find_replica(partition)->transfer_leadership(board_.nodes[other]->id(), false);
+    leader_of_log(partition)->find_replica(partition)->transfer_leadership(board_.nodes[other]->id(),
+                                                                           raft::handover_kind::forced);
     world_.run_until(world_.now() + 200 * ms);
     change_log(partition);
     world_.run_until(world_.now() + world_.draw(0, (world_.options.delay_ms_max + world_.options.disk_ms_max) * 2 * ms));

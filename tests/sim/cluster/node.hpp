@@ -90,6 +90,7 @@ class node {
   observer& watch();
   coordination_history& coordination();
   log_disk& log() { return log_; }
+  std::shared_ptr<persistence::memory_store> make_data() { return std::make_shared<persistence::memory_store>(shared_world().options.slice_keys); }
   std::shared_ptr<persistence::memory_store> data() { return data_; }
   // As actors/shared_replica_states.hpp and confirmer_actor.cpp do it.
   void take_replica_state(partition_id partition, const raft::ready& news) { replica_states_.take(partition, news); }
@@ -208,7 +209,7 @@ class node {
   bool is_upgraded_ = false;
   log_disk log_;
   bool is_disk_full_ = false;
-  std::shared_ptr<persistence::memory_store> data_ = std::make_shared<persistence::memory_store>();
+  std::shared_ptr<persistence::memory_store> data_ = make_data();
   std::map<partition_id, log_index> highest_applied_;
   std::uint64_t directories_;  // that it has had; 0: it has that of a former cluster
   bool has_former_data_ = false;

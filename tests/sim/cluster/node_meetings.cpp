@@ -136,7 +136,7 @@ void node::take_contradiction(const node& by) {
 void node::begin_with_an_empty_directory() {
   crash(board_.w.draw(100'000, 500'000));
   log_.replace(nullptr);
-  data_ = std::make_shared<persistence::memory_store>();
+  data_ = make_data();
   highest_applied_.clear();
   noted_.clear();
   has_former_data_ = false;

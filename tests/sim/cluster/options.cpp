@@ -54,6 +54,7 @@ class option_drawer {
     o_.has_small_bounds = choose_.has("small_bounds", is_struck_ ? 4 : 3, 4);
     o_.checkpoint_entries = choose_.has("checkpoints", 2, 3) ? choose_.number("checkpoints", 2, 40) : 1 << 10;
     o_.unwritten_bytes = choose_.has("unwritten", 3, 4) ? choose_.number("unwritten", 1, 4'000) : 64 << 10;
+    o_.slice_keys = choose_.sometimes("slices", {1, 2}, 1, 3);
   }
 
   void draw_clients() {
@@ -219,7 +220,7 @@ std::string cluster_options::describe() const {
   std::ostringstream out;
   out << "seed " << seed << ": " << nodes << " nodes, " << partitions << " partitions, reads by "
       << (reads == raft::read_mode::lease ? "lease" : "read-index") << ", tick " << tick_ms << " ms, small bounds " << has_small_bounds
-      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes; clients " << register_clients << '+' << append_clients << '+' << whole_clients << " keys " << keys
+      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes, slices of " << slice_keys << "; clients " << register_clients << '+' << append_clients << '+' << whole_clients << " keys " << keys
       << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms forget "
       << forget_percent << "%; delay "
       << delay_ms_max << " ms loss " << loss_percent << "% doubled " << double_percent << "% late " << late_percent << "% slow links "

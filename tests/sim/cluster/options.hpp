@@ -25,6 +25,7 @@ struct cluster_options {
   bool has_small_bounds = true;  // of Raft: a few entries in a message, a short log
   int checkpoint_entries = 16;
   int unwritten_bytes = 500;  // that gather before they go to the store, in slices of a fifth of it
+  int slice_keys = 0;         // not 0: work is done in so small slices and takes time, cursors stop at gaps, and stores lag
 
   // --- clients
   int register_clients = 4;

@@ -7,6 +7,7 @@
 #include "core/replica/logs/epoch.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/codec/receipts.hpp"
 #include "tests/sim/cluster/node.hpp"
 
 namespace kahuna::testing {
@@ -39,6 +40,7 @@ raft::raft_options options_of(const cluster_options& given) {
 kv::manager_options manager_options_of(partition_id id, const cluster_options& given) {
   kv::manager_options options{id, {static_cast<std::uint32_t>(given.partitions)}};
   options.may_commit_jointly = true;
+  options.receipts = messages::receipts();
   return options;
 }
 
@@ -51,6 +53,7 @@ replica::replica(node& host, partition_id id, raft::configuration founders)
   auto opened = persistence::data_store::open(host.data(), id, [](const error& e) { KAHUNA_CHECK(false, e.message); }, {unwritten, unwritten / 5 + 1});
   KAHUNA_CHECK(opened.has_value());
   store_ = std::move(*opened);
+  if (options.slice_keys != 0) store_->remember_in(persistence::absent_ranges(600, 1));
   host.observe_own(store_->applied_stamp());
   driver_ = std::make_unique<kahuna::replica::log_driver>(driver_settings());
   driver_->carry({carried_settings(), nullptr, std::nullopt}, host.steady_now());
@@ -187,8 +190,8 @@ void replica::take_connection_lost(node_id peer) {
   settle_raft();
 }
 
-void replica::transfer_leadership(node_id to, bool is_optional, bool is_planned) {
-  step_raft(raft::transfer_leadership{to, is_optional, is_planned});
+void replica::transfer_leadership(node_id to, raft::handover_kind kind) {
+  step_raft(raft::transfer_leadership{to, kind});
   settle_raft();
 }
 
@@ -207,7 +210,7 @@ void replica::check_partition() {
     const auto& core = *driver_->find(carried);
     KAHUNA_CHECK(!core.fault(), core.describe());
     // Entries that have waited for a partition are applied when it arrives, not when they are committed.
-    host_.note_effects(carried, core.applied_index());
+    host_.note_effects(carried, core.applied_index() + (core.is_storing_ahead() ? 1 : 0));
     const auto term = driver_->role_of(carried).term;
     // A leadership may have served and be handing over already.
     if (const auto from = core.ephemeral_keys_from(); from != term_id{}) host_.watch().keeps_keys({carried, term}, from);
@@ -234,7 +237,7 @@ void replica::take_operations(std::vector<kv::partition_request> requests) {
     if (is_full && partition().is_serving() && !request.is_internal && kv::adds_data(request.op))
       asked_without_room_[request.origin] = std::max(stamp - 1, partition().last_stamp());
   }
-  there->driver_->find(id_)->step(kv::operations{std::move(requests), stamp}, host_.steady_now());
+  there->driver_->admit(id_, std::move(requests), nullptr, stamp, host_.steady_now());
   there->check_partition();
   there->settle_partition();
 }
@@ -337,8 +340,18 @@ void replica::settle_partition() {
 }
 
 void replica::honour_partition() {
-  honour(driver_->finish_turn(std::exchange(joint_commits_, {}), host_.stamp(), host_.steady_now()));
-  if (driver_->needs_turn()) send(to_partition_, [this] { honour_partition(); });
+  auto outputs = driver_->finish_turn(std::exchange(joint_commits_, {}), host_.stamp(), host_.steady_now());
+  if (world_.options.slice_keys != 0) check_partition();
+  honour(std::move(outputs));
+  const auto pause = driver_->next_turn();
+  if (!pause || std::exchange(is_pause_timed_, true)) return;
+  host_.post(pause->count(), [this, life = std::weak_ptr(life_)] {
+    if (life.expired()) return;
+    send(to_partition_, [this] {
+      is_pause_timed_ = false;
+      honour_partition();
+    });
+  });
 }
 
 void replica::honour(kahuna::replica::driver_outputs outputs) {
@@ -411,7 +424,7 @@ void replica::step_manager(kv::manager_input input) {
     send(to_partition_, [this, own = std::move(ready.own)] {
       auto* there = holder();
       if (there == nullptr) return;
-      there->driver_->find(id_)->step(kv::operations{own, host_.stamp()}, host_.steady_now());
+      there->driver_->admit(id_, own, nullptr, host_.stamp(), host_.steady_now());
       there->check_partition();
       there->settle_partition();
     });

@@ -40,7 +40,7 @@ class replica {
   void take_judged(raft::leadership_rounds::reads_of reads, bool is_confirmed);
   void take_connection_lost(node_id peer);
   void tell_raft(raft::raft_input input);
-  void transfer_leadership(node_id to, bool is_optional, bool is_planned = false);
+  void transfer_leadership(node_id to, raft::handover_kind kind);
   void take_order(node_id by, const routing::group_order& order);
   // What the disks of those that hold the partition mean for it.
   void take_room(const routing::partition_room& room, bool takes_snapshots);
@@ -134,6 +134,8 @@ class replica {
   std::weak_ptr<void> sending_;  // the one snapshot that may be sent at a time
   const kv::partition_core* core_ = nullptr;  // wherever it is
   std::unique_ptr<kahuna::replica::log_driver> driver_;
+  duration worked_{};  // the time that this replica believes its work to have taken
+  bool is_pause_timed_ = false;
   std::vector<kv::joint_commit> joint_commits_;  // for the end of this turn
   kahuna::replica::log_exit exit_;
   std::unique_ptr<kahuna::replica::log_moves> moves_;

@@ -5,6 +5,7 @@
 #include "core/base/check.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/codec/receipts.hpp"
 #include "tests/sim/cluster/clients/moment_reader.hpp"
 #include "tests/sim/cluster/node.hpp"
 #include "tests/sim/cluster/replica.hpp"
@@ -33,6 +34,8 @@ kahuna::replica::carried_partition replica::carried_settings() {
     if (world_.options.checkpoint_entries % 2 != 0) options.window_bytes_max = 0;
     options.history.revisions_max = static_cast<std::uint64_t>(world_.options.revisions_max);
     options.slices = routing::hash_slices{static_cast<std::uint32_t>(world_.options.partitions)};
+    options.receipts = messages::receipts();
+    if (world_.options.slice_keys != 0) options.slice_keys = static_cast<std::size_t>(world_.options.slice_keys);
     options.history_held_for = moment_reader::held_for;
     auto made = std::make_unique<kv::partition_core>(
         id_, options, *store_, [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });
@@ -56,6 +59,15 @@ kahuna::replica::driver_settings replica::driver_settings() {
   };
   settings.timeout_with_transactions = std::chrono::milliseconds(30);
   settings.piece_bytes_max = [](std::uint64_t number) { return number < small_pieces ? small_piece_bytes : large_piece_bytes; };
+  if (world_.options.slice_keys == 0) return settings;
+  settings.applied_bytes_max = 100 * static_cast<std::size_t>(world_.options.slice_keys);
+  settings.clock = [this] { return host_.steady_now() + (worked_ += duration(world_.dice.chance(1, 8) ? world_.draw(1, 12'000) : 0)); };
+  // While there are faults, each node's store is full for a twentieth of the time.
+  settings.pressure = [this] {
+    const auto phase = (world_.now() / 60'000 + 7 * host_.id().value) % 20;
+    if (world_.now() > world_.options.faults_ms * std::int64_t{1'000} || phase > 2) return store_pressure::none;
+    return phase == 1 ? store_pressure::full : store_pressure::lagging;
+  };
   return settings;
 }
 

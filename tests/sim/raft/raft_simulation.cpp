@@ -376,7 +376,7 @@ void raft_simulation::inject_faults() {
     for (auto& m : members_) {
       if (!m.replica->is_up() || m.is_paused || m.role.role != raft::role_kind::leader) continue;
       const auto to = dice_.below(members_.size());
-      m.replica->step(raft::transfer_leadership{members_[to].replica->id(), true}, clock_of(m));
+      m.replica->step(raft::transfer_leadership{members_[to].replica->id(), raft::handover_kind::optional}, clock_of(m));
       drain(static_cast<std::size_t>(m.replica->id().value - 1));
       // The one who is asked may find it much later, when it is the last to be asked anything.
       if (options_.pause_interval_ms == 0 || !members_[to].replica->is_up() || !dice_.chance(1, 2)) continue;

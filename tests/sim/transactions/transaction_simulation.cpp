@@ -7,6 +7,7 @@
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/api/answer_digest.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/codec/receipts.hpp"
 
 namespace kahuna::testing {
 
@@ -135,12 +136,13 @@ void transaction_simulation::open(group& g, replica& r) {
   ++r.life;
   r.believes_to_lead = false;
   r.manager = std::make_unique<kv::transaction_manager_core>(
-      kv::manager_options{g.id, {static_cast<std::uint32_t>(options_.work.partitions)}}, prng(dice_.next()));
+      kv::manager_options{.self = g.id, .slices = {static_cast<std::uint32_t>(options_.work.partitions)}, .receipts = messages::receipts()}, prng(dice_.next()));
   r.core.reset();
   auto opened = persistence::data_store::open(r.disk, g.id, [](const error& e) { KAHUNA_CHECK(false, e.message); }, {400, 100});
   r.store = std::move(*opened);
   kv::partition_options options;
   options.checkpoint_entries = 7;
+  options.receipts = messages::receipts();
   options.window_bytes_max = 0;  // each checkpoint drops the request window's answers from memory
   r.core = std::make_unique<kv::partition_core>(g.id, options, *r.store,
                                                 [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });

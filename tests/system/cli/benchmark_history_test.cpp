@@ -111,3 +111,23 @@ CAF_TEST(a history that is not linearizable would be seen) {
   CAF_CHECK(!verdict_of(set + R"({"op":"set","key":"k","began":3,"ended":4,"value":8,"if_revision":5,"answered":true,"done":true,"revision":1})"));
   std::filesystem::remove(path);
 }
+
+CAF_TEST(the workload age checks its answers and tells the CPU time of each kind) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  // The round finds this job at the head of its queue.
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"set", "queues/7/0", "stray"}).status, 0);
+  const auto ended = run({programs_folder() + "/kahuna-bench", "-c", nodes.endpoint(1), "--workload", "age", "--concurrency", "100", "--expires", "600000",
+                          "--pids", std::to_string(nodes.process_id(1)), "--format", "json"}, "", milliseconds(240'000));
+  CAF_CHECK_EQUAL(ended.status, 1);
+  std::map<std::string, int> counts;
+  const auto report = nlohmann::json::parse(ended.output);
+  for (const auto& kind : report.at("operations")) {
+    counts[kind.at("op")] = kind.at("count");
+    CAF_CHECK(kind.at("nodes_cpu_s") > 0);
+    CAF_CHECK_EQUAL(kind.at("errors").dump(), kind.at("op") == "dequeue" ? R"({"internal":100})" : "{}");
+  }
+  const std::map<std::string, int> expected{{"set", 20'000}, {"get present", 10'000}, {"get absent", 10'000},
+                                            {"list", 2'000}, {"enqueue", 10'000},     {"dequeue", 9'900}};
+  CAF_CHECK(counts == expected);
+}

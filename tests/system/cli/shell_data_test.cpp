@@ -11,8 +11,8 @@
 #include <sstream>
 
 #include "caf/test/unit_test.hpp"
-#include "cli/shell/single_command.hpp"
 #include "client/client.hpp"
+#include "client/shell/single_command.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/terminal.hpp"
 

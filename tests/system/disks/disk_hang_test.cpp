@@ -70,7 +70,6 @@ std::string failures_of(client::client& writer) {
 // Returns once a write has waited for two seconds.
 void write_until_blocked(const cluster& nodes) {
   auto impatient = connect_or_fail(nodes.endpoints(), milliseconds(2'000));
-  // These values are too small to make a turn long.
   const std::string value(32 << 10, 'x');
   int written = 0;
   while (impatient.set(set_of("key" + std::to_string(written), value)).has_value()) CAF_REQUIRE_LESS(++written, 10'000);

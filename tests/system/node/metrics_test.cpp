@@ -3,6 +3,7 @@
 #include "caf/test/unit_test.hpp"
 
 #include <future>
+#include <regex>
 
 #include "client/client.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
@@ -121,6 +122,23 @@ CAF_TEST(transactions that ended are counted and who waits for them is seen) {
     return sum(nodes, "kahuna_transactions_total", {"result=\"committed\""}) == 1 &&
            sum(nodes, "kahuna_transactions_total", {"result=\"aborted\""}) == 1 && sum(nodes, "kahuna_lock_holders") == 0;
   }));
+}
+
+CAF_TEST(each change of leader is logged with its reason) {
+  cluster nodes;
+  nodes.start_all_and_wait();
+  const auto is_logged = [&](const std::string& event, const std::string& reason) {
+    const std::regex line(event + R"( log=\d+ term=\d+ reason=")" + reason);
+    return eventually(milliseconds(20'000), [&] { return std::regex_search(nodes.log(1) + nodes.log(2) + nodes.log(3), line); });
+  };
+  CAF_CHECK(is_logged("leadership gained", "the log had no leader"));
+  const auto first = nodes.busiest_leader();
+  CAF_REQUIRE(nodes.stop(first));
+  CAF_CHECK(is_logged("leadership lost", "it has handed over"));
+  CAF_CHECK(is_logged("leadership gained", "the former leader handed over"));
+  const auto second = nodes.busiest_leader();
+  nodes.kill(6 - first - second);
+  CAF_CHECK(is_logged("leadership lost", "no majority answered"));
 }
 
 CAF_TEST(a lost node shows in the figures that the operator is told to watch) {

@@ -1,7 +1,7 @@
+// Where actors run, and how their turns are measured.
 #define CAF_SUITE network_thread
 #include "actors/network_thread.hpp"
 
-#include <atomic>
 #include <ctime>
 #include <thread>
 
@@ -23,12 +23,12 @@ void compute_for(std::chrono::milliseconds time) {
   }
 }
 
-struct small_machine : caf::actor_system_config {
-  small_machine() {
+struct machine : caf::actor_system_config {
+  explicit machine(int partition_threads) {
     load<caf::io::middleman>();
     set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-threads", 1);
-    put(content, on_network_thread_option, true);
+    set("scheduler.max-threads", std::max(partition_threads, 1));
+    put(content, on_network_thread_option, partition_threads == 0);
   }
 };
 
@@ -36,84 +36,50 @@ using busy_handle = caf::typed_actor<caf::replies_to<int>::with<bool>>;
 struct busy_state {};
 
 // Computes for so many milliseconds, and answers whether it did so on the network's thread.
-busy_handle::behavior_type busy_actor(evaluating_pointer<busy_handle, busy_state> self) {
-  return {[self](int time) {
+busy_handle::behavior_type computing(caf::actor_system& system) {
+  return {[&system](int time) {
     compute_for(std::chrono::milliseconds(time));
-    return std::this_thread::get_id() == self->home_system().middleman().backend().thread_id();
+    return std::this_thread::get_id() == system.middleman().backend().thread_id();
   }};
 }
 
-busy_handle::behavior_type blocking_actor(evaluating_pointer<busy_handle, busy_state> self,
-                                          const std::atomic<bool>* may_block) {
-  self->expect_long_turns_while([may_block] { return may_block->load(); });
-  return busy_actor(self);
+busy_handle::behavior_type like_a_peer(network_pointer<busy_handle, busy_state> self) { return computing(self->home_system()); }
+
+busy_handle::behavior_type like_a_partition(evaluating_pointer<busy_handle, busy_state> self,
+                                            std::shared_ptr<thread_load> load) {
+  self->report_turns_to(load);
+  return computing(self->home_system());
 }
 
 }  // namespace
 
-CAF_TEST(long turns are expected for a while after one that has computed for long) {
-  long_turns turns;
-  const auto take_turn = [&](std::chrono::milliseconds began, std::chrono::milliseconds computed) {
-    long_turns::begin(began);
-    compute_for(computed);
-    turns.end(began, began + 1s);
-  };
-  take_turn(1s, 0ms);
-  CAF_CHECK(!turns.are_expected(2s));
-  // A full turn of short messages that was interrupted.
-  take_turn(2s, kahuna::messages::turn_list::time_max + 2ms);
-  CAF_CHECK(!turns.are_expected(3s));
-  take_turn(3s, 2 * long_turns::processor_time_max);
-  CAF_CHECK(turns.are_expected(4499ms));
-  CAF_CHECK(!turns.are_expected(4500ms));
-  take_turn(7s, 2 * long_turns::processor_time_max);
-  CAF_CHECK(turns.are_expected(17999ms));
-  CAF_CHECK(!turns.are_expected(18s));
-  take_turn(21s, 2 * long_turns::processor_time_max);
-  CAF_CHECK(!turns.are_expected(22500ms));
-}
-
-CAF_TEST(announcing a long turn never shortens the time in which they are expected) {
-  long_turns turns;
-  turns.announce(1s);
-  CAF_CHECK(turns.are_expected(1499ms));
-  CAF_CHECK(!turns.are_expected(1500ms));
-  long_turns::begin(100s);
-  turns.announce(100s);
-  compute_for(2 * long_turns::processor_time_max);
-  turns.end(100s, 101s);
-  turns.announce(102s);
-  CAF_CHECK(turns.are_expected(110s));
-}
-
-CAF_TEST(an actor leaves the network thread after long turns) {
-  small_machine config;
-  caf::actor_system system(config);
-  const auto busy = system.spawn(busy_actor);
-  auto is_on_network_thread = caf::make_function_view(busy);
-  CAF_CHECK(*is_on_network_thread(0));
-  CAF_CHECK(*is_on_network_thread(60));
-  for (int message = 0; message < 4; ++message) is_on_network_thread(0);
-  is_on_network_thread(60);
-  // The long turn may go on with a few further messages.
-  for (int message = 0; message < 4; ++message) is_on_network_thread(0);
-  for (int turn = 0; turn < 1000; ++turn) CAF_REQUIRE(!*is_on_network_thread(0));
-  caf::anon_send_exit(busy, caf::exit_reason::user_shutdown);
-}
-
-CAF_TEST(an actor leaves the network thread before a turn that may block) {
-  std::atomic<bool> may_block{false};
-  small_machine config;
-  caf::actor_system system(config);
-  const auto blocking = system.spawn(blocking_actor, &may_block);
-  auto is_on_network_thread = caf::make_function_view(blocking);
-  CAF_CHECK(*is_on_network_thread(0));
-  may_block = true;
-  for (int turn = 0; turn < 2; ++turn) {
-    std::this_thread::sleep_for(long_turns::expected_after_one + 100ms);
-    CAF_CHECK(!*is_on_network_thread(0));
+CAF_TEST(peers run on the network thread and partitions only without threads of their own) {
+  for (const int threads : {0, 4}) {
+    machine config(threads);
+    caf::actor_system system(config);
+    const auto load = std::make_shared<thread_load>();
+    const auto peer = system.spawn(like_a_peer), partition = system.spawn(like_a_partition, load);
+    CAF_CHECK(*caf::make_function_view(peer)(0));
+    for (int turn = 0; turn < 3; ++turn) {
+      std::this_thread::sleep_for(20ms);
+      CAF_CHECK(caf::make_function_view(partition)(30) == caf::expected<bool>(threads == 0));
+    }
+    CAF_CHECK(kahuna::testing::eventually(20s, [&] { return load->longest_turn() >= 30ms; }));
+    for (const auto& actor : {peer, partition}) caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
   }
-  may_block = false;
-  CAF_CHECK(kahuna::testing::eventually(20s, [&] { return *is_on_network_thread(0); }));
-  caf::anon_send_exit(blocking, caf::exit_reason::user_shutdown);
+}
+
+CAF_TEST(an actor is as busy as its turns on all threads together) {
+  thread_load load;
+  const auto account = load.open_account();
+  const auto began = std::chrono::steady_clock::now();
+  load.busiest_percent();
+  for (int thread = 0; thread < 8; ++thread)
+    std::thread([&] {
+      const thread_load::turn measured(account.get(), false, {});
+      compute_for(20ms);
+    }).join();
+  const auto percent = load.busiest_percent();
+  CAF_CHECK_GREATER_OR_EQUAL(percent, 100 * 160ms / (std::chrono::steady_clock::now() - began));
+  CAF_CHECK(load.longest_turn() >= 20ms && load.longest_turn() < 160ms);
 }

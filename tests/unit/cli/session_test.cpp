@@ -7,8 +7,8 @@
 #include <stdexcept>
 
 #include "caf/test/unit_test.hpp"
-#include "cli/shell/command_runner.hpp"
-#include "cli/shell/key_changes.hpp"
+#include "client/shell/command_runner.hpp"
+#include "client/shell/key_changes.hpp"
 
 using namespace kahuna;
 using namespace kahuna::cli;

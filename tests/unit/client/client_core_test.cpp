@@ -5,6 +5,7 @@
 #include <map>
 
 #include "core/api/operation_routing.hpp"
+#include "core/base/refusals.hpp"
 #include "tests/unit/client/client_core_fixture.hpp"
 
 using namespace kahuna;
@@ -143,7 +144,7 @@ CAF_TEST(a request gets a new time only if it is refused as too far ahead and ca
   const auto other = requests.at(2).request.sequence;
   reply(0, unknown, fails(errc::leadership_lost));
   pass(milliseconds(200));
-  for (const auto sequence : {refused, unknown}) reply(0, sequence, error{errc::unavailable, std::string(request_ahead_message)});
+  for (const auto sequence : {refused, unknown}) reply(0, sequence, request_ahead());
   reply(0, other, fails(errc::unavailable));
   requests.clear();
   pass(milliseconds(200));

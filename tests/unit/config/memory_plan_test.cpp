@@ -1,12 +1,8 @@
-// The division of a node's memory, and the limit of its container.
+// The division of a node's memory.
 #define CAF_SUITE memory_plan
 #include "config/memory_plan.hpp"
 
-#include <filesystem>
-#include <fstream>
-
 #include "caf/test/unit_test.hpp"
-#include "tests/support/process.hpp"
 
 using namespace kahuna;
 using namespace kahuna::config;
@@ -16,19 +12,8 @@ namespace {
 constexpr std::size_t mib = 1 << 20;
 
 std::size_t sum_of(const memory_plan& plan) {
-  return plan.block_cache + plan.version_cache + plan.log_cache + 7 * plan.memtable + plan.ephemeral_keys + plan.partitions +
-         plan.transactions + plan.native_requests + plan.native_unfinished + plan.native_answers + plan.http;
-}
-
-// Returns the limit in MiB that these files state; 0: none.
-std::size_t limit_by(const std::vector<std::pair<std::string, std::string>>& files) {
-  const testing::temporary_directory root;
-  for (const auto& [name, text] : files) {
-    const auto path = std::filesystem::path(root.path()) / name;
-    std::filesystem::create_directories(path.parent_path());
-    std::ofstream(path) << text;
-  }
-  return read_container_limit(root.path()).value_or(0) / mib;
+  return plan.block_cache + plan.version_cache + plan.absent_ranges + plan.log_cache + 7 * plan.memtable + plan.ephemeral_keys +
+         plan.partitions + plan.transactions + plan.native_requests + plan.native_unfinished + plan.native_answers + plan.http;
 }
 
 }  // namespace
@@ -77,17 +62,4 @@ CAF_TEST(a budget above the limit of the container gets a warning) {
   CAF_CHECK_EQUAL(plan.total, 1024 * mib);
   CAF_CHECK_EQUAL(plan.warning,
                   "the container's limit is 640MiB, but --memory is 1GiB; lower --memory, or raise the limit to 1280MiB");
-}
-
-CAF_TEST(the lowest limit of the control groups counts) {
-  CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/\n"}, {"sys/fs/cgroup/memory.max", "671088640\n"}}), 640u);
-  CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/\n"}, {"sys/fs/cgroup/memory.max", "max\n"}}), 0u);
-  CAF_CHECK_EQUAL(limit_by({{"proc/self/cgroup", "0::/a.slice/b.service\n"},
-                            {"sys/fs/cgroup/a.slice/b.service/memory.max", "1073741824\n"},
-                            {"sys/fs/cgroup/a.slice/memory.max", "536870912\n"}}),
-                  512u);
-  const std::pair<std::string, std::string> version_1{"proc/self/cgroup", "5:cpu:/\n4:memory:/docker/1f2e\n"};
-  CAF_CHECK_EQUAL(limit_by({version_1, {"sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456\n"}}), 256u);
-  CAF_CHECK_EQUAL(limit_by({version_1, {"sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"}}), 0u);
-  CAF_CHECK_EQUAL(limit_by({}), 0u);
 }

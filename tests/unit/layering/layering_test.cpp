@@ -92,11 +92,19 @@ std::string objection(const std::string& folder, const include& what) {
   return rules.may_include.contains(to) ? "" : folder + " may not include " + to;
 }
 
+// A top-level folder includes only those before it.
+const std::vector<std::string> top_folders{"core", "messages", "config", "persistence", "actors", "client", "web", "node", "cli"};
+
+bool points_upwards(const fs::path& from, const fs::path& to) {
+  const auto place_of = [](const fs::path& file) { return std::ranges::find(top_folders, file.begin()->string()); };
+  return place_of(to) != top_folders.end() && place_of(to) > place_of(from);
+}
+
 // The C++ files of the product, relative to the top of the tree.
 std::vector<fs::path> product_files() {
   const fs::path root = KAHUNA_SOURCE_DIR;
   std::vector<fs::path> files;
-  for (const auto* top : {"actors", "cli", "client", "config", "core", "messages", "node", "persistence", "web"})
+  for (const auto& top : top_folders)
     for (const auto& entry : fs::recursive_directory_iterator(root / top))
       if (const auto extension = entry.path().extension(); extension == ".hpp" || extension == ".cpp")
         files.push_back(fs::relative(entry.path(), root));
@@ -109,16 +117,17 @@ CAF_TEST(every include points downwards) {
   const auto files = product_files();
   for (const auto& file : files) {
     std::ifstream in(KAHUNA_SOURCE_DIR / file);
-    for (const auto& what : includes_of(in))
+    for (const auto& what : includes_of(in)) {
       if (const auto why = objection(file.parent_path().string(), what); !why.empty()) CAF_ERROR(file.string() << ": " << why);
+      if (points_upwards(file, what.path)) CAF_ERROR(file.string() << " includes " << what.path << " from a higher folder");
+    }
   }
   CAF_CHECK(files.size() > 80);
 }
 
 CAF_TEST(a file has the namespace of its folder or of one above) {
   // core/base has the common names. The others have names of the first release, or extend the namespaces of the types that they encode.
-  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "cli/bench/micro/", "cli/shell/language/command_language.",
-                                            "cli/shell/language/shell_language."};
+  const std::vector<std::string> exceptions{"core/base/", "core/api/", "messages/codec/", "cli/bench/micro/", "client/shell/"};
   for (const auto& file : product_files()) {
     if (std::ranges::any_of(exceptions, [&](const auto& begin) { return file.string().starts_with(begin); })) continue;
     // Earlier namespaces of a file only declare the names of others.
@@ -139,6 +148,8 @@ CAF_TEST(no folder has more files than a reader can survey) {
 }
 
 CAF_TEST(breaches are noticed) {
+  CAF_CHECK(points_upwards("web/api/call.cpp", "cli/session.hpp"));
+  CAF_CHECK(!points_upwards("cli/web_console.cpp", "web/web_system.hpp"));
   CAF_CHECK_EQUAL(objection("core/raft", {"\"core/base/ids.hpp\"", "core/base/ids.hpp"}), "");
   CAF_CHECK(!objection("core/raft", {"\"core/api/operation.hpp\"", "core/api/operation.hpp"}).empty());
   CAF_CHECK(!objection("core/kv/mvcc/operations", {"\"messages/protocol.hpp\"", "messages/protocol.hpp"}).empty());

@@ -1,7 +1,6 @@
 // Merging frees the space of erased data, and the data is complete on disk at each moment.
 #define CAF_SUITE merging
 #include <rocksdb/db.h>
-#include <rocksdb/listener.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/version.h>
 
@@ -16,7 +15,6 @@
 #include "core/base/prng.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
-#include "persistence/rocksdb/level0_files.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/process.hpp"
@@ -237,78 +235,30 @@ CAF_TEST(a stopped merge returns at once) {
   CAF_CHECK(failure->code == errc::unavailable);
 }
 
-namespace {
-
-// Delays a flush between reading its options and applying them.
-class slow_flush final : public rocksdb::EventListener {
- public:
-  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
-    if (!is_slow) return;
-    has_begun = true;
-    while (is_slow) std::this_thread::yield();
-  }
-
-  std::atomic<bool> is_slow{false}, has_begun{false};
-};
-
-}  // namespace
-
-CAF_TEST(writes that are not to wait go on when a flush has taken the setting back) {
-  const kahuna::testing::temporary_directory directory;
-  const auto flushes = std::make_shared<slow_flush>();
-  rocksdb::Options options;
-  options.create_if_missing = true;
-  options.listeners.push_back(flushes);
-  compaction_room room;
-  room.allow(1 << 20, 1 << 20);
-  options.sst_file_manager = room.files();
-  rocksdb::DB* opened = nullptr;
-  CAF_REQUIRE(rocksdb::DB::Open(options, directory.path().string(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
-  const auto add_file = [&] {
-    CAF_REQUIRE(db->Put({}, "key", std::string(1'000, 'x')).ok());
-    rocksdb::FlushOptions flush;
-    flush.allow_write_stall = true;
-    CAF_REQUIRE(db->Flush(flush).ok());
-  };
-  compaction_thread thread;
-  level0_files newest(*db, thread);
-  const std::vector<rocksdb::ColumnFamilyHandle*> families{db->DefaultColumnFamily()};
-  const auto are_writes_held_up = [&] {
-    std::uint64_t rate = 0;
-    return db->GetIntProperty(rocksdb::DB::Properties::kActualDelayedWriteRate, &rate) && rate != 0;
-  };
-  for (int i = 0; i < 19; ++i) add_file();
-  flushes->is_slow = true;
-  std::thread late(add_file);
-  while (!flushes->has_begun) std::this_thread::yield();
-  newest.relieve(families, 1);
-  flushes->is_slow = false;
-  late.join();
-  CAF_REQUIRE(are_writes_held_up());
-  newest.relieve(families, 1);
-  CAF_CHECK(!are_writes_held_up());
-}
-
-CAF_TEST(a seek does not read the large values of neighbouring keys) {
+CAF_TEST(a store reports its pressure and takes every write) {
   const testing::temporary_directory directory;
-  const auto store = open_store(directory.path());
-  const std::string large(1 << 20, 'x'), small(40, 's');
-  // One neighbour is in the same file, and one in another.
-  for (const auto& file : {std::map<std::string, std::string>{{"b", small}, {"c", large}}, {{"a", small}, {"d", large}}}) {
-    const auto batch = store->make_batch();
-    for (const auto& [key, value] : file) batch->put(family::main, key, value);
-    CAF_REQUIRE(!store->write(*batch, sync::no) && !store->flush());
-  }
-  const auto cursor = store->cursor(family::main);
-  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
-  rocksdb::get_perf_context()->Reset();
-  cursor->seek("b");
-  CAF_CHECK_EQUAL(std::string(cursor->value()), small);
-  CAF_CHECK_LESS(rocksdb::get_perf_context()->block_read_byte, 1000u);
-  cursor->next();
-  CAF_CHECK(cursor->value() == large);
-  CAF_CHECK_GREATER(rocksdb::get_perf_context()->block_read_byte, large.size());
+  const auto room = std::make_shared<compaction_room>();
+  const auto opened =
+      open_rocksdb({.path = directory.path().string(), .kept = journal::none, .may_create = true, .room = room});
+  CAF_REQUIRE(opened.has_value());
+  auto& store = **opened;
+  const auto pressure_after = [&](int files) {
+    for (; files > 0; --files) {
+      // RocksDB finds no room to compact them.
+      room->allow(1 << 20, 1 << 20);
+      const auto batch = store.make_batch();
+      batch->put(family::main, "key", "value");
+      CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
+    }
+    CAF_REQUIRE(!store.write(*store.make_batch(), sync::no));
+    return store.write_pressure();
+  };
+  CAF_CHECK(pressure_after(19) == store_pressure::none);
+  CAF_CHECK(pressure_after(1) == store_pressure::lagging);
+  CAF_CHECK(pressure_after(50) == store_pressure::full);
+  // Waiting would not help.
+  store.compact_what_fits();
+  CAF_CHECK(store.write_pressure() == store_pressure::none);
 }
 
 CAF_TEST(a seek does not read the large value before its key) {

@@ -21,7 +21,9 @@ struct measured_store final : ordered_store {
   std::unique_ptr<store_batch> make_batch() override { return memory.make_batch(); }
   std::optional<error> write(store_batch& batch, persistence::sync s) override { return memory.write(batch, s); }
   result<std::optional<std::string>> get(family f, std::string_view key) const override { return memory.get(f, key); }
-  std::unique_ptr<store_cursor> cursor(family f, reading how) const override { return memory.cursor(f, how); }
+  std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override {
+    return memory.cursor(f, std::move(range), how, steps);
+  }
   std::optional<error> flush() override { return memory.flush(); }
   std::uint64_t file_bytes_of(const std::vector<key_range>& ranges) const override {
     ++measurements;

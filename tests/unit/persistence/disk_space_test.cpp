@@ -113,7 +113,7 @@ CAF_TEST(disk space of collected versions is freed at idle times) {
   const auto latest = store->latest("k");
   CAF_REQUIRE(latest && latest->has_value());
   CAF_CHECK_EQUAL((*latest)->revision, 49);
-  CAF_CHECK(!files->is_held_up());
+  CAF_CHECK(files->write_pressure() == store_pressure::none);
 }
 
 CAF_TEST(files are not merged where there is no room for the new ones) {
@@ -287,13 +287,13 @@ CAF_TEST(writes do not wait for files that there is no room to merge) {
     CAF_REQUIRE(!store.write(*batch, sync::no));
     CAF_REQUIRE(!store.flush());
   };
-  // RocksDB would hold up writes from 20 files on its first level on.
+  // The store would lag from 20 files on its first level on.
   for (int file = 0; file < 60; ++file) {
     room->allow(mib, mib);
     add_file(file);
     store.compact_what_fits();
   }
-  CAF_CHECK(!store.is_held_up());
+  CAF_CHECK(store.write_pressure() == store_pressure::none);
   CAF_CHECK_GREATER(store.file_bytes(), 5'900'000u);
   // Too little to merge all at once.
   CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] {

@@ -68,12 +68,18 @@ void check_beside_twin(ordered_store& store, std::optional<nearby_writes> nearby
     CAF_REQUIRE(!store.write(*one, persistence::sync::no));
     CAF_REQUIRE(!twin.write(*other, persistence::sync::no));
     CAF_REQUIRE_EQUAL(contents(store), contents(twin));
-    const auto a = store.cursor(family::main);
-    const auto b = twin.cursor(family::main);
+    const key_range range{dice.chance(1, 2) ? any_key() : "", dice.chance(1, 2) ? any_key() : ""};
+    const auto a = store.cursor(family::main, range);
+    const auto b = twin.cursor(family::main, range);
     const auto key = any_key();
-    a->seek_back(key);
-    b->seek_back(key);
+    a->seek_before(key);
+    b->seek_before(key);
     CAF_REQUIRE_EQUAL(at(*a), at(*b));
+    for (a->seek(key), b->seek(key); b->is_valid(); a->next(), b->next()) {
+      CAF_REQUIRE(range.contains(b->key()));
+      CAF_REQUIRE_EQUAL(at(*a), at(*b));
+    }
+    CAF_REQUIRE(!a->is_valid());
   }
 }
 
@@ -97,11 +103,11 @@ CAF_TEST(a batch is applied in its order and cursors find their place) {
     CAF_CHECK_EQUAL(at(*cursor), "f");
     cursor->seek("i");
     CAF_CHECK_EQUAL(at(*cursor), "end");
-    cursor->seek_back("g");
+    cursor->seek_before("g");
     CAF_CHECK_EQUAL(at(*cursor), "f");
-    cursor->seek_back("z");
+    cursor->seek_before("z");
     CAF_CHECK_EQUAL(at(*cursor), "h");
-    cursor->seek_back("a");
+    cursor->seek_before("a");
     CAF_CHECK_EQUAL(at(*cursor), "end");
     batch = store->make_batch();
     batch->erase_range(family::main, "b", "h");

@@ -51,7 +51,7 @@ class watched_store final : public ordered_store {
     return memory.write(*written.real, s);
   }
   result<std::optional<std::string>> get(family f, std::string_view key) const override { return memory.get(f, key); }
-  std::unique_ptr<store_cursor> cursor(family f, reading how) const override;
+  std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override;
   std::optional<error> flush() override { return memory.flush(); }
 
   contents all_of(family f) const {
@@ -87,8 +87,8 @@ class watched_cursor final : public store_cursor {
   std::string damaged_from_;
 };
 
-std::unique_ptr<store_cursor> watched_store::cursor(family f, reading how) const {
-  return std::make_unique<watched_cursor>(memory.cursor(f, how), damaged_from);
+std::unique_ptr<store_cursor> watched_store::cursor(family f, key_range range, reading how, stepping steps) const {
+  return std::make_unique<watched_cursor>(memory.cursor(f, std::move(range), how, steps), damaged_from);
 }
 
 struct fixture {

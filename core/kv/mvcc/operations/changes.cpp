@@ -17,18 +17,6 @@ namespace kahuna::kv {
 
 namespace {
 
-// Returns the key's newest version created by then, live or not.
-result<std::optional<version>> newest_by(const partition_store& store, std::string_view key, timestamp moment) {
-  std::optional<version> found;
-  // The key itself is the first with this prefix.
-  const auto damage = store.walk_keys(key, "", moment, [&](std::string_view first, const version* newest) {
-    if (first == key && newest != nullptr) found = *newest;
-    return version_reader::step{version_reader::walk::stop, {}};
-  });
-  if (damage) return *damage;
-  return found;
-}
-
 result<key_change> change_of_lock(std::string_view name, const std::optional<version>& newest, change_kind held) {
   const auto record = lock_record_of(newest);
   if (!record) return record.error();
@@ -158,7 +146,7 @@ class changes_builder {
     if (row.what == change_row::kind::expires) {
       before = std::move(replaced_);
     } else {
-      auto found = newest_by(store_, row.key, row.stamp - 1);
+      auto found = store_.latest_by(row.key, row.stamp - 1);
       if (!found) {
         damage_ = found.error();
         return;
@@ -195,8 +183,7 @@ result<std::optional<std::vector<change_row>>> rows_of_key(const partition_store
   std::size_t bytes = 0;
   bool is_all = true;
   const version_position newest{std::string(key), std::numeric_limits<std::int64_t>::max(), true};
-  const auto damage = store.walk_versions(newest, [&](std::string_view found, const version& v) {
-    if (found != key) return false;
+  const auto damage = store.walk_history(newest, [&](std::string_view, const version& v) {
     bytes += v.value.size();
     if (++examined > limits.versions_examined_max || bytes > limits.bytes_examined_max) {
       // The newest version alone may be larger.
@@ -235,8 +222,9 @@ result<bool> is_unchanged(const changes_request& range, const partition_store& s
     return version_reader::step{is_same ? version_reader::walk::next : version_reader::walk::stop, {}};
   };
   const auto prefix = range.kind == watched_kind::bucket ? range.name + '/' : range.name;
-  if (auto damage = store.walk_keys(prefix, "", upto, look_at)) return *damage;
-  return is_same;
+  std::string cut;
+  if (auto damage = store.walk_range({.range = range_of_prefix(prefix), .visible = upto, .cut = &cut}, look_at)) return *damage;
+  return is_same && cut.empty();
 }
 
 }  // namespace
@@ -296,7 +284,7 @@ void leave_out_superseded(std::vector<key_change>& changes) {
 }
 
 result<std::optional<version>> expired_by(const partition_store& store, const change_row& row) {
-  auto found = newest_by(store, row.key, row.stamp);
+  auto found = store.latest_by(row.key, row.stamp);
   if (!found) return found.error();
   const auto& newest = *found;
   if (KAHUNA_PLANTED("watch.void_expiry_told")) return newest;
@@ -356,7 +344,7 @@ result<std::vector<key_change>> state_of(const changes_request& request, const p
     if (!held) return held.error();
     state.push_back(std::move(*held));
   } else if (request.kind == watched_kind::key) {
-    const auto newest = newest_by(store, request.name, at);
+    const auto newest = store.latest_by(request.name, at);
     if (!newest) return newest.error();
     if (const auto& there = *newest; there && there->is_live(unix_ms(at))) state.push_back(present_key(request.name, *there));
   }

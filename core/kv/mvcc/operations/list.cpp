@@ -41,7 +41,11 @@ class page_builder {
     return {version_reader::walk::stop, {}};
   }
 
-  list_page take() { return std::move(page_); }
+  // `cut`: of the walk.
+  list_page take(std::string cut) {
+    if (!cut.empty()) page_.response.continue_after = std::move(cut);
+    return std::move(page_);
+  }
 
  private:
   bool is_full(std::size_t more) const {
@@ -61,14 +65,10 @@ class page_builder {
 template <class List, class Offer>
 result<list_page> walk(const version_reader& keys, const List& request, std::size_t bytes_max, const read_view& view, Offer offer) {
   page_builder page(view, request.limit, bytes_max);
-  const auto visit = [&](std::string_view key, const version* newest) {
-    return is_within_bounds(request, key) ? offer(page, key, newest) : step{version_reader::walk::stop, {}};
-  };
-  const auto prefix = prefix_of(request);
-  if (auto damage = request.is_reversed ? keys.walk_keys_back(prefix, request.before, view.visible, visit)
-                                        : keys.walk_keys(prefix, request.after, view.visible, visit))
-    return *damage;
-  return page.take();
+  std::string cut;
+  const key_walk asked{keys_between(prefix_of(request), request.after, request.before), view.visible, request.is_reversed, view.judged_ms, &cut};
+  if (auto damage = keys.walk_range(asked, [&](std::string_view key, const version* newest) { return offer(page, key, newest); })) return *damage;
+  return page.take(std::move(cut));
 }
 
 }  // namespace
@@ -98,7 +98,7 @@ result<list_page> evaluate(const get_by_bucket_request& request, const version_r
 
 result<list_page> evaluate(const scan_by_prefix_request& request, const version_reader& keys, const read_view& view) {
   const auto bytes_max = request.page_bytes != 0 && request.page_bytes < page_bytes_max ? request.page_bytes : page_bytes_max;
-  return walk(keys, request, bytes_max, view,
+  auto made = walk(keys, request, bytes_max, view,
               [&](page_builder& page, std::string_view key, const version* newest) -> step {
                 if (!key.starts_with(routing::reserved_prefix)) return page.offer(key, newest);
                 const auto passed = page.pass(key, newest);
@@ -106,6 +106,10 @@ result<list_page> evaluate(const scan_by_prefix_request& request, const version_
                 if (!request.is_reversed) return skip_reserved_keys();
                 return {version_reader::walk::skip_to, std::string(routing::reserved_prefix)};
               });
+  // The name of a reserved key is not for clients, and may be too long for their next request.
+  if (made && made->response.continue_after.starts_with(routing::reserved_prefix))
+    made->response.continue_after = std::string(routing::reserved_prefix) + (request.is_reversed ? "" : "\xff");
+  return made;
 }
 
 }  // namespace kahuna::kv

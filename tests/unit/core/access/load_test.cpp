@@ -3,6 +3,7 @@
 #include "caf/test/unit_test.hpp"
 #include "core/access/load_meter.hpp"
 #include "core/access/rate_limiter.hpp"
+#include "core/base/refusals.hpp"
 #include "core/base/text/units.hpp"
 
 using namespace kahuna;
@@ -101,7 +102,7 @@ CAF_TEST(a request above the limit succeeds and the refusal of the next names th
   CAF_CHECK_EQUAL(why.message, "user shop has exceeded its limit of 1MiB/s; retry after 2001 ms");
   CAF_CHECK(!limiter.refusal("ann", limits, start));
   CAF_CHECK(limiter.refusal("shop", limits, start + milliseconds(1999)));
-  CAF_CHECK(!limiter.refusal("shop", limits, start + milliseconds(retry_pause_ms(why.message).value_or(0))));
+  CAF_CHECK(!limiter.refusal("shop", limits, start + pause_in(why).value_or(milliseconds(0))));
   // A new limit forgives the debt.
   limiter.charge("shop", limits, 1, 30 << 20, start + seconds(3));
   CAF_CHECK(!limiter.refusal("shop", {500, 2 << 20}, start + seconds(3)));

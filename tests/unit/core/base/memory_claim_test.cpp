@@ -87,13 +87,11 @@ CAF_TEST(control characters count with their escapes) {
   CAF_CHECK_EQUAL(code_of(result_meter(budget_of(8 * mib), 4).add("k", std::string(mib, '\1'))), "invalid_argument");
 }
 
-CAF_TEST(sizes and pauses are written and read) {
+CAF_TEST(sizes are written) {
   CAF_CHECK_EQUAL(format_exact_bytes(5 * mib), "5MiB");
   CAF_CHECK_EQUAL(format_exact_bytes(1500), "1500B");
   CAF_CHECK_EQUAL(format_bytes(1536), "1.5KiB");
   CAF_CHECK_EQUAL(format_bytes(23 * mib + 5), "23MiB");
-  CAF_CHECK_EQUAL(retry_pause_ms(no_memory_left().message).value_or(-1), 100);
-  CAF_CHECK(!retry_pause_ms("this node is overloaded; retry"));
 }
 
 CAF_TEST(escapes are counted in texts of any length) {

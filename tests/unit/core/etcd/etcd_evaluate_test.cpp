@@ -3,11 +3,13 @@
 #include "caf/test/unit_test.hpp"
 
 #include "core/api/etcd_ranges.hpp"
+#include "core/base/prng.hpp"
 #include "core/etcd/checks.hpp"
 #include "core/etcd/errors.hpp"
 #include "core/etcd/evaluate.hpp"
 #include "core/etcd/range.hpp"
 #include "core/etcd/records.hpp"
+#include "tests/support/etcd_evaluation.hpp"
 
 using namespace kahuna;
 using namespace kahuna::etcd;
@@ -56,7 +58,7 @@ struct state final : key_state {
     const auto found = keys.find(key);
     return found != keys.end() ? std::optional(found->second) : std::nullopt;
   }
-  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit) const override {
+  std::optional<error> walk(std::string_view first, std::string_view end, const visitor& visit, std::string*) const override {
     for (auto i = keys.lower_bound(first); i != keys.end() && (end.empty() || i->first < end); ++i)
       if (!visit(key_value(i->second))) break;
     return std::nullopt;
@@ -343,4 +345,47 @@ CAF_TEST(the items of a message are counted while it is decoded) {
   std::size_t enough = 3, too_few = 2;
   CAF_CHECK(protobuf::decode<lease_revoke_request>(message, enough).has_value());
   CAF_CHECK(!protobuf::decode<lease_revoke_request>(message, too_few).has_value());
+}
+
+CAF_TEST(the size of the slices does not change what a txn does) {
+  state keys;
+  prng dice(3);
+  const auto any_key = [&] { return "k" + std::to_string(dice.between(10, 40)); };
+  for (int i = 0; i < 25; ++i)
+    keys.add(any_key(), static_cast<std::int64_t>(dice.between(2, 9)), 9, std::to_string(dice.below(3)));
+  const std::function<txn_request(int)> any_txn = [&](int depth) {
+    txn_request txn;
+    for (auto count = dice.below(3); count > 0; --count)
+      txn.compare.push_back({.result = compare_result::greater,
+                             .target = compare_target::create,
+                             .key = any_key(),
+                             .create_revision = static_cast<std::int64_t>(dice.below(3)),
+                             .range_end = any_key()});
+    for (auto count = dice.below(5); count > 0; --count) {
+      auto& op = (dice.chance(2, 3) ? txn.success : txn.failure).emplace_back();
+      const auto kind = dice.below(depth == 0 ? 4 : 3);
+      if (kind == 0) op.request_put = put_request{.key = any_key(), .value = "new"};
+      if (kind == 1) op.request_delete_range = delete_range_request{any_key(), any_key(), dice.chance(1, 2)};
+      if (kind == 2)
+        op.request_range = range_request{.key = any_key(),
+                                         .range_end = any_key(),
+                                         .limit = static_cast<std::int64_t>(dice.below(6)),
+                                         .sort_order = static_cast<sort_order>(dice.below(3)),
+                                         .sort_target = static_cast<sort_target>(dice.below(5)),
+                                         .keys_only = dice.chance(1, 3)};
+      if (kind == 3) op.request_txn = std::make_unique<txn_request>(any_txn(depth + 1));
+    }
+    return txn;
+  };
+  const auto outcome = [&](const std::string& message, std::size_t slice_keys) {
+    const auto made = evaluate(kv::etcd_method::txn, message, space(keys), slice_keys);
+    if (!made) return made.error().message;
+    auto text = made->answer;
+    for (const auto& change : made->changes) text += change.key + (change.put ? "+" : "-");
+    return text;
+  };
+  for (int round = 0; round < 500; ++round) {
+    const auto message = protobuf::encode(any_txn(0));
+    for (const std::size_t slice_keys : {1, 2, 7}) CAF_REQUIRE(outcome(message, slice_keys) == outcome(message, SIZE_MAX));
+  }
 }

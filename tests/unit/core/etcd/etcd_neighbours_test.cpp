@@ -48,8 +48,9 @@ class counting_store final : public persistence::ordered_store {
     ++moves_;
     return all_->get(f, key);
   }
-  std::unique_ptr<persistence::store_cursor> cursor(persistence::family f, persistence::reading how) const override {
-    return std::make_unique<counting_cursor>(all_->cursor(f, how), moves_);
+  std::unique_ptr<persistence::store_cursor> cursor(persistence::family f, key_range range, persistence::reading how,
+                                                    persistence::stepping steps) const override {
+    return std::make_unique<counting_cursor>(all_->cursor(f, std::move(range), how, steps), moves_);
   }
   std::optional<error> flush() override { return all_->flush(); }
 

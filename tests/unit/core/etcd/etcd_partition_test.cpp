@@ -113,6 +113,21 @@ struct fixture : partition_fixture {
     }
   }
 
+  // Stores ten keys with a lease at revisions 2 to 11. From then on the test takes the slices, of three keys each.
+  void prepare_slices() {
+    open({.bounds = {}, .history = {}, .slice_keys = 3});
+    lead(2);
+    commit();
+    done(grant(1, 5));
+    for (int i = 0; i < 10; ++i) done(put("k" + std::to_string(i), "v", 1));
+    takes_slices = false;
+  }
+  int take_slices() {
+    int count = 0;
+    for (; core->has_slice(); ++count) take_slice();
+    return count;
+  }
+
   std::size_t stored(std::string_view prefix) const {
     std::size_t count = 0;
     static_cast<void>(store->walk_versions(std::nullopt, [&](std::string_view name, const version&) {
@@ -770,6 +785,63 @@ CAF_TEST(random requests are applied once while leaders change) {
       CAF_CHECK_EQUAL(everything(at), expected.states[static_cast<std::size_t>(at)]);
     CAF_CHECK_EQUAL(events(ask(watch(1))), expected.events);
   }
+}
+
+CAF_TEST(a large deletion or revocation is evaluated in slices and takes effect at once) {
+  prepare_slices();
+  for (const auto& op :
+       {erase("k", "l"), write(etcd_method::lease_revoke, etcd::lease_revoke_request{.id = 1, .range = {{"k", "l"}}})}) {
+    const auto before = core->look().etcd_revision;
+    const auto large = ask(op);
+    const auto later = ask(put("k5", "later")), native = ask(set("other", "v"));
+    CAF_CHECK_EQUAL(take_slices(), 3);
+    CAF_CHECK_EQUAL(uncommitted.size(), 1u);
+    CAF_CHECK(!is_answered(large) && !core->is_serving());
+    commit();
+    CAF_CHECK_EQUAL(revision(large), before + 1);
+    commit();
+    CAF_CHECK(revision(later) == before + 2 && answer(native).starts_with("set"));
+    CAF_CHECK_EQUAL(everything(before + 1), "");
+    for (int i = 0; i < 10; ++i) done(put("k" + std::to_string(i), "v", 1));
+  }
+}
+
+CAF_TEST(a large lease that falls silent ends in slices) {
+  prepare_slices();
+  pass(milliseconds(6'000));
+  CAF_CHECK_EQUAL(take_slices(), 3);
+  commit();
+  CAF_CHECK_EQUAL(everything(), "");
+  CAF_CHECK_EQUAL(core->look().etcd_revision, 12);
+}
+
+CAF_TEST(slices end with the leadership and pause during a handover) {
+  prepare_slices();
+  const auto lost = ask(erase("k", "l"));
+  take_slice();
+  lead(3);
+  commit();
+  CAF_CHECK_EQUAL(answer(lost), "not_leader");
+  const auto paused = ask(erase("k2", "l"));
+  step(raft::handover{.term = term, .number = 1, .is_under_way = true});
+  CAF_CHECK_EQUAL(take_slices(), 0);
+  step(raft::handover{.term = term, .number = 1});
+  CAF_CHECK_EQUAL(take_slices(), 2);
+  commit();
+  CAF_CHECK_EQUAL(message<etcd::delete_range_response>(paused).deleted, 8);
+}
+
+CAF_TEST(a txn that reads in slices sees one revision) {
+  prepare_slices();
+  ask(put("k0", "new"));
+  ask(put("k9", "new"));
+  etcd::txn_request txn;
+  txn.success.emplace_back().request_range = etcd::range_request{.key = "k", .range_end = "l"};
+  const auto asked = ask(read(etcd_method::txn, txn));
+  commit();
+  take_slices();
+  const auto keys = message<etcd::txn_response>(asked).responses.at(0).response_range.value().kvs;
+  CAF_CHECK(keys.size() == 10 && keys.front().value == "new" && keys.back().value == "new");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

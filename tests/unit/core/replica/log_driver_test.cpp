@@ -34,9 +34,9 @@ struct side {
     replica::carried_partition carried;
     carried.partition = partition;
     carried.make_core = [this] {
-      return std::make_unique<kv::partition_core>(partition, kv::partition_options{}, *store, [](std::string_view payload) {
-        return messages::decode<kv::write_batch>(payload);
-      });
+      return std::make_unique<kv::partition_core>(
+          partition, kv::partition_options{.bounds = {}, .history = {}, .slice_keys = 4}, *store,
+          [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });
     };
     carried.store = store.get();
     carried.continue_after = [this](const raft::log_start& start) { store->continue_after(start); };
@@ -50,6 +50,8 @@ struct side {
     given.take_permit = [this] { return may_send ? std::make_shared<bool>() : nullptr; };
     given.piece_bytes_max = [](std::uint64_t) { return std::size_t{20}; };
     given.may_copy_keys = [] { return false; };
+    given.applied_bytes_max = 600;
+    given.pressure = [this] { return disk->write_pressure(); };
     return given;
   }
 
@@ -195,17 +197,17 @@ CAF_TEST(pieces are accepted only in their order) {
 
 CAF_TEST(pieces wait in their order for a slow store) {
   auto all = pieces();
-  follower.disk->hold_up(true);
+  follower.disk->press(store_pressure::lagging);
   const auto first = all.front();
   all.erase(all.begin());
   CAF_CHECK(follower.driver.take({{}, {first}}, now).inputs.empty());
   CAF_CHECK(follower.driver.take({{}, all}, now).installed.empty());
   CAF_CHECK(follower.driver.go_on_storing(now).inputs.empty());
-  // Not written: that would block the thread of the heartbeats.
+  // Not written: the store has to catch up first.
   const auto written = follower.disk->cursor(persistence::family::main);
   written->seek({});
   CAF_CHECK(!written->is_valid());
-  follower.disk->hold_up(false);
+  follower.disk->press(store_pressure::none);
   const auto outputs = follower.driver.go_on_storing(now);
   CAF_CHECK_EQUAL(outputs.inputs.size(), all.size() + 1);
   CAF_CHECK_EQUAL(outputs.installed.size(), 1u);
@@ -219,10 +221,10 @@ CAF_TEST(waiting pieces are dropped when another transfer begins) {
   commit();
   leader.order(raft::snapshot_order::what::close);
   const auto all = pieces();
-  follower.disk->hold_up(true);
+  follower.disk->press(store_pressure::lagging);
   follower.driver.take({{}, {old[0], old[1]}}, now);
   follower.driver.take({{}, all}, now);
-  follower.disk->hold_up(false);
+  follower.disk->press(store_pressure::none);
   CAF_CHECK_EQUAL(follower.driver.go_on_storing(now).inputs.size(), all.size());
   CAF_CHECK_EQUAL(follower.value("b"), "newer");
 }
@@ -249,7 +251,7 @@ CAF_TEST(a view is opened with a permit and ends with the leadership) {
 
 CAF_TEST(proposals are sent before the notice that a handover is prepared) {
   set("d", "new");
-  const auto outputs = leader.driver.take({.handover = raft::handover{term, 1, true, false}}, now);
+  const auto outputs = leader.driver.take({.handover = raft::handover{term, 1, true}}, now);
   CAF_REQUIRE(outputs.has_value());
   CAF_CHECK_EQUAL(outputs->raft.proposals.size(), 1u);
   CAF_REQUIRE_EQUAL(outputs->inputs.size(), 1u);
@@ -260,7 +262,9 @@ CAF_TEST(proposals are sent before the notice that a handover is prepared) {
 CAF_TEST(an optional handover is declined where ephemeral keys would be lost) {
   set("e", "in memory", kv::durability::ephemeral);
   const auto is_declined = [&](bool is_optional) {
-    const auto outputs = leader.driver.take({.handover = raft::handover{term, 1, true, is_optional}}, now);
+    const auto outputs = leader.driver.take(
+        {.handover = raft::handover{term, 1, true, is_optional ? raft::handover_kind::optional : raft::handover_kind::forced}},
+        now);
     return std::get<raft::handover_prepared>(outputs->inputs.front()).is_declined;
   };
   CAF_CHECK(is_declined(true));
@@ -278,6 +282,37 @@ CAF_TEST(a flush covers what was applied when it was requested) {
   CAF_CHECK(outputs.raft.applied == log.back().index);
   CAF_REQUIRE_EQUAL(outputs.inputs.size(), 1u);
   CAF_CHECK(std::get<raft::flushed>(outputs.inputs.front()).upto == applied);
+}
+
+CAF_TEST(a large entry is stored in slices while its partition serves nothing) {
+  for (int i = 0; i < 10; ++i) set("k" + std::to_string(i), std::string(100, 'v'));
+  commit();
+  follower.driver.take({.committed = log}, now);
+  CAF_CHECK(!leader.core().is_serving() && leader.order(raft::snapshot_order::what::open).inputs.empty());
+  // A handover would still copy its ephemeral keys.
+  CAF_CHECK(leader.driver.is_alone_at_home());
+  for (auto* one : {&leader, &follower}) {
+    int turns = 0;
+    do {
+      CAF_CHECK(one->core().applied_index() == log.back().index - 1);
+      one->driver.finish_turn({}, {}, now);
+      ++turns;
+    } while (one->driver.next_turn() == duration{});
+    CAF_CHECK_EQUAL(turns, 3);
+    CAF_CHECK(one->core().applied_index() == log.back().index);
+    for (int i = 0; i < 10; ++i) CAF_CHECK_EQUAL(one->value("k" + std::to_string(i)).size(), 100u);
+  }
+  CAF_CHECK(leader.core().is_serving());
+}
+
+CAF_TEST(no entry is applied while the store is full) {
+  follower.disk->press(store_pressure::full);
+  follower.driver.take({.committed = log}, now);
+  CAF_CHECK(!follower.driver.finish_turn({}, {}, now).raft.applied);
+  CAF_CHECK(follower.driver.next_turn() > duration{});
+  follower.disk->press(store_pressure::lagging);
+  CAF_CHECK(follower.driver.finish_turn({}, {}, now).raft.applied == log.back().index);
+  CAF_CHECK(!follower.driver.next_turn());
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

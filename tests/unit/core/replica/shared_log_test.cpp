@@ -11,6 +11,7 @@
 #include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/logs/log_driver.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/codec/receipts.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 
@@ -69,6 +70,7 @@ struct node {
     settings.continue_after = [this, p](const raft::log_start& start) { stores[p]->continue_after(start); };
     settings.make_core = [this, p] {
       kv::partition_options options;
+      options.receipts = messages::receipts();
       if (p == p0) options.checkpoint_entries = 1'000'000;
       options.ephemeral_budget = budget;
       options.slices = routing::hash_slices{2};
@@ -238,7 +240,10 @@ struct fixture {
   // Partition 1's leader is ready to hand its own log over.
   void begin_handover() { begin_handover_of(p1); }
   void begin_handover_of(partition_id log, bool is_optional = true) {
-    auto outputs = leader.logs[log]->take({.handover = raft::handover{terms[log], 1, true, is_optional, true}}, now);
+    auto outputs = leader.logs[log]->take(
+        {.handover =
+             raft::handover{terms[log], 1, true, is_optional ? raft::handover_kind::optional : raft::handover_kind::planned}},
+        now);
     CAF_REQUIRE(outputs.has_value());
     std::vector<raft::raft_input> inputs;
     while (outputs && (!outputs->raft.proposals.empty() || !outputs->inputs.empty())) {
@@ -414,7 +419,7 @@ CAF_TEST(a turn leaves a burst of transactions to the next ones) {
   leader.replies.clear();
   commit(p0, add_in_one_request(p0, 2'000, {p0, p1}));
   CAF_CHECK(!leader.replies.empty() && leader.replies.size() < 1'000);
-  while (leader.logs[p0]->needs_turn()) commit(p0, leader.logs[p0]->finish_turn({}, timestamp_at(1'700'000'000'000), now));
+  while (leader.logs[p0]->next_turn()) commit(p0, leader.logs[p0]->finish_turn({}, timestamp_at(1'700'000'000'000), now));
   CAF_REQUIRE_EQUAL(leader.replies.size(), 2'000u);
   const auto& last = std::get<kv::run_and_commit_response>(leader.replies.back().response);
   CAF_CHECK_EQUAL(std::get<kv::add_response>(last.answers.front()).number, 2'000);
@@ -804,7 +809,7 @@ CAF_TEST(copied ephemeral keys end once another leadership has begun) {
 CAF_TEST(a leader withdraws its copy before it serves again) {
   set_ephemeral("e", "a");
   begin_handover();
-  auto outputs = leader.logs[p1]->take({.handover = raft::handover{terms[p1], 1, false, false}}, now);
+  auto outputs = leader.logs[p1]->take({.handover = raft::handover{terms[p1], 1, false}}, now);
   CAF_REQUIRE(outputs.has_value());
   CAF_CHECK_EQUAL(outputs->raft.proposals.size(), 1u);
   CAF_CHECK(!leader.logs[p1]->find(p1)->is_serving());
@@ -815,13 +820,15 @@ CAF_TEST(a leader withdraws its copy before it serves again) {
   elect_other(other);
   CAF_CHECK_EQUAL(get_ephemeral_at(other, "e"), "-");
   // It does not try again at once.
-  const auto again = leader.logs[p1]->take({.handover = raft::handover{terms[p1], 2, true, true}}, now);
+  const auto again =
+      leader.logs[p1]->take({.handover = raft::handover{terms[p1], 2, true, raft::handover_kind::optional}}, now);
   CAF_CHECK(std::get<raft::handover_prepared>(again->inputs.front()).is_declined);
 }
 
 CAF_TEST(a handover with too many ephemeral keys is declined) {
   for (int i = 0; i < 5; ++i) set_ephemeral("e" + std::to_string(i), std::string(1 << 20, 'a'));
-  const auto outputs = leader.logs[p1]->take({.handover = raft::handover{terms[p1], 1, true, true}}, now);
+  const auto outputs =
+      leader.logs[p1]->take({.handover = raft::handover{terms[p1], 1, true, raft::handover_kind::optional}}, now);
   CAF_REQUIRE_EQUAL(outputs->inputs.size(), 1u);
   CAF_CHECK(std::get<raft::handover_prepared>(outputs->inputs.front()).is_declined);
   CAF_CHECK(leader.logs[p1]->find(p1)->is_serving());
@@ -840,9 +847,9 @@ CAF_TEST(a planned handover goes on without ephemeral keys after one that has wa
   set_ephemeral("e", "a");
   propose(p0, "p");
   auto& log = *leader.logs[p0];
-  CAF_CHECK(log.take({.handover = raft::handover{terms[p0], 1, true, false, true}}, now)->inputs.empty());
+  CAF_CHECK(log.take({.handover = raft::handover{terms[p0], 1, true, raft::handover_kind::planned}}, now)->inputs.empty());
   log.take({.handover = raft::handover{terms[p0], 1, false}}, now);
-  const auto again = log.take({.handover = raft::handover{terms[p0], 2, true, false, true}}, now);
+  const auto again = log.take({.handover = raft::handover{terms[p0], 2, true, raft::handover_kind::planned}}, now);
   CAF_REQUIRE_EQUAL(again->inputs.size(), 1u);
   CAF_CHECK(!std::get<raft::handover_prepared>(again->inputs.front()).is_declined);
 }
@@ -939,7 +946,7 @@ CAF_TEST(a partition changes its leader or log when its transactions have ended)
     prepare.writes.push_back({kv::durability::persistent, "a", {}});
     one.ask(participant(std::move(prepare)));
     auto& log = *one.leader.logs[p1];
-    const auto declined = log.take({.handover = raft::handover{one.terms[p1], 1, true, true}}, now);
+    const auto declined = log.take({.handover = raft::handover{one.terms[p1], 1, true, raft::handover_kind::optional}}, now);
     CAF_CHECK(std::get<raft::handover_prepared>(declined->inputs.front()).is_declined);
     CAF_CHECK(!log.begin_to_leave({7, one.terms[p0]}, now).raft.leaves);
     CAF_CHECK(log.find(p1)->is_serving());
@@ -965,7 +972,7 @@ CAF_TEST(a return to the own log and a planned handover wait for transactions) {
   prepare.writes.push_back({kv::durability::persistent, "a", {}});
   const txn::transaction_id id{timestamp_at(1'700'000'000'000), 7, 1};
   one.ask(kv::participant_request{p1, id, log.role_of(p1).term, p0, 1'700'000'009'000, std::move(prepare)});
-  const auto declined = log.take({.handover = raft::handover{one.terms[p0], 1, true, false, true}}, now);
+  const auto declined = log.take({.handover = raft::handover{one.terms[p0], 1, true, raft::handover_kind::planned}}, now);
   CAF_CHECK(std::get<raft::handover_prepared>(declined->inputs.front()).is_declined);
   const auto returns_at = [&](instant at) {
     return !log.begin_to_return(p1, {{n1, n2}, {}, {}, 9}, timestamp_at(1'700'000'000'001), at).raft.proposals.empty();

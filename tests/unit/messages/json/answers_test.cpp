@@ -1,4 +1,4 @@
-// Fields as in docs/reference/json.md; tests/unit/cli/shell/output_test.cpp has the shell's lines.
+// Fields as in docs/reference/json.md; tests/unit/client/shell/output_test.cpp has the shell's lines.
 #define CAF_SUITE json_answers
 #include "messages/json/answers.hpp"
 

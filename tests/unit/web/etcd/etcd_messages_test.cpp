@@ -56,7 +56,7 @@ CAF_TEST(numbers and names are taken in all usual forms) {
 
 CAF_TEST(a body may have several messages) {
   const auto values = [](std::string_view body) {
-    const auto found = web::common::values_in(body);
+    const auto found = web::etcd::messages_in(*web::etcd::find_json("/watch"), body);
     return found ? static_cast<int>(found->size()) : -1;
   };
   CAF_CHECK_EQUAL(values(""), 0);

@@ -992,4 +992,39 @@ CAF_TEST(a lock record is read back as it was written) {
   CAF_CHECK(!decode_lock_record(bytes + 'x'));
 }
 
+CAF_TEST(a large session is read in slices and its keys end in one entry) {
+  open({.bounds = {}, .history = {}, .slice_keys = 3});
+  lead(2);
+  commit();
+  for (int i = 0; i < 10; ++i) done(attach("a/" + std::to_string(i), "v", session(7)));
+  for (std::uint64_t i = 1; i <= 7; ++i) done(claim("lock" + std::to_string(i), session(7), i));
+  takes_slices = false;
+  const auto ended = ask(end(7));
+  // Both were read already.
+  done(attach("a/0", "newer", session(7)));
+  done(set("a/1", "not of the session"));
+  while (uncommitted.empty()) take_slice();
+  commit();
+  CAF_CHECK(!is_answered(ended));
+  for (int i = 0; i < 10; ++i)
+    CAF_CHECK_EQUAL(answer(done(get("a/" + std::to_string(i)))), i == 1 ? "not of the session r1" : "not found");
+  CAF_CHECK_EQUAL(answer(done(set("a/0", "again"))), "set r2");
+  while (core->has_slice()) take_slice();
+  commit();
+  CAF_CHECK(is_answered(ended) && holders("lock7").empty());
+}
+
+CAF_TEST(a silent session that is renewed between its slices lives on) {
+  open({.bounds = {}, .history = {}, .slice_keys = 3});
+  lead(2);
+  commit();
+  for (int i = 0; i < 20; ++i) done(attach("a/" + std::to_string(i), "v", session(7)));
+  takes_slices = false;
+  while (!core->has_slice()) pass(milliseconds(200));
+  as<renew_response>(done(renew(session(7))));
+  while (core->has_slice()) take_slice();
+  commit();
+  CAF_CHECK_EQUAL(answer(done(get("a/0"))), "v r0");
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

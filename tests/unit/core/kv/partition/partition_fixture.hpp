@@ -12,6 +12,7 @@
 
 #include "core/kv/partition/partition_core.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "messages/codec/receipts.hpp"
 #include "messages/protocol.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
@@ -28,6 +29,7 @@ struct partition_fixture {
   // As after a restart: from what the store recorded last, with every entry after it applied again.
   void open(partition_options with = {}) {
     with.checkpoint_entries = 5;
+    with.receipts = messages::receipts();
     core.reset();
     auto opened = persistence::data_store::open(through(disk), partition_id{0}, [](const error& e) { CAF_FAIL(e.message); }, {300, 100});
     store = std::move(*opened);
@@ -44,6 +46,13 @@ struct partition_fixture {
 
   void step(partition_input input) {
     core->step(std::move(input), now);
+    core->check_invariants();
+    drain();
+    while (takes_slices && core->has_slice()) take_slice();
+  }
+
+  void take_slice() {
+    core->step(next_slice{timestamp_at(wall)}, now);
     core->check_invariants();
     drain();
   }
@@ -164,6 +173,7 @@ struct partition_fixture {
   instant now{std::chrono::seconds(100)};
   std::uint64_t wall = wall_ms;
   std::uint64_t client_ahead_ms = 0;  // of the clients' estimate of the time
+  bool takes_slices = true;           // false: the test calls take_slice()
   term_id term;
   log_index last;
   std::deque<raft::log_entry> uncommitted;

@@ -1,0 +1,141 @@
+#include "cli/bench/age_load.hpp"
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace kahuna::bench {
+
+namespace {
+
+constexpr std::uint64_t sessions_a_round = 20'000, jobs_a_round = 10'000, gets_a_round = 10'000, lists_a_round = 2'000;
+constexpr std::uint64_t tenants = 1'000;
+constexpr std::uint32_t sessions_a_page = 10;
+constexpr std::int64_t default_session_ms = 30'000;
+
+std::string bucket_of_tenant(std::uint64_t number) { return "sessions/" + std::to_string(number % tenants); }
+
+// The ids are random, so live sessions lie between the expired ones.
+std::string key_of_session(std::uint64_t number) {
+  return bucket_of_tenant(number) + "/" + std::to_string(prng(number).next());
+}
+
+std::optional<errc> wrong_unless(bool is_right) { return is_right ? std::nullopt : std::optional(errc::internal); }
+
+class ageing {
+ public:
+  ageing(client::client& client, const bench_options& options) : client_(client), options_(options) {}
+
+  load_report run() {
+    const cpu_watch used(options_);
+    const auto began = clock::now();
+    for (auto round = options_.first_round; round < options_.first_round + options_.rounds; ++round) run_round(round);
+    report_.measured = std::chrono::duration_cast<std::chrono::microseconds>(clock::now() - began);
+    used.report_to(report_);
+    return std::move(report_);
+  }
+
+ private:
+  using clock = std::chrono::steady_clock;
+  using ended = std::function<void(std::optional<errc>)>;
+  using step = std::function<void(std::uint64_t, const ended&)>;
+
+  void run_round(std::uint64_t round) {
+    const auto session = round * sessions_a_round, job = round * jobs_a_round;
+    run_kind("set", session, sessions_a_round,
+             [this](auto number, const auto& done) { set(key_of_session(number), number, session_ms_, done); });
+    run_kind("get present", session + sessions_a_round - gets_a_round, gets_a_round,
+             [this](auto number, const auto& done) { get(number, true, done); });
+    run_kind("get absent", session + sessions_a_round, gets_a_round,
+             [this](auto number, const auto& done) { get(number, false, done); });
+    run_kind("list", round * lists_a_round, lists_a_round,
+             [this](auto number, const auto& done) { list_sessions(number, done); });
+    run_kind("enqueue", job, jobs_a_round, [this](auto number, const auto& done) { set(key_of_job(number), number, 0, done); });
+    run_kind("dequeue", job, jobs_a_round, [this](auto number, const auto& done) { dequeue(number, done); });
+  }
+
+  // Each worker takes every `concurrency`-th number, in order. So it has a queue to itself.
+  void run_kind(const char* name, std::uint64_t first, std::uint64_t count, const step& one) {
+    const cpu_watch used(options_);
+    auto& report = report_.operations[name];
+    working_ = options_.concurrency;
+    for (std::uint32_t worker = 0; worker < options_.concurrency; ++worker) work(report, first + worker, first + count, one);
+    std::unique_lock guard(mutex_);
+    ended_.wait(guard, [this] { return working_ == 0; });
+    report.nodes_cpu_seconds += used.nodes_cpu_seconds();
+  }
+
+  void work(operation_report& report, std::uint64_t number, std::uint64_t end, const step& one) {
+    if (number >= end) {
+      const std::lock_guard guard(mutex_);
+      if (--working_ == 0) ended_.notify_all();
+      return;
+    }
+    one(number, [this, &report, number, end, &one, began = clock::now()](std::optional<errc> failure) {
+      {
+        const std::lock_guard guard(mutex_);
+        if (failure)
+          ++report.errors[*failure];
+        else
+          report.latency.record(std::chrono::duration_cast<std::chrono::microseconds>(clock::now() - began));
+      }
+      work(report, number + options_.concurrency, end, one);
+    });
+  }
+
+  template <class Request, class Check>
+  void ask(Request request, const ended& done, Check is_right) {
+    client_.submit(std::move(request), [done, is_right](const kv::operation_response& response) {
+      const auto* failure = std::get_if<error>(&response);
+      done(failure != nullptr ? failure->code : wrong_unless(is_right(std::get<typename Request::response_type>(response))));
+    });
+  }
+
+  void set(std::string key, std::uint64_t number, std::int64_t expires_ms, const ended& done) {
+    prng dice(number);
+    ask(kv::set_request{.key = std::move(key), .value = random_value(dice, options_.value_bytes), .expires_ms = expires_ms},
+        done, [](const auto&) { return true; });
+  }
+
+  void get(std::uint64_t session, bool is_present, const ended& done) {
+    ask(kv::get_request{.key = key_of_session(session)}, done,
+        [is_present](const auto& got) { return got.is_found == is_present; });
+  }
+
+  void list_sessions(std::uint64_t tenant, const ended& done) {
+    client_.submit_list({.argument = bucket_of_tenant(tenant), .options = {.limit = sessions_a_page}},
+                        [done](const result<client::key_list>& page) {
+                          done(page ? wrong_unless(page->items.size() == sessions_a_page) : page.error().code);
+                        });
+  }
+
+  void dequeue(std::uint64_t job, const ended& done) {
+    client_.submit_list({.argument = queue_of(job), .options = {.limit = 1}},
+                        [this, job, done](const result<client::key_list>& head) {
+                          if (!head) return done(head.error().code);
+                          if (head->items.empty() || head->items.front().key != key_of_job(job)) return done(errc::internal);
+                          ask(kv::delete_request{.key = key_of_job(job)}, done, [](const auto&) { return true; });
+                        });
+  }
+
+  std::string queue_of(std::uint64_t job) const { return "queues/" + std::to_string(job % options_.concurrency); }
+  // All numbers have the same number of digits.
+  std::string key_of_job(std::uint64_t job) const { return queue_of(job) + "/" + std::to_string(1'000'000'000'000 + job); }
+
+  client::client& client_;
+  const bench_options& options_;
+  const std::int64_t session_ms_ = options_.expires_ms != 0 ? options_.expires_ms : default_session_ms;
+  load_report report_;
+  std::mutex mutex_;
+  std::condition_variable ended_;
+  std::uint32_t working_ = 0;
+};
+
+}  // namespace
+
+load_report run_age_load(client::client& client, const bench_options& options) { return ageing(client, options).run(); }
+
+}  // namespace kahuna::bench

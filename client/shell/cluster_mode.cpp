@@ -1,0 +1,49 @@
+#include "client/shell/cluster_mode.hpp"
+
+#include <cstdint>
+#include <future>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "client/internal/answers.hpp"
+
+namespace kahuna::cli {
+
+std::uint32_t count_partitions(client::client& connection) {
+  // The client knows the partitions. Creating a watch without reading it sends nothing.
+  return static_cast<std::uint32_t>(connection.watch({.prefix = ""}).partitions().size());
+}
+
+result<kv::mode_response> change_mode(client::client& connection, const kv::mode_request& asked) {
+  auto answer = client::answer_as<kv::mode_response>(
+      client::wait_for<kv::operation_response>([&](auto done) { connection.submit(asked, std::move(done)); }));
+  if (answer) return answer;
+  return error{answer.error().code, "partition " + std::to_string(asked.partition.value) + ": " + answer.error().message};
+}
+
+result<std::vector<kv::mode_response>> set_mode(client::client& connection, const kv::mode_request& asked,
+                                                std::uint32_t first) {
+  const auto partitions = count_partitions(connection);
+  std::vector<std::future<kv::operation_response>> answers;
+  for (std::uint32_t number = first; number < partitions; ++number) {
+    auto request = asked;
+    request.partition = partition_id{number};
+    answers.push_back(
+        client::answer_of<kv::operation_response>([&](auto done) { connection.submit(std::move(request), std::move(done)); }));
+  }
+  std::vector<kv::mode_response> modes;
+  std::optional<error> failure;
+  for (std::uint32_t number = 0; number < answers.size(); ++number) {
+    auto answer = client::answer_as<kv::mode_response>(answers[number].get());
+    if (answer)
+      modes.push_back(*answer);
+    else if (!failure)
+      failure = error{answer.error().code, "partition " + std::to_string(first + number) + ": " + answer.error().message};
+  }
+  if (failure && asked.is_change()) failure->message += "; other partitions may have changed: repeat the command";
+  if (failure) return *failure;
+  return modes;
+}
+
+}  // namespace kahuna::cli

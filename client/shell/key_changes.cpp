@@ -1,0 +1,272 @@
+#include "client/shell/key_changes.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "client/internal/answers.hpp"
+#include "client/shell/etcd_reading.hpp"
+#include "client/shell/language/command_lexer.hpp"
+#include "client/shell/output/output.hpp"
+#include "core/base/protobuf.hpp"
+#include "core/base/refusals.hpp"
+#include "persistence/backup/etcd_keys.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+constexpr std::chrono::seconds transaction_time{60};
+
+using key_batch = result<std::vector<kv::listed_key>>;
+
+// Turns batches of keys into a source of single keys.
+class batch_source {
+ public:
+  explicit batch_source(std::function<key_batch()> next) : next_(std::move(next)) {}
+
+  result<const kv::listed_key*> operator()() {
+    while (at_ == batch_.size()) {
+      if (has_ended_) return nullptr;
+      auto found = next_();
+      if (!found) return found.error();
+      has_ended_ = found->empty();
+      batch_ = std::move(*found);
+      at_ = 0;
+    }
+    return &batch_[at_++];
+  }
+
+ private:
+  std::function<key_batch()> next_;
+  std::vector<kv::listed_key> batch_;
+  std::size_t at_ = 0;
+  bool has_ended_ = false;
+};
+
+backup::key_source one_by_one(std::function<key_batch()> next) {
+  // Sources are copied, and all copies must continue from the same place.
+  return [source = std::make_shared<batch_source>(std::move(next))] { return (*source)(); };
+}
+
+// Returns everything at the first call, and then nothing.
+std::function<key_batch()> once(std::function<key_batch()> read) {
+  return [read = std::move(read), is_read = false]() mutable {
+    return std::exchange(is_read, true) ? key_batch(std::vector<kv::listed_key>()) : read();
+  };
+}
+
+key_batch read_key(client::client& connection, const std::string& key, timestamp moment) {
+  auto found = connection.get({.key = key, .as_of = moment});
+  if (!found) return found.error();
+  std::vector<kv::listed_key> keys;
+  if (found->is_found)
+    keys.push_back(
+        {key, std::move(found->value), found->revision, found->expires_at_ms, found->modified, found->is_of_session});
+  return keys;
+}
+
+// A page has as many keys as the bytes of the one before it suggest.
+std::function<key_batch()> bucket_pages(client::client& connection, const std::string& bucket, timestamp moment) {
+  constexpr std::size_t page_keys_first = 16;
+  static constexpr std::size_t page_keys_max = 10'000;
+  client::list_options options{.limit = page_keys_first, .as_of = moment};
+  return [&connection, bucket, options, has_more = true]() mutable -> key_batch {
+    if (!has_more) return std::vector<kv::listed_key>();
+    auto found = connection.get_by_bucket(bucket, options);
+    if (!found) return found.error();
+    has_more = found->has_more && !found->items.empty();
+    if (has_more) {
+      std::size_t bytes = 1;
+      for (const auto& item : found->items) bytes += item.key.size() + item.value.size();
+      options.after = found->items.back().key;
+      options.limit = static_cast<std::uint32_t>(
+          std::clamp(found->items.size() * kv::page_bytes_max / bytes, std::size_t{1}, page_keys_max));
+    }
+    return std::move(found->items);
+  };
+}
+
+std::size_t bytes_of(const backup::difference& what) {
+  return what.key().size() + (what.wanted ? what.wanted->value.size() : 0);
+}
+
+using difference_iterator = std::vector<backup::difference>::const_iterator;
+
+kv::step_operation step_for(const backup::difference& what) {
+  return std::visit([](auto write) { return kv::step_operation(std::move(write)); }, backup::write_for(what));
+}
+
+// Returns whether all were written; false: a key has changed since it was compared, and nothing was written.
+result<bool> write_together(client::client& connection, difference_iterator from, difference_iterator end) {
+  auto open = connection.begin({.timeout = transaction_time});
+  if (!open) return open.error();
+  while (from != end) {
+    std::vector<kv::step_operation> step;
+    for (; from != end && step.size() < kv::operations_max; ++from) step.push_back(step_for(*from));
+    const auto answers = open->run(std::move(step));
+    if (!answers) return answers.error();
+    const auto is_done = [](const kv::step_answer& answer) {
+      return std::visit(
+          [](const auto& told) {
+            if constexpr (requires { told.is_done(); })
+              return told.is_done();
+            else
+              return true;
+          },
+          answer);
+    };
+    if (!std::all_of(answers->begin(), answers->end(), is_done)) return false;
+  }
+  const auto committed = open->commit();
+  if (!committed) return committed.error();
+  return true;
+}
+
+// The same for keys of etcd's clients, in one revision.
+result<bool> write_to_etcd(client::client& connection, difference_iterator from, difference_iterator end) {
+  kv::etcd_replace_request asked;
+  for (; from != end; ++from) asked.records.push_back(backup::etcd_write_for(*from));
+  const auto answer = client::wait_for<kv::operation_response>([&](auto done) {
+    connection.submit(kv::etcd_write_request{kv::etcd_method::replace, protobuf::encode(asked)}, std::move(done));
+  });
+  const auto* refused = std::get_if<error>(&answer);
+  if (refused == nullptr) return true;
+  return has_etcd_key_changed(*refused) ? result<bool>(false) : result<bool>(*refused);
+}
+
+// Repeats a transaction that lost a conflict, which is safe: its conditions show whether its keys have changed.
+result<bool> write_transaction(client::client& connection, kv::durability space, const std::vector<backup::difference>& all) {
+  constexpr int attempts_max = 10;
+  for (int attempt = 1;; ++attempt) {
+    auto is_done = space == kv::durability::etcd ? write_to_etcd(connection, all.begin(), all.end())
+                                                 : write_together(connection, all.begin(), all.end());
+    if (is_done || is_done.error().code != errc::aborted || attempt == attempts_max) return is_done;
+  }
+}
+
+// Returns the first key of `stopped` after those that were written whose difference is not the same in `now`; "": there is
+// none, or a list cannot be read.
+std::string first_changed_key(const difference_list& stopped, std::uint64_t written, const difference_list& now) {
+  const auto next_stopped = stopped.read(), next_now = now.read();
+  auto later = next_now();
+  for (std::uint64_t number = 0;; ++number) {
+    const auto what = next_stopped();
+    if (!what || *what == nullptr) return {};
+    if (number < written) continue;
+    while (later && *later != nullptr && (*later)->key() < (*what)->key()) later = next_now();
+    if (!later) return {};
+    if (*later == nullptr || **later != **what) return (*what)->key();
+  }
+}
+
+}  // namespace
+
+backup::key_source keys_of(std::shared_ptr<client::prefix_reading> reading) {
+  return one_by_one([reading = std::move(reading)] {
+    return client::wait_for<key_batch>([&](auto done) { reading->next(std::move(done)); });
+  });
+}
+
+backup::key_source state_of(client::client& connection, const key_selection& range, timestamp moment) {
+  if (range.space == kv::durability::etcd) return backup::with_values(etcd_records(connection, range, moment));
+  if (range.kind == kv::watched_kind::key)
+    return one_by_one(once([&connection, key = range.name, moment] { return read_key(connection, key, moment); }));
+  if (range.kind == kv::watched_kind::bucket) return one_by_one(bucket_pages(connection, range.name, moment));
+  return keys_of(connection.read_prefix(range.name, {.as_of = moment}));
+}
+
+result<change_plan> plan_changes(client::client& connection, const key_selection& range, const backup::key_source& wanted,
+                                 timestamp compared_at, const change_limits& limits) {
+  const auto now = connection.read_clock();
+  if (!now) return now.error();
+  change_plan plan{.range = range, .compared_at = compared_at != timestamp{} ? compared_at : *now};
+  backup::difference_reader all(wanted, state_of(connection, range, plan.compared_at), unix_ms(*now));
+  for (std::size_t bytes = 0;;) {
+    auto next = all.next();
+    if (!next) return next.error();
+    if (!*next) break;
+    if (std::ranges::count(limits.excepted, (*next)->key()) != 0) continue;
+    const auto more = bytes_of(**next) + ((*next)->present ? (*next)->present->value.size() : 0);
+    bytes += more;
+    // As a difference, as JSON, and as text.
+    if (auto why = limits.meter != nullptr ? limits.meter->reserve(4 * (sizeof **next + more)) : std::nullopt)
+      return std::move(*why);
+    if (auto failure = plan.differences.add(std::move(**next), limits.keys == 0 && limits.meter == nullptr)) return *failure;
+    if ((limits.keys != 0 && plan.differences.size() > limits.keys) || (limits.bytes != 0 && bytes > limits.bytes))
+      return error{errc::invalid_argument,
+                   "there are too many differences for one answer; name a longer prefix, or use kahuna-cli"};
+  }
+  plan.compared = all.compared();
+  plan.of_sessions = all.of_sessions();
+  return plan;
+}
+
+result<change_plan> plan_undo(client::client& connection, const key_selection& range, timestamp moment, timestamp compared_at,
+                              const change_limits& limits) {
+  auto plan = plan_changes(connection, range, state_of(connection, range, moment), compared_at, limits);
+  if (plan) plan->wanted = moment;
+  return plan;
+}
+
+result<change_result> write_changes(client::client& connection, const change_plan& plan) {
+  change_result written;
+  const auto failed = [&](const error& why) {
+    const auto count = plan.written_before + written.written;
+    if (count == 0) return why;
+    return error{why.code, std::to_string(count) + " keys were written, then: " + why.message +
+                               "; repeat the command to write the rest; to undo this: " +
+                               undo_command_for(plan.range, plan.before_writes())};
+  };
+  transaction_divider divider;
+  std::vector<backup::difference> together;
+  for (const auto next = plan.differences.read();;) {
+    const auto what = next();
+    if (!what) return failed(what.error());
+    if ((*what == nullptr || divider.begins_with(**what)) && !together.empty()) {
+      const auto is_done = write_transaction(connection, plan.range.space, together);
+      if (!is_done) return failed(is_done.error());
+      written.is_stopped = !*is_done;
+      if (written.is_stopped) return written;
+      written.written += together.size();
+      together.clear();
+    }
+    if (*what == nullptr) return written;
+    // The condition of a write needs only the present revision.
+    if (auto& present = together.emplace_back(**what).present) present->value = {};
+  }
+}
+
+void follow(change_plan& plan, const change_plan& stopped, const change_result& written) {
+  plan.written_before = stopped.written_before + written.written;
+  plan.written_after = stopped.before_writes();
+  const auto found = first_changed_key(stopped.differences, written.written, plan.differences);
+  plan.changed_key = !found.empty() ? found : stopped.changed_key;
+}
+
+std::string earlier_writes_of(const change_plan& plan) {
+  if (plan.written_before == 0) return "nothing was written";
+  return std::to_string(plan.written_before) + (plan.written_before == 1 ? " key was" : " keys were") +
+         " written; to undo this: " + undo_command_for(plan.range, plan.written_after);
+}
+
+error too_busy(const change_plan& plan, const std::string& advice) {
+  return {errc::aborted, "the keys change faster than they can be restored" +
+                             (plan.changed_key.empty() ? "" : ", such as " + escape_text(plan.changed_key)) +
+                             "; stop the programs that write them" + advice + "; " + earlier_writes_of(plan)};
+}
+
+std::string undo_command_for(const key_selection& range, timestamp moment) {
+  const auto name = is_bare_word(range.name) && to_lower(range.name) != "by" ? range.name : quote(range.name);
+  return std::string(range.space == kv::durability::etcd ? "etcd " : "") + "undo " +
+         (range.kind == kv::watched_kind::key      ? ""
+          : range.kind == kv::watched_kind::bucket ? "by bucket "
+                                                   : "by prefix ") +
+         name + " as of " + std::to_string(moment.value);
+}
+
+}  // namespace kahuna::cli

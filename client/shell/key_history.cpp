@@ -1,0 +1,178 @@
+#include "client/shell/key_history.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/internal/answers.hpp"
+#include "core/base/refusals.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+constexpr timestamp beginning{1};
+
+// Returns the last revision of an absent key, if it has at least `wanted` revisions; nullopt: it has fewer, or the first ones
+// are no longer kept. Searches by bisection, so a key that was set a million times costs 40 reads.
+result<std::optional<std::int64_t>> last_revision(client::client& connection, const std::string& key, std::int64_t wanted) {
+  const auto is_kept = [&](std::int64_t revision) -> result<bool> {
+    const auto found = connection.get({.key = key, .at_revision = revision});
+    return found ? result<bool>(found->is_found) : result<bool>(found.error());
+  };
+  auto kept = wanted;
+  auto next = wanted;
+  for (;;) {
+    const auto found = is_kept(next);
+    if (!found) return found.error();
+    if (!*found) break;
+    kept = next;
+    next *= 2;
+  }
+  if (next == wanted) return std::optional<std::int64_t>();
+  while (next - kept > 1) {
+    const auto middle = kept + (next - kept) / 2;
+    const auto found = is_kept(middle);
+    if (!found) return found.error();
+    (*found ? kept : next) = middle;
+  }
+  return std::optional(kept);
+}
+
+// The part of a key's history that has the wanted changes. Reading from the first change on would take long for a key that was
+// set a million times.
+struct part {
+  timestamp after = beginning;
+  timestamp until{};      // 0: up to now
+  bool is_empty = false;  // the wanted changes are no longer kept
+};
+
+result<part> find_part(client::client& connection, const kv::history_command& wanted) {
+  part found;
+  const auto limit = static_cast<std::int64_t>(wanted.limit);
+  std::optional<std::int64_t> last;
+  if (wanted.before) {
+    const auto next = connection.get({.key = wanted.key, .at_revision = *wanted.before});
+    if (!next) return next.error();
+    if (next->is_found) {
+      found.until = next->modified;
+      last = *wanted.before - 1;
+    }
+  }
+  if (!last) {
+    const auto now = connection.exists({.key = wanted.key});
+    if (!now) return now.error();
+    found.is_empty = now->is_found && wanted.before && now->revision >= *wanted.before;
+    if (found.is_empty) return found;
+    last = now->revision;
+    if (!now->is_found) {
+      auto before_deletion = last_revision(connection, wanted.key, limit);
+      if (!before_deletion) return before_deletion.error();
+      last = *before_deletion;
+    }
+  }
+  if (!last || *last < limit) return found;
+  const auto then = connection.get({.key = wanted.key, .at_revision = *last - limit});
+  if (!then) return then.error();
+  if (then->is_found) found.after = then->modified;
+  return found;
+}
+
+// The changes that were read so far, oldest first.
+struct change_list {
+  std::optional<error> add(std::vector<kv::key_change> more, timestamp until) {
+    for (auto& change : more) {
+      if (until != timestamp{} && change.modified > until) continue;
+      if (meter != nullptr)
+        if (auto why = meter->add(change.key, change.value.view())) return why;
+      all.push_back(std::move(change));
+    }
+    return std::nullopt;
+  }
+
+  result_meter* meter = nullptr;
+  std::vector<kv::key_change> all{};
+};
+
+// Reads the changes of a part page by page. Error: history_collected, as for a watch.
+result<std::vector<kv::key_change>> read_part(client::client& connection, const std::string& key, const part& wanted,
+                                              result_meter* meter) {
+  change_list changes{meter};
+  const bool is_up_to_now = wanted.until == timestamp{};
+  kv::changes_request asked{.name = key, .after = wanted.after, .until = wanted.until};
+  for (bool has_more = true; is_up_to_now ? has_more : asked.after < wanted.until;) {
+    auto page = client::answer_as<kv::changes_response>(
+        client::wait_for<kv::operation_response>([&](auto done) { connection.submit(asked, std::move(done)); }));
+    if (!page) return page.error();
+    if (page->oldest != timestamp{})
+      return error{errc::history_collected, "changes are kept since " + std::to_string(page->oldest.value)};
+    if (auto why = changes.add(std::move(page->changes), wanted.until)) return std::move(*why);
+    if (!is_up_to_now && page->upto <= asked.after)
+      return error{errc::unavailable, "a transaction that writes " + escape_text(key) + " is undecided; retry"};
+    has_more = page->has_more && page->upto > asked.after;
+    asked.after = std::max(asked.after, page->upto);
+  }
+  if (!is_up_to_now) return std::move(changes.all);
+  // A watch also waits for what was acknowledged, and is held back by a transaction.
+  auto rest =
+      connection.watch({.key = key, .after = client::watch_position(asked.after), .order = client::watch_order::all}).sync();
+  if (!rest) return rest.error();
+  if (auto why = changes.add(std::move(rest->changes), {})) return std::move(*why);
+  return std::move(changes.all);
+}
+
+// Keys of etcd's clients have the revisions of their whole key space. A read at such a revision finds the key's last change up
+// to it.
+outcome read_history_in_etcd(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
+  history_answer told;
+  auto next = wanted.before ? *wanted.before - 1 : std::numeric_limits<std::int64_t>::max();
+  while (next > 0) {
+    auto found = connection.get({.key = wanted.key, .space = wanted.space, .at_revision = next});
+    if (!found) return found.error();
+    if (found->revision == kv::no_revision) break;
+    told.has_more = told.changes.size() == wanted.limit;
+    if (told.has_more) break;
+    if (meter != nullptr)
+      if (auto why = meter->add(wanted.key, found->value.view())) return std::move(*why);
+    kv::key_change change;
+    change.kind = found->is_found ? kv::change_kind::set : kv::change_kind::deleted;
+    change.key = wanted.key;
+    change.revision = found->revision;
+    change.value = std::move(found->value);
+    change.modified = found->modified;
+    told.changes.push_back(std::move(change));
+    next = found->revision - 1;
+  }
+  return told;
+}
+
+}  // namespace
+
+outcome read_history(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
+  if (wanted.space == kv::durability::etcd) return read_history_in_etcd(connection, wanted, meter);
+  auto found = find_part(connection, wanted);
+  if (!found) return found.error();
+  if (found->is_empty) return history_answer{};
+  for (;;) {
+    auto changes = read_part(connection, wanted.key, *found, meter);
+    if (changes) {
+      if (wanted.before) std::erase_if(*changes, [&](const auto& change) { return change.revision >= *wanted.before; });
+      const bool is_cut = changes->size() > wanted.limit;
+      if (is_cut) changes->erase(changes->begin(), changes->end() - static_cast<std::ptrdiff_t>(wanted.limit));
+      std::reverse(changes->begin(), changes->end());
+      const bool has_more = !changes->empty() && (is_cut || found->after != beginning);
+      return history_answer{std::move(*changes), has_more};
+    }
+    const auto oldest = changes.error().code == errc::history_collected ? oldest_position_in(changes.error()) : timestamp{};
+    if (oldest <= found->after) return changes.error();
+    found->after = oldest;
+    if (found->until != timestamp{} && found->until <= found->after) return history_answer{};
+  }
+}
+
+}  // namespace kahuna::cli

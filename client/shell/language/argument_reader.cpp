@@ -1,0 +1,165 @@
+#include "client/shell/language/argument_reader.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "client/shell/language/moment.hpp"
+#include "core/base/text/units.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+// Unix time in seconds, as printed by `date +%s`, is above this; as milliseconds it would mean 1970.
+constexpr std::int64_t seconds_from = 1'000'000'000;
+constexpr std::int64_t seconds_to = 100'000'000'000;
+
+bool is_whole_number(std::string_view text) { return text.find_first_not_of("-0123456789") == std::string_view::npos; }
+
+std::string range_of(std::int64_t low, std::int64_t high) {
+  return " is out of range; it must be " + std::to_string(low) + " to " + std::to_string(high);
+}
+
+}  // namespace
+
+bool is_before_2000(const moment& when) {
+  constexpr std::uint64_t year_2000_ms = 946'684'800'000;
+  return !when.is_now && when.stamp < kv::moment_of(year_2000_ms);
+}
+
+argument_reader::argument_reader(std::string_view line, std::uint64_t now_ms)
+    : now_ms_(now_ms), lexer_(line), before_(lexer_), here_(lexer_.next()) {}
+
+bool argument_reader::is_keyword(std::string_view keyword) const {
+  return here_.kind == token_kind::word && here_.text.size() == keyword.size() && to_lower(here_.text) == keyword;
+}
+
+void argument_reader::advance() {
+  before_ = lexer_;
+  here_ = lexer_.next();
+}
+
+token argument_reader::next() const {
+  auto ahead = lexer_;
+  return ahead.next();
+}
+
+bool argument_reader::skip(std::string_view keyword) {
+  if (!is_keyword(keyword)) return false;
+  advance();
+  return true;
+}
+
+bool argument_reader::take_equals() {
+  if (here_.kind != token_kind::equals) return fail_expecting("=");
+  advance();
+  return true;
+}
+
+bool argument_reader::take_text(std::string_view what, std::string& text) {
+  if (!is_text()) return fail_expecting(what);
+  text = std::move(here_.text);
+  advance();
+  return true;
+}
+
+bool argument_reader::take_raw(std::string_view what, std::string& text) {
+  if (is_at_end()) return fail_expecting(what);
+  auto found = before_.raw_word();
+  if (found.kind == token_kind::bad) return fail(found.column, std::move(found.text));
+  text = std::move(found.text);
+  lexer_ = before_;
+  advance();
+  return true;
+}
+
+bool argument_reader::take_number(std::string_view what, std::int64_t& number, std::int64_t low, std::int64_t high) {
+  if (here_.kind != token_kind::word) return fail_expecting(what);
+  const auto& text = here_.text;
+  const auto* end = text.data() + text.size();
+  const auto [stop, code] = std::from_chars(text.data(), end, number);
+  if (stop != end || code == std::errc::invalid_argument) return fail_expecting(what);
+  if (code == std::errc::result_out_of_range || number < low || number > high)
+    return fail(here_.column, "number " + shown(text) + range_of(low, high));
+  advance();
+  return true;
+}
+
+bool argument_reader::take_time(std::string_view what, std::int64_t& ms, std::int64_t low, std::int64_t high) {
+  if (here_.kind != token_kind::word || is_whole_number(here_.text)) return take_number(what, ms, low, high);
+  const auto parsed = parse_duration_ms(here_.text);
+  if (!parsed) return fail_expecting(what);
+  if (*parsed < low || *parsed > high) return fail(here_.column, shown(here_.text) + range_of(low, high) + " ms");
+  ms = *parsed;
+  advance();
+  return true;
+}
+
+bool argument_reader::take_moment(moment& when) {
+  constexpr std::string_view form = "a moment, such as now, 5m (ago), 2026-12-22T02:43:00Z or a timestamp";
+  when = {{}, skip("now")};
+  if (when.is_now) return true;
+  const auto column = here_.column;
+  if (const auto date_ms = is_text() ? parse_date_ms(here_.text) : std::nullopt) {
+    when.stamp = kv::moment_of(*date_ms);
+    advance();
+    return true;
+  }
+  const bool is_word = here_.kind == token_kind::word;
+  if (const auto ago_ms = is_word && !is_whole_number(here_.text) ? parse_duration_ms(here_.text) : std::nullopt) {
+    // "-5m" means the same.
+    const auto ms = static_cast<std::uint64_t>(*ago_ms < 0 ? -*ago_ms : *ago_ms);
+    if (ms >= now_ms_) return fail(column, shown(here_.text) + " ago is before 1970; give a shorter time");
+    when.stamp = kv::moment_of(now_ms_ - ms);
+    advance();
+    return true;
+  }
+  if (is_word && std::count(here_.text.begin(), here_.text.end(), '-') == 2)
+    return fail_expecting(form, "; a date ends with its zone: Z, or in quotes +01:00");
+  std::int64_t number = 0;
+  if (!take_number(form, number, 0)) return false;
+  if (number >= seconds_from && number < seconds_to) {
+    const auto digits = std::to_string(number);
+    return fail(column, digits + " looks like Unix time in seconds; give milliseconds, " + digits + "000");
+  }
+  when.stamp = kv::moment_of(static_cast<std::uint64_t>(number));
+  return true;
+}
+
+bool argument_reader::fail(std::size_t column, std::string message) {
+  failure_ = {column, std::move(message)};
+  return false;
+}
+
+bool argument_reader::fail_expecting(std::string_view what, std::string_view hint) {
+  auto message = "expected " + std::string(what);
+  if (is_text_hidden_ && (is_text() || here_.kind == token_kind::bad))
+    return fail(here_.column, message + "; passwords are asked for separately, and are never part of a command");
+  switch (here_.kind) {
+    case token_kind::bad:
+      return fail(here_.column, here_.text);
+    case token_kind::word:
+      return fail(here_.column, message + ", found " + shown(here_.text) + std::string(hint));
+    case token_kind::quoted:
+      return fail(here_.column, message + ", found quoted text");
+    case token_kind::equals:
+      return fail(here_.column, message + ", found =");
+    case token_kind::end:
+      break;
+  }
+  return fail(here_.column, message + ", found end of line");
+}
+
+std::string one_of(const std::vector<std::string_view>& words) {
+  std::string text;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (i > 0) text += i + 1 == words.size() ? " or " : ", ";
+    text += words[i];
+  }
+  return text;
+}
+
+}  // namespace kahuna::cli

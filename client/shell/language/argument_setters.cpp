@@ -1,0 +1,206 @@
+#include "client/shell/language/argument_setters.hpp"
+
+#include <optional>
+
+#include "client/shell/language/access_arguments.hpp"
+#include "client/shell/language/command_help.hpp"
+#include "client/shell/output/output.hpp"
+#include "core/base/text/units.hpp"
+#include "core/routing/addressing.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+// Raw words may have characters that move a terminal's cursor.
+std::string shown_raw(std::string_view text) { return escape_text(shown(text)); }
+
+// `written`: the word at `column`, which contains the address after `offset` bytes.
+bool check_address(argument_reader& in, const std::string& address, const std::string& written, std::size_t column,
+                   std::size_t offset) {
+  if (routing::parse_endpoint(address)) return true;
+  const auto why = routing::why_no_endpoint(address);
+  if (why.ends_with("65535")) return in.fail(column, "expected a port from 1 to 65535 in " + shown_raw(written));
+  return in.fail(column + offset, shown_raw(address) + ' ' + why);
+}
+
+}  // namespace
+
+bool take_as_of(argument_reader& in, command_draft& draft) {
+  moment when;
+  if (!in.take_moment(when)) return false;
+  auto& command = std::get<kv::command>(draft.what);
+  std::visit(
+      [&](auto& what) {
+        if constexpr (requires { what.as_of; }) what.as_of = when.stamp;
+        if constexpr (requires { what.is_as_of_now; }) what.is_as_of_now = when.is_now;
+      },
+      command);
+  // A bucket is always read as of one moment.
+  if (auto* list = std::get_if<kv::list_command>(&command)) list->is_as_of_now = when.is_now && list->is_scan;
+  return true;
+}
+
+bool take_from(argument_reader& in, command_draft& draft) {
+  moment when;
+  if (!in.take_moment(when)) return false;
+  command_in<kv::watch_command>(draft).from = when.stamp;
+  return true;
+}
+
+bool take_prefix_to_delete(argument_reader& in, command_draft& draft) {
+  const auto column = in.here().column;
+  auto& prefix = command_in<kv::delete_many_command>(draft).prefix_or_bucket;
+  if (!in.take_text("a prefix", prefix)) return false;
+  // Probably an undefined variable in a script.
+  return !prefix.empty() ||
+         in.fail(column, "an empty prefix means every key; if you want to delete all keys, write: delete all keys");
+}
+
+argument_taker take_undone(std::string_view what) {
+  return [what](argument_reader& in, command_draft& draft) {
+    auto& command = command_in<kv::undo_command>(draft);
+    if (!in.take_text(what, command.name)) return false;
+    if (command.kind == kv::watched_kind::key) draft.key = command.name;
+    moment when;
+    const auto column = in.here().column;
+    if (!in.skip("as") || !in.skip("of")) return in.fail_expecting("as of MOMENT");
+    if (!in.take_moment(when)) return false;
+    if (when.is_now) return in.fail(column, "undo needs a former moment, such as 10m (ago)");
+    if (is_before_2000(when)) return in.fail(column, std::string(before_2000_words));
+    command.as_of = when.stamp;
+    return true;
+  };
+}
+
+bool take_shown(argument_reader& in, command_draft& draft) {
+  moment when;
+  if (!in.take_moment(when)) return false;
+  command_in<kv::undo_command>(draft).shown = when.stamp;
+  return true;
+}
+
+bool take_excepted(argument_reader& in, command_draft& draft) {
+  auto& keys = command_in<kv::undo_command>(draft).excepted;
+  for (bool has_more = true; has_more; has_more = in.skip("except"))
+    if (!in.take_text("a key", keys.emplace_back())) return false;
+  return true;
+}
+
+bool take_locking(argument_reader& in, command_draft& draft) {
+  const bool is_optimistic = in.skip("optimistic");
+  if (!is_optimistic && !in.skip("pessimistic")) return in.fail_expecting("optimistic or pessimistic");
+  command_in<kv::begin_command>(draft).locking = is_optimistic ? kv::locking_mode::optimistic : kv::locking_mode::pessimistic;
+  return true;
+}
+
+bool attach_to_session(argument_reader&, command_draft& draft) {
+  kv::attach_request attached;
+  static_cast<kv::set_request&>(attached) = std::move(command_in<kv::set_request>(draft));
+  draft.what = kv::command(std::move(attached));
+  return true;
+}
+
+argument_taker node(std::string operator_command::* field) {
+  return into(field, [](argument_reader& in, std::string& place) { return in.take_raw("the name of a node", place); });
+}
+
+argument_taker member(std::string operator_command::* field) {
+  return [field](argument_reader& in, command_draft& draft) {
+    constexpr std::string_view form = "NODE=HOST:PORT";
+    const auto column = in.here().column;
+    std::string written;
+    if (!in.take_raw(form, written)) return false;
+    const auto equals = written.find('=');
+    const auto colon = written.rfind(':');
+    if (equals == std::string::npos || equals == 0 || colon == std::string::npos || colon <= equals + 1)
+      return in.fail(column, "expected " + std::string(form) + ", found " + shown_raw(written));
+    auto& command = command_in<operator_command>(draft);
+    auto& name = command.*field;
+    name = written.substr(0, equals);
+    command.address = written.substr(equals + 1);
+    if (!routing::is_node_name(name))
+      return in.fail(column, "a node's name is 1 to 64 letters, digits, '-', '_' or '.', not " + shown_raw(name));
+    return check_address(in, command.address, written, column, equals + 1);
+  };
+}
+
+bool take_address(argument_reader& in, command_draft& draft) {
+  const auto column = in.here().column;
+  auto& address = command_in<operator_command>(draft).address;
+  return in.take_raw("HOST:PORT", address) && check_address(in, address, address, column, 0);
+}
+
+bool take_mode(argument_reader& in, command_draft& draft) {
+  const bool is_read_only = in.skip(kv::to_string(kv::partition_mode::read_only));
+  if (!is_read_only && !in.skip(kv::to_string(kv::partition_mode::open))) return in.fail_expecting("read-only or open");
+  command_in<operator_command>(draft).mode = is_read_only ? kv::partition_mode::read_only : kv::partition_mode::open;
+  return true;
+}
+
+// For both limits, 0 and "off" mean no limit.
+bool take_history_age(argument_reader& in, command_draft& draft) {
+  constexpr std::string_view form = "a time such as 30d, or off";
+  auto& age_ms = command_in<operator_command>(draft).history.age_ms_max.emplace(0);
+  if (in.skip("off")) return true;
+  const auto text = in.here().kind == token_kind::word ? in.here().text : std::string();
+  if (const auto doubt = doubt_age_limit(text)) return in.fail(in.here().column, shown(text) + ' ' + *doubt);
+  const auto time_ms = parse_duration_ms(text);
+  if (!time_ms || *time_ms < 0) return in.fail_expecting(form);
+  age_ms = static_cast<std::uint64_t>(*time_ms);
+  in.advance();
+  return true;
+}
+
+bool take_history_revisions(argument_reader& in, command_draft& draft) {
+  auto& revisions = command_in<operator_command>(draft).history.revisions_max.emplace(0);
+  std::int64_t number = 0;
+  if (!in.skip("off") && !in.take_number("a number of revisions, or off", number, 0)) return false;
+  revisions = static_cast<std::uint64_t>(number);
+  return true;
+}
+
+bool take_leader_choice(argument_reader& in, command_draft& draft) {
+  using routing::leader_choice;
+  constexpr std::pair<std::string_view, leader_choice> choices[] = {
+      {"auto", leader_choice::automatic}, {"spread", leader_choice::spread}, {"gather", leader_choice::gather}};
+  for (const auto& [word, choice] : choices) {
+    if (!in.skip(word)) continue;
+    command_in<operator_command>(draft).leaders = choice;
+    return true;
+  }
+  return in.fail_expecting("auto, spread or gather");
+}
+
+argument_taker subject(std::string_view what) {
+  return [what](argument_reader& in, command_draft& draft) {
+    auto& order = std::get<access_order>(draft.what);
+    if (!take_access_name(in, what, order.name)) return false;
+    std::visit(
+        [&](auto& change) {
+          if constexpr (requires { change.name; }) change.name = order.name;
+        },
+        order.what);
+    return true;
+  };
+}
+
+bool take_limits(argument_reader& in, command_draft& draft) {
+  return take_rates(in, std::get<access::set_limits>(std::get<access_order>(draft.what).what).limits);
+}
+
+bool take_grants(argument_reader& in, command_draft& draft) { return take_rights(in, std::get<access_order>(draft.what)); }
+
+bool take_topic(argument_reader& in, command_draft& draft) {
+  const auto column = in.here().column;
+  auto& topic = std::get<shell_command>(draft.what).topic;
+  while (!in.is_at_end()) {
+    std::string word;
+    const bool is_quoted = in.here().kind == token_kind::quoted;
+    if (!(is_quoted ? in.take_text("a command", word) : in.take_raw("a command", word))) return false;
+    topic += (topic.empty() ? "" : " ") + to_lower(word);
+  }
+  return !help_on(topic).empty() || in.fail(column, "there is no command " + shown_raw(topic) + "; help lists all");
+}
+
+}  // namespace kahuna::cli

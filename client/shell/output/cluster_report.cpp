@@ -1,0 +1,477 @@
+#include "client/shell/output/cluster_report.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "core/base/text/units.hpp"
+#include "messages/json/cluster.hpp"
+#include "client/shell/language/text_lists.hpp"
+#include "client/shell/output/output.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+std::string decimal(std::uint64_t n) { return std::to_string(n); }
+
+// "2026-05-01 12:00:03 UTC"
+std::string date_of(std::uint64_t unix_ms) { return format_utc(unix_ms, "%Y-%m-%d %H:%M:%S UTC"); }
+
+// "36h": in the largest unit that leaves nothing out, so that it can be given again.
+std::string time_of(std::uint64_t ms) {
+  constexpr std::pair<std::uint64_t, const char*> units[] = {{86'400'000, "d"}, {3'600'000, "h"}, {60'000, "m"}, {1000, "s"}};
+  for (const auto& [unit_ms, name] : units)
+    if (ms % unit_ms == 0) return decimal(ms / unit_ms) + name;
+  return decimal(ms) + "ms";
+}
+
+std::string_view word_of(routing::leader_choice choice) {
+  switch (choice) {
+    case routing::leader_choice::automatic:
+      return "auto";
+    case routing::leader_choice::spread:
+      return "spread";
+    case routing::leader_choice::gather:
+      return "gather";
+  }
+  return "unknown";
+}
+
+// What is kept by the cluster's settings, and since when everything is there; "" where there is nothing to say.
+std::string history_of(const client::cluster_overview& overview) {
+  std::vector<std::string> parts;
+  const auto& [revisions_max, age_ms_max] = overview.history;
+  if (age_ms_max) parts.push_back(*age_ms_max == 0 ? "kept for ever" : "kept for " + time_of(*age_ms_max));
+  if (revisions_max) parts.push_back(*revisions_max == 0 ? "all revisions" : "at most " + decimal(*revisions_max) + " revisions of a key");
+  if (overview.history_since_ms != 0) parts.push_back("since " + date_of(overview.history_since_ms));
+  return joined(parts, "; ");
+}
+
+// "read-only", or "read-only in 3 of 16 partitions"; "" where all are open.
+std::string mode_of(const client::cluster_overview& overview) {
+  for (const auto mode : {kv::partition_mode::restoring, kv::partition_mode::read_only}) {
+    const auto count = std::count_if(overview.partitions.begin(), overview.partitions.end(), [&](const auto& partition) { return partition.mode == mode; });
+    if (count == 0) continue;
+    const std::string text(kv::to_string(mode));
+    const auto all = overview.partitions.size();
+    return static_cast<std::size_t>(count) == all ? text : text + " in " + std::to_string(count) + " of " + counted(all, "partition");
+  }
+  return {};
+}
+
+bool is_restoring(const client::cluster_overview& overview) {
+  return std::any_of(overview.partitions.begin(), overview.partitions.end(),
+                     [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
+}
+
+// A standby that can be promoted once it has written its present backup.
+bool is_working_standby(const client::cluster_overview& overview) {
+  return overview.standby.reached != timestamp{} &&
+         std::ranges::all_of(overview.partitions, [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
+}
+
+// "as of 2026-05-01 12:00:03 UTC, 42.0s behind".
+std::string standby_of(const client::cluster_overview& overview) {
+  const auto& standby = overview.standby;
+  if (standby.reached == timestamp{}) return "its first restore has not finished; if that was interrupted, run it again";
+  if (!is_working_standby(overview)) return "its promotion has not finished; run \"cluster promote\" again";
+  return "as of " + date_of(unix_ms(standby.reached)) + ", " + format_duration(overview.standby_lag_ms) + " behind" +
+         (standby.is_complete() ? "" : "; a later backup is written in part") + (standby.is_promotion_wanted ? "; it is to be promoted" : "");
+}
+
+// The Unix time since which all partitions were verified; 0: some never were.
+std::uint64_t verified_ms(const client::cluster_overview& overview) {
+  const auto oldest = std::ranges::min_element(overview.partitions, {}, [](const auto& partition) { return partition.verified.of; });
+  return oldest == overview.partitions.end() ? 0 : unix_ms(oldest->verified.of);
+}
+
+// How many partitions are in each state, without those that have their own logs.
+std::vector<std::pair<routing::log_state, std::size_t>> logs_of(const client::cluster_overview& overview) {
+  using routing::log_state;
+  std::vector<std::pair<log_state, std::size_t>> counts;
+  for (const auto state : {log_state::shared, log_state::joining, log_state::returning}) {
+    const auto count = std::count_if(overview.partitions.begin(), overview.partitions.end(), [&](const auto& partition) { return partition.log == state; });
+    if (count != 0) counts.emplace_back(state, static_cast<std::size_t>(count));
+  }
+  return counts;
+}
+
+// "one for all partitions", or "2 shared, 13 joining"; "" where each partition has its own.
+std::string describe_logs(const client::cluster_overview& overview) {
+  const auto counts = logs_of(overview);
+  if (counts.empty()) return {};
+  if (counts.front() == std::pair(routing::log_state::shared, overview.partitions.size() - 1)) return "one for all partitions";
+  std::vector<std::string> parts;
+  for (const auto& [state, count] : counts) parts.push_back(decimal(count) + " " + std::string(routing::word_of(state)));
+  return joined(parts);
+}
+
+// The first that expires; nothing where nobody has one.
+const client::member_overview* first_to_expire(const client::cluster_overview& overview) {
+  const client::member_overview* first = nullptr;
+  for (const auto& member : overview.members)
+    if (member.certificate_until_ms != 0 && (first == nullptr || member.certificate_until_ms < first->certificate_until_ms)) first = &member;
+  return first;
+}
+
+std::vector<std::string> down_members(const client::cluster_overview& overview) {
+  std::vector<std::string> names;
+  for (const auto& member : overview.members)
+    // One that was never started is not missed, nor one that has left and holds nothing any more.
+    if (!member.is_alive && (member.state == routing::member_state::active || (member.state == routing::member_state::leaving && member.replicas > 0)))
+      names.push_back(member.name);
+  return names;
+}
+
+std::size_t alive_members(const client::cluster_overview& overview) {
+  return static_cast<std::size_t>(std::count_if(overview.members.begin(), overview.members.end(), [](const auto& member) { return member.is_alive; }));
+}
+
+std::vector<std::string> awaited_members(const client::cluster_overview& overview) {
+  std::vector<std::string> names;
+  for (const auto& member : overview.members)
+    if (!member.is_alive && member.state == routing::member_state::joining) names.push_back(member.name);
+  return names;
+}
+
+// "n2: the disk is full: …", a text for each.
+std::vector<std::string> troubles_of(const client::cluster_overview& overview) {
+  std::vector<std::string> texts;
+  for (const auto& member : overview.members)
+    for (const auto& trouble : member.troubles) texts.push_back(member.name + ": " + trouble);
+  return texts;
+}
+
+// "2", or "1; 2 waits for n3", where some nodes run a newer release than others.
+std::string levels(const client::cluster_overview& overview) {
+  auto newest = overview.level;
+  for (const auto& member : overview.members) newest = std::max(newest, member.level);
+  std::vector<std::string> missing;
+  for (const auto& member : overview.members)
+    if (member.level < newest && member.state != routing::member_state::joining) missing.push_back(member.name);
+  return decimal(overview.level) + (newest > overview.level && !missing.empty() ? "; " + decimal(newest) + " waits for " + joined(missing) : "");
+}
+
+std::size_t partitions_without_leader(const client::cluster_overview& overview) {
+  return static_cast<std::size_t>(std::count_if(overview.partitions.begin(), overview.partitions.end(),
+                                                [](const auto& partition) { return !partition.leader; }));
+}
+
+// "1 node may fail", or "no more nodes may fail" while some are down.
+std::string may_fail(std::size_t count, bool are_some_down) {
+  if (count == 0) return are_some_down ? "no more nodes may fail" : "no node may fail";
+  return counted(count, are_some_down ? "more node" : "node") + " may fail";
+}
+
+// "3 of each partition; 1 node may fail".
+std::string replicas_of(const client::cluster_overview& overview) {
+  std::size_t fewest = SIZE_MAX, most = 0;
+  for (const auto& partition : overview.partitions) {
+    fewest = std::min(fewest, partition.replicas.size());
+    most = std::max(most, partition.replicas.size());
+  }
+  auto text = (fewest == most ? "" : decimal(fewest) + " to ") + decimal(most) + " of each partition";
+  if (fewest != most || most != overview.replication_factor) text += " (replication factor " + decimal(overview.replication_factor) + ")";
+  return text + "; " + may_fail(overview.failures_survived, !down_members(overview).empty());
+}
+
+// The replicas' lags in the order of their names: "0 3 ?".
+std::string lags(const client::partition_overview& partition) {
+  std::string text;
+  for (const auto& replica : partition.replicas) {
+    if (!text.empty()) text += ' ';
+    text += replica.state && replica.state->lag ? decimal(*replica.state->lag) : "?";
+  }
+  return text;
+}
+
+// For people: a member that leaves and its successor may have one name, and then their numbers tell them apart.
+std::string shown_name(const client::cluster_overview& overview, const std::string& name, std::uint32_t number) {
+  const auto have_it = std::count_if(overview.members.begin(), overview.members.end(), [&](const auto& member) { return member.name == name; });
+  return have_it < 2 ? name : name + '#' + std::to_string(number);
+}
+
+// Whether it answers, and where it is on its way in or out.
+std::string state_word(const client::member_overview& member) {
+  if (member.state == routing::member_state::joining) return member.is_alive ? "joining" : "awaited";
+  const std::string word = member.is_alive ? "alive" : "down";
+  return member.state == routing::member_state::leaving ? word + ", leaving" : word;
+}
+
+cell state_cell(const client::member_overview& member) {
+  const bool is_on_its_way = member.state != routing::member_state::active;
+  return {state_word(member), is_on_its_way ? tone::warning : member.is_alive ? tone::good : tone::bad};
+}
+
+// For people: the high bits of a term or an index count the partition's moves between logs (core/raft/epoch.hpp).
+std::uint64_t within_epoch(std::uint64_t number) { return number % routing::shared_term_bit; }
+
+cell leader_cell(const client::partition_overview& partition) {
+  return partition.leader ? cell{*partition.leader} : cell{"none", tone::bad};
+}
+
+json::member told_member(const client::member_overview& member) {
+  return {member.name, member.address, member.is_alive, member.number, member.state, member.partitions_led, member.replicas, {}, member.certificate_until_ms, member.version};
+}
+
+json::partition told_partition(const client::partition_overview& partition) {
+  json::partition told{partition.id, partition.leader, partition.term, {}, {}, {}};
+  for (const auto& replica : partition.replicas)
+    told.replicas.push_back({replica.node, replica.number, replica.state ? replica.state->lag : std::nullopt});
+  if (const auto* leading = partition.leading()) {
+    told.commit_index = leading->commit_index;
+    told.applied_index = leading->applied_index;
+  }
+  told.log = partition.log;
+  return told;
+}
+
+}  // namespace
+
+std::string toned(std::string_view text, tone t, bool is_coloured) {
+  static constexpr std::string_view codes[] = {"", "1", "32", "33", "31", "2"};
+  if (!is_coloured || t == tone::plain || text.empty()) return std::string(text);
+  return "\x1b[" + std::string(codes[static_cast<std::size_t>(t)]) + "m" + std::string(text) + "\x1b[0m";
+}
+
+std::size_t columns_of(std::string_view text) {
+  return static_cast<std::size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; }));
+}
+
+std::string table(const std::vector<std::vector<cell>>& rows, bool is_coloured) {
+  std::vector<std::size_t> widths;
+  for (const auto& row : rows) {
+    widths.resize(std::max(widths.size(), row.size()));
+    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], columns_of(row[i].text));
+  }
+  std::string text;
+  for (const auto& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      text += toned(row[i].text, row[i].t, is_coloured);
+      if (i + 1 < row.size()) text += std::string(widths[i] - columns_of(row[i].text) + 2, ' ');
+    }
+    text += '\n';
+  }
+  return text;
+}
+
+std::vector<cell> heading(std::vector<std::string> titles) {
+  std::vector<cell> row;
+  for (auto& title : titles) row.push_back({std::move(title), tone::heading});
+  return row;
+}
+
+verdict judge(const client::cluster_overview& overview) {
+  const auto down = down_members(overview);
+  const auto leaderless = partitions_without_leader(overview);
+  const auto down_text = down.empty() ? std::string() : joined(down) + (down.size() == 1 ? " does" : " do") + " not answer";
+  if (leaderless > 0)
+    return {tone::bad, "impaired",
+            "impaired: " + counted(leaderless, "partition") + (leaderless == 1 ? " has" : " have") + " no leader" +
+                (down.empty() ? "" : "; " + down_text)};
+  if (is_restoring(overview) && !is_working_standby(overview))
+    return {tone::bad, "impaired",
+            "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
+  if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; every partition has a leader"};
+  if (const auto troubles = troubles_of(overview); !troubles.empty())
+    return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};
+  if (is_working_standby(overview)) return {tone::good, "healthy", "healthy: a standby, which refuses clients until \"cluster promote\""};
+  return {tone::good, "healthy", "healthy: every node answers and every partition has a leader"};
+}
+
+std::optional<admission> admission_of(const client::cluster_overview& overview) {
+  using messages::openness;
+  const auto who = [&](openness wanted) {
+    std::vector<std::string> names;
+    for (const auto& member : overview.members)
+      if (member.openness == wanted) names.push_back(member.name);
+    return names;
+  };
+  const auto open = who(openness::open), also_plain = who(openness::also_plain), secured = who(openness::secured);
+  // Each node has judged what it listens on. Its address in the map may say less: one on loopback may listen everywhere.
+  if (!open.empty())
+    return admission{tone::warning, "open", "open: whoever reaches " + joined(open) + " may read and change everything"};
+  if (!also_plain.empty())
+    return admission{tone::warning, "also plain", "also plain: who speaks no TLS to " + joined(also_plain) + " may do everything"};
+  if (!secured.empty()) return admission{tone::plain, "secured", "secured"};
+  return std::nullopt;
+}
+
+std::string cluster_tables(const client::cluster_overview& overview, bool is_coloured) {
+  std::vector<std::vector<cell>> members{heading({"node", "address", "state", "leads", "holds", "version"})};
+  for (const auto& member : overview.members)
+    members.push_back({{shown_name(overview, member.name, member.number)}, {member.address}, state_cell(member), {decimal(member.partitions_led)}, {decimal(member.replicas)}, {member.version.empty() ? "?" : member.version}});
+  std::vector<std::vector<cell>> partitions{heading({"partition", "leader", "term", "committed", "replicas", "lag"})};
+  for (const auto& partition : overview.partitions) {
+    const auto* leading = partition.leading();
+    std::string replicas;
+    for (const auto& replica : partition.replicas)
+      replicas += (replicas.empty() ? "" : " ") + shown_name(overview, replica.node, replica.number);
+    partitions.push_back({{decimal(partition.id)},
+                          leader_cell(partition),
+                          {decimal(within_epoch(partition.term))},
+                          {leading ? decimal(within_epoch(leading->commit_index)) : "?"},
+                          {std::move(replicas)},
+                          {lags(partition)}});
+  }
+  return table(members, is_coloured) + "\n" + table(partitions, is_coloured);
+}
+
+std::string status_lines(const client::cluster_overview& overview, bool is_coloured) {
+  const auto down = down_members(overview);
+  const auto leaderless = partitions_without_leader(overview);
+  const auto awaited = awaited_members(overview);
+  const auto alive = decimal(alive_members(overview)) + " of " + decimal(overview.members.size()) + " alive" +
+                     (down.empty() ? "" : ", down: " + joined(down)) + (awaited.empty() ? "" : ", awaited: " + joined(awaited));
+  std::vector<std::vector<cell>> rows{{{"answered by", tone::faint}, {overview.answered_by}},
+                                      {{"cluster", tone::faint}, {overview.cluster_id}},
+                                      {{"nodes", tone::faint}, {alive, down.empty() ? tone::plain : tone::bad}},
+                                      {{"partitions", tone::faint},
+                                       {decimal(overview.partitions.size()) + ", " + decimal(leaderless) + " without a leader",
+                                        leaderless == 0 ? tone::plain : tone::bad}}};
+  if (overview.replication_factor != 0) rows.push_back({{"replicas", tone::faint}, {replicas_of(overview)}});
+  if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity}});
+  if (const auto* first = first_to_expire(overview))
+    rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});
+  rows.push_back({{"formats", tone::faint}, {levels(overview)}});
+  if (const auto logs = describe_logs(overview); !logs.empty()) rows.push_back({{"logs", tone::faint}, {logs}});
+  if (const auto history = history_of(overview); !history.empty()) rows.push_back({{"history", tone::faint}, {history}});
+  if (overview.standby.is_standby)
+    rows.push_back({{"standby", tone::faint}, {standby_of(overview), tone::warning}});
+  else if (const auto mode = mode_of(overview); !mode.empty())
+    rows.push_back({{"mode", tone::faint},
+                    {mode + (is_restoring(overview) ? "; if the restore was interrupted, run it again; \"cluster set mode open\" would serve incomplete data"
+                                                    : "; \"cluster set mode open\" ends it"),
+                     tone::warning}});
+  if (const auto saved = overview.backups.saved_until; saved != timestamp{})
+    rows.push_back({{"last backup", tone::faint}, {date_of(unix_ms(saved))}});
+  if (const auto verified = verified_ms(overview); verified != 0) rows.push_back({{"last verify", tone::faint}, {date_of(verified)}});
+  for (const auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, {trouble, tone::warning}});
+  return table(rows, is_coloured);
+}
+
+std::string settings_table(const routing::history_setting& history, const routing::leader_setting& leaders, std::uint32_t replication_factor,
+                           bool is_coloured) {
+  const auto shown = [](const std::optional<std::uint64_t>& limit, const auto& text_of) -> cell {
+    if (!limit) return {"not set: each node goes by its own option", tone::faint};
+    return {*limit == 0 ? "off" : text_of(*limit)};
+  };
+  std::vector<std::vector<cell>> rows{{{"history-max-age"}, shown(history.age_ms_max, time_of)},
+                                      {{"history-max-revisions"}, shown(history.revisions_max, decimal)},
+                                      {{"leaders"}, {std::string(word_of(leaders.choice))}}};
+  if (replication_factor != 0) rows.push_back({{"replication-factor"}, {decimal(replication_factor)}});
+  return table(rows, is_coloured);
+}
+
+std::string partition_table(const client::partition_overview& partition, bool is_coloured) {
+  std::vector<std::vector<cell>> rows{heading({"replica", "role", "term", "committed", "applied", "lag"})};
+  std::string descriptions;
+  for (const auto& replica : partition.replicas) {
+    if (!replica.state) {
+      rows.push_back({{replica.node}, {"does not answer", tone::bad}});
+      continue;
+    }
+    const auto& state = *replica.state;
+    rows.push_back({{replica.node},
+                    {std::string(client::role_name(state.role))},
+                    {decimal(state.term)},
+                    {decimal(state.commit_index)},
+                    {decimal(state.applied_index)},
+                    {state.lag ? decimal(*state.lag) : "?"}});
+    descriptions += toned(replica.node, tone::heading, is_coloured) + ": " + escape_text(state.description) + "\n";
+  }
+  return table(rows, is_coloured) + descriptions;
+}
+
+void put_cluster(json::value& object, const client::cluster_overview& overview) {
+  json::cluster told{overview.cluster_id, overview.answered_by, {}, {}};
+  for (const auto& member : overview.members) told.members.push_back(told_member(member));
+  for (const auto& partition : overview.partitions) told.partitions.push_back(told_partition(partition));
+  json::put_cluster(object, told, json::teller::shell);
+}
+
+void put_status(json::value& object, const client::cluster_overview& overview) {
+  const auto opinion = judge(overview);
+  object["node_id"] = overview.answered_by;
+  object["cluster_id"] = overview.cluster_id;
+  object["nodes"] = overview.members.size();
+  object["nodes_alive"] = alive_members(overview);
+  object["partitions"] = overview.partitions.size();
+  object["partitions_without_leader"] = partitions_without_leader(overview);
+  if (overview.replication_factor != 0) {
+    object["replication_factor"] = overview.replication_factor;
+    object["nodes_that_may_fail"] = overview.failures_survived;
+  }
+  object["format_level"] = overview.level;
+  for (const auto& [state, count] : logs_of(overview)) object["logs"][std::string(routing::word_of(state))] = count;
+  if (const auto access = admission_of(overview)) object["access"] = access->word;
+  if (const auto* first = first_to_expire(overview)) object["certificates_until"] = first->certificate_until_ms;
+  if (overview.history_since_ms != 0) object["history_since"] = overview.history_since_ms;
+  put_settings(object, overview.history, overview.leaders);
+  if (const auto mode = mode_of(overview); !mode.empty()) object["mode"] = mode;
+  if (const auto& standby = overview.standby; standby.is_standby) {
+    object["standby"]["complete"] = standby.is_complete();
+    if (standby.reached != timestamp{}) {
+      object["standby"]["as_of"] = std::to_string(standby.reached.value);
+      object["standby"]["lag_ms"] = overview.standby_lag_ms;
+    }
+  }
+  if (overview.backups.saved_until != timestamp{}) object["last_backup"] = unix_ms(overview.backups.saved_until);
+  if (const auto verified = verified_ms(overview); verified != 0) object["last_verify"] = verified;
+  if (const auto troubles = troubles_of(overview); !troubles.empty()) object["troubles"] = troubles;
+  object["health"] = opinion.word;
+  object["verdict"] = opinion.text;
+}
+
+void put_settings(json::value& object, const routing::history_setting& history, const routing::leader_setting& leaders) {
+  if (history.age_ms_max) object["history_max_age_ms"] = *history.age_ms_max;
+  if (history.revisions_max) object["history_max_revisions"] = *history.revisions_max;
+  if (leaders.choice != routing::leader_choice::automatic) object["leaders"] = word_of(leaders.choice);
+}
+
+void put_partition(json::value& object, const client::partition_overview& partition) {
+  object["partition"] = partition.id;
+  object["leader"] = json::or_null(partition.leader);
+  object["term"] = partition.term;
+  json::value replicas = json::value::array();
+  for (const auto& replica : partition.replicas) {
+    json::value row{{"node", replica.node}, {"answered", replica.state.has_value()}};
+    if (replica.state) {
+      row["role"] = client::role_name(replica.state->role);
+      row["term"] = replica.state->term;
+      row["commit_index"] = replica.state->commit_index;
+      row["applied_index"] = replica.state->applied_index;
+      row["lag"] = json::or_null(replica.state->lag);
+      row["description"] = replica.state->description;
+    }
+    replicas.push_back(std::move(row));
+  }
+  object["replicas"] = std::move(replicas);
+}
+
+std::string note_on_addition(const client::cluster_overview& overview) {
+  const auto stays = [](const auto& member) { return member.state != routing::member_state::leaving; };
+  const auto members = static_cast<std::size_t>(std::count_if(overview.members.begin(), overview.members.end(), stays));
+  const std::size_t factor = overview.replication_factor;
+  if (factor == 0 || members <= factor) return {};
+  const auto survived = (factor - 1) / 2;
+  auto text = "each partition keeps " + counted(factor, "replica") + ", so " + (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
+  const auto next = 2 * survived + 3;
+  if (next > routing::replication_factor_max) return text;
+  return text + "; so that " + decimal(survived + 1) + " may fail, " + (members < next ? "grow to " + decimal(next) + " nodes and " : "") +
+         "run: cluster set replication-factor " + decimal(next);
+}
+
+std::string start_command(const std::string& name, const std::string& address, const std::string& member,
+                          const std::string& certs) {
+  const bool is_here = address.starts_with("127.") || address.starts_with("localhost:") || address.starts_with("[::1]");
+  auto command = "kahuna-node --node-id " + name + " --listen " + address + " --join " + member;
+  command += is_here ? " --data-dir kahuna-data-" + name : " --data-dir /var/lib/kahuna";
+  if (certs.empty()) return command;
+  return command + " --certs " +
+         (is_here ? (std::filesystem::path(certs + "/.").parent_path().parent_path() / name).string() : "/etc/kahuna/certs");
+}
+
+}  // namespace kahuna::cli

@@ -1,0 +1,82 @@
+#include "core/base/refusals.hpp"
+
+#include <charconv>
+#include <cstdint>
+
+namespace kahuna {
+
+namespace {
+
+constexpr std::string_view pause_begin = "retry after ", pause_end = " ms";
+constexpr std::string_view step_begin = "what is read in one step has at most ";
+constexpr std::string_view oldest_begin = ". The oldest position is ";
+constexpr std::string_view over_begin = "the transaction is over", begin_again = "; begin it again";
+
+// The number between `before` and the end of the text.
+std::optional<std::uint64_t> number_after(std::string_view before, std::string_view text) {
+  const auto at = text.rfind(before);
+  if (at == std::string_view::npos) return std::nullopt;
+  std::uint64_t number = 0;
+  const auto* const end = text.data() + text.size();
+  const auto read = std::from_chars(text.data() + at + before.size(), end, number);
+  return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
+}
+
+}  // namespace
+
+error overloaded_for(std::chrono::milliseconds pause, std::string_view reason) {
+  return {errc::overloaded,
+          std::string(reason).append("; ").append(pause_begin).append(std::to_string(pause.count())).append(pause_end)};
+}
+
+std::optional<std::chrono::milliseconds> pause_in(const error& refusal) {
+  const std::string_view text = refusal.message;
+  const auto ms =
+      text.ends_with(pause_end) ? number_after(pause_begin, text.substr(0, text.size() - pause_end.size())) : std::nullopt;
+  return ms && *ms <= UINT32_MAX ? std::optional(std::chrono::milliseconds(*ms)) : std::nullopt;
+}
+
+error no_memory_left() {
+  return {errc::overloaded,
+          "this node's memory for requests and answers (--memory) is in use; ask for less, or retry after 100 ms"};
+}
+
+bool is_no_memory_left(const error& refusal) { return refusal == no_memory_left(); }
+
+error request_ahead() {
+  return {errc::unavailable,
+          "the request's time is more than 120 s ahead of the cluster's; retry with the time that the node tells"};
+}
+
+bool is_request_ahead(const error& refusal) { return refusal == request_ahead(); }
+
+error step_reads_too_much(std::size_t bytes_max) {
+  return {errc::invalid_argument, std::string(step_begin) + std::to_string(bytes_max) + " bytes; read it in several steps"};
+}
+
+bool is_step_reading_too_much(const error& refusal) { return refusal.message.starts_with(step_begin); }
+
+bool has_etcd_key_changed(const error& refusal) { return refusal.message.ends_with(etcd_key_changed); }
+
+error changes_collected(timestamp oldest) {
+  std::string message = "the changes after that position are no longer kept; read the state and continue from there";
+  if (oldest != timestamp{}) message.append(oldest_begin).append(std::to_string(oldest.value));
+  return {errc::history_collected, std::move(message)};
+}
+
+timestamp oldest_position_in(const error& refusal) {
+  return timestamp{number_after(oldest_begin, refusal.message).value_or(0)};
+}
+
+error transaction_over(std::string_view reason, bool has_advice) {
+  auto message = reason.starts_with(over_begin) ? std::string() : std::string(over_begin) + ": ";
+  return {errc::aborted, message.append(reason).append(has_advice ? "" : begin_again)};
+}
+
+// Where disks are full, or a lock that the transaction required is lost, beginning it again does not help.
+bool has_advice(const error& refusal) {
+  return refusal.code == errc::read_only || refusal.code == errc::lost ||
+         refusal.message.find(begin_again) != std::string::npos;
+}
+
+}  // namespace kahuna

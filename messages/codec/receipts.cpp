@@ -1,0 +1,12 @@
+#include "messages/codec/receipts.hpp"
+
+#include "messages/codec/portable_archive.hpp"
+
+namespace kahuna::messages {
+
+kv::receipt_codec receipts() {
+  return {[](const kv::kept_answer& answer) { return encode(answer, kv::format_level_of_receipts); },
+          [](std::string_view receipt) { return decode<kv::kept_answer>(receipt); }};
+}
+
+}  // namespace kahuna::messages

@@ -1,0 +1,62 @@
+// Remembers ranges of a partition's keys that are all deleted, expired or removed, so that lists need not walk over them again.
+//
+// History keeps such keys in their places. Without this cache, the head of a queue would cost a step for each item that the
+// queue has ever had. Pure, and not thread safe.
+//
+// Invariant: each key of a range has no version, or its newest one is a tombstone or has expired by the range's `since`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/base/ids.hpp"
+#include "core/base/key_range.hpp"
+
+namespace kahuna::persistence {
+
+class absent_ranges {
+ public:
+  // `keys_min`: a shorter run costs less than the seek that would jump over it.
+  explicit absent_ranges(std::size_t bytes_max, std::uint64_t keys_min = 16) : bytes_max_(bytes_max), keys_min_(keys_min) {}
+
+  struct run {
+    key_range range{};       // has an end, and no NUL in its bounds
+    timestamp since{};       // the last deletion or expiry in it
+    std::uint64_t keys = 0;  // about how many steps a jump saves
+  };
+  // Joins the run with the ranges that it overlaps or touches. When the memory is full, the ranges that save least are
+  // forgotten.
+  void add(run found);
+
+  // Returns the range around the key, if it has no key for a read that sees up to `visible` and judges expiry at `now_ms`.
+  std::optional<key_range> find(std::string_view key, timestamp visible, std::uint64_t now_ms) const;
+
+  // To be called for each version that is written.
+  void note_written(std::string_view key);
+  void clear();
+
+  std::size_t bytes() const { return bytes_; }
+
+ private:
+  struct known_range {
+    std::string from;
+    timestamp since;
+    std::uint64_t keys = 0;
+  };
+  using ranges = std::map<std::string, known_range, std::less<>>;  // by their ends
+
+  void insert(run one);
+  run take(ranges::iterator place);
+  void shrink();
+
+  std::size_t bytes_max_;
+  std::uint64_t keys_min_;
+  std::size_t bytes_ = 0;
+  ranges ranges_;
+};
+
+}  // namespace kahuna::persistence

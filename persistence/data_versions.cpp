@@ -1,0 +1,366 @@
+// The versions of a partition's keys in the family `main`: how they are written, removed, found and walked over.
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "core/base/test_hooks/sometimes.hpp"
+#include "core/kv/mvcc/key_without_history.hpp"
+#include "persistence/data_store.hpp"
+#include "persistence/record.hpp"
+
+namespace kahuna::persistence {
+
+namespace {
+
+// What is erased is written out, and its place asked back, when that is so much.
+constexpr std::uint64_t erased_bytes_noted = 1 << 20;
+// Each change of a lock removes its small record, and measuring that in every file was a twentieth of what a lock cost. So one
+// of so many such entries is measured, and counts for all.
+constexpr std::uint64_t replacements_a_sample = 16;
+constexpr std::size_t sampled_removals_max = 64;         // in an entry; more are collected history
+constexpr std::size_t version_suffix_bytes = 1 + 8 + 1;  // NUL, revision, kind
+
+// A seek costs about as much as so many steps over small versions, or one step over so many bytes.
+constexpr int linear_steps_max = 8;
+constexpr std::size_t linear_bytes_max = 1 << 10;
+// A walk may be cut after so many seeks and absent keys.
+constexpr std::size_t detours_max = 2'000;
+// A gap stands for about so many keys.
+constexpr std::uint64_t keys_of_gap = 16;
+
+void append_version(std::string& key, std::int64_t revision, bool is_tombstone) {
+  append_be64(key, ~static_cast<std::uint64_t>(revision));
+  key.push_back(is_tombstone ? 0 : 1);
+}
+
+std::size_t mark_of(std::string_view user_key) { return std::hash<std::string_view>()(user_key); }
+
+// The user's key inside a stored one; empty where it is none of ours. Only with one NUL, in its place, do stored keys order
+// as users' keys do, which walks rely on to come to an end.
+std::string_view user_key(std::string_view stored) {
+  if (stored.size() <= partition_bytes + version_suffix_bytes) return {};
+  const auto size = stored.size() - partition_bytes - version_suffix_bytes;
+  return stored.find('\0', partition_bytes) == partition_bytes + size ? stored.substr(partition_bytes, size)
+                                                                      : std::string_view();
+}
+
+// Keys have no NUL. So this is the least key that is greater, and it comes after all versions of the key.
+std::string behind(std::string_view key) { return std::string(key) + '\x01'; }
+
+// The same bound of a range, without a NUL.
+std::string bound_of(std::string_view bound) {
+  const auto nul = bound.find('\0');
+  return nul == std::string_view::npos ? std::string(bound) : behind(bound.substr(0, nul));
+}
+
+// Whether the cursor is at a version of this key. Passes the gaps among them.
+bool is_at_version(store_cursor& cursor, std::string_view versions_key) {
+  for (; cursor.is_valid() && cursor.key().starts_with(versions_key); cursor.next())
+    if (!cursor.is_at_gap()) return true;
+  return false;
+}
+
+std::optional<error> damage_of(const store_cursor& cursor, partition_id partition) {
+  const auto damage = cursor.is_valid() ? std::nullopt : cursor.damage();
+  if (!damage) return std::nullopt;
+  return error{errc::data_corrupted, "partition " + std::to_string(partition.value) + ": " + damage->message};
+}
+
+}  // namespace
+
+std::string data_store::versions_key(std::string_view key) const {
+  auto stored = prefix();
+  stored.reserve(partition_bytes + key.size() + version_suffix_bytes);
+  stored.append(key).push_back('\0');
+  return stored;
+}
+
+key_range data_store::versions_of(std::string_view key) const {
+  key_range versions{versions_key(key), {}};
+  versions.to.reserve(versions.from.size() + version_suffix_bytes);
+  versions.to.append(versions.from).append(version_suffix_bytes - 1, '\xff');
+  return versions;
+}
+
+// --- writing ------------------------------------------------------------------------------------------------------
+
+void data_store::put(std::span<const kv::mutation> mutations) {
+  for (const auto& mutation : mutations) {
+    auto key = versions_key(mutation.key);
+    append_version(key, mutation.version.revision, mutation.version.is_tombstone);
+    auto record = sealed(key, mutation.version);
+    unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
+    absent_.note_written(mutation.key);
+  }
+}
+
+// The versions of a key that go together are one place on disk.
+void data_store::remove(std::span<const kv::removal> removals) {
+  if (removals.empty()) return;
+  const auto is_replaced = [](const kv::removal& removal) { return kv::is_without_history(removal.key); };
+  const auto weight =
+      removals.size() <= sampled_removals_max && std::ranges::all_of(removals, is_replaced) ? replacements_a_sample : 1;
+  const bool is_measured = weight == 1 || ++replacements_ % weight == 0;
+  std::vector<key_range> places;
+  const std::string* last_key = nullptr;
+  for (const auto& removal : removals) {
+    auto key = versions_key(removal.key);
+    append_version(key, removal.revision, removal.is_tombstone);
+    unwritten_.erase(family::main, key, mark_of(removal.key));
+    if (!is_measured) continue;
+    // Up to the next older version: a range is measured by the blocks in which it begins and ends, and a large value is one
+    // alone.
+    auto behind = versions_key(removal.key);
+    if (removal.revision > 0)
+      append_version(behind, removal.revision - 1, true);
+    else
+      behind.back() = '\x01';
+    if (last_key == nullptr || *last_key != removal.key) places.push_back({key, behind});
+    places.back().from = std::min(places.back().from, key);
+    places.back().to = std::max(places.back().to, behind);
+    last_key = &removal.key;
+  }
+  const auto bytes = is_measured ? store_->file_bytes_of(places) * weight : 0;
+  if (bytes == 0) return;
+  for (const auto& place : places) {
+    erased_.from = erased_bytes_ == 0 ? place.from : std::min(erased_.from, place.from);
+    erased_.to = erased_bytes_ == 0 ? place.to : std::max(erased_.to, place.to);
+    erased_bytes_ += bytes / places.size() + 1;
+  }
+  if (erased_bytes_ < erased_bytes_noted) return;
+  // At rest nothing else would bring it about.
+  unwritten_.write_all();
+  store_->note_erased(std::exchange(erased_, {}), std::exchange(erased_bytes_, 0));
+}
+
+// --- one key ------------------------------------------------------------------------------------------------------
+
+result<kv::version> data_store::decode_version(std::string_view stored_key, std::string_view record) const {
+  if (user_key(stored_key).empty()) return damaged(stored_key, "no version of a key is stored so");
+  auto version = decode_record<kv::version>(stored_key, record);
+  if (!version) return damaged(user_key(stored_key), version.error().message);
+  return version;
+}
+
+std::unique_ptr<store_cursor> data_store::cursor_for(std::string_view key, const key_range& versions, reading how) const {
+  // A single step over the erased history of large values could take so long that the disk would count as hanging.
+  return unwritten_.may_hold(mark_of(key)) ? unwritten_.cursor(family::main, versions, how, stepping::with_gaps)
+                                           : store_->cursor(family::main, versions, how, stepping::with_gaps);
+}
+
+result<std::optional<kv::version>> data_store::latest(std::string_view key) const {
+  const auto versions = versions_of(key);
+  const auto cursor = cursor_for(key, versions);
+  cursor->seek(versions.from);
+  if (!is_at_version(*cursor, versions.from)) {
+    if (auto damage = cursor->damage()) return damaged(key, damage->message);
+    return std::optional<kv::version>();
+  }
+  auto version = decode_version(cursor->key(), cursor->value());
+  if (!version) return version.error();
+  return std::optional(std::move(*version));
+}
+
+result<std::optional<kv::version>> data_store::at_revision(std::string_view key, std::int64_t revision) const {
+  auto stored_key = versions_key(key);
+  append_version(stored_key, revision, false);
+  const auto record =
+      unwritten_.may_hold(mark_of(key)) ? unwritten_.get(family::main, stored_key) : store_->get(family::main, stored_key);
+  if (!record) return damaged(key, record.error().message);
+  if (!*record) return std::optional<kv::version>();
+  auto version = decode_version(stored_key, **record);
+  if (!version) return version.error();
+  return std::optional(std::move(*version));
+}
+
+// Linear for a while; then, where many are newer, by bisection: stamps rise with revisions. So a list that reads a moment that
+// is past is not held up by a key that is written all the time.
+result<data_store::seen_version> data_store::newest_created_by(timestamp visible, store_cursor& cursor,
+                                                               const std::string& versions_key) const {
+  seen_version seen;
+  std::int64_t high = kv::no_revision;  // of the last invisible one
+  // Stops at the first visible one of the next few.
+  const auto look_at_next = [&](int steps_max) -> std::optional<error> {
+    for (; steps_max > 0 && is_at_version(cursor, versions_key); --steps_max, cursor.next()) {
+      auto version = decode_version(cursor.key(), cursor.value());
+      if (!version) return version.error();
+      if (version->created <= visible) {
+        seen.version = std::move(*version);
+        break;
+      }
+      seen.has_newer = true;
+      high = version->revision;
+    }
+    return std::nullopt;
+  };
+  if (auto damage = look_at_next(linear_steps_max)) return *damage;
+  if (seen.version || !is_at_version(cursor, versions_key)) return seen;
+
+  const auto seek = [&](std::int64_t revision) {
+    auto place = versions_key;
+    append_version(place, revision, true);
+    cursor.seek(place);
+  };
+  // The first version at or below `low` is visible, or there is none; the first at or below `high` is not.
+  for (std::int64_t low = kv::no_revision; low + 1 < high;) {
+    const auto middle = std::midpoint(low, high);
+    seek(middle);
+    if (is_at_version(cursor, versions_key)) {
+      auto version = decode_version(cursor.key(), cursor.value());
+      if (!version) return version.error();
+      (version->created <= visible ? low : high) = middle;
+    } else {
+      if (auto damage = damage_of(cursor, partition_)) return *damage;
+      low = middle;
+    }
+  }
+  // What is wanted comes right after the invisible ones of revision `high`: a tombstone and a value.
+  seek(high);
+  if (auto damage = look_at_next(3)) return *damage;
+  return seen;
+}
+
+// --- walks --------------------------------------------------------------------------------------------------------
+
+// One walk over keys. If only live keys are wanted, it jumps over the ranges that are known to have none, and notes those that
+// it finds.
+class data_store::walker {
+ public:
+  walker(const data_store& store, const kv::key_walk& asked)
+      : store_(store), asked_(asked), prefix_(store.prefix()), keys_{bound_of(asked.range.from), bound_of(asked.range.to)} {}
+
+  std::optional<error> run(const visitor& visit) {
+    if (!keys_.to.empty() && keys_.from >= keys_.to) return std::nullopt;
+    open();
+    while (cursor_->is_valid()) {
+      versions_.assign(prefix_).append(user_key(cursor_->key())).push_back('\0');
+      const auto key = std::string_view(versions_).substr(partition_bytes, versions_.size() - partition_bytes - 1);
+      if (key.empty()) return store_.damaged(cursor_->key(), "no version of a key is stored so");
+      if (asked_.is_reversed) seek(versions_);
+      const auto seen = store_.newest_created_by(asked_.visible, *cursor_, versions_);
+      if (!seen) return seen.error();
+      if (!cursor_->is_valid() && cursor_->damage()) break;
+      const bool is_stored = seen->version || seen->has_newer;
+      auto next = is_stored ? visit(key, seen->version ? &*seen->version : nullptr) : step{};
+      const auto known = asked_.live_at_ms ? note(key, *seen) : std::nullopt;
+      if (next.what == walk::stop) break;
+      if (next.what == walk::skip_to) end_run();
+      if (next.what == walk::next && known) {
+        KAHUNA_SOMETIMES("store.absent_keys_jumped_over");
+        next = {walk::skip_to, asked_.is_reversed ? known->from : known->to};
+      } else if (asked_.cut != nullptr && (detours_ >= detours_max || cursor_->is_spent())) {
+        KAHUNA_SOMETIMES("store.walk_cut");
+        *asked_.cut = key;
+        break;
+      }
+      move_on(key, next);
+    }
+    end_run();
+    return damage_of(*cursor_, store_.partition_);
+  }
+
+ private:
+  void open() {
+    const bool is_one_key = !asked_.is_reversed && keys_.to.size() == keys_.from.size() + 1 && keys_.to == behind(keys_.from);
+    const auto stored =
+        is_one_key ? store_.versions_of(keys_.from)
+                   : key_range{prefix_ + keys_.from, keys_.to.empty() ? range_of_prefix(prefix_).to : prefix_ + keys_.to};
+    cursor_ = is_one_key ? store_.cursor_for(keys_.from, stored)
+                         : store_.unwritten_.cursor(family::main, stored, reading::often, stepping::with_gaps);
+    asked_.is_reversed ? cursor_->seek_before(stored.to) : cursor_->seek(stored.from);
+  }
+
+  void seek(std::string_view stored) {
+    ++detours_;
+    cursor_->seek(stored);
+  }
+
+  void move_on(std::string_view key, const step& next) {
+    const bool skips = next.what == walk::skip_to;
+    if (asked_.is_reversed)
+      return cursor_->seek_before(prefix_ + bound_of(skips ? std::min<std::string_view>(key, next.target) : key));
+    const auto is_in_key = [&] { return cursor_->is_valid() && cursor_->key().starts_with(versions_); };
+    if (is_in_key()) cursor_->next();
+    for (std::size_t bytes = 0; is_in_key();) {
+      if (!cursor_->is_at_gap()) bytes += cursor_->key().size() + cursor_->value().size();
+      cursor_->is_at_gap() || bytes > linear_bytes_max ? seek(prefix_ + behind(key)) : cursor_->next();
+    }
+    if (!skips) return;
+    if (const auto target = prefix_ + bound_of(next.target); cursor_->is_valid() && cursor_->key() < target) seek(target);
+  }
+
+  // Adds the key to the run of absent keys, or ends that run. Returns the range around the key that the walk may jump over.
+  std::optional<key_range> note(std::string_view key, const seen_version& seen) {
+    const bool is_first = std::exchange(is_first_, false);
+    const auto& newest = seen.version;
+    // A later expiry would have to be made certain by an entry.
+    if (seen.has_newer || (newest && newest->is_live(unix_ms(store_.applied_.stamp)))) {
+      end_run();
+      return std::nullopt;
+    }
+    ++detours_;
+    if (run_.keys == 0) {
+      // The run of the page before ends where this walk begins.
+      const bool joins = is_first && !(asked_.is_reversed && keys_.to.empty());
+      run_.range = {joins && !asked_.is_reversed ? keys_.from : std::string(key),
+                    joins && asked_.is_reversed ? keys_.to : behind(key)};
+    }
+    asked_.is_reversed ? run_.range.from.assign(key) : run_.range.to.assign(key) += '\x01';
+    run_.keys += newest ? 1 : keys_of_gap;
+    if (newest)
+      run_.since =
+          std::max({run_.since, newest->created, newest->is_tombstone ? timestamp{} : timestamp_at(newest->expires_at_ms)});
+    return store_.absent_.find(key, asked_.visible, *asked_.live_at_ms);
+  }
+
+  void end_run() {
+    if (run_.keys != 0) store_.absent_.add(std::exchange(run_, {}));
+  }
+
+  const data_store& store_;
+  const kv::key_walk& asked_;
+  const std::string prefix_;
+  const key_range keys_;
+  std::unique_ptr<store_cursor> cursor_;
+  std::string versions_;  // versions_key() of the present key
+  std::size_t detours_ = 0;
+  absent_ranges::run run_;
+  bool is_first_ = true;
+};
+
+std::optional<error> data_store::walk_range(const kv::key_walk& asked, const visitor& visit) const {
+  return walker(*this, asked).run(visit);
+}
+
+std::optional<error> data_store::walk_after(const std::optional<kv::version_position>& from, store_cursor& cursor,
+                                            const version_visitor& visit, std::optional<kv::version_position>* cut) const {
+  auto place = from ? versions_key(from->key) : prefix();
+  if (from) append_version(place, from->revision, from->is_tombstone);
+  cursor.seek(place);
+  if (cursor.is_valid() && cursor.key() == place) cursor.next();
+  for (; cursor.is_valid(); cursor.next()) {
+    const auto stored = cursor.key();
+    if (!cursor.is_at_gap()) {
+      auto version = decode_version(stored, cursor.value());
+      if (!version) return version.error();
+      if (!visit(user_key(stored), *version)) break;
+    } else if (cut != nullptr && cursor.is_spent() && !user_key(stored).empty()) {
+      const auto revision = ~read_be64(stored.data() + stored.size() - version_suffix_bytes + 1);
+      *cut = kv::version_position{std::string(user_key(stored)), static_cast<std::int64_t>(revision), stored.back() == 0};
+      break;
+    }
+  }
+  return damage_of(cursor, partition_);
+}
+
+std::optional<error> data_store::walk_versions(const std::optional<kv::version_position>& from, const version_visitor& visit,
+                                               std::optional<kv::version_position>* cut) const {
+  return walk_after(from, *unwritten_.cursor(family::main, range_of_prefix(prefix()), reading::once, stepping::with_gaps),
+                    visit, cut);
+}
+
+std::optional<error> data_store::walk_history(const kv::version_position& from, const version_visitor& visit) const {
+  return walk_after(from, *cursor_for(from.key, versions_of(from.key), reading::once), visit, nullptr);
+}
+
+}  // namespace kahuna::persistence

@@ -1,0 +1,97 @@
+#include "persistence/rocksdb/rocksdb_cursor.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "persistence/steady_now.hpp"
+
+namespace kahuna::persistence {
+
+namespace {
+
+// A step with gaps passes so many erasures and erased values. RocksDB jumps over the entries of one key after eight of them, so
+// each step gets to a later key.
+constexpr std::uint64_t skipped_entries_max = 32;
+// From the first gap until the cursor is spent.
+constexpr std::chrono::milliseconds skipping_time_max{5};
+
+class rocksdb_cursor final : public store_cursor {
+ public:
+  rocksdb_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb_settings& settings, key_range range,
+                 reading how, stepping steps)
+      : settings_(settings), range_(std::move(range)), from_(range_.from), to_(range_.to) {
+    if (family == nullptr || (!range_.to.empty() && range_.from >= range_.to)) return;
+    rocksdb::ReadOptions options;
+    options.fill_cache = how == reading::often;
+    options.iterate_lower_bound = &from_;
+    if (!range_.to.empty()) options.iterate_upper_bound = &to_;
+    if (steps == stepping::with_gaps) options.max_skippable_internal_keys = skipped_entries_max;
+    const auto group = settings.groups ? settings.groups->of(range_.from) : std::string_view();
+    options.total_order_seek = group.empty() || !range_.to.starts_with(group);
+    iterator_.reset(db.NewIterator(options, family));
+  }
+
+  void seek(std::string_view key) override {
+    move_if(range_.to.empty() || key < range_.to, [&] { iterator_->Seek(std::max<std::string_view>(key, range_.from)); });
+  }
+  void seek_before(std::string_view key) override {
+    move_if(key > range_.from, [&] {
+      iterator_->SeekForPrev(key);
+      if (iterator_->Valid() && iterator_->key() == key) iterator_->Prev();
+    });
+  }
+  // The key of a gap is sought again: it may only have been written after the cursor was made, and have an older value.
+  void next() override {
+    move_if(true, [this, is_gap = is_at_gap()] { is_gap ? iterator_->Seek(gap_) : iterator_->Next(); });
+  }
+  bool is_valid() const override { return place_ == place::key || place_ == place::gap; }
+  std::string_view key() const override { return place_ == place::gap ? gap_ : iterator_->key().ToStringView(); }
+  std::string_view value() const override { return iterator_->value().ToStringView(); }
+  bool is_at_gap() const override { return place_ == place::gap; }
+  bool is_spent() const override { return is_spent_; }
+  std::optional<error> damage() const override {
+    if (place_ != place::damage) return std::nullopt;
+    return error{errc::data_corrupted, settings_.path + ": " + iterator_->status().ToString()};
+  }
+
+ private:
+  enum class place : std::uint8_t { end, key, gap, damage };
+
+  template <class Move>
+  void move_if(bool is_in_range, const Move& move) {
+    place_ = place::end;
+    if (!is_in_range || iterator_ == nullptr) return;
+    const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
+    move();
+    if (iterator_->Valid()) {
+      place_ = place::key;
+    } else if (const auto status = iterator_->status(); !status.ok()) {
+      place_ = status.IsIncomplete() && iterator_->GetProperty("rocksdb.iterator.internal-key", &gap_).ok() ? place::gap
+                                                                                                            : place::damage;
+      const auto now = steady_now();
+      if (!first_gap_at_) first_gap_at_ = now;
+      is_spent_ = now - *first_gap_at_ >= skipping_time_max;
+    }
+  }
+
+  const rocksdb_settings& settings_;
+  const key_range range_;
+  const rocksdb::Slice from_, to_;  // the iterator points to them
+  std::unique_ptr<rocksdb::Iterator> iterator_;
+  place place_ = place::end;
+  std::string gap_;
+  std::optional<instant> first_gap_at_;
+  bool is_spent_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<store_cursor> open_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                                          const rocksdb_settings& settings, key_range range, reading how, stepping steps) {
+  return std::make_unique<rocksdb_cursor>(db, family, settings, std::move(range), how, steps);
+}
+
+}  // namespace kahuna::persistence

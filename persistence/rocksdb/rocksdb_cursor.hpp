@@ -1,0 +1,16 @@
+// A cursor over a range of one column family.
+#pragma once
+
+#include <memory>
+
+#include <rocksdb/db.h>
+
+#include "persistence/rocksdb/rocksdb_store.hpp"
+
+namespace kahuna::persistence {
+
+// `settings` must outlive the cursor. `family`: nullptr if nothing was ever written there.
+std::unique_ptr<store_cursor> open_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                                          const rocksdb_settings& settings, key_range range, reading how, stepping steps);
+
+}  // namespace kahuna::persistence

@@ -1,0 +1,151 @@
+// Answers about users and rights, for people and programs.
+#define CAF_SUITE access_report
+#include "client/shell/output/access_report.hpp"
+
+#include <sstream>
+
+#include "caf/test/unit_test.hpp"
+#include "cli/session.hpp"
+#include "client/shell/command_runner.hpp"
+#include "client/shell/language/shell_language.hpp"
+#include "client/shell/output/output.hpp"
+
+using namespace kahuna;
+using namespace kahuna::cli;
+using namespace std::chrono_literals;
+using access::range_kind;
+using access::right;
+
+namespace {
+
+access::access_record some_record() {
+  access::access_record record{.version = 7};
+  access::user ann{.name = "ann", .roles = {"web"}, .grants = {{right::read, range_kind::key, "flags/beta"}}};
+  ann.login.emplace();
+  ann.login->cost = 15;
+  access::user shop{.name = "shop", .is_disabled = true};
+  shop.login.emplace();
+  record.users = {ann, shop};
+  record.roles = {{"web", {{right::read, range_kind::prefix, "services/"}, {right::write, range_kind::prefix, "services/"}}}};
+  return record;
+}
+
+answer answered(std::string_view line, std::vector<std::string> not_reached = {}, const std::string& self = "ann") {
+  const auto order = std::get<access_order>(std::get<request>(parse_input(line)));
+  auto told = answer_to(order, some_record(), std::move(not_reached), self);
+  return {order.op_name, std::nullopt, told ? outcome(std::move(*told)) : outcome(told.error()), 12ms};
+}
+
+std::string console(const answer& a) { return format_answer(a, {}); }
+std::string json_line(const answer& a) { return format_answer(a, {output_format::json}); }
+bool has(const std::string& text, std::string_view part) { return text.find(part) != std::string::npos; }
+
+}  // namespace
+
+CAF_TEST(what a user may do and where it comes from) {
+  CAF_CHECK_EQUAL(console(answered("user show ann")),
+                  "right  on                granted to\n"
+                  "read   key flags/beta    ann\n"
+                  "read   prefix services/  role web\n"
+                  "write  prefix services/  role web\n"
+                  "ann comes in by password, has the role web 12ms\n");
+  CAF_CHECK_EQUAL(console(answered("whoami")), console(answered("user show ann")));
+  CAF_CHECK_EQUAL(console(answered("user show shop")), "shop comes in by secret, is disabled, and may do nothing yet 12ms\n");
+  CAF_CHECK(has(console(answered("user show admin")), "admin    the cluster"));
+  CAF_CHECK(console(answered("user show bob")).starts_with("error: invalid_argument: there is no user bob"));
+  CAF_CHECK(console(answered("role show ops")).starts_with("error: invalid_argument: there is no role ops"));
+}
+
+CAF_TEST(lists) {
+  CAF_CHECK_EQUAL(console(answered("user list")),
+                  "user   comes in by  roles  rights\n"
+                  "admin  certificate  -      all\n"
+                  "ann    password     web    3\n"
+                  "shop   disabled     -      0\n"
+                  "3 users 12ms\n");
+  CAF_CHECK_EQUAL(console(answered("role list")), "role  rights  users\nweb   2       ann\n1 role 12ms\n");
+}
+
+CAF_TEST(changes) {
+  CAF_CHECK_EQUAL(console(answered("user disable ann")), "ann disabled 12ms\n");
+  CAF_CHECK_EQUAL(console(answered("grant role web to ann")), "granted 12ms\n");
+  CAF_CHECK(has(console(answered("revoke observe from ann", {"n3"})), "revoked; n3 does not answer"));
+  CAF_CHECK_EQUAL(json_line(answered("revoke observe from ann", {"n3"})),
+                  R"({"op":"revoke","status":"revoked","from":"ann","not_reached":["n3"],"elapsed_ms":12.0})"
+                  "\n");
+  CAF_CHECK(has(json_line(answered("grant read on prefix a to ann")), R"("to":"ann","warning":")"));
+}
+
+CAF_TEST(a user who can still log in after a revocation of certificates is named) {
+  CAF_CHECK(has(json_line(answered("user revoke-certificates ann")), "ann still comes in by password: "));
+  CAF_CHECK(has(json_line(answered("user revoke-certificates shop")), R"(\"user secret shop\" sets another)"));
+  CAF_CHECK(!has(json_line(answered("user revoke-certificates admin")), "warning"));
+  std::ostringstream output, asides;
+  session lines([](const request&) { return answered("user revoke-certificates ann"); }, {}, output, output, &asides);
+  lines.run_line("user revoke-certificates ann", 1);
+  CAF_CHECK(has(asides.str(), "-- ann still comes in by password"));
+}
+
+CAF_TEST(adding users to an open cluster gives a warning) {
+  const auto aside_of = [](std::string_view line, const std::string& self, bool is_for_terminal) {
+    std::ostringstream output, asides;
+    session lines([&](const request&) { return answered(line, {}, self); }, {.is_for_terminal = is_for_terminal}, output,
+                  output, &asides);
+    lines.run_line(line, 1);
+    return asides.str();
+  };
+  for (const std::string_view line :
+       {"user add shop", "grant admin to ann", "grant read on all keys to ann", "grant role web to shop"}) {
+    CAF_CHECK(has(aside_of(line, "", true), "whoever reaches it can do the same"));
+    CAF_CHECK_EQUAL(aside_of(line, "", false), "");
+    CAF_CHECK_EQUAL(aside_of(line, "admin", true), "");
+  }
+  for (const std::string_view line : {"user list", "revoke role web from ann", "user disable ann"})
+    CAF_CHECK_EQUAL(aside_of(line, "", true), "");
+}
+
+CAF_TEST(json of users and roles) {
+  CAF_CHECK_EQUAL(
+      json_line(answered("user show ann")),
+      R"({"op":"user show","status":"found","user":"ann","login":"password","disabled":false,"roles":["web"],"rights":[)"
+      R"({"right":"read","on":"key","name":"flags/beta"},{"right":"read","on":"prefix","name":"services/","role":"web"},)"
+      R"({"right":"write","on":"prefix","name":"services/","role":"web"}],"elapsed_ms":12.0})"
+      "\n");
+  CAF_CHECK(has(json_line(answered("role show web")), R"("role":"web","users":["ann"],"rights":[)"));
+  CAF_CHECK(has(json_line(answered("user list")), R"("users":[{"user":"admin","login":"certificate")"));
+}
+
+CAF_TEST(a secret is shown with its answer and a password never) {
+  std::ostringstream output;
+  access::access_command sent;
+  const auto run = [&](const request& asked) {
+    const auto& order = std::get<access_order>(asked);
+    sent = order.what;
+    return to_answer(asked, access_answer{order}, std::chrono::steady_clock::now());
+  };
+  session lines(run, {}, output, output, &output);
+  lines.set_login_maker([](const access_order& order) -> result<made_login> {
+    return made_login{{"salt", 0, "stored", "server"}, order.login == new_login::secret ? "the-secret" : ""};
+  });
+  lines.run_line("user add shop with secret", 1);
+  CAF_CHECK(output.str().starts_with("the-secret\nshop added "));
+  CAF_CHECK_EQUAL(std::get<access::add_user>(sent).login->stored_key, "stored");
+  output.str("");
+  lines.run_line("user password ann", 2);
+  CAF_CHECK(output.str().starts_with("ann password set "));
+  CAF_CHECK_EQUAL(std::get<access::set_login>(sent).login->stored_key, "stored");
+  output.str("");
+  lines.run_line("user add ann with password hunter2hunter2", 3);
+  CAF_CHECK(!has(output.str(), "hunter2"));
+}
+
+CAF_TEST(a refused command says what to do) {
+  std::ostringstream output, asides;
+  const auto run = [&](const request& asked) {
+    return to_answer(asked, error{errc::permission_denied, "ann may not read a"}, std::chrono::steady_clock::now());
+  };
+  session lines(run, {}, output, output, &asides);
+  lines.run_line("get a", 1);
+  lines.run_line("get b", 2);
+  CAF_CHECK_EQUAL(asides.str(), "-- whoami shows what you may do\n");
+}
