@@ -32,9 +32,10 @@ struct script_keyword {
   constexpr script_keyword(std::string_view word, script_token_kind its_kind, durability its_space = durability::persistent)
       : packed(packed_word(word)), kind(its_kind), space(its_space) {}
 
-  std::uint64_t packed = 0;  // 0: an empty slot
-  script_token_kind kind = script_token_kind::name;
-  durability space = durability::persistent;
+  // An empty slot has only zeros. GCC 14.2 loses other defaults in a table that is filled at compile time.
+  std::uint64_t packed = 0;
+  script_token_kind kind{};
+  durability space{};
 };
 
 // A hash table with linear probing.
@@ -219,7 +220,8 @@ script_token script_lexer::take_word() {
   const auto end = end_of_name(offset_);
   if (end - offset_ > sizeof(std::uint64_t)) return take(script_token_kind::name, end);
   const auto& found = script_keywords[slot_of_word(script_keywords, packed_word(text_.substr(offset_, end - offset_)))];
-  return is_name_due_ && is_unreserved(found.kind) ? take(script_token_kind::name, end) : take(found.kind, end, found.space);
+  const bool is_name = found.packed == 0 || (is_name_due_ && is_unreserved(found.kind));
+  return is_name ? take(script_token_kind::name, end) : take(found.kind, end, found.space);
 }
 
 script_token script_lexer::take_number() {
