@@ -42,7 +42,7 @@ struct partition_settings {
   std::function<void(const raft::log_start&)> continue_after{};  // of the store (replica::carried_partition)
   std::function<store_pressure()> pressure = [] { return store_pressure::none; };  // of the store
   std::shared_ptr<kv::time_budget> time{};  // shared by the logs of one thread; nullptr: it has its own
-  std::shared_ptr<thread_load> load{};      // is told the turns of the partition and its manager; nullptr: nobody is
+  std::shared_ptr<thread_load> load{};      // measures the turns of the partition and its manager; may be nullptr
   node_clock* clock = nullptr;           // outlives the actor
   const shared_format_level* level = &newest_format_level;  // at which entries are written; outlives the actor
   event_log* events = nullptr;           // outlives the actor

@@ -20,7 +20,7 @@ struct transaction_manager_settings {
   std::uint64_t seed = 1;
   node_clock* clock = nullptr;                // outlives the actor
   node_metrics* metrics = &silent_metrics();  // outlives the actor
-  std::shared_ptr<thread_load> load{};  // is told its turns; nullptr: nobody is
+  std::shared_ptr<thread_load> load{};  // measures its turns; may be nullptr
 };
 
 struct transaction_manager_state {

@@ -33,7 +33,7 @@ inline constexpr std::string_view lease_prefix = "__kahuna:etcd-lease/";
 inline constexpr std::string_view leased_prefix = "__kahuna:etcd-leased/";
 
 std::string stored_name(std::string_view key);
-// An empty `end` is none.
+// With an empty `end`, the range includes all keys from `first` on.
 key_range stored_range(std::string_view first, std::string_view end);
 // `stored`: after its prefix.
 std::string key_of_stored(std::string_view stored);

@@ -17,6 +17,16 @@ result<std::optional<change_log::record>> read_record(const std::optional<kv::ve
   return std::optional(change_log::record{stored->revision, std::move(entry->revisions)});
 }
 
+// A deleted key has no value. `name` is the key's stored name.
+result<std::optional<key_value>> value_in(const result<std::optional<kv::version>>& found, std::string_view key,
+                                          std::string_view name) {
+  if (!found) return found.error();
+  if (!*found || (*found)->is_tombstone) return std::optional<key_value>();
+  auto made = key_value_of(std::string(key), **found);
+  if (!made) return damaged(name);
+  return made;
+}
+
 }  // namespace
 
 result<std::optional<kv::version>> first_after(const kv::partition_store& store, const kv::version_position& place) {
@@ -33,12 +43,7 @@ error damaged(std::string_view name) { return {errc::data_corrupted, "the record
 
 result<std::optional<key_value>> stored_state::find(std::string_view key) const {
   const auto name = stored_name(key);
-  const auto newest = visible_ == any_time ? versions_.latest(name) : versions_.latest_by(name, visible_);
-  if (!newest) return newest.error();
-  if (!*newest || (*newest)->is_tombstone) return std::optional<key_value>();
-  auto made = key_value_of(std::string(key), **newest);
-  if (!made) return damaged(name);
-  return made;
+  return value_in(visible_ == any_time ? versions_.latest(name) : versions_.latest_by(name, visible_), key, name);
 }
 
 std::optional<error> stored_state::walk(std::string_view first, std::string_view end, const visitor& visit,
@@ -79,22 +84,21 @@ std::optional<error> stored_state::find_each(const std::vector<std::string>& key
   }
   auto wanted = keys.begin();
   std::optional<error> damage;
-  const auto unread = versions_.walk_range({stored_range(keys.front(), keys.back() + '\0'), visible_},
-                                           [&](std::string_view name, const kv::version* newest) {
-                                             auto key = key_of_stored(name.substr(key_prefix.size()));
-                                             while (wanted != keys.end() && *wanted < key) ++wanted;
-                                             if (wanted != keys.end() && *wanted == key) {
-                                               ++wanted;
-                                               if (newest != nullptr && !newest->is_tombstone) {
-                                                 auto found = key_value_of(std::move(key), *newest);
-                                                 if (found) visit(std::move(*found));
-                                                 if (!found) damage = damaged(name);
-                                               }
-                                             }
-                                             if (damage || wanted == keys.end())
-                                               return kv::version_reader::step{walk::stop, {}};
-                                             return kv::version_reader::step{walk::skip_to, stored_name(*wanted)};
-                                           });
+  const auto visit_wanted = [&](std::string_view name, const kv::version* newest) {
+    auto key = key_of_stored(name.substr(key_prefix.size()));
+    while (wanted != keys.end() && *wanted < key) ++wanted;
+    if (wanted != keys.end() && *wanted == key) {
+      ++wanted;
+      if (newest != nullptr && !newest->is_tombstone) {
+        auto found = key_value_of(std::move(key), *newest);
+        if (found) visit(std::move(*found));
+        if (!found) damage = damaged(name);
+      }
+    }
+    if (damage || wanted == keys.end()) return kv::version_reader::step{walk::stop, {}};
+    return kv::version_reader::step{walk::skip_to, stored_name(*wanted)};
+  };
+  const auto unread = versions_.walk_range({stored_range(keys.front(), keys.back() + '\0'), visible_}, visit_wanted);
   return damage ? damage : unread;
 }
 
@@ -128,12 +132,7 @@ result<std::optional<timestamp>> change_log::stamp_of(std::int64_t revision) con
 
 result<std::optional<key_value>> value_before(const kv::partition_store& store, const std::string& key, std::int64_t revision) {
   const auto name = stored_name(key);
-  const auto found = first_after(store, {name, revision, false});
-  if (!found) return found.error();
-  if (!*found || (*found)->is_tombstone) return std::optional<key_value>();
-  auto made = key_value_of(key, **found);
-  if (!made) return damaged(name);
-  return made;
+  return value_in(first_after(store, {name, revision, false}), key, name);
 }
 
 result<std::optional<kv::removal>> version_before(const kv::partition_store& store, const std::string& name,

@@ -18,7 +18,7 @@ void raft_core::take_transfer(const transfer_leadership& input) {
   begin_transfer(input);
 }
 
-// Of those that are able; no_node: there is none. Requires that this replica leads.
+// Returns the able voter with the longest log, or no_node if no voter is able. Requires that this replica leads.
 template <class IsAble>
 node_id raft_core::furthest_voter(const IsAble& is_able) const {
   std::optional<std::pair<node_id, log_index>> furthest;

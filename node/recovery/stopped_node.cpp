@@ -156,17 +156,13 @@ result<stopped_node::etcd_keys> stopped_node::read_etcd() const {
       return kv::version_reader::step{};
     });
     if (damage) return std::move(*damage);
-    damage =
-        etcd::stored_state(store, etcd::any_time)
-            .walk_stamped(
-                {}, {},
-                [&](etcd::key_value&& key, timestamp modified) {
-                  const auto lease = leases.find(key.lease);
-                  found.records.push_back({std::move(key.key), std::move(key.value), key.create_revision, key.mod_revision,
-                                           key.version, key.lease, lease != leases.end() ? lease->second : 0, modified.value});
-                  return true;
-                },
-                nullptr);
+    const auto add_key = [&](etcd::key_value&& key, timestamp modified) {
+      const auto lease = leases.find(key.lease);
+      found.records.push_back({std::move(key.key), std::move(key.value), key.create_revision, key.mod_revision, key.version,
+                               key.lease, lease != leases.end() ? lease->second : 0, modified.value});
+      return true;
+    };
+    damage = etcd::stored_state(store, etcd::any_time).walk_stamped({}, {}, add_key, nullptr);
     if (damage) return std::move(*damage);
   }
   return found;

@@ -236,13 +236,14 @@ void partition_core::take_committed(const committed_entries& input, instant now)
 bool partition_core::store_ahead(const raft::log_entry& entry) {
   KAHUNA_CHECK(entry.index == applied_index_ + 1 && entry.kind == raft::entry_kind::command, entry.index, describe());
   if (fault_) return true;
+  if (!is_storing_ahead() && is_own(entry)) ahead_.batch = proposals_.front().batch;
   if (!is_storing_ahead()) {
-    auto decoded = is_own(entry) ? result<write_batch>(write_batch{}) : decode_(entry.payload.view());
+    auto decoded = decode_(entry.payload.view());
     if (!decoded) {
       fail(decoded.error());
       return true;
     }
-    ahead_.batch = is_own(entry) ? proposals_.front().batch : std::make_shared<const write_batch>(std::move(*decoded));
+    ahead_.batch = std::make_shared<const write_batch>(std::move(*decoded));
   }
   const std::span removals(ahead_.batch->removals);
   const std::span mutations(ahead_.batch->mutations);
@@ -262,12 +263,13 @@ void partition_core::apply(const raft::log_entry& entry, instant now) {
     return;
   }
   if (!is_own(entry)) {
-    const auto known = ahead_.batch;
-    const auto decoded = known ? result<write_batch>(write_batch{}) : decode_(entry.payload.view());
-    if (!decoded) return fail(decoded.error());
-    const auto& batch = known ? *known : *decoded;
-    if (recall_clients(batch)) apply_batch(entry.index, batch);
-    return;
+    const auto take_batch = [&](const write_batch& batch) {
+      if (recall_clients(batch)) apply_batch(entry.index, batch);
+    };
+    // This copy of the pointer keeps the batch, since apply_batch() resets `ahead_`.
+    if (const auto known = ahead_.batch) return take_batch(*known);
+    const auto decoded = decode_(entry.payload.view());
+    return decoded ? take_batch(*decoded) : fail(decoded.error());
   }
 
   KAHUNA_CHECK(!proposals_.empty() && proposals_.front().batch != nullptr, entry.index, describe());
