@@ -136,9 +136,9 @@ std::optional<error> credentials::check(const x509_st& certificate, stack_st_X50
 }
 
 result<identity> credentials::check_at_http_port(const x509_st& certificate, stack_st_X509* others) const {
-  const bool is_by_common_name = contents_->users_authorities != nullptr && has_no_uri(certificate);
+  const bool is_by_common_name = contents_->users_authorities != nullptr && has_no_own_uri(certificate);
   auto owner = is_by_common_name ? user_of_common_name(certificate) : identity_of(certificate);
-  if (!owner && !is_by_common_name && has_no_uri(certificate))
+  if (!owner && !is_by_common_name && has_no_own_uri(certificate))
     return error{owner.error().code,
                  owner.error().message + "; or add its authority to the node's client-ca.crt, so that its common name counts"};
   if (!owner) return owner;

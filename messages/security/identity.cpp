@@ -1,5 +1,10 @@
 #include "messages/security/identity.hpp"
 
+#include <strings.h>
+
+#include <algorithm>
+#include <vector>
+
 #include "core/routing/addressing.hpp"
 #include "messages/security/openssl_handles.hpp"
 
@@ -13,6 +18,25 @@ constexpr std::string_view user_prefix = "kahuna:user:";
 error nameless(const std::string& why) {
   return {errc::unauthenticated,
           "the certificate " + why + "; it needs one URI, kahuna:node:NAME or kahuna:user:NAME, as kahuna-cli certs writes it"};
+}
+
+std::vector<std::string_view> uris_in(const GENERAL_NAMES* names) {
+  std::vector<std::string_view> found;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
+    const auto* name = sk_GENERAL_NAME_value(names, i);
+    if (name->type != GEN_URI) continue;
+    // With the length, since the text may contain a zero byte.
+    const auto* text = name->d.uniformResourceIdentifier;
+    found.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
+                       static_cast<std::size_t>(ASN1_STRING_length(text)));
+  }
+  return found;
+}
+
+// Schemes have no case (RFC 3986, section 3.1).
+bool is_own_uri(std::string_view uri) {
+  constexpr std::string_view scheme = "kahuna:";
+  return uri.size() >= scheme.size() && ::strncasecmp(uri.data(), scheme.data(), scheme.size()) == 0;
 }
 
 }  // namespace
@@ -36,26 +60,18 @@ result<identity> identity_of(const x509_st& certificate) {
   int state = 0;
   const names_handle names(static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(&certificate, NID_subject_alt_name, &state, nullptr)));
   if (names == nullptr) return nameless(state == -1 ? "has no alternative names" : "has invalid alternative names");
-  const ASN1_IA5STRING* found = nullptr;
-  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
-    const auto* name = sk_GENERAL_NAME_value(names.get(), i);
-    if (name->type != GEN_URI) continue;
-    if (found != nullptr) return nameless("has several URIs");
-    found = name->d.uniformResourceIdentifier;
-  }
-  if (found == nullptr) return nameless("has no URI");
-  // With the length, since the text may contain a zero byte.
-  return parse_identity(
-      {reinterpret_cast<const char*>(ASN1_STRING_get0_data(found)), static_cast<std::size_t>(ASN1_STRING_length(found))});
+  const auto uris = uris_in(names.get());
+  if (uris.empty()) return nameless("has no URI");
+  if (std::ranges::count_if(uris, is_own_uri) > 1) return nameless("has several URIs of Kahuna");
+  const auto own = std::ranges::find_if(uris, is_own_uri);
+  return parse_identity(own != uris.end() ? *own : std::string_view());
 }
 
-bool has_no_uri(const x509_st& certificate) {
+bool has_no_own_uri(const x509_st& certificate) {
   int state = 0;
   const names_handle names(static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(&certificate, NID_subject_alt_name, &state, nullptr)));
   if (names == nullptr) return state == -1;
-  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i)
-    if (sk_GENERAL_NAME_value(names.get(), i)->type == GEN_URI) return false;
-  return true;
+  return std::ranges::none_of(uris_in(names.get()), is_own_uri);
 }
 
 result<identity> user_of_common_name(const x509_st& certificate) {

@@ -1,5 +1,6 @@
 // The owner of a certificate, named in a URI among its alternative names: kahuna:node:n1 or kahuna:user:ann. The common name
-// counts only for etcd's kind of certificate, which has no URI at all: with two places, one would sooner or later go unchecked.
+// counts only for etcd's kind of certificate, which has no such URI: with two places, one would sooner or later go unchecked.
+// URIs of other schemes, such as spiffe:, are ignored.
 #pragma once
 
 #include <cstdint>
@@ -34,8 +35,8 @@ result<identity> parse_identity(std::string_view uri);
 // Error: unauthenticated: no URI, several, or one without a node or user.
 result<identity> identity_of(const x509_st& certificate);
 
-// Whether its alternative names are missing, or valid and without a URI.
-bool has_no_uri(const x509_st& certificate);
+// Whether its alternative names are missing, or valid and without a URI of Kahuna's.
+bool has_no_own_uri(const x509_st& certificate);
 // Error: unauthenticated: no common name, several, an invalid one, or that of the administrator.
 result<identity> user_of_common_name(const x509_st& certificate);
 
