@@ -4,6 +4,7 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <map>
 #include <optional>
 
 #include "cli/progress.hpp"
@@ -24,7 +25,7 @@ namespace kahuna::cli {
 
 namespace {
 
-// Leases go on expiring after etcd's clients have stopped, so some rounds may find differences.
+// Two rounds are enough once etcd's clients have stopped, but the last of them may still be shutting down.
 constexpr int import_rounds_max = 8;
 
 class etcd_import {
@@ -38,6 +39,7 @@ class etcd_import {
     // The URL may be that of the empty cluster itself, which would stop answering once it is closed.
     if (first->revision <= 1)
       return {order_.server.authority + " has never had a key, so there is nothing to import; check the URL", false};
+    const bool has_v2_keys = server_.shows_v2_keys();
     const auto modes = set_mode(connection_, {});
     if (!modes) return ended_by(modes.error());
     if (modes->front().standby.is_standby) return {"this cluster is a standby; import into a new, empty cluster", false};
@@ -58,26 +60,34 @@ class etcd_import {
       return {"everything is copied, but the cluster could not be opened: " + opened.error().message +
                   "; to open it: cluster set mode open",
               false};
+    if (has_v2_keys)
+      done.summary += "\netcd also has keys of its v2 API, which were not copied; keep etcd for the programs that use them";
     return done;
   }
 
  private:
+  using lease_ttls = std::map<std::int64_t, std::int64_t>;
+
   // Writes the differences until there are none: the last round is the check.
   transfer_report copy(etcd_server::state wanted) {
     for (int round = 0; round < import_rounds_max; ++round) {
       const auto is_equal = write_differences(wanted, round == 0 ? "copied" : "compared");
       if (signals_.is_raised()) return {"stopped", false};
       if (!is_equal) return ended_by(with_advice(is_equal.error()));
-      const auto leases = *is_equal ? copy_leases() : result<std::size_t>(0);
+      auto leases = *is_equal ? copy_leases() : result<lease_ttls>(lease_ttls{});
       if (!leases) return ended_by(leases.error());
       const auto now = server_.present();
       if (!now) return ended_by(now.error());
-      if (*is_equal && (now->revision == wanted.revision || order_.accepts_changes))
-        return {number_of(static_cast<std::uint64_t>(wanted.keys), "key") + " and " + number_of(*leases, "lease") +
+      const auto is_current =
+          order_.accepts_changes ? result<bool>(true) : follow_expiries(wanted.revision, now->revision, *leases);
+      if (signals_.is_raised()) return {"stopped", false};
+      if (!is_current) return ended_by(is_current.error());
+      if (!order_.accepts_changes) wanted = *now;
+      if (*is_equal && *is_current)
+        return {number_of(static_cast<std::uint64_t>(wanted.keys), "key") + " and " + number_of(leases->size(), "lease") +
                     " copied and verified, as of etcd's revision " + std::to_string(wanted.revision) +
                     (now->revision == wanted.revision ? "" : "; etcd has since reached " + std::to_string(now->revision)),
                 true};
-      if (!order_.accepts_changes) wanted = *now;
     }
     return {
         "etcd is still being written, so the copy is outdated; stop the programs that write to it, or accept the loss of their "
@@ -119,18 +129,57 @@ class etcd_import {
     return is_equal;
   }
 
-  // The leases of keys exist already. A client may also hold one that has no key yet. Returns the number of all.
-  result<std::size_t> copy_leases() {
-    const auto leases = server_.leases();
-    if (!leases) return leases.error();
+  // Leases go on expiring after etcd's clients have stopped. If nothing else has happened between the revisions, ends these
+  // leases in the copy and in `leases` too, and returns true.
+  result<bool> follow_expiries(std::int64_t after, std::int64_t until, lease_ttls& leases) {
+    const auto expired = server_.expiries(after, until);
+    if (!expired) return expired.error();
+    if (!*expired) return false;
+    restore_writer writes(connection_, partitions_, after + backup::revisions_ahead, [this] { return signals_.is_raised(); });
+    for (const auto& [lease, keys] : **expired)
+      for (const auto& key : keys)
+        if (!writes.add(kv::etcd_record{.key = key})) break;
+    if (auto failure = writes.finish()) return std::move(*failure);
+    for (const auto& [lease, keys] : **expired) {
+      leases.erase(lease);
+      // Keys are left if a client has deleted the others, and the lease has ended only after `until`.
+      if (auto is_gone = revoke_if_empty(lease); !is_gone || !*is_gone) return is_gone;
+    }
+    return true;
+  }
+
+  // The leases of keys exist already. A client may also hold one that has no key yet. Returns all.
+  result<lease_ttls> copy_leases() {
+    auto leases = server_.leases();
+    if (!leases) return leases;
     for (const auto& [id, ttl] : *leases) {
-      const auto message = protobuf::encode(etcd::lease_grant_request{ttl, id});
-      const auto granted = client::answer_as<kv::etcd_response>(client::wait_for<kv::operation_response>([&](auto done) {
-        connection_.submit(kv::etcd_write_request{kv::etcd_method::lease_grant, message}, std::move(done));
-      }));
+      const auto granted =
+          ask(kv::etcd_write_request{kv::etcd_method::lease_grant, protobuf::encode(etcd::lease_grant_request{ttl, id})});
       if (!granted && etcd::failure_of(granted.error()) != etcd::failure::lease_exists) return granted.error();
     }
-    return leases->size();
+    // An earlier round or command may have copied leases that have ended since.
+    const auto listed = ask(kv::etcd_read_request{kv::etcd_method::lease_leases, {}, 0, {}});
+    if (!listed) return listed.error();
+    const auto copied = protobuf::decode<etcd::lease_leases_response>(listed->message.view());
+    if (!copied) return etcd::error_of(etcd::failure::malformed);
+    for (const auto& lease : copied->leases)
+      if (!leases->contains(lease.id))
+        if (const auto is_gone = revoke_if_empty(lease.id); !is_gone) return is_gone.error();
+    return leases;
+  }
+
+  // Returns false if the lease still has keys in the copy.
+  result<bool> revoke_if_empty(std::int64_t lease) {
+    const auto revoked =
+        ask(kv::etcd_write_request{kv::etcd_method::lease_revoke, protobuf::encode(etcd::lease_request{lease})});
+    if (revoked || etcd::failure_of(revoked.error()) == etcd::failure::lease_not_found) return true;
+    if (etcd::failure_of(revoked.error()) == etcd::failure::not_all_keys_named) return false;
+    return revoked.error();
+  }
+
+  result<kv::etcd_response> ask(const kv::operation& op) {
+    return client::answer_as<kv::etcd_response>(
+        client::wait_for<kv::operation_response>([&](auto done) { connection_.submit(op, std::move(done)); }));
   }
 
   static error with_advice(error why) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <thread>
 
+#include "cli/transfer/etcd/etcd_pages.hpp"
 #include "core/etcd/messages.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
@@ -13,9 +14,6 @@ namespace {
 
 const std::string every_key(1, '\0');
 constexpr int etcd_attempts_max = 10;
-// etcd limits a page only by its keys, so their number follows the bytes of the page before.
-constexpr std::int64_t etcd_page_keys_first = 16, etcd_page_keys_max = 500;
-constexpr std::size_t etcd_page_bytes = 4 << 20;
 
 struct etcd_login {
   std::string name{};
@@ -37,9 +35,34 @@ struct etcd_token {
   }
 };
 
+struct etcd_watch {
+  std::string key = every_key;
+  std::string range_end = every_key;
+  std::int64_t start_revision = 0;
+  bool prev_kv = true;
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "key", key);
+    visit(2, "range_end", range_end);
+    visit(3, "start_revision", start_revision);
+    visit(6, "prev_kv", prev_kv);
+  }
+};
+
+struct etcd_watch_order {
+  std::optional<etcd_watch> create{};
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "create_request", create);
+  }
+};
+
 }  // namespace
 
-result<std::string> etcd_server::call(const std::string& path, const std::string& message) {
+result<std::string> etcd_server::call(const std::string& path, const std::string& message,
+                                      const grpc_channel::stream_reader& wants_more) {
   if (channel_ == nullptr) {
     auto opened = grpc_channel::open(address_);
     if (!opened) return opened.error();
@@ -50,14 +73,17 @@ result<std::string> etcd_server::call(const std::string& path, const std::string
     if (!answer) return answer.error();
     token_ = protobuf::decode<etcd_token>(*answer).value_or(etcd_token{}).token;
   }
-  return channel_->call(path, message, token_);
+  auto answer = channel_->call(path, message, token_, wants_more);
+  if (wants_more) channel_.reset();
+  return answer;
 }
 
 // A server that has never answered is not waited for, since its address is probably wrong.
 template <class Answer, class Request>
-result<Answer> etcd_server::ask(std::string_view method, const Request& request) {
+result<Answer> etcd_server::ask(std::string_view method, const Request& request,
+                                const grpc_channel::stream_reader& wants_more) {
   for (int attempt = 1;; ++attempt) {
-    const auto bytes = call("/etcdserverpb." + std::string(method), protobuf::encode(request));
+    const auto bytes = call("/etcdserverpb." + std::string(method), protobuf::encode(request), wants_more);
     if (bytes) {
       has_answered_ = true;
       if (auto answer = protobuf::decode<Answer>(*bytes)) return std::move(*answer);
@@ -90,28 +116,20 @@ result<std::int64_t> etcd_server::ttl_of(std::int64_t lease) {
 
 backup::key_source etcd_server::records(std::int64_t revision) {
   struct place {
-    etcd::range_request next;
+    etcd_pages pages;
     std::vector<etcd::key_value> page{};
     std::size_t at = 0;
-    bool has_more = true;
     kv::listed_key found{};
   };
-  const auto of = std::make_shared<place>(
-      place{{.key = every_key, .range_end = every_key, .limit = etcd_page_keys_first, .revision = revision}});
+  const auto of = std::make_shared<place>(place{etcd_pages(revision)});
   return [this, of]() -> result<const kv::listed_key*> {
-    if (of->at == of->page.size()) {
-      if (!of->has_more) return nullptr;
-      auto answer = ask<etcd::range_response>("KV/Range", of->next);
+    while (of->at == of->page.size()) {
+      if (of->pages.is_over()) return nullptr;
+      auto answer = ask<etcd::range_response>("KV/Range", of->pages.next());
       if (!answer) return answer.error();
-      if (answer->kvs.empty()) return nullptr;
+      of->pages.take(*answer);
       of->page = std::move(answer->kvs);
       of->at = 0;
-      of->has_more = answer->more;
-      std::size_t bytes = 1;
-      for (const auto& one : of->page) bytes += one.key.size() + one.value.size();
-      of->next.key = of->page.back().key + '\0';
-      of->next.limit =
-          std::clamp<std::int64_t>(static_cast<std::int64_t>(of->page.size() * etcd_page_bytes / bytes), 1, etcd_page_keys_max);
     }
     auto& one = of->page[of->at++];
     const auto ttl = one.lease != 0 ? ttl_of(one.lease) : result<std::int64_t>(0);
@@ -132,6 +150,40 @@ result<std::map<std::int64_t, std::int64_t>> etcd_server::leases() {
     if (*ttl != 0) found[lease.id] = *ttl;
   }
   return found;
+}
+
+// Every revision has an event, and no revision is split over answers, so the watch need not wait for anything new.
+result<std::optional<etcd_server::expired_keys>> etcd_server::expiries(std::int64_t after, std::int64_t until) {
+  const std::optional<expired_keys> others;
+  expired_keys found;
+  if (until <= after) return until == after ? std::optional(found) : others;
+  auto heard = after;  // A watch that is repeated after a lost connection begins anew.
+  const auto wants_more = [&](std::string_view message) {
+    const auto told = protobuf::decode<etcd::watch_response>(message);
+    if (!told || told->canceled) return false;
+    for (const auto& event : told->events) {
+      if (!event.kv) return false;
+      if (event.kv->mod_revision <= heard || event.kv->mod_revision > until) continue;
+      if (event.type != etcd::event_type::deleted || !event.prev_kv || event.prev_kv->lease == 0) return false;
+      found[event.prev_kv->lease].push_back(event.kv->key);
+    }
+    if (!told->events.empty()) heard = std::max(heard, told->events.back().kv->mod_revision);
+    return heard < until;
+  };
+  const etcd_watch_order watch{etcd_watch{.start_revision = after + 1}};
+  if (const auto last = ask<etcd::empty_response>("Watch/Watch", watch, wants_more); !last) return last.error();
+  if (heard < until) return others;
+  for (const auto& [lease, keys] : found) {
+    ttls_.erase(lease);
+    const auto ttl = ttl_of(lease);
+    if (!ttl) return ttl.error();
+    if (*ttl != 0) return others;
+  }
+  return std::optional(std::move(found));
+}
+
+bool etcd_server::shows_v2_keys() const {
+  return grpc_channel::peek_at_page(address_, "/v2/keys/").find(R"("dir":true,"nodes":[{)") != std::string::npos;
 }
 
 }  // namespace kahuna::cli

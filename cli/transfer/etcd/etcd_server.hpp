@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,10 +33,18 @@ class etcd_server {
   // Returns the granted TTL of each lease, in seconds, by its ID.
   result<std::map<std::int64_t, std::int64_t>> leases();
 
+  // Returns the keys that were deleted after one revision and up to another, by their lease, if all changes between them are
+  // deletions of keys whose lease has ended. nullopt: there are others, or the server does not tell.
+  using expired_keys = std::map<std::int64_t, std::vector<std::string>>;
+  result<std::optional<expired_keys>> expiries(std::int64_t after, std::int64_t until);
+
+  // Whether the server shows keys by the API of etcd 2, which has a store of its own.
+  bool shows_v2_keys() const;
+
  private:
   template <class Answer, class Request>
-  result<Answer> ask(std::string_view method, const Request& request);
-  result<std::string> call(const std::string& path, const std::string& message);
+  result<Answer> ask(std::string_view method, const Request& request, const grpc_channel::stream_reader& wants_more = {});
+  result<std::string> call(const std::string& path, const std::string& message, const grpc_channel::stream_reader& wants_more);
   // 0: the lease has ended.
   result<std::int64_t> ttl_of(std::int64_t lease);
 

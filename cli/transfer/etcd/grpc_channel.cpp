@@ -3,7 +3,6 @@
 #include <nghttp2/nghttp2.h>
 #include <openssl/err.h>
 
-#include <algorithm>
 #include <array>
 #include <cstring>
 #include <ctime>
@@ -35,7 +34,7 @@ std::string openssl_reason(const char* otherwise) {
   return text != nullptr ? text : otherwise;
 }
 
-result<security::context_handle> context_for(const grpc_address& to) {
+result<security::context_handle> context_for(const grpc_address& to, bool offers_http2) {
   security::context_handle made(SSL_CTX_new(TLS_client_method()));
   auto* context = made.get();
   const auto wrong = [](const std::string& file) {
@@ -44,7 +43,7 @@ result<security::context_handle> context_for(const grpc_address& to) {
   };
   static constexpr unsigned char protocols[] = "\x02h2";
   KAHUNA_CHECK(context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
-               SSL_CTX_set_alpn_protos(context, protocols, sizeof protocols - 1) == 0);
+               (!offers_http2 || SSL_CTX_set_alpn_protos(context, protocols, sizeof protocols - 1) == 0));
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   if (to.authority_file.empty()) SSL_CTX_set_default_verify_paths(context);
   if (!to.authority_file.empty() && SSL_CTX_load_verify_file(context, to.authority_file.c_str()) != 1)
@@ -58,6 +57,17 @@ result<security::context_handle> context_for(const grpc_address& to) {
 nghttp2_nv header_field(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) { return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data())); };
   return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
+}
+
+// Removes the first message from the bytes; nullopt: it is incomplete or compressed.
+std::optional<std::string> take_grpc_message(std::string& bytes) {
+  if (bytes.size() < grpc_prefix_bytes || bytes.front() != '\0') return std::nullopt;
+  std::size_t size = 0;
+  for (std::size_t i = 1; i < grpc_prefix_bytes; ++i) size = size << 8 | static_cast<unsigned char>(bytes[i]);
+  if (bytes.size() < grpc_prefix_bytes + size) return std::nullopt;
+  auto message = std::exchange(bytes, bytes.substr(grpc_prefix_bytes + size));
+  message.erase(0, grpc_prefix_bytes).resize(size);
+  return message;
 }
 
 }  // namespace
@@ -145,7 +155,11 @@ struct grpc_channel::state {
     const std::uint8_t* bytes = nullptr;
     for (ssize_t size = 0; (size = nghttp2_session_mem_send(session.get(), &bytes)) > 0;)
       output.append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(size));
-    for (std::string_view rest = output; !rest.empty();) {
+    return send(output);
+  }
+
+  std::optional<error> send(std::string_view rest) {
+    while (!rest.empty()) {
       const auto count = patiently([&] { return BIO_write(stream.get(), rest.data(), static_cast<int>(rest.size())); });
       if (!count) return count.error();
       rest.remove_prefix(*count);
@@ -166,11 +180,11 @@ struct grpc_channel::state {
 grpc_channel::grpc_channel(std::unique_ptr<state> opened) : state_(std::move(opened)) {}
 grpc_channel::~grpc_channel() = default;
 
-result<std::unique_ptr<grpc_channel>> grpc_channel::open(const grpc_address& to) {
+result<std::unique_ptr<grpc_channel::state>> grpc_channel::connect(const grpc_address& to, bool offers_http2) {
   auto opened = std::make_unique<state>(state{to});
   SSL* tls = nullptr;
   if (to.has_tls) {
-    const auto context = context_for(to);
+    const auto context = context_for(to, offers_http2);
     if (!context) return context.error();
     opened->stream.reset(BIO_new_ssl_connect(context->get()));
     KAHUNA_CHECK(opened->stream != nullptr && BIO_get_ssl(opened->stream.get(), &tls) == 1 &&
@@ -191,11 +205,33 @@ result<std::unique_ptr<grpc_channel>> grpc_channel::open(const grpc_address& to)
                                              " is not accepted: " + X509_verify_cert_error_string(SSL_get_verify_result(tls)) +
                                              "; name its authority after cacert, and use a host that the certificate has"};
   }
-  opened->begin_session();
-  return std::unique_ptr<grpc_channel>(new grpc_channel(std::move(opened)));
+  return opened;
 }
 
-result<std::string> grpc_channel::call(std::string_view path, std::string_view message, std::string_view token) {
+result<std::unique_ptr<grpc_channel>> grpc_channel::open(const grpc_address& to) {
+  auto opened = connect(to, true);
+  if (!opened) return opened.error();
+  (*opened)->begin_session();
+  return std::unique_ptr<grpc_channel>(new grpc_channel(std::move(*opened)));
+}
+
+std::string grpc_channel::peek_at_page(const grpc_address& to, std::string_view path) {
+  const auto opened = connect(to, false);
+  if (!opened) return {};
+  auto& link = **opened;
+  if (link.send("GET " + std::string(path) + " HTTP/1.0\r\nHost: " + to.authority + "\r\n\r\n")) return {};
+  std::string page;
+  for (std::array<char, 4 << 10> bytes{}; page.size() < bytes.size();) {
+    const auto count =
+        link.patiently([&] { return BIO_read(link.stream.get(), bytes.data(), static_cast<int>(bytes.size())); });
+    if (!count) break;
+    page.append(bytes.data(), *count);
+  }
+  return page;
+}
+
+result<std::string> grpc_channel::call(std::string_view path, std::string_view message, std::string_view token,
+                                       const stream_reader& wants_more) {
   auto& call = state_->call = {};
   call.request.assign(grpc_prefix_bytes, '\0');
   for (std::size_t i = 1; i < grpc_prefix_bytes; ++i)
@@ -215,17 +251,16 @@ result<std::string> grpc_channel::call(std::string_view path, std::string_view m
     auto failure = state_->send_all();
     if (!failure && !call.has_ended) failure = state_->receive_some();
     if (failure) return std::move(*failure);
+    while (auto answer = wants_more ? take_grpc_message(call.answer) : std::nullopt)
+      if (!wants_more(*answer)) return std::move(*answer);
   }
   if (call.status.empty()) return state_->lost("the call was cancelled, or the server does not speak gRPC");
   if (call.status != "0")
     return error{call.status == "14" ? errc::unavailable : errc::invalid_argument,
                  state_->to.authority + " answers: " + backup::printable(call.reason)};
-  std::size_t size = 0;
-  for (std::size_t i = 1; i < std::min(grpc_prefix_bytes, call.answer.size()); ++i)
-    size = size << 8 | static_cast<unsigned char>(call.answer[i]);
-  if (call.answer.size() != grpc_prefix_bytes + size || call.answer.front() != '\0')
-    return state_->lost("its answer is not one plain message");
-  return std::move(call.answer.erase(0, grpc_prefix_bytes));
+  auto answer = take_grpc_message(call.answer);
+  if (!answer || !call.answer.empty()) return state_->lost("its answer is not one plain message");
+  return std::move(*answer);
 }
 
 }  // namespace kahuna::cli
