@@ -19,12 +19,13 @@ class shared_addresses {
     std::string node{};     // its name
     std::string address{};  // for clients and nodes: HOST:PORT
     std::string url{};      // of its HTTP API; "": it serves none, or has not reported it yet
+    node_id id{};
   };
 
   void take_map(const routing::partition_map& map) {
     const std::lock_guard guard(mutex_);
     std::map<node_id, place> next;
-    for (const auto& member : map.members) next[member.id] = {member.name, member.address, url_of(member.id)};
+    for (const auto& member : map.members) next[member.id] = {member.name, member.address, url_of(member.id), member.id};
     places_ = std::move(next);
     identity_ = identity_of(map);
   }

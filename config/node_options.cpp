@@ -68,6 +68,7 @@ po::options_description describe_options() {
       ("temporary", "run one node for tests, on free ports of 127.0.0.1, which it prints. It does not sync, removes its data, and ends with its parent")
       ("certs", text(), "folder with ca.crt, tls.crt and tls.key from kahuna-cli certs. It turns on TLS, users and rights")
       ("also-plain", "with --certs, also accept connections without TLS while you secure a running cluster")
+      ("anonymous-user", text(), "with --certs, the user whose rights etcd's clients have without a login (default: they are refused)")
       ("insecure", "without --certs, do not warn that every client has all rights")
       ("audit-log", text(), "file for the audit log, in JSON lines (default: the ordinary log with --certs, otherwise none)")
       ("audit-writes", "also record in the audit log who wrote which key")
@@ -415,6 +416,8 @@ std::optional<error> check_together(node_options& options) {
   if (options.join && *options.join == options.listen)
     return wrong("--join and --listen are both " + options.listen.text() + "; give --join the address of another member");
   if (options.also_plain && options.certs.empty()) return wrong("--also-plain goes with --certs alone: without that all connections are plain; leave it out");
+  if (!options.anonymous_user.empty() && options.certs.empty())
+    return wrong("--anonymous-user needs --certs: an open node gives all rights to every client; add --certs, or leave it out");
   if (options.insecure && !options.certs.empty()) return wrong("--insecure and --certs are both given: a node is open or secured; give one of them");
   if (!options.is_initial_cluster_given) options.initial_members = {{options.node_id, options.advertise.value_or(options.listen).text()}};
   const auto self = std::find_if(options.initial_members.begin(), options.initial_members.end(),
@@ -501,6 +504,13 @@ result<node_options> parse(const settings& given) {
   read.choice<bool>("rescue", options.rescue, {{"true", true}, {"false", false}});
   read.directory("certs", options.certs);
   read.choice<bool>("also-plain", options.also_plain, {{"true", true}, {"false", false}});
+  read.text("anonymous-user", [&](const std::string& value) -> std::optional<std::string> {
+    if (!routing::is_node_name(value) || std::ranges::any_of(value, [](char c) { return c >= 'A' && c <= 'Z'; }))
+      return "is no name of 1 to 64 lower-case letters, digits, '-', '_' or '.'";
+    if (value == "admin") return "would give all rights to every caller; name another user, and grant it what such callers need";
+    options.anonymous_user = value;
+    return std::nullopt;
+  });
   read.choice<bool>("insecure", options.insecure, {{"true", true}, {"false", false}});
   read.directory("audit-log", options.audit_log);
   read.choice<bool>("audit-writes", options.audit_writes, {{"true", true}, {"false", false}});

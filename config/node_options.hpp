@@ -64,6 +64,7 @@ struct node_options {
   bool also_plain = false;       // with certs: connections without TLS are taken too
   std::string audit_log;         // a file; "": with certs the event log, else nowhere
   bool audit_writes = false;
+  std::string anonymous_user;    // with certs: the user of etcd's clients that have not logged in; empty: they are refused
   std::string zone;              // "": none
   std::string log_level = "info";
   config::log_format log_format = config::log_format::text;

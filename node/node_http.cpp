@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "config/version.hpp"
+#include "node/etcd_sources.hpp"
 #include "node/monitoring/http_load.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
@@ -52,20 +53,6 @@ std::string own_endpoint(const config::node_options& options) {
   return own.text();
 }
 
-// What this node knows by itself. The size is that of all its data, since partitions share their files.
-etcd::status_response etcd_status_of(const std::optional<actors::node_status>& known, const std::string& data_dir) {
-  etcd::status_response own;
-  own.db_size = own.db_size_in_use = static_cast<std::int64_t>(directory_bytes(data_dir + "/data"));
-  if (!known) return own;
-  const auto partition = routing::partition_of_bucket(known->map, routing::etcd_prefix);
-  const auto replica = std::ranges::find(known->replicas, partition, &actors::replica_status::partition);
-  if (replica == known->replicas.end()) return own;
-  own.raft_index = replica->commit_index.value;
-  own.raft_applied_index = replica->applied_index.value;
-  own.raft_term = replica->term.value;
-  return own;
-}
-
 }  // namespace
 
 web::common::front_settings running_node::implementation::front_settings() const {
@@ -88,6 +75,28 @@ web::common::front_settings running_node::implementation::front_settings() const
   settings.value_bytes_max = static_cast<std::uint32_t>(options.max_value_size);
   settings.memory = http_budget;
   return settings;
+}
+
+web::etcd::serving_node running_node::implementation::etcd_node() {
+  web::etcd::serving_node self{member.newest.cluster_id, member.self.value, options.etcd_version, config::version};
+  self.partition = routing::partition_of_bucket(member.newest, routing::etcd_prefix).value;
+  self.anonymous_user = options.anonymous_user;
+  self.own_status = [this] {
+    const auto known = status();
+    auto own = known ? etcd_status_of(*known) : etcd::status_response{};
+    // The size is that of all data, since partitions share their files.
+    own.db_size = own.db_size_in_use = static_cast<std::int64_t>(directory_bytes(options.data_dir + "/data"));
+    return own;
+  };
+  self.members = [places = http_places] {
+    std::vector<web::etcd::known_member> all;
+    for (const auto& place : places->all()) all.push_back({place.id.value, place.node, place.address, place.url});
+    return all;
+  };
+  self.judge = [this](const messages::act_for& who, const access::needs& wanted, std::string_view deed) {
+    return judge_etcd_caller(*access->newest(), who, wanted, deed, secured.auditor());
+  };
+  return self;
 }
 
 std::string running_node::implementation::own_http_url(const std::vector<messages::listener>& listening) const {
@@ -121,13 +130,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.
     doors.push_back(std::make_unique<web::original::original_door>(front));
     doors.push_back(std::make_unique<web::api::api_door>(front));
-    web::etcd::serving_node self{member.newest.cluster_id,
-                                 member.self.value,
-                                 options.etcd_version,
-                                 config::version,
-                                 [this] { return etcd_status_of(status(), options.data_dir); },
-                                 [places = http_places](std::uint32_t number) { return places->url(node_id{number}); }};
-    doors.push_back(std::make_unique<web::etcd::etcd_door>(front, std::move(self)));
+    doors.push_back(std::make_unique<web::etcd::etcd_door>(front, etcd_node()));
     doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
   } else if (options.http_serves == config::http_service::by_protection) {
     events->write(severity::info, "http port tells the state alone",

@@ -64,6 +64,10 @@ namespace kahuna::web::common {
 struct front_settings;
 }
 
+namespace kahuna::web::etcd {
+struct serving_node;
+}
+
 namespace kahuna::node {
 
 // The disk is too full.
@@ -123,6 +127,7 @@ struct running_node::implementation {
   void begin_checking_files();
   std::string metrics_text();
   web::common::front_settings front_settings() const;
+  web::etcd::serving_node etcd_node();
   std::string own_http_url(const std::vector<messages::listener>& listening) const;
   void hand_over();
   void stop_actors();

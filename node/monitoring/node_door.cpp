@@ -57,14 +57,24 @@ json::partition told_partition(const messages::partition_leader& known, const ac
   return told;
 }
 
+// etcd has a path for each of its checks.
+bool is_single_check(std::string_view path) {
+  return path == "/readyz/linearizable_read" || path == "/readyz/serializable_read" || path == "/readyz/data_corruption" ||
+         path == "/readyz/non_learner";
+}
+
 // Probes that were written for etcd or Kubernetes use other names.
-std::string own_path(const std::string& path) { return path == "/livez" ? "/health" : path == "/readyz" ? "/ready" : path; }
+std::string own_path(const std::string& path) {
+  if (path == "/livez" || path == "/livez/serializable_read") return "/health";
+  return path == "/readyz" || is_single_check(path) ? "/ready" : path;
+}
 
 reply unknown_state() { return {503, "application/json", "{\"error\":\"the node did not say in time where it stands\"}\n"}; }
 
 void tell(web::exchange& asking, reply what) {
   web::fields head{{"Content-Type", std::string(what.type)}, {"Connection", "close"}};
   if (what.status == 401) head.add("WWW-Authenticate", "Basic realm=\"kahuna\", charset=\"UTF-8\"");
+  if (what.status == 200 && is_single_check(asking.asked().path())) what.body = "ok\n";
   asking.answer(what.status, std::move(head), std::move(what.body));
 }
 

@@ -12,11 +12,13 @@ import unittest
 import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from typing import Callable
 
 from nodes import MIB, PATIENCE_SECONDS, Cluster, wait_for
 from wire import Http2, ask_http, fields_of, framed, http_request, to_protobuf
 
 OPTIONS = ["--partitions", "2"]
+PASSWORD = "horse-battery-staple"
 KV = "/etcdserverpb.KV/"
 
 
@@ -218,6 +220,7 @@ class Tools(WithCluster):
         store = Store(cluster)
         self.assertEqual(json.loads(cluster.nodes[0].page("/version")), {"etcdserver": "3.6.7", "etcdcluster": "3.6.0"})
         self.assertEqual((cluster.nodes[0].page("/livez"), cluster.nodes[0].page("/readyz")), ("ok\n", "ready\n"))
+        self.assertEqual(cluster.nodes[0].page("/readyz/linearizable_read"), "ok\n")
         first = store.ask("kv/put", key=b64("a"), value=b64("1"))["header"]["revision"]
         hashes = {Store(cluster, node).ask("maintenance/hashkv")["hash"] for node in range(3)}
         store.ask("kv/put", key=b64("a"), value=b64("2"))
@@ -238,6 +241,27 @@ class Tools(WithCluster):
         status = wait_for("the loss of the leader", lambda: "errors" in (found := store.ask("maintenance/status")) and found)
         self.assertTrue("leader" not in status and int(status["raftAppliedIndex"]) > 0, status)
         self.assertEqual(urls(), own)
+
+    def test_leader_moves_and_headers_name_the_asked_node(self) -> None:
+        cluster = self.start(3)
+        stores = [Store(cluster, node) for node in range(3)]
+        self.assertEqual([store.ask("kv/range", key="AA==")["header"]["member_id"] for store in stores], ["1", "2", "3"])
+        for target in ("2", "3"):
+            self.assertIn("header", stores[0].ask("maintenance/transfer-leadership", targetID=target))
+            self.assertEqual(stores[0].ask("maintenance/status")["leader"], target)
+        self.assertEqual(stores[0].ask("maintenance/transfer-leadership", targetID=9)["message"], "etcdserver: bad leader transferee")
+        self.assertEqual(list(stores[0].ask("maintenance/alarm")), ["header"])
+        self.assertIn("cluster set mode read-only", stores[0].ask("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE")["message"])
+
+    def test_term_does_not_fall_without_a_quorum(self) -> None:
+        cluster = self.start(3)
+        store = Store(cluster)
+        term = wait_for("the shared log", lambda: (found := int(store.ask("maintenance/status")["raftTerm"])) >> 40 and found)
+        store.ask("kv/put", key=b64("a"))
+        for node in cluster.nodes[1:]:
+            node.end()
+        status = wait_for("the loss of the leader", lambda: "errors" in (found := store.ask("maintenance/status")) and found)
+        self.assertTrue(term <= int(status["raftTerm"]) < term + 100, (term, status))
 
     def test_candidate_whose_lease_has_ended_does_not_lead(self) -> None:
         store = Store(self.start(1, OPTIONS))
@@ -283,24 +307,155 @@ class Tools(WithCluster):
         subprocess.run(command, capture_output=True, check=True, timeout=PATIENCE_SECONDS)
         self.assertTrue(Store(cluster).everything() == source.everything())
 
+    def test_import_follows_leases_that_end_but_not_deletions_of_their_keys(self) -> None:
+        source, cluster = Store(self.start(1, OPTIONS)), self.start(1, OPTIONS)
+        source.put_many([f"kept/{number}" for number in range(5000)], lease=source.ask("lease/grant", ID=9999, TTL=600)["ID"])
+        leases = range(1, 1000)
+        for lease in leases:
+            source.ask("kv/put", key=b64(f"event/{lease}"), lease=source.ask("lease/grant", ID=lease, TTL=600)["ID"])
+
+        def import_during(change: Callable[[int], object]) -> str:
+            command = [*cluster.command("kahuna-cli"), "etcd", "import", "from", f"http://127.0.0.1:{source.port}"]
+            with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as importing:
+                number = 0
+                while importing.poll() is None:
+                    change(number := number + 1)
+                    time.sleep(0.005)
+                return importing.stderr.read()
+
+        self.assertIn("still being written", import_during(lambda number: source.ask("kv/deleterange", key=b64(f"kept/{number}"))))
+        said = import_during(lambda number: source.ask("lease/revoke", ID=number))
+        self.assertIn("copied and verified", said)
+        store = Store(cluster)
+        wanted = source.ask("kv/range", key="AA==", range_end="AA==", revision=said.split()[-1])["kvs"]
+        self.assertTrue([one["key"] for one in store.everything()] == [one["key"] for one in wanted])
+        self.assertEqual({one["ID"] for one in store.ask("lease/leases")["leases"]}, {one["lease"] for one in wanted})
+
+
+class Caller:
+    """Asks the first node of a secured cluster over TLS. `certificate`: its files, without their endings."""
+
+    def __init__(self, cluster: Cluster, certificate: str = "", token: str = "") -> None:
+        self.cluster, self.head = cluster, {"Authorization": token} if token else {}
+        self.context = ssl.create_default_context(cafile=cluster.folder / "certs/ca/ca.crt")
+        if certificate:
+            self.context.load_cert_chain(cluster.folder / f"{certificate}.crt", cluster.folder / f"{certificate}.key")
+
+    def ask(self, path: str, **body) -> dict:
+        request = urllib.request.Request(f"https://127.0.0.1:{self.cluster.nodes[0].http_port}/v3/{path}", json.dumps(body).encode(),
+                                         self.head)
+        try:
+            return json.load(urllib.request.urlopen(request, timeout=PATIENCE_SECONDS, context=self.context))
+        except urllib.error.HTTPError as refusal:
+            return json.load(refusal)
+
+    def outcome(self, path: str, **body) -> str:
+        return self.ask(path, **body).get("message", "ok").removeprefix("etcdserver: ")
+
+    def log_in(self, name: str, password: str) -> Caller:
+        return Caller(self.cluster, token=self.ask("auth/authenticate", name=name, password=password)["token"])
+
+
+def wait_for_audit(cluster: Cluster, **fields: str) -> None:
+    wait_for(f"{fields} in the audit log", lambda: any(fields.items() <= json.loads(line).items()
+                                                       for line in (cluster.folder / "audit").read_text().split("\n")[:-1]))
+
 
 class Rights(WithCluster):
+    def test_every_valid_login_lists_the_members(self) -> None:
+        cluster = self.start(1, OPTIONS, is_secured=True)
+        refusal = Caller(cluster).ask("cluster/member/list")
+        self.assertTrue(refusal["error"] == "etcdserver: user name is empty" and "--anonymous-user" in refusal["message"], refusal)
+        by_secret = Caller(cluster).log_in("ann", cluster.add_user("ann"))
+        for caller, command in ((by_secret, "secret"), (Caller(cluster, "certs/ann/tls"), "disable")):
+            self.assertEqual(caller.ask("cluster/member/list")["members"][0]["clientURLs"],
+                             [f"https://127.0.0.1:{cluster.nodes[0].http_port}"])
+            cluster.run("user", command, "ann")
+            self.assertEqual(caller.outcome("cluster/member/list"), "invalid auth token")
+
+    def test_anonymous_callers_have_the_rights_of_their_user(self) -> None:
+        cluster = self.start(1, [*OPTIONS, "--anonymous-user", "guest", "--audit-log", "audit", "--audit-writes"], is_secured=True)
+        nobody = Caller(cluster)
+        self.assertIn("user add guest", nobody.outcome("cluster/member/list"))
+        cluster.run("user", "add", "guest", "with", "secret")
+        cluster.run("-e", "grant write on prefix open/ to guest", "-e", "user revoke-certificates guest")
+        self.assertEqual(nobody.outcome("cluster/member/list"), "ok")
+        self.assertEqual([nobody.outcome("kv/put", key=b64(key)) for key in ("open/a", "a")], ["ok", "permission denied"])
+        Store(cluster).call(KV + "Put", {(1, ""): "open/b"})
+        for event in ("login", "write", "denial"):
+            wait_for_audit(cluster, event=event, user="user guest", certificate="anonymous")
+        self.assertEqual(nobody.outcome("auth/user/changepw", name="guest", password=PASSWORD), "user name is empty")
+        self.assertEqual(Caller(cluster, token="wrong").outcome("cluster/member/list"), "invalid auth token")
+        self.assertEqual(ask_http(cluster.nodes[0].http_port, http_request("PUT", "/v1/keys/open/a", b"v")).status, 401)
+        cluster.run("user", "disable", "guest")
+        self.assertIn("guest is disabled", nobody.outcome("kv/put", key=b64("open/a")))
+
+    def test_only_administrators_manage_users_and_roles(self) -> None:
+        cluster = self.start(1, [*OPTIONS, "--audit-log", "audit"], is_secured=True)
+        admin, other = Caller(cluster, "certs/admin/tls"), Caller(cluster).log_in("other", cluster.add_user("other"))
+
+        def check(path: str, repeated: str = "ok", **body) -> None:
+            outcomes = [caller.outcome(path, **body) for caller in (other, admin, admin)]
+            self.assertEqual(outcomes, ["permission denied", "ok", repeated], path)
+
+        check("auth/user/add", "user name already exists", name="ann", password=PASSWORD)
+        check("auth/user/add", "user name already exists", name="ben", options={"no_password": True})
+        check("auth/role/add", "role name already exists", name="shop")
+        check("auth/role/grant", name="shop", perm={"permType": "READWRITE", **span("shop/")})
+        check("auth/user/grant", user="ann", role="shop")
+        check("auth/user/changepw", name="ben", password=PASSWORD)
+        for path in ("auth/user/get", "auth/user/list", "auth/role/get", "auth/role/list", "maintenance/defragment",
+                     "maintenance/transfer-leadership"):
+            check(path, name="ann", role="shop", targetID=1)
+        self.assertEqual(admin.ask("auth/user/list")["users"], ["admin", "ann", "ben", "other"])
+        self.assertEqual(admin.ask("auth/role/list")["roles"], ["shop"])
+        self.assertEqual(admin.log_in("ann", PASSWORD).outcome("auth/user/changepw", name="ann", password=PASSWORD * 2), "ok")
+        ann = admin.log_in("ann", PASSWORD * 2)
+        self.assertEqual(ann.ask("auth/user/get", name="ann")["roles"], ["shop"])
+        self.assertEqual(ann.ask("auth/role/get", role="shop")["perm"], [{"permType": "READWRITE", **span("shop/")}])
+        self.assertEqual([ann.outcome("kv/put", key=b64(key)) for key in ("shop/a", "shop0")], ["ok", "permission denied"])
+        # A permission replaces the one on the same range.
+        check("auth/role/grant", name="shop", perm=span("shop/"))
+        self.assertEqual([ann.outcome(path, key=b64("shop/a")) for path in ("kv/range", "kv/put")], ["ok", "permission denied"])
+        check("auth/role/revoke", "permission is not granted to the role", role="shop", **span("shop/"))
+        self.assertEqual(ann.outcome("kv/range", key=b64("shop/a")), "permission denied")
+        check("auth/user/revoke", "role is not granted to the user", name="ann", role="shop")
+        check("auth/role/delete", "role name not found", role="shop")
+        check("auth/user/delete", "user name not found", name="ann")
+        for what in ("user add", "user password", "user remove", "role add", "role remove", "grant", "revoke"):
+            wait_for_audit(cluster, event="access", user="user admin", what=what)
+            wait_for_audit(cluster, event="denial", user="user other", what=what)
+        wait_for_audit(cluster, event="denial", user="user other", what="operate")
+
+    def test_what_has_no_counterpart_is_refused_with_the_command(self) -> None:
+        admin = Caller(self.start(1, OPTIONS, is_secured=True), "certs/admin/tls")
+        admin.ask("auth/role/add", name="shop")
+        granted = [{"key": "AA==", "range_end": "AA=="}, {"key": b64("a")}, {"permType": "WRITE", "key": "/w==", "range_end": "AA=="}]
+        for permission in granted:
+            self.assertEqual(admin.outcome("auth/role/grant", name="shop", perm=permission), "ok")
+        for advice, path, body in (("kahuna-cli grant", "role/grant", {"name": "shop", "perm": {"key": b64("a"), "range_end": b64("c")}}),
+                                   ("kahuna-cli grant", "role/grant", {"name": "shop", "perm": {"key": b64("a"), "range_end": "AA=="}}),
+                                   ("no message", "role/grant", {"name": "shop", "perm": {"permType": 7, "key": b64("a")}}),
+                                   ("not given", "role/grant", {"name": "shop"}),
+                                   ("kahuna-cli revoke read on all keys from shop", "role/revoke", {"role": "shop", **granted[0]}),
+                                   ("revoke that as well", "role/revoke", {"role": "shop", **granted[1]}),
+                                   ("kahuna-cli grant admin", "role/add", {"name": "root"}),
+                                   ("at least 12", "user/add", {"name": "ann"}),
+                                   ("kahuna-cli user password", "user/add", {"name": "ann", "hashedPassword": "x"}),
+                                   ("--certs", "disable", {})):
+            self.assertIn(advice, admin.outcome("auth/" + path, **body))
+        self.assertEqual(admin.ask("auth/role/get", role="shop")["perm"], granted)
+
     def test_apiserver_logs_in_by_its_common_name_and_compacts_without_operating(self) -> None:
         cluster = self.start(1, OPTIONS, is_secured=True)
-        node, folder = cluster.nodes[0], cluster.folder
+        folder = cluster.folder
 
         def openssl(*words: str) -> None:
             subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", *words],
                            cwd=folder, capture_output=True, check=True)
 
         def ask(certificate: str, path: str, **body) -> dict:
-            context = ssl.create_default_context(cafile=folder / "certs/ca/ca.crt")
-            context.load_cert_chain(folder / f"{certificate}.crt", folder / f"{certificate}.key")
-            try:
-                url = f"https://127.0.0.1:{node.http_port}/v3/{path}"
-                return json.load(urllib.request.urlopen(url, json.dumps(body).encode(), PATIENCE_SECONDS, context=context))
-            except urllib.error.HTTPError as refusal:
-                return json.load(refusal)
+            return Caller(cluster, certificate).ask(path, **body)
 
         for name in ("etcd-ca", "other-ca"):
             openssl("-keyout", f"{name}.key", "-out", f"{name}.crt", "-subj", f"/CN={name}")
@@ -318,6 +473,13 @@ class Rights(WithCluster):
         revision = wait_for("the new authority", lambda: ask("good", "kv/put", **put).get("header"))["revision"]
         for refused in ("admin", "server", "foreign"):
             self.assertNotIn("header", ask(refused, "kv/put", **put), refused)
+        for name, uris, is_accepted in (("apiserver", "URI:spiffe://shop/a", True), ("admin", "URI:spiffe://shop/a", False),
+                                        ("nobody", "URI:spiffe://shop/a,URI:kahuna:user:apiserver", True),
+                                        ("apiserver", "URI:spiffe://shop/a,URI:kahuna:user:nobody", False),
+                                        ("apiserver", "URI:KAHUNA:other", False)):
+            openssl("-keyout", "uri.key", "-out", "uri.crt", "-subj", f"/CN={name}", "-CA", "etcd-ca.crt", "-CAkey", "etcd-ca.key",
+                    "-addext", f"subjectAltName={uris}")
+            self.assertEqual("header" in ask("uri", "kv/range", **put), is_accepted, (name, uris))
         self.assertEqual(ask("good", "kv/compaction", revision=revision)["message"], "etcdserver: permission denied")
         cluster.run("-e", "grant write on key compact_rev_key to apiserver")
         wait_for("the right to compact", lambda: "header" in ask("good", "kv/compaction", revision=revision))

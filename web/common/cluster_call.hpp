@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "client/client.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/memory_claim.hpp"
+#include "messages/access_messages.hpp"
 #include "web/executor.hpp"
 
 namespace kahuna::web::common {
@@ -24,6 +26,7 @@ inline constexpr std::size_t bytes_handled_here = 64 << 10;
 struct principal {
   std::string user{};  // "" on an open cluster
   client::client cluster;
+  std::optional<messages::act_for> login{};  // nullopt: everything is allowed, or the client has logged in by itself
 };
 
 // Requests that last, such as watches and claims that wait. They must not delay the end of the server.

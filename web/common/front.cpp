@@ -23,12 +23,15 @@ front::front(front_settings settings, executor& thread)
 void front::identify(const request& asked, call_record& record, logins::found then) {
   if (asked.from.is_trusted) return logins_.find(std::nullopt, std::move(then));
   callers_.identify(asked, [this, &record, then = std::move(then)](const result<messages::act_for>& who) {
-    if (!who) return then(who.error());
-    record.user = who->user;
-    logins_.find(*who, [this, &record, then](result<std::shared_ptr<principal>> by) {
-      record.identified_at = context_->thread.now();
-      then(std::move(by));
-    });
+    who ? act_for(*who, record, then) : then(who.error());
+  });
+}
+
+void front::act_for(const messages::act_for& who, call_record& record, logins::found then) {
+  record.user = who.user;
+  logins_.find(who, [this, &record, then = std::move(then)](result<std::shared_ptr<principal>> by) {
+    record.identified_at = context_->thread.now();
+    then(std::move(by));
   });
 }
 

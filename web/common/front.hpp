@@ -60,6 +60,8 @@ class front {
   // Finds the caller's user and its client, and notes them in `record`, which `then` has to keep alive. `then` runs once, now
   // or later. Errors: those of callers::identify() and logins::find().
   void identify(const request& asked, call_record& record, logins::found then);
+  // The same for a caller whose user is known.
+  void act_for(const messages::act_for& who, call_record& record, logins::found then);
   void log_in(const request& asked, std::string body, callers::made then) {
     callers_.log_in(asked, std::move(body), std::move(then));
   }

@@ -25,16 +25,17 @@ void logins::connect(const login_name& name, const std::optional<messages::act_f
   auto options = usual_;
   options.act_for = who;
   if (who) options.certs = certs_;
-  client::client::submit_connect(std::move(options), [this, name, life = std::weak_ptr(life_)](result<client::client> opened) {
-    // Tasks must be copyable, which clients are not.
-    const auto came = std::make_shared<result<client::client>>(std::move(opened));
-    thread_.post([this, name, life, came] {
-      if (!life.expired()) connected(name, std::move(*came));
-    });
-  });
+  client::client::submit_connect(std::move(options),
+                                 [this, name, who, life = std::weak_ptr(life_)](result<client::client> opened) {
+                                   // Tasks must be copyable, which clients are not.
+                                   const auto came = std::make_shared<result<client::client>>(std::move(opened));
+                                   thread_.post([this, name, who, life, came] {
+                                     if (!life.expired()) connected(name, who, std::move(*came));
+                                   });
+                                 });
 }
 
-void logins::connected(const login_name& name, result<client::client> opened) {
+void logins::connected(const login_name& name, const std::optional<messages::act_for>& who, result<client::client> opened) {
   const auto known = all_.find(name);
   if (known == all_.end()) return;
   const auto waiting = std::exchange(known->second.waiting, {});
@@ -44,7 +45,7 @@ void logins::connected(const login_name& name, result<client::client> opened) {
     for (const auto& then : waiting) then(why);
     return;
   }
-  const auto open = std::make_shared<principal>(principal{std::get<0>(name), std::move(*opened)});
+  const auto open = std::make_shared<principal>(principal{std::get<0>(name), std::move(*opened), who});
   known->second.open = open;
   if (look_ == nullptr) close_idle();
   for (const auto& then : waiting) then(open);

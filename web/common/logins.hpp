@@ -51,7 +51,7 @@ class logins {
   };
 
   void connect(const login_name& name, const std::optional<messages::act_for>& who);
-  void connected(const login_name& name, result<client::client> opened);
+  void connected(const login_name& name, const std::optional<messages::act_for>& who, result<client::client> opened);
   void close_idle();
 
   const client::client_options usual_;

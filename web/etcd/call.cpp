@@ -17,6 +17,13 @@ void call::listen_once(std::function<void(std::string)> take) {
   });
 }
 
+bool call::allows(std::string_view deed, const access::needs& wanted) {
+  if (by_ == nullptr) return false;
+  const auto why = by_->login ? node_->judge(*by_->login, wanted, deed) : std::nullopt;
+  if (why) fail(*why);
+  return !why;
+}
+
 void call::after(std::chrono::milliseconds pause, std::function<void()> then) const {
   const auto timer = std::make_shared<executor::timer>();
   *timer = thread().after(pause, [timer, then = std::move(then)] { then(); });

@@ -16,6 +16,7 @@
 
 #include "client/client.hpp"
 #include "client/internal/answers.hpp"
+#include "core/access/needs.hpp"
 #include "core/api/etcd_operation.hpp"
 #include "core/etcd/messages.hpp"
 #include "web/common/cluster_call.hpp"
@@ -27,6 +28,13 @@ namespace kahuna::web::etcd {
 
 using kahuna::etcd::response_header;
 
+struct known_member {
+  std::uint64_t id = 0;
+  std::string name{};
+  std::string address{};  // HOST:PORT
+  std::string url{};      // empty: none was heard
+};
+
 // The node that serves a call.
 struct serving_node {
   // The numbers by which etcd's clients know the cluster and this node.
@@ -35,7 +43,11 @@ struct serving_node {
   std::string version{};                                        // of etcd; clients derive from it which features they may use
   std::string program{};                                        // Kahuna's own version
   std::function<kahuna::etcd::status_response()> own_status{};  // may block
-  std::function<std::string(std::uint32_t member)> last_url{};  // empty: none was heard
+  std::function<std::vector<known_member>()> members{};
+  std::uint32_t partition = 0;   // that has etcd's keys
+  std::string anonymous_user{};  // of callers that have not logged in; empty: they are refused
+  // Returns why a login has ended or lacks a right, and records that in the audit log.
+  std::function<std::optional<error>(const messages::act_for&, const access::needs&, std::string_view deed)> judge{};
 };
 using node_pointer = std::shared_ptr<const serving_node>;
 
@@ -89,6 +101,12 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   virtual void end_long_answer(std::string rest) = 0;
   void fail(const error& why) { end(status_of(why)); }
 
+  // For what no gateway judges. Returns false, and ends the call, if its login has ended or lacks a right. `deed`: a fixed
+  // phrase for the audit log.
+  bool allows(std::string_view deed, const access::needs& wanted = {});
+  // Ends a call whose answer is only a header.
+  void answer_empty() { answer(protobuf::encode(kahuna::etcd::empty_response{own_header()})); }
+
   // Runs `then` later, even if the call is over by then.
   void after(std::chrono::milliseconds pause, std::function<void()> then) const;
 
@@ -111,7 +129,7 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   std::unique_ptr<result_meter> new_meter() const { return std::make_unique<result_meter>(memory(), result_copies()); }
 
   response_header header_of(const kv::etcd_response& told) const {
-    return {node_->cluster, told.member.value, told.revision, told.term.value};
+    return {node_->cluster, node_->member, told.revision, told.term.value};
   }
   // For answers in which no partition's leader takes part.
   response_header own_header() const { return {node_->cluster, node_->member, 0, 0}; }

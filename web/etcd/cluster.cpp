@@ -1,4 +1,4 @@
-// etcd's Cluster, Maintenance and Auth services, as far as Kahuna supports them.
+// etcd's Cluster and Maintenance services, as far as Kahuna supports them.
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -21,10 +21,11 @@ std::string own_url(const request& asked) {
 }
 
 // Clients use only these URLs from now on, and tools check each member by its own. Empty: it is not known.
-std::string url_of(const client::member_overview& member, const call& asking) {
-  if (!member.http_address.empty()) return member.http_address;
-  auto last = asking.node()->last_url(member.number);
-  return last.empty() && member.number == asking.node()->member ? own_url(asking.asked()) : last;
+std::string url_of(const known_member& member, const call& asking) {
+  auto url = member.url.empty() && member.id == asking.node()->member ? own_url(asking.asked()) : member.url;
+  // A secured node on loopback speaks both, but a certificate logs in only over TLS.
+  if (asking.asked().from.is_over_tls && url.starts_with("http://")) url.insert(url.find(':'), 1, 's');
+  return url;
 }
 
 void answer_status(const call_pointer& call, kahuna::etcd::status_response own, const result<kv::etcd_response>& told) {
@@ -48,20 +49,17 @@ void answer_status(const call_pointer& call, kahuna::etcd::status_response own, 
 }  // namespace
 
 void serve_member_list(const call_pointer& call, std::string) {
-  call->cluster().submit_inspection(
-      std::nullopt, call->here<result<client::cluster_overview>>([call](const result<client::cluster_overview>& seen) {
-        if (!seen) return call->fail(seen.error());
-        member_list_response answer{call->own_header(), {}};
-        for (const auto& one : seen->members) {
-          auto& told = answer.members.emplace_back();
-          told.id = one.number;
-          told.name.value = one.name;
-          told.peer_urls.push_back({"tcp://" + one.address});
-          const auto url = url_of(one, *call);
-          if (!url.empty()) told.client_urls.push_back({url});
-        }
-        call->answer(protobuf::encode(answer));
-      }));
+  if (!call->allows("member list")) return;
+  member_list_response answer{call->own_header(), {}};
+  for (const auto& one : call->node()->members()) {
+    auto& told = answer.members.emplace_back();
+    told.id = one.id;
+    told.name.value = one.name;
+    told.peer_urls.push_back({"tcp://" + one.address});
+    const auto url = url_of(one, *call);
+    if (!url.empty()) told.client_urls.push_back({url});
+  }
+  call->answer(protobuf::encode(answer));
 }
 
 void serve_status(const call_pointer& call, std::string message) {
@@ -74,13 +72,32 @@ void serve_status(const call_pointer& call, std::string message) {
                });
 }
 
-// For alarms, which do not exist here, and defragmentation, which nodes do automatically.
-void serve_nothing_to_do(const call_pointer& call, std::string) {
-  call->answer(protobuf::encode(kahuna::etcd::empty_response{call->own_header()}));
+// There are no alarms, so none is listed or needs to be disarmed.
+void serve_alarm(const call_pointer& call, std::string message) {
+  const auto asked = protobuf::decode<alarm_request>(message);
+  if (!asked) return call->end(refused(kahuna::etcd::failure::malformed));
+  if (asked->action == alarm_action::activate)
+    return call->end({grpc_code::unimplemented,
+                      "alarms cannot be activated here; to refuse writes, use kahuna-cli cluster set mode read-only"});
+  call->answer_empty();
 }
 
-void serve_auth_status(const call_pointer& call, std::string) {
-  call->answer(protobuf::encode(auth_status_response{call->own_header(), !call->user().empty()}));
+// Nodes merge their files automatically.
+void serve_defragment(const call_pointer& call, std::string) {
+  if (call->allows("operate", {{access::right::operate}})) call->answer_empty();
+}
+
+void serve_move_leader(const call_pointer& call, std::string message) {
+  const auto asked = protobuf::decode<move_leader_request>(message);
+  if (!asked) return call->end(refused(kahuna::etcd::failure::malformed));
+  if (!call->allows("operate", {{access::right::operate}})) return;
+  const auto members = call->node()->members();
+  const auto target = std::ranges::find(members, asked->target, &known_member::id);
+  if (target == members.end()) return call->end({grpc_code::failed_precondition, "etcdserver: bad leader transferee"});
+  using overview = result<client::cluster_overview>;
+  call->cluster().submit_transfer(call->node()->partition, target->name, call->here<overview>([call](const overview& seen) {
+    seen ? call->answer_empty() : call->end(status_of_command(seen.error()));
+  }));
 }
 
 }  // namespace kahuna::web::etcd

@@ -1,5 +1,6 @@
 #include "web/etcd/etcd_door.hpp"
 
+#include <cstdint>
 #include <utility>
 
 #include "core/etcd/errors.hpp"
@@ -7,6 +8,7 @@
 #include "web/etcd/grpc_call.hpp"
 #include "web/etcd/json_call.hpp"
 #include "web/etcd/service_messages.hpp"
+#include "web/etcd/services.hpp"
 
 namespace kahuna::web::etcd {
 
@@ -43,6 +45,14 @@ error why_no_token(const error& why, const std::string& distrust) {
   if (why.code != errc::unauthenticated) return why;
   return distrust.empty() ? kahuna::etcd::error_of(kahuna::etcd::failure::user_name_empty)
                           : error{errc::invalid_argument, distrust};
+}
+
+// Some programs ask for the members before they log in. Other calls keep etcd's exact text, upon which clients log in.
+status status_of_stranger(const error& why, const method& what) {
+  auto told = status_of(why);
+  if (what.serve == serve_member_list && kahuna::etcd::failure_of(why) == kahuna::etcd::failure::user_name_empty)
+    told.advice = "; log in first, or start the nodes with --anonymous-user NAME";
+  return told;
 }
 
 // For a refused login. A password that was sent in clear text is not even compared.
@@ -88,8 +98,8 @@ void etcd_door::serve_json(const std::shared_ptr<exchange>& call, const method& 
       call->answer(200, {{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}}, what.json_of(*answer));
     });
   }
-  identify(call->asked(), call->record(), [this, call, &what](const result<std::shared_ptr<common::principal>>& by) {
-    if (!by) return refuse(*call, status_of(by.error()));
+  identify(call->asked(), what, call->record(), [this, call, &what](const result<std::shared_ptr<common::principal>>& by) {
+    if (!by) return refuse(*call, status_of_stranger(by.error(), what));
     std::make_shared<json_call>(call, what, *by, front_->context(), node_)->begin();
   });
 }
@@ -99,7 +109,7 @@ bool etcd_door::takes_rpc(const request& head) const {
 }
 
 void etcd_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
-  const auto end = [call](const status& why) { call->end(static_cast<int>(why.code), why.message); };
+  const auto end = [call](const status& why) { call->end(static_cast<int>(why.code), why.message + why.advice); };
   const auto* what = find_grpc(call->asked().path());
   if (what == nullptr) return end(*why_not_served(call->asked().path()));
   if (what->serve == nullptr)
@@ -111,22 +121,37 @@ void etcd_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
         call->answer(*answer);
       });
     });
-  identify(call->asked(), call->record(), [this, call, end, what](const result<std::shared_ptr<common::principal>>& by) {
-    if (!by) return end(status_of(by.error()));
+  identify(call->asked(), *what, call->record(), [this, call, end, what](const result<std::shared_ptr<common::principal>>& by) {
+    if (!by) return end(status_of_stranger(by.error(), *what));
     std::make_shared<grpc_call>(call, *by, front_->context(), node_)->begin(*what);
   });
 }
 
-void etcd_door::identify(const request& asked, call_record& record, common::logins::found then) {
+void etcd_door::identify(const request& asked, const method& what, call_record& record, common::logins::found then) {
   if (asked.from.is_trusted) return front_->identify(asked, record, std::move(then));
   const auto named = with_scheme(asked);
   const bool has_token = named.head.find("Authorization").has_value();
+  // Wrong credentials are refused, so that their owner learns of the mistake.
+  const bool shows_nothing = !has_token && !asked.from.certificate && asked.from.distrust.empty();
+  if (shows_nothing && !what.needs_login && !node_->anonymous_user.empty())
+    return identify_anonymous(asked.from, record, std::move(then));
   front_->identify(named, record,
                    [&record, has_token, distrust = asked.from.distrust,
                     then = std::move(then)](result<std::shared_ptr<common::principal>> by) {
                      const bool is_unknown = !by && !has_token && record.user.empty();
                      then(is_unknown ? why_no_token(by.error(), distrust) : std::move(by));
                    });
+}
+
+// To the gateways, also those of older releases, the caller has a certificate that no revocation reaches. Its serial number
+// marks the caller's lines in the audit log.
+void etcd_door::identify_anonymous(const caller& from, call_record& record, common::logins::found then) {
+  const kahuna::messages::act_for who{node_->anonymous_user, kahuna::messages::shown_by::certificate, UINT64_MAX, "anonymous",
+                                      from.address};
+  // Not `unauthenticated`, upon which clients would try to renew a token.
+  if (const auto why = front_->settings().users().is_compared ? node_->judge(who, {}, "anonymous") : std::nullopt)
+    return then(error{errc::invalid_argument, "--anonymous-user: " + why->message});
+  front_->act_for(who, record, std::move(then));
 }
 
 void etcd_door::authenticate(const request& asked, const std::string& message, std::function<void(result<std::string>)> then) {

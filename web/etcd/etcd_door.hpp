@@ -29,7 +29,8 @@ class etcd_door final : public door {
   void drain() override { front_->drain(); }
 
  private:
-  void identify(const request& asked, call_record& record, common::logins::found then);
+  void identify(const request& asked, const method& what, call_record& record, common::logins::found then);
+  void identify_anonymous(const caller& from, call_record& record, common::logins::found then);
   void authenticate(const request& asked, const std::string& message, std::function<void(result<std::string>)> then);
   void serve_json(const std::shared_ptr<exchange>& call, const method& what);
 

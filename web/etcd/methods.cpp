@@ -5,6 +5,7 @@
 #include "web/common/json_messages.hpp"
 #include "web/etcd/service_messages.hpp"
 #include "web/etcd/services.hpp"
+#include "web/etcd/user_messages.hpp"
 
 namespace kahuna::web::etcd {
 
@@ -26,6 +27,11 @@ constexpr method stream(method of) {
 
 constexpr method waiting(method of) {
   of.may_wait = true;
+  return of;
+}
+
+constexpr method after_login(method of) {
+  of.needs_login = true;
   return of;
 }
 
@@ -62,9 +68,11 @@ constexpr std::array rows{
     row<hash_request, hash_response>("/etcdserverpb.Maintenance/HashKV", "/maintenance/hashkv", serve_hash_kv),
     stream(
         row<empty_request, snapshot_response>("/etcdserverpb.Maintenance/Snapshot", "/maintenance/snapshot", serve_snapshot)),
-    row<empty_request, messages::empty_response>("/etcdserverpb.Maintenance/Alarm", "/maintenance/alarm", serve_nothing_to_do),
+    row<alarm_request, messages::empty_response>("/etcdserverpb.Maintenance/Alarm", "/maintenance/alarm", serve_alarm),
     row<empty_request, messages::empty_response>("/etcdserverpb.Maintenance/Defragment", "/maintenance/defragment",
-                                                 serve_nothing_to_do),
+                                                 serve_defragment),
+    row<move_leader_request, messages::empty_response>("/etcdserverpb.Maintenance/MoveLeader",
+                                                       "/maintenance/transfer-leadership", serve_move_leader),
     row<empty_request, auth_status_response>("/etcdserverpb.Auth/AuthStatus", "/auth/status", serve_auth_status),
     // Served by the door itself, since the caller is unknown before this call.
     row<authenticate_request, authenticate_response>("/etcdserverpb.Auth/Authenticate", "/auth/authenticate", nullptr),
@@ -75,6 +83,27 @@ constexpr std::array rows{
     row<leader_request, leader_response>("/v3electionpb.Election/Leader", "/election/leader", serve_leader),
     stream(row<leader_request, leader_response>("/v3electionpb.Election/Observe", "/election/observe", serve_observe)),
     row<resign_request, messages::empty_response>("/v3electionpb.Election/Resign", "/election/resign", serve_resign),
+    after_login(
+        row<user_add_request, messages::empty_response>("/etcdserverpb.Auth/UserAdd", "/auth/user/add", serve_user_add)),
+    after_login(row<name_request, roles_response>("/etcdserverpb.Auth/UserGet", "/auth/user/get", serve_user_get)),
+    after_login(row<empty_request, users_response>("/etcdserverpb.Auth/UserList", "/auth/user/list", serve_user_list)),
+    after_login(
+        row<name_request, messages::empty_response>("/etcdserverpb.Auth/UserDelete", "/auth/user/delete", serve_user_delete)),
+    after_login(row<password_request, messages::empty_response>("/etcdserverpb.Auth/UserChangePassword", "/auth/user/changepw",
+                                                                serve_user_change_password)),
+    after_login(row<grant_role_request, messages::empty_response>("/etcdserverpb.Auth/UserGrantRole", "/auth/user/grant",
+                                                                  serve_user_grant_role)),
+    after_login(row<revoke_role_request, messages::empty_response>("/etcdserverpb.Auth/UserRevokeRole", "/auth/user/revoke",
+                                                                   serve_user_revoke_role)),
+    after_login(row<name_request, messages::empty_response>("/etcdserverpb.Auth/RoleAdd", "/auth/role/add", serve_role_add)),
+    after_login(row<role_request, permissions_response>("/etcdserverpb.Auth/RoleGet", "/auth/role/get", serve_role_get)),
+    after_login(row<empty_request, roles_response>("/etcdserverpb.Auth/RoleList", "/auth/role/list", serve_role_list)),
+    after_login(
+        row<role_request, messages::empty_response>("/etcdserverpb.Auth/RoleDelete", "/auth/role/delete", serve_role_delete)),
+    after_login(row<grant_permission_request, messages::empty_response>("/etcdserverpb.Auth/RoleGrantPermission",
+                                                                        "/auth/role/grant", serve_role_grant_permission)),
+    after_login(row<revoke_permission_request, messages::empty_response>("/etcdserverpb.Auth/RoleRevokePermission",
+                                                                         "/auth/role/revoke", serve_role_revoke_permission)),
 };
 
 struct other_way {
@@ -82,12 +111,10 @@ struct other_way {
   std::string_view instead;
 };
 constexpr std::array others{
-    other_way{"/etcdserverpb.Auth/", "kahuna-cli user and kahuna-cli role"},
-    other_way{"/auth/", "kahuna-cli user and kahuna-cli role"},
+    other_way{"/etcdserverpb.Auth/", "kahuna-node with or without --certs to turn logins on or off"},
+    other_way{"/auth/", "kahuna-node with or without --certs to turn logins on or off"},
     other_way{"/etcdserverpb.Cluster/", "kahuna-cli cluster add, address, remove or replace"},
     other_way{"/cluster/", "kahuna-cli cluster add, address, remove or replace"},
-    other_way{"/etcdserverpb.Maintenance/MoveLeader", "kahuna-cli cluster transfer-leader"},
-    other_way{"/maintenance/transfer-leadership", "kahuna-cli cluster transfer-leader"},
     other_way{"/etcdserverpb.Maintenance/", "kahuna-cli cluster"},
     other_way{"/maintenance/", "kahuna-cli cluster"},
     other_way{"/etcdserverpb.", "a method of etcd 3.5"},

@@ -18,7 +18,8 @@ struct method {
   std::optional<std::string> (*message_of)(std::string_view json, std::size_t& items_left);
   std::string (*json_of)(std::string_view message);
   void (*serve)(const call_pointer& call, std::string message);  // a stream is served without a message
-  bool may_wait = false;  // for as long as its caller likes, although it has a single answer
+  bool may_wait = false;     // for as long as its caller likes, although it has a single answer
+  bool needs_login = false;  // not for the anonymous user, whose password any caller could change otherwise
 };
 
 // nullptr: there is no such method.

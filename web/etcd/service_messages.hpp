@@ -1,9 +1,11 @@
 // The messages of etcd's API that only the HTTP port reads or writes.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/etcd/messages.hpp"
@@ -53,6 +55,27 @@ struct member_list_response {
   void fields(Visitor& visit) {
     visit(1, "header", header);
     visit(2, "members", members);
+  }
+};
+
+enum class alarm_action : std::int32_t { get = 0, activate = 1, deactivate = 2 };
+constexpr std::array<std::string_view, 3> names_of(alarm_action) { return {"GET", "ACTIVATE", "DEACTIVATE"}; }
+
+struct alarm_request {
+  alarm_action action = alarm_action::get;
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "action", action);
+  }
+};
+
+struct move_leader_request {
+  std::uint64_t target = 0;
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "targetID", target);
   }
 };
 

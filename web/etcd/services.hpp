@@ -29,8 +29,24 @@ void serve_watch(const call_pointer& call, std::string message);
 // cluster.cpp
 void serve_member_list(const call_pointer& call, std::string message);
 void serve_status(const call_pointer& call, std::string message);
-void serve_nothing_to_do(const call_pointer& call, std::string message);
+void serve_alarm(const call_pointer& call, std::string message);
+void serve_defragment(const call_pointer& call, std::string message);
+void serve_move_leader(const call_pointer& call, std::string message);
+// users.cpp
 void serve_auth_status(const call_pointer& call, std::string message);
+void serve_user_add(const call_pointer& call, std::string message);
+void serve_user_get(const call_pointer& call, std::string message);
+void serve_user_list(const call_pointer& call, std::string message);
+void serve_user_delete(const call_pointer& call, std::string message);
+void serve_user_change_password(const call_pointer& call, std::string message);
+void serve_user_grant_role(const call_pointer& call, std::string message);
+void serve_user_revoke_role(const call_pointer& call, std::string message);
+void serve_role_add(const call_pointer& call, std::string message);
+void serve_role_get(const call_pointer& call, std::string message);
+void serve_role_list(const call_pointer& call, std::string message);
+void serve_role_delete(const call_pointer& call, std::string message);
+void serve_role_grant_permission(const call_pointer& call, std::string message);
+void serve_role_revoke_permission(const call_pointer& call, std::string message);
 // hashes.cpp
 void serve_hash(const call_pointer& call, std::string message);
 void serve_hash_kv(const call_pointer& call, std::string message);

@@ -31,6 +31,10 @@ status status_of(const error& why) {
   }
 }
 
+status status_of_command(const error& why) {
+  return why.code == errc::unavailable ? status{grpc_code::unavailable, why.message} : status_of(why);
+}
+
 status refused(kahuna::etcd::failure what) {
   // Clients compare only the texts that etcd has too.
   const auto* limits =
@@ -74,7 +78,7 @@ int http_status_of(grpc_code code) {
 std::string to_json(const status& why) {
   json::value object;
   object["error"] = why.message;
-  object["message"] = why.message;
+  object["message"] = why.message + why.advice;
   object["code"] = static_cast<int>(why.code);
   return json::to_line(object);
 }

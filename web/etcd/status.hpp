@@ -16,11 +16,15 @@ struct status {
   grpc_code code = grpc_code::ok;
   std::string message{};
   std::optional<std::chrono::milliseconds> pause{};  // before a call that was refused as one too many is repeated
+  // Follows the message, except in the field `error` of JSON, which Patroni compares.
+  std::string advice{};
 
   bool is_ok() const { return code == grpc_code::ok; }
 };
 
 status status_of(const error& why);
+// For an operator's command, whose caller needs to read why it cannot be done now.
+status status_of_command(const error& why);
 // "etcdserver: …", in etcd's words.
 status refused(kahuna::etcd::failure what);
 

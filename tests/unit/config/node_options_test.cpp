@@ -313,5 +313,9 @@ CAF_TEST(a node is open or secured and says which) {
   CAF_CHECK(audited.audit_writes);
   CAF_CHECK_EQUAL(audited.audit_log, "/var/log/kahuna/audit");
   CAF_CHECK(!load({"--also-plain"}));
+  CAF_CHECK_EQUAL(secured.anonymous_user, "");
+  CAF_CHECK_EQUAL(options_of({"--certs", "/c", "--anonymous-user", "guest"}).anonymous_user, "guest");
+  check_refused({"--anonymous-user", "guest"}, {"--anonymous-user", "--certs"});
+  for (const std::string wrong : {"admin", "Guest", "a b"}) check_refused({"--certs", "/c", "--anonymous-user", wrong}, {"--anonymous-user"});
   CAF_CHECK(!load({"--insecure", "--certs", "/c"}));
 }

@@ -100,8 +100,8 @@ CAF_TEST(methods are found by both of their names) {
   CAF_CHECK(web::etcd::find_json("/kv/range") == range);
   CAF_CHECK(web::etcd::find_json("/kv/lease/revoke") == web::etcd::find_grpc("/etcdserverpb.Lease/LeaseRevoke"));
   CAF_CHECK(web::etcd::find_json("") == nullptr);
-  CAF_CHECK(web::etcd::find_grpc("/etcdserverpb.Auth/UserAdd") == nullptr);
-  CAF_CHECK(web::etcd::why_not_served("/etcdserverpb.Auth/UserAdd").has_value());
+  CAF_CHECK(web::etcd::find_grpc("/etcdserverpb.Auth/AuthEnable") == nullptr);
+  CAF_CHECK(web::etcd::why_not_served("/etcdserverpb.Auth/AuthEnable").has_value());
   CAF_CHECK(!web::etcd::why_not_served("/other.Service/Method").has_value());
   auto items_left = web::common::items_max;
   const auto order =
