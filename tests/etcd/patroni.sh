@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
 # patroni.sh HOST:PORT,… PID…: two PostgreSQL servers under Patroni, which keeps its state in Kahuna, whose nodes have these
 # processes. Kahuna's leader is killed, and PostgreSQL goes on; then PostgreSQL's leader is killed, and the other one takes over.
+#
+# For a secured cluster, CURL_CA_BUNDLE names its authority, and CERTIFICATE the folder of a user. Patroni takes its login from its
+# own variables, such as PATRONI_ETCD3_USERNAME.
 set -euo pipefail
 hosts=$1
 nodes=("${@:2}")
@@ -62,17 +65,30 @@ await 28008 primary
 start two 28009 28433
 await 28009 replica
 
-leader=$(curl -sf -d '{}' "http://${hosts%%,*}/v3/maintenance/status" | grep -o '"leader":"[0-9]*"' | tr -dc 0-9)
+login=()
+[[ ${CERTIFICATE:-} ]] && login=(--cert "$CERTIFICATE/tls.crt" --key "$CERTIFICATE/tls.key")
+leader=$(curl -sf "${login[@]}" -d '{}' "${PATRONI_ETCD3_PROTOCOL:-http}://${hosts%%,*}/v3/maintenance/status" |
+  grep -o '"leader":"[0-9]*"' | tr -dc 0-9)
 kill -9 "${nodes[leader - 1]}"
-# Longer than Patroni tolerates the loss of its store.
-for _ in {1..12}; do
+# Longer than Patroni tolerates the loss of its store, and than its lease.
+for _ in {1..25}; do
+  has_role 28009 replica || fail "PostgreSQL's replica changes its role because Kahuna's leader was killed"
   has_role 28008 primary || fail "PostgreSQL's leader steps down because Kahuna's was killed"
   sleep 1
 done
 psql -h 127.0.0.1 -p 28432 -U postgres -qc 'create table kept (n int)' || fail "the leader takes no writes"
+# Replication is asynchronous.
+for _ in {1..30}; do
+  psql -h 127.0.0.1 -p 28433 -U postgres -qc 'select * from kept' &>/dev/null && break
+  sleep 1
+done
 
+disown "${started[one]}"
 kill -9 "${started[one]}"
+unset 'started[one]'
 kill -9 "$(head -n 1 "$directory/one/postmaster.pid")"
+SECONDS=0
 await 28009 primary
+echo "the replica has taken over after $SECONDS s"
 psql -h 127.0.0.1 -p 28433 -U postgres -qc 'select * from kept' >/dev/null || fail "the new leader lacks a table"
 echo "1 passed, 0 failed"
