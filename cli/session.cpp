@@ -327,8 +327,11 @@ void session::remark_access(const answer& a) {
   if (const auto* told = std::get_if<access_answer>(&a.what); told != nullptr && style_.is_for_terminal)
     for (const auto& text : {rights_left(*told), openness_warning_of(*told)})
       if (!text.empty()) *asides_ << "-- " << text << std::endl;
-  if (const auto* added = std::get_if<change_answer>(&a.what); added != nullptr && !added->note.empty() && style_.format != output_format::json)
-    *asides_ << "-- " << added->note << std::endl;
+  const auto show_note = [&](const auto* changed) {
+    if (changed != nullptr && !changed->note.empty() && style_.format != output_format::json) *asides_ << "-- " << changed->note << std::endl;
+  };
+  show_note(std::get_if<change_answer>(&a.what));
+  show_note(std::get_if<settings_answer>(&a.what));
   const auto* refused = std::get_if<error>(&a.what);
   const auto advice = refused != nullptr ? advice_for(refused->code) : std::string_view{};
   if (!advice.empty() && remarks_made_.insert(advice).second) *asides_ << "-- " << advice << std::endl;

@@ -39,7 +39,7 @@ class cluster_verification {
       const auto left = partitions - next + static_cast<std::uint32_t>(open_.size());
       if (notice && left != 0 && std::exchange(told, left) != left) notice(counted(left, "partition") + " to go");
     }
-    if (findings_.empty()) return verify_answer{partitions, replicas_, records_};
+    if (findings_.empty()) return verify_answer{partitions, replicas_, records_, not_compared_};
     std::vector<std::string> parts;
     for (const auto& [finding, numbers] : findings_)
       parts.push_back((numbers.size() == 1 ? "partition " : "partitions ") + joined(numbers) + ": " + finding);
@@ -108,6 +108,7 @@ class cluster_verification {
     const auto add = [&](const std::string& finding) { findings_[finding].push_back(std::to_string(partition)); };
     replicas_ += found.agreeing.size();
     records_ += found.records;
+    if (found.agreeing.size() == 1) ++not_compared_;
     is_data_wrong_ |= !found.differing.empty() || !found.damaged.empty();
     if (is_undecided(found))
       add(joined(found.differing) + " differ, and a replica that was not compared has to show which is right");
@@ -130,6 +131,7 @@ class cluster_verification {
   clock::time_point seen_at_ = clock::now();
   std::uint64_t replicas_ = 0;
   std::uint64_t records_ = 0;
+  std::uint32_t not_compared_ = 0;
   bool is_data_wrong_ = false;
 };
 

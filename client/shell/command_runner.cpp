@@ -105,7 +105,12 @@ change_answer changed(const operator_command& command, const client::cluster_ove
   if (answer.what == change_answer::state::waits_for_node)
     answer.start_command = start_command(coming, command.address, alive, certs);
   if (command.what == inspection::add) answer.note = note_on_addition(overview);
+  if (command.what == inspection::remove) answer.note = note_on_few_replicas(overview);
   return answer;
+}
+
+settings_answer settings_after(const operator_command& command, const client::cluster_overview& overview) {
+  return {overview.history, true, overview.leaders, overview.replication_factor, command.replication_factor != 0 ? note_on_few_replicas(overview) : ""};
 }
 
 }  // namespace
@@ -300,8 +305,8 @@ void command_runner::start(const request& asked, done_function done) {
       done(overview ? outcome(drain_answer{command.node}) : outcome(overview.error()));
     });
   if (command.what == inspection::set) {
-    return connection_.submit_change(setting_of(command), tell, [done = std::move(done)](result<client::cluster_overview> overview) {
-      done(overview ? outcome(settings_answer{overview->history, true, overview->leaders, overview->replication_factor}) : outcome(overview.error()));
+    return connection_.submit_change(setting_of(command), tell, [command, done = std::move(done)](result<client::cluster_overview> overview) {
+      done(overview ? outcome(settings_after(command, *overview)) : outcome(overview.error()));
     });
   }
   if (command.what == inspection::set_mode)

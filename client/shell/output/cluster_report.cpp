@@ -158,6 +158,11 @@ std::size_t partitions_without_leader(const client::cluster_overview& overview) 
                                                 [](const auto& partition) { return !partition.leader; }));
 }
 
+std::size_t staying_members(const client::cluster_overview& overview) {
+  const auto stays = [](const auto& member) { return member.state != routing::member_state::leaving; };
+  return static_cast<std::size_t>(std::count_if(overview.members.begin(), overview.members.end(), stays));
+}
+
 // "1 node may fail", or "no more nodes may fail" while some are down.
 std::string may_fail(std::size_t count, bool are_some_down) {
   if (count == 0) return are_some_down ? "no more nodes may fail" : "no node may fail";
@@ -452,8 +457,7 @@ void put_partition(json::value& object, const client::partition_overview& partit
 }
 
 std::string note_on_addition(const client::cluster_overview& overview) {
-  const auto stays = [](const auto& member) { return member.state != routing::member_state::leaving; };
-  const auto members = static_cast<std::size_t>(std::count_if(overview.members.begin(), overview.members.end(), stays));
+  const auto members = staying_members(overview);
   const std::size_t factor = overview.replication_factor;
   if (factor == 0 || members <= factor) return {};
   const auto survived = (factor - 1) / 2;
@@ -462,6 +466,17 @@ std::string note_on_addition(const client::cluster_overview& overview) {
   if (next > routing::replication_factor_max) return text;
   return text + "; so that " + decimal(survived + 1) + " may fail, " + (members < next ? "grow to " + decimal(next) + " nodes and " : "") +
          "run: cluster set replication-factor " + decimal(next);
+}
+
+std::string note_on_few_replicas(const client::cluster_overview& overview) {
+  const auto members = staying_members(overview);
+  const std::size_t factor = overview.replication_factor;
+  const auto replicas = std::min(members, factor);
+  if (replicas == 0 || replicas >= 3) return {};
+  std::string remedy = members < 3 ? "grow to 3 nodes" : "";
+  if (factor < 3) remedy += std::string(remedy.empty() ? "" : " and ") + "run: cluster set replication-factor 3";
+  return "each partition has " + counted(replicas, "replica") + ", so no node may fail, and a failed node can't be removed or replaced; " +
+         "so that 1 may fail, " + remedy;
 }
 
 std::string start_command(const std::string& name, const std::string& address, const std::string& member,

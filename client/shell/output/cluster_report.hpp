@@ -57,6 +57,8 @@ std::string partition_table(const client::partition_overview& partition, bool is
 
 // Returns what to tell an operator who has added a node, if the cluster now has more members than a partition has replicas.
 std::string note_on_addition(const client::cluster_overview& overview);
+// Returns what to tell an operator who has removed a node or set the replication factor, if no node may fail now.
+std::string note_on_few_replicas(const client::cluster_overview& overview);
 
 // Starts a node that was added under this name and address; `member` is where one of the cluster answers. `certs`: the folder by
 // which this program speaks TLS, "" where it does not. On this machine the node's certificates are looked for beside it.

@@ -190,7 +190,12 @@ struct console_writer {
   std::string operator()(const mode_answer& m) const { return std::string(kv::to_string(m.mode)) + " " + elapsed() + "\n"; }
   std::string operator()(const promote_answer& p) const { return "promoted, as of " + write_date(unix_ms(p.as_of)) + " " + elapsed() + "\n"; }
   std::string operator()(const verify_answer& v) const {
-    return "the replicas agree: " + counted(v.partitions, "partition") + ", " + counted(v.replicas, "replica") + ", " + counted(v.records, "record") + " " +
+    std::string verdict = "the replicas agree";
+    if (v.not_compared == v.partitions)
+      verdict = "nothing was compared, because each partition has only one replica; no damage was found";
+    else if (v.not_compared != 0)
+      verdict = counted(v.not_compared, "partition") + " with only one replica could not be compared; the other replicas agree";
+    return verdict + ": " + counted(v.partitions, "partition") + ", " + counted(v.replicas, "replica") + ", " + counted(v.records, "record") + " " +
            elapsed() + "\n";
   }
 
@@ -381,6 +386,7 @@ struct json_writer {
     object["status"] = s.is_change ? "set" : "found";
     put_settings(object, s.history, s.leaders);
     if (s.replication_factor != 0) object["replication_factor"] = s.replication_factor;
+    if (!s.note.empty()) object["note"] = s.note;
   }
   void operator()(const drain_answer& d) const {
     object["status"] = "drained";
@@ -391,6 +397,7 @@ struct json_writer {
     object["partitions"] = v.partitions;
     object["replicas"] = v.replicas;
     object["records"] = v.records;
+    if (v.not_compared != 0) object["not_compared"] = v.not_compared;
   }
   void operator()(const promote_answer& p) const {
     object["status"] = "promoted";

@@ -72,6 +72,7 @@ struct settings_answer {
   bool is_change = false;  // one of them was just set
   routing::leader_setting leaders{};
   std::uint32_t replication_factor = 0;  // 0: it is not shown
+  std::string note{};                    // of a new factor that lets no node fail
 };
 
 // A node leads nothing until its next start.
@@ -89,6 +90,7 @@ struct verify_answer {
   std::uint32_t partitions = 0;
   std::uint64_t replicas = 0;
   std::uint64_t records = 0;  // in one replica of each partition
+  std::uint32_t not_compared = 0;  // partitions that have only one replica
 };
 
 // A standby was opened with the state of this moment.
@@ -158,7 +160,7 @@ struct change_answer {
   std::string by{};              // what it was replaced by, where it was
   std::string start_command{};   // of waits_for_node: what to start there
   std::string address{};         // of one that has moved: where it is
-  std::string note{};            // of an addition that does not let more nodes fail
+  std::string note{};            // of an addition that does not let more nodes fail, or a removal after which none may
 };
 
 // --- a watch: a line for each of these, as they come

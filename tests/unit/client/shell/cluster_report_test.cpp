@@ -115,6 +115,21 @@ CAF_TEST(an addition says when it does not let more nodes fail) {
   CAF_CHECK_EQUAL(note(10, 9), "each partition keeps 9 replicas, so still only 4 nodes may fail");
 }
 
+CAF_TEST(a change says when it lets no node fail) {
+  const auto note = [](std::size_t members, std::uint32_t factor) {
+    client::cluster_overview overview;
+    overview.members.resize(members);
+    overview.replication_factor = factor;
+    return note_on_few_replicas(overview);
+  };
+  CAF_CHECK_EQUAL(note(3, 3), "");
+  CAF_CHECK_EQUAL(note(3, 5), "");
+  CAF_CHECK_EQUAL(note(3, 2), "each partition has 2 replicas, so no node may fail, and a failed node can't be removed or replaced; "
+                              "so that 1 may fail, run: cluster set replication-factor 3");
+  CAF_CHECK(note(2, 3).ends_with("so that 1 may fail, grow to 3 nodes"));
+  CAF_CHECK(note(2, 1).ends_with("grow to 3 nodes and run: cluster set replication-factor 3"));
+}
+
 CAF_TEST(a verification names the replicas that are not like the majority) {
   using names = std::vector<std::string>;
   constexpr timestamp now{9}, earlier{8};

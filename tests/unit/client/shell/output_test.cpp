@@ -257,3 +257,16 @@ CAF_TEST(any bytes give one line of json that reads back) {
     CAF_REQUIRE_EQUAL(text.find('\n'), text.size() - 1);
   }
 }
+
+CAF_TEST(a verification claims no agreement of a single replica) {
+  const auto verified = [](std::uint32_t alone) { return answered("cluster verify", verify_answer{4, 12 - 2 * alone, 7, alone}); };
+  CAF_CHECK(console(verified(0)).starts_with("the replicas agree: 4 partitions, 12 replicas, 7 records"));
+  CAF_CHECK(console(verified(1)).starts_with("1 partition with only one replica could not be compared; the other"));
+  CAF_CHECK(console(verified(4)).starts_with("nothing was compared"));
+  CAF_CHECK(json_line(verified(4)).find(R"("not_compared":4)") != std::string::npos);
+  CAF_CHECK(json_line(verified(0)).find("not_compared") == std::string::npos);
+}
+
+CAF_TEST(json has the note on a setting) {
+  CAF_CHECK(json_line(answered("cluster set", settings_answer{{}, true, {}, 2, "few"})).find(R"("note":"few")") != std::string::npos);
+}
