@@ -157,7 +157,8 @@ class raft_core {
     bool is_lease_forfeited = false;
     std::optional<configuration> goal;
     log_index committed_at_goal{};
-    bool has_tried_to_leave = false;
+    bool has_tried_to_leave = false;  // by a handover that the driver has not declined
+    instant tries_to_leave_at;
     std::pair<std::uint64_t, log_index> followers_as_of;  // version of the configurations, index of the last that is committed
   };
   // A snapshot on its way to this replica.

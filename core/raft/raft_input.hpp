@@ -177,7 +177,7 @@ struct handover {
   std::uint64_t number = 0;  // rises from one to the next: what is said of one says nothing of another of the same term
   bool is_under_way = false;
   handover_kind kind = handover_kind::forced;
-  bool is_urgent = false;  // it may be declined only for a short while: this replica is about to stop
+  bool is_urgent = false;  // it may be declined only for a short while: this replica is about to stop, or to be dropped
 };
 
 // A read answered. Safe: whoever applied up to `read_index` may evaluate it. Refused: this replica is not the leader

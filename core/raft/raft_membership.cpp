@@ -9,8 +9,9 @@
 //     goal is forgotten with the leader, and whoever wanted it asks again. Who was made a learner stays one.
 //   - it dies later: every leader that may be elected has the joint configuration, and appends the final one by itself.
 //   - it dies when it has appended the final one: that is overwritten by a leader that has the joint one, which appends it anew; or kept.
-// A leader that is not among the new voters hands over before it appends the final one, so that nobody has to wait for an election;
-// where that fails it appends it, counts itself no more, and steps down when it is committed [§4.2.2].
+// A leader that is not among the new voters hands over before it appends the final one, so that nobody has to wait for an election
+// and its driver can pass on what only a leader has. It asks again while the driver declines, which that does for a bounded time.
+// Where the handover fails it appends the final one, counts itself no more, and steps down when it is committed [§4.2.2].
 #include <algorithm>
 #include <utility>
 
@@ -196,8 +197,10 @@ void raft_core::advance_change() {
   const auto& current = members();
   if (current.is_joint()) {
     if (leading->handing_over) return;
-    if (!std::binary_search(current.voters.begin(), current.voters.end(), self_) && !std::exchange(leading->has_tried_to_leave, true)) {
-      begin_transfer({no_node});
+    if (!std::binary_search(current.voters.begin(), current.voters.end(), self_) && !leading->has_tried_to_leave) {
+      if (now_ < leading->tries_to_leave_at) return;
+      leading->has_tried_to_leave = true;
+      begin_transfer({no_node, handover_kind::planned});
       if (leading->handing_over) {
         KAHUNA_SOMETIMES("raft.leader_that_is_left_out_hands_over");
         return;

@@ -41,7 +41,9 @@ void raft_core::begin_transfer(const transfer_leadership& order) {
   // begins when it is done, but no later than this.
   const auto began = order.kind != handover_kind::forced ? now_ + 2 * options_.election_timeout : now_;
   leading->handing_over = leadership_transfer{++last_handover_, to, began, false, false};
-  out_.handover = handover{state_.term, last_handover_, true, order.kind, is_leaving_};
+  // A leader that a change leaves out holds up the changes of all other partitions.
+  const bool is_urgent = is_leaving_ || !std::ranges::binary_search(members().voters, self_);
+  out_.handover = handover{state_.term, last_handover_, true, order.kind, is_urgent};
 }
 
 void raft_core::take_handover_prepared(const handover_prepared& input) {
@@ -49,7 +51,11 @@ void raft_core::take_handover_prepared(const handover_prepared& input) {
   if (leading == nullptr || input.term != state_.term || !leading->handing_over) return;
   // Of an earlier handover that failed: after that the driver may have taken a lease again.
   if (input.number != leading->handing_over->number) return;
-  if (input.is_declined) return end_transfer();
+  if (input.is_declined) {
+    leading->has_tried_to_leave = false;
+    leading->tries_to_leave_at = now_ + options_.heartbeat_interval;
+    return end_transfer();
+  }
   leading->handing_over->is_prepared = true;
   leading->handing_over->began = std::min(leading->handing_over->began, now_);
   leading->lease_until = std::min(leading->lease_until, now_);

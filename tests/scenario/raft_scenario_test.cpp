@@ -21,6 +21,7 @@
 //   flush NODE               what it has applied is durable; its log is shortened
 //   transfer NODE TO         TO 0: to whoever is best
 //   prepared NODE            the lease is given up, and nothing more will be proposed, for the first handover of which that was not said
+//   declined NODE            that handover is declined instead
 //   change NODE VOTERS [LEARNERS] [as CHANGE]   other members are asked for: 1,2,3; the change's number is 1 unless it is given
 //   late NODE                like hang, but its disk is not yet taken for hanging
 //   hang NODE                its disk hangs, and is taken for it: settle leaves its writes under way, until:
@@ -146,7 +147,8 @@ class scenario {
     else if (verb == "ask") ask(in);
     else if (verb == "flush") flush(take_node(in));
     else if (verb == "transfer") transfer(in);
-    else if (verb == "prepared") prepared(take_node(in));
+    else if (verb == "prepared") prepared(take_node(in), false);
+    else if (verb == "declined") prepared(take_node(in), true);
     else if (verb == "change") change(in);
     else if (verb == "lost") lost(in);
     else if (verb == "hang") tell_storage(take_node(in), {.is_hanging = true, .is_late = true});
@@ -437,8 +439,8 @@ class scenario {
     drain(replica);
   }
 
-  void prepared(raft_replica& replica) {
-    replica.step(raft::handover_prepared{replica.core().term(), handovers_.at(replica.id()).front(), false}, now_);
+  void prepared(raft_replica& replica, bool is_declined) {
+    replica.step(raft::handover_prepared{replica.core().term(), handovers_.at(replica.id()).front(), is_declined}, now_);
     handovers_.at(replica.id()).pop_front();
     drain(replica);
   }

@@ -35,6 +35,7 @@ std::map<std::string, int> held(const json& overview) {
 
 struct members_cluster : cluster {
   members_cluster() : cluster({.node_arguments = {"--partitions", std::to_string(partitions)}}) {}
+  explicit members_cluster(cluster_options options) : cluster(std::move(options)) {}
 
   // What kahuna-cli answers to an operator's command, asked of that node.
   json order(int at, const std::string& command) {
@@ -160,6 +161,38 @@ CAF_TEST(five replicas survive two failures after the factor was raised under lo
   CAF_CHECK_EQUAL(may_fail(3), 1);
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
+}
+
+CAF_TEST(ephemeral keys outlast every change that takes a replica from its leader) {
+  members_cluster nodes({.node_arguments = {"--partitions", std::to_string(partitions), "--election-timeout", "1000"}});
+  nodes.start_all_and_wait();
+  std::vector<std::string> writes;
+  for (int i = 0; i < 100; ++i) writes.insert(writes.end(), {"-e", "eset cache" + std::to_string(i) + "/x 1"});
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, writes).status, 0);
+  const int leader = nodes.busiest_leader(), stays = leader % 3 + 1;
+  const auto kept = [&] { return nodes.order(stays, "ecount").value("count", -1); };
+
+  const auto fourth = nodes.add_node();
+  const auto replace = "cluster replace " + nodes.node_name(leader) + " " + nodes.entry(fourth);
+  CAF_REQUIRE_EQUAL(nodes.status(stays, replace), "waiting");
+  nodes.start(fourth);
+  CAF_REQUIRE_EQUAL(nodes.status_of_started(stays, replace), "replaced");
+  CAF_CHECK_EQUAL(kept(), 100);
+  nodes.grow(stays);
+  CAF_CHECK_EQUAL(kept(), 100);
+  const auto lowered = nodes.run_cli(stays, {"--timeout", "20s", "-e", "cluster set replication-factor 1"});
+  CAF_REQUIRE_EQUAL(lowered.status, 0);
+  CAF_CHECK(lowered.error.find("no node may fail") != std::string::npos);
+  CAF_CHECK_EQUAL(kept(), 100);
+
+  // The node leads all that it holds. An open transaction makes it decline the first handovers.
+  auto program = connect_or_fail({nodes.endpoint(stays)});
+  auto open = program.begin({.timeout = milliseconds(60'000)});
+  CAF_REQUIRE(open.has_value());
+  for (int i = 0; i < 100; ++i) CAF_REQUIRE(open->set({.key = "open" + std::to_string(i) + "/x", .value = "1"}).has_value());
+  nodes.shrink(stays, fourth);
+  CAF_CHECK_EQUAL(kept(), 100);
+  CAF_CHECK(nodes.run_cli(stays, {"cluster", "verify"}).output.starts_with("nothing was compared"));
 }
 
 CAF_TEST(a node that lost its data is a member again under load) {
