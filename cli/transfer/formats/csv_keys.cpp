@@ -22,6 +22,7 @@ class csv_reader {
     choose_columns();
     csv_rows rows(text_, heading_.separator);
     while (auto row = rows.next()) {
+      check_quotes(*row);
       if (row->line < heading_.line) take_title(*row);
       if (row->line > heading_.line) take_row(*row);
     }
@@ -61,6 +62,18 @@ class csv_reader {
         "there are " + std::to_string(values_.size()) + " columns besides the keys in " + cited(names[heading_.key_column]) +
             "; to store each as a key KEY/COLUMN, add: fields; to import one and ignore the others, name it, as in: value " +
             as_argument(names[heading_.value_column.value_or(values_.front())])};
+  }
+
+  // A quote that is closed only in a later row encloses at least the separators of one row.
+  void check_quotes(const csv_row& row) {
+    const auto may_hold_rows = [&](const csv_field& field) {
+      return field.text.find('\n') != std::string::npos &&
+             std::cmp_greater_equal(std::ranges::count(field.text, heading_.separator) + 1, width_);
+    };
+    if (std::ranges::any_of(row.fields, may_hold_rows))
+      found_.remark("open quote", row.line,
+                    "a field in quotes includes later lines that look like rows; if they are, close the quote in the line "
+                    "where it begins");
   }
 
   void take_title(const csv_row& row) {

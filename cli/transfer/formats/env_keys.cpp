@@ -49,6 +49,16 @@ bool has_second_assignment(std::string_view value) {
   return false;
 }
 
+// Whether a line after the first is NAME=VALUE. The padding of base64, as in a certificate, does not count.
+bool has_assignment_line(std::string_view text) {
+  for (auto end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    text.remove_prefix(end + 1);
+    const auto line = text.substr(0, text.find('\n'));
+    if (is_assignment(line) && line.find_first_not_of('=', line.find('=')) != std::string_view::npos) return true;
+  }
+  return false;
+}
+
 class env_reader {
  public:
   env_reader(std::string_view text, const reading_options& options, bool is_guessed, found_keys& found)
@@ -135,6 +145,7 @@ class env_reader {
   std::string read_in_quotes() {
     const auto opening = text_.find_first_of("\"'", at_);
     const char quote = text_[opening];
+    const auto first_line = line_;
     std::string value;
     for (at_ = opening + 1; at_ < text_.size() && text_[at_] != quote; ++at_) {
       if (text_[at_] == '\n') ++line_;
@@ -145,6 +156,11 @@ class env_reader {
       value += quote == '"' && text_[at_] == '\\' && at_ + 1 < text_.size() ? read_escape() : text_[at_];
     }
     if (at_ == text_.size()) throw mistake_at(text_, opening, std::string(unclosed_quote));
+    // Also for a variable that is left out, because it would take the others with it.
+    if (has_assignment_line(text_.substr(opening, at_ - opening)))
+      found_.remark("open quote", first_line,
+                    "the value in quotes includes later lines that look like variables; if they are, close the quote in the "
+                    "line where it begins");
     ++at_;
     if (const auto rest = stripped(rest_of_line()); !rest.empty() && !rest.starts_with('#'))
       throw mistake_at(text_, opening,
