@@ -14,23 +14,45 @@ constexpr const char* usage =
     "expected certs node NAME=ADDRESS..., for certificates of nodes, or certs user NAME..., for certificates of users";
 
 constexpr const char* help =
-    "Usage: kahuna-cli certs node NAME=ADDRESS...\n"
+    "Usage: kahuna-cli certs node NAME=ADDRESS[,ADDRESS...]... [also ADDRESS...]\n"
     "       kahuna-cli certs user NAME...\n\n"
     "This command creates certificates for nodes or users, and needs no cluster. Each\n"
     "certificate gets its own folder below certs, which you pass to --certs. To renew\n"
     "a certificate, run the command again. The first run also creates certs/ca, which\n"
     "signs all other certificates. Keep that folder in a safe place.\n\n"
+    "Give a node every address and host name that programs use for it. Those after\n"
+    "the word also are for all the nodes, such as the name of a load balancer.\n\n"
     "Example: kahuna-cli certs node n1=10.0.0.1 n2=10.0.0.2\n";
 
 // Drops a port, so addresses may be those of --initial-cluster.
-security::certificate_command read_node(const std::string& word) {
-  const auto equals = word.find('=');
-  security::certificate_command order{{security::owner_kind::node, word.substr(0, equals)}};
-  if (equals == std::string::npos) return order;
-  auto host = word.substr(equals + 1);
-  if (const auto address = routing::parse_endpoint(host)) host = address->host;
-  order.hosts.push_back(std::move(host));
-  return order;
+void add_hosts(security::certificate_command& order, const std::string& addresses) {
+  for (std::size_t begin = 0; begin <= addresses.size();) {
+    const auto written = addresses.substr(begin, addresses.find(',', begin) - begin);
+    const auto address = routing::parse_endpoint(written);
+    order.hosts.push_back(address ? address->host : written);
+    begin += written.size() + 1;
+  }
+}
+
+// `words`: `node` or `user`, and at least one more.
+result<std::vector<security::certificate_command>> read_certificate_orders(const std::vector<std::string>& words) {
+  const bool is_for_nodes = words.front() == "node";
+  const auto also = is_for_nodes ? std::find(words.begin() + 2, words.end(), "also") : words.end();
+  const std::vector<std::string> shared(also == words.end() ? also : also + 1, words.end());
+  if (also != words.end() && shared.empty())
+    return error{errc::invalid_argument, "nothing follows also; add the addresses that all these nodes share"};
+  std::vector<security::certificate_command> orders;
+  for (auto word = words.begin() + 1; word != also; ++word) {
+    const auto equals = is_for_nodes ? word->find('=') : std::string::npos;
+    orders.push_back({{is_for_nodes ? security::owner_kind::node : security::owner_kind::user, word->substr(0, equals)}});
+    // A renewal keeps the old addresses only if it is given none.
+    if (equals == std::string::npos && !shared.empty())
+      return error{errc::invalid_argument,
+                   routing::in_quotes(*word) + " would have only the addresses after also; give its own too: NAME=ADDRESS"};
+    if (equals != std::string::npos) add_hosts(orders.back(), word->substr(equals + 1));
+    for (const auto& addresses : shared) add_hosts(orders.back(), addresses);
+  }
+  return orders;
 }
 
 std::string day_of(std::chrono::system_clock::time_point moment) {
@@ -56,13 +78,10 @@ result<std::string> make_certificates(const std::vector<std::string>& words, con
   const auto asks_for_help = [](const std::string& word) { return word == "--help" || word == "-h"; };
   if (std::any_of(words.begin(), words.end(), asks_for_help) || (words.size() == 1 && words.front() == "help"))
     return std::string(help);
-  const bool is_for_nodes = !words.empty() && words.front() == "node";
-  if (words.size() < 2 || (!is_for_nodes && words.front() != "user")) return error{errc::invalid_argument, usage};
-  std::vector<security::certificate_command> orders;
-  for (std::size_t i = 1; i < words.size(); ++i)
-    orders.push_back(is_for_nodes ? read_node(words[i])
-                                  : security::certificate_command{{security::owner_kind::user, words[i]}});
-  const auto made = security::make_certificates(folder, orders);
+  if (words.size() < 2 || (words.front() != "node" && words.front() != "user")) return error{errc::invalid_argument, usage};
+  const auto orders = read_certificate_orders(words);
+  if (!orders) return orders.error();
+  const auto made = security::make_certificates(folder, *orders);
   if (!made) return made.error();
   std::string text;
   if (made->is_authority_new)
@@ -70,7 +89,7 @@ result<std::string> make_certificates(const std::vector<std::string>& words, con
   for (std::size_t i = 0; i < made->all.size(); ++i) {
     const auto& one = made->all[i];
     text += one.folder + (one.is_renewal ? ": renewed, good until " : ": good until ") + day_of(one.expires_at) + '\n' +
-            next_step(orders[i], one);
+            next_step((*orders)[i], one);
   }
   return text;
 }

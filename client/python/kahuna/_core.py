@@ -174,7 +174,10 @@ class Tries:
             # The address may be reachable only from other nodes.
             return self._nodes.rest(node)
         if isinstance(broken, ssl.SSLCertVerificationError):
-            raise self._final(errors.Unauthenticated(f"{node.authority}: {broken.verify_message}; check ca=")) from broken
+            advice = "check ca="
+            if broken.verify_code in (62, 64):  # X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH
+                advice = "use an address that the node's certificate has, or add this one with kahuna-cli certs node"
+            raise self._final(errors.Unauthenticated(f"{node.authority}: {broken.verify_message.rstrip('.')}; {advice}")) from broken
         self._doubt()
         self._why = errors.unanswered(f"{node.authority}: {str(broken) or type(broken).__name__}", self._applied)
         self._why.__cause__ = broken

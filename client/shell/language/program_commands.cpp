@@ -90,8 +90,9 @@ const std::vector<program_row>& program_rows() {
        " -- COMMAND"},
       {described_row("console", "[PORT]", "serve the web console on this machine", {}, "Without PORT, a free port is chosen.",
                      "kahuna-cli console 8080")},
-      {described_row("certs node", "NAME=ADDRESS...", "create or renew certificates for nodes, in the folder certs", {}, {},
-                     "kahuna-cli certs node n1=10.0.0.1 n2=10.0.0.2")},
+      {described_row("certs node", "NAME=ADDRESS...", "create or renew certificates for nodes, in the folder certs",
+                     {{"also", "ADDRESS...", "add these addresses to all the certificates"}},
+                     "Separate several addresses of one node with commas.", "kahuna-cli certs node n1=10.0.0.1 n2=10.0.0.2")},
       {described_row("certs user", "NAME...", "create or renew certificates for users, in the folder certs", {}, {},
                      "kahuna-cli certs user admin")}};
   return rows;

@@ -176,6 +176,10 @@ class Secured(unittest.TestCase):
                     shutil.copy(self.login["ca"], ca)
                     await db.get("shop/a")
 
+    def test_a_name_that_the_certificate_lacks_is_not_blamed_on_the_authority(self):
+        with kahuna.connect(self.address.replace("127.0.0.1", "localhost"), **self.login) as db:
+            self.assertRaisesRegex(kahuna.Unauthenticated, "'localhost'; use an address .* certs node", db.get, "shop/a")
+
     def test_a_password_comes_from_a_file(self):
         file = pathlib.Path(self.folder, "filed.secret")
         options = {"ca": self.login["ca"], "user": "filed", "timeout": PATIENCE}
