@@ -61,8 +61,7 @@ class backup_reader {
       if (skip("as")) {
         order.as_of = take_moment();
       } else if (skip("without")) {
-        if (!skip("users")) fail("users after without");
-        order.is_without_users = true;
+        take_omission(order);
       } else if (skip("anyway")) {
         order.accepts_loss = true;
       } else if (skip("follow")) {
@@ -90,6 +89,8 @@ class backup_reader {
     if (order.range && is_of_etcd) order.range->space = kv::durability::etcd;
     if (order.range && order.is_without_users)
       throw wrong_words{"users are restored only with everything; leave out `without users`"};
+    if (order.is_without_waiting && (order.range || order.follows))
+      throw wrong_words{"only a restore that opens a new cluster waits; leave out `without waiting`"};
     if (!order.range && order.is_confirmed)
       throw wrong_words{
           "yes is only for parts: key KEY, by bucket BUCKET or by prefix PREFIX; everything is restored into an empty cluster, "
@@ -133,6 +134,16 @@ class backup_reader {
     if (!in.take_moment(when)) throw wrong_words{in.failure().message};
     if (is_before_2000(when)) throw wrong_words{std::string(before_2000_words)};
     return when.stamp;  // now: the latest moment
+  }
+
+  // Reads the word after `without`.
+  void take_omission(restore_command& order) {
+    if (skip("users"))
+      order.is_without_users = true;
+    else if (skip("waiting"))
+      order.is_without_waiting = true;
+    else
+      fail("users or waiting after without");
   }
 
   static void set_range(restore_command& order, kv::watched_kind kind, std::string name) {

@@ -2,7 +2,7 @@
 //
 //   "backup" ( file | folder | "-" ) [ prefix ] { "full" time | "keep" time }
 //   "backup" "list" folder | "backup" "verify" source | "backup" "show" source [ prefix ] { "as" "of" moment | "etcd" }
-//   "restore" source { source } { "as" "of" moment | "without" "users" | "anyway" }
+//   "restore" source { source } { "as" "of" moment | "without" ( "users" | "waiting" ) | "anyway" }
 //   "restore" folder "follow" { "without" "users" | "anyway" }
 //   "restore" source [ "etcd" ] ( "key" key | "by" ( "bucket" | "prefix" ) key ) { "as" "of" moment | "yes" }
 //   source = file | folder | "-"
@@ -39,6 +39,7 @@ struct restore_command {
   std::optional<key_selection> range{};  // nullopt: everything, into an empty cluster
   timestamp as_of{};                     // 0: the latest moment that the backups have
   bool is_without_users = false;
+  bool is_without_waiting = false;  // no request that was meant for the former cluster can reach this one
   bool is_confirmed = false;
   bool accepts_loss = false;  // `anyway`: everything is restored although the files are incomplete
   bool follows = false;       // the cluster becomes a standby, and gets every later backup of the folder

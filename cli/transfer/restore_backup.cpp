@@ -266,7 +266,7 @@ class full_restore {
   }
 
   void wait_for_late_requests() {
-    if (from_.last().is_read_only) return;
+    if (from_.last().is_read_only || order_.is_without_waiting) return;
     const auto now = connection_.read_clock();
     const auto passed_ms = now ? unix_ms(*now) - std::min(unix_ms(*now), unix_ms(from_.moment())) : 0;
     if (passed_ms >= request_ms_max) return;

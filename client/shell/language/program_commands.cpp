@@ -75,6 +75,7 @@ const std::vector<program_row>& program_rows() {
                       {"as of", "MOMENT", "restore the state at this moment (default: the latest)"},
                       {"follow", "", "keep the cluster closed as a standby, and restore each new backup of DIR into it"},
                       {"without users", "", "leave out the users and roles of a whole backup"},
+                      {"without waiting", "", "open the cluster at once, if no client of the old cluster can reach it"},
                       {"anyway", "", "restore everything although the files are known to be incomplete"},
                       {"yes", "", "restore the selected keys without asking for confirmation"}},
                      "To read standard input, give - for FILE.", "kahuna-cli restore /backup by prefix services/ as of 2h")},

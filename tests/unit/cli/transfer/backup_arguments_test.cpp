@@ -76,6 +76,9 @@ CAF_TEST(an error says which word was expected) {
   CAF_CHECK(why_not({"restore", "dir", "follow", "as", "of", "-10m"}).starts_with("follow takes everything from one folder"));
   CAF_CHECK(why_not({"restore", "dir", "other", "follow"}).starts_with("follow takes everything from one folder"));
   CAF_CHECK(!why_not({"restore", "dir", "key", "a", "key", "b"}).empty());
+  CAF_CHECK(restore_of({"restore", "dir", "without", "waiting", "without", "users"}).is_without_waiting);
+  CAF_CHECK(why_not({"restore", "dir", "follow", "without", "waiting"}).ends_with("leave out `without waiting`"));
+  CAF_CHECK(why_not({"restore", "dir", "key", "a", "without", "waiting"}).ends_with("leave out `without waiting`"));
   CAF_CHECK(!why_not({"restore", "dir", "key", "a", "more"}).empty());
   CAF_CHECK(!why_not({"restore", "dir", "as", "of", "once"}).empty());
   CAF_CHECK(why_not({"restore", "dir", "as", "of", "5"}).starts_with("this moment is before 2000"));
