@@ -1,8 +1,5 @@
-# A secured cluster of three nodes in Kubernetes, in the image `kahuna` (docs/operate/installing.md). Each node needs a certificate of its
-# own, in a secret that has the node's name:
-#
-#   kahuna-cli certs node kahuna-0=kahuna-0.kahuna kahuna-1=kahuna-1.kahuna kahuna-2=kahuna-2.kahuna
-#   for node in kahuna-0 kahuna-1 kahuna-2; do kubectl create secret generic $node --from-file=certs/$node; done
+# A secured cluster of three nodes in Kubernetes, in the image `kahuna`. Each node needs a certificate of its own, in a secret that
+# has the node's name. docs/operate/installing.md says how to make these, how to grow and shrink, and how to replace a lost volume.
 #
 # Without KAHUNA_CERTS, the volume `certs` and `scheme: HTTPS` it is an open cluster: what reaches port 4870 may read and change
 # everything then, and a NetworkPolicy of yours says what does.
@@ -39,8 +36,10 @@ spec:
             - name: KAHUNA_INITIAL_CLUSTER
               value: kahuna-0=kahuna-0.kahuna:4870,kahuna-1=kahuna-1.kahuna:4870,kahuna-2=kahuna-2.kahuna:4870
             - { name: KAHUNA_CERTS, value: "/certs/$(KAHUNA_NODE_ID)" }
-          # The node takes 80% of the limit as its memory budget (docs/operate/memory.md).
-          resources: { requests: { memory: 1Gi }, limits: { memory: 1Gi } }
+          # It exists only while a pod replaces a lost volume. A change of `env` would restart the healthy pods too.
+          envFrom: [{ configMapRef: { name: kahuna-rejoin, optional: true } }]
+          # The node takes 80% of the limit as its memory budget (docs/operate/memory.md). A limit on the CPU would delay heartbeats.
+          resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 1Gi } }
           # So updates go on only when the next node may be stopped.
           readinessProbe: { httpGet: { path: /ready, port: 4871, scheme: HTTPS } }
           livenessProbe: { httpGet: { path: /health, port: 4871, scheme: HTTPS }, initialDelaySeconds: 60 }
