@@ -32,15 +32,14 @@ void write_to_pipe(int signal) {
 volatile std::sig_atomic_t is_stop_raised = 0;
 std::atomic<std::int64_t> stop_raised_at_ms{0};
 static_assert(std::atomic<std::int64_t>::is_always_lock_free);
+std::atomic<signal_clock> stop_clock{monotonic_ms};
 std::array<struct sigaction, NSIG> actions_before_stop{};
 
 // One Ctrl-C may raise two signals, for the process and for its group.
 constexpr std::int64_t same_wish_ms = 500;
 
 void take_stop(int signal) {
-  timespec now{};
-  ::clock_gettime(CLOCK_MONOTONIC, &now);
-  const auto now_ms = std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
+  const auto now_ms = stop_clock.load()();
   if (is_stop_raised == 0) {
     stop_raised_at_ms = now_ms;
     is_stop_raised = 1;
@@ -51,7 +50,8 @@ void take_stop(int signal) {
 }
 
 // Stores the former handlers of the signals, which take_stop() needs from the first signal on.
-const std::initializer_list<int>& prepare_stop(const std::initializer_list<int>& signals) {
+const std::initializer_list<int>& prepare_stop(const std::initializer_list<int>& signals, signal_clock now_ms) {
+  stop_clock = now_ms;
   is_stop_raised = 0;
   for (const int signal : signals) ::sigaction(signal, nullptr, &actions_before_stop[static_cast<std::size_t>(signal)]);
   return signals;
@@ -167,11 +167,18 @@ void ending_signals::wait() {
   }
 }
 
-stop_signals::stop_signals(std::initializer_list<int> signals) : handlers_(prepare_stop(signals), take_stop) {}
+std::int64_t monotonic_ms() {
+  timespec now{};
+  ::clock_gettime(CLOCK_MONOTONIC, &now);
+  return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
+}
+
+stop_signals::stop_signals(std::initializer_list<int> signals, signal_clock now_ms)
+    : handlers_(prepare_stop(signals, now_ms), take_stop) {}
 
 bool stop_signals::is_raised() const { return is_stop_raised != 0; }
 
-watch_signals::watch_signals() {
+watch_signals::watch_signals(signal_clock now_ms) : interrupts_({SIGINT}, now_ms) {
   // A closed pipe is a normal end: `kahuna-cli watch k | head -1`.
   struct sigaction ignored{};
   ignored.sa_handler = SIG_IGN;

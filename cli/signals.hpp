@@ -5,6 +5,7 @@
 
 #include <signal.h>
 
+#include <cstdint>
 #include <functional>
 #include <initializer_list>
 #include <optional>
@@ -95,11 +96,15 @@ class ending_signals {
   std::thread thread_;
 };
 
+// Returns milliseconds, and is called in a signal handler.
+using signal_clock = std::int64_t (*)();
+std::int64_t monotonic_ms();
+
 // Turns signals into a request to stop at the next good place. At most one per process.
 class stop_signals {
  public:
   // A signal that is repeated after some time has its former effect.
-  explicit stop_signals(std::initializer_list<int> signals = {SIGINT, SIGTERM});
+  explicit stop_signals(std::initializer_list<int> signals = {SIGINT, SIGTERM}, signal_clock now_ms = monotonic_ms);
 
   bool is_raised() const;
 
@@ -110,7 +115,7 @@ class stop_signals {
 // Ends a watch outside of the interactive shell on Ctrl-C, or when its output is closed.
 class watch_signals {
  public:
-  watch_signals();
+  explicit watch_signals(signal_clock now_ms = monotonic_ms);
   watch_signals(const watch_signals&) = delete;
   watch_signals& operator=(const watch_signals&) = delete;
   ~watch_signals();
@@ -119,7 +124,7 @@ class watch_signals {
   watch_wish look();
 
  private:
-  stop_signals interrupts_{SIGINT};
+  stop_signals interrupts_;
   struct sigaction pipe_before_{};
 };
 

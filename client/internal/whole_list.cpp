@@ -6,7 +6,6 @@
 #include <optional>
 #include <utility>
 
-#include "client/internal/machine.hpp"
 #include "client/prefix_reading.hpp"
 
 namespace kahuna::client {
@@ -21,6 +20,7 @@ bool may_take_any_time(const list_query& query) {
 struct joining : std::enable_shared_from_this<joining> {
   client_channel channel;
   list_query query;
+  std::function<instant()> now;
   std::optional<instant> until;
   std::function<void(result<key_list>)> done;
   std::shared_ptr<prefix_reading> reading;
@@ -58,7 +58,7 @@ struct joining : std::enable_shared_from_this<joining> {
 
   void take_failure(error failure) {
     const bool is_lost = failure.code == errc::view_lost;
-    if (is_lost && until && steady_now() < *until) return begin();
+    if (is_lost && until && now() < *until) return begin();
     if (is_lost) failure.code = errc::unavailable;
     done(std::move(failure));
   }
@@ -66,19 +66,21 @@ struct joining : std::enable_shared_from_this<joining> {
 
 }  // namespace
 
-void read_whole_list(client_channel channel, list_query query, std::function<void(result<key_list>)> done) {
+void read_whole_list(client_channel channel, list_query query, std::function<void(result<key_list>)> done,
+                     const std::function<instant()>& now) {
   const auto joined = std::make_shared<joining>();
   channel.run_later = nullptr;  // it is read at once, and needs no kept history
   if (!may_take_any_time(query)) {
-    joined->until = steady_now() + channel.timeout;
-    channel.ask_within = [ask = std::move(channel.ask_within), until = *joined->until](
+    joined->until = now() + channel.timeout;
+    channel.ask_within = [ask = std::move(channel.ask_within), until = *joined->until, now](
                              kv::operation op, std::chrono::milliseconds timeout, client_channel::answered answer) {
-      const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - steady_now());
+      const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - now());
       ask(std::move(op), std::max(std::chrono::milliseconds(1), std::min(left, timeout)), std::move(answer));
     };
   }
   const auto& meter = query.options.meter;
   joined->channel = meter != nullptr ? counting_pages(std::move(channel), meter->budget()) : std::move(channel);
+  joined->now = now;
   joined->query = std::move(query);
   joined->done = std::move(done);
   joined->begin();

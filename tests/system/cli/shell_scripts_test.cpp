@@ -58,6 +58,13 @@ CAF_TEST(the exit status is 0 only after a commit) {
   CAF_CHECK_EQUAL(said({"exists", "k"}), "0|r-1 not found\n|");
 }
 
+// Reading a folder fails, as reading a terminal that has hung up does.
+CAF_TEST(standard input that cannot be read is an error) {
+  const auto ran = kahuna::testing::run({"/bin/sh", "-c", R"(exec "$0" -c "$1" </)", cli_program(), nodes.endpoint(1)});
+  CAF_CHECK_EQUAL(ran.status, 1);
+  CAF_CHECK(ran.error.find("cannot read standard input") != std::string::npos);
+}
+
 CAF_TEST(run reads a file or standard input) {
   const std::string script = "\xef\xbb\xbf# doubles\r\nRETURN @n * 2\r\n";
   const auto path = file_with(script);

@@ -5,7 +5,6 @@
 #include <deque>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -35,10 +34,11 @@ struct fixture {
 
   void read(list_query query) {
     answer.reset();
-    read_whole_list(channel, std::move(query), [this](result<key_list> list) {
+    const auto take = [this](result<key_list> list) {
       CAF_CHECK(!answer.has_value());
       answer.emplace(std::move(list));
-    });
+    };
+    read_whole_list(channel, std::move(query), take, [this] { return now; });
   }
   // Answers the oldest request.
   void reply(kv::operation_response response) {
@@ -69,6 +69,7 @@ struct fixture {
     return keys + ((*answer)->has_more ? "…" : "");
   }
 
+  instant now;
   client_channel channel;
   std::deque<request> asked;
   std::optional<result<key_list>> answer;
@@ -149,13 +150,13 @@ CAF_TEST(a list fails with its first part that fails) {
 
 CAF_TEST(the timeout is for a whole list and for each page of all keys) {
   read({list_kind::bucket, "a", {}});
-  CAF_CHECK(asked.front().timeout <= milliseconds(5'000));
-  std::this_thread::sleep_for(milliseconds(20));
+  CAF_CHECK(asked.front().timeout == milliseconds(5'000));
+  now += milliseconds(20);
   reply(page({"a/1"}, "a/1", true));
-  CAF_CHECK(asked.front().timeout < milliseconds(5'000));
+  CAF_CHECK(asked.front().timeout == milliseconds(4'980));
   reply(page({}));
   read({list_kind::scan, "", {}});
-  std::this_thread::sleep_for(milliseconds(20));
+  now += milliseconds(20);
   reply(page({"a"}, "a", true));
   CAF_CHECK(asked.back().timeout == milliseconds(5'000));
   // A reading lives until its requests are answered.

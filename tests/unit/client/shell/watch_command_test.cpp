@@ -5,7 +5,6 @@
 
 #include <atomic>
 #include <csignal>
-#include <thread>
 
 #include "caf/test/unit_test.hpp"
 
@@ -148,17 +147,15 @@ CAF_TEST(a second Ctrl C has its usual effect if the watch has not stopped) {
   struct sigaction before{};
   outside.sa_handler = [](int) { ++taken_outside; };
   CAF_REQUIRE_EQUAL(::sigaction(SIGINT, &outside, &before), 0);
-  for (bool is_one_wish = false; !is_one_wish;) {
-    taken_outside = 0;
-    watch_signals signals;
-    const auto began = std::chrono::steady_clock::now();
+  {
+    static std::atomic<std::int64_t> now_ms{0};
+    watch_signals signals([] { return now_ms.load(); });
     ::raise(SIGINT);
-    ::raise(SIGINT);  // the same Ctrl-C, unless a busy machine has paused the test in between
-    is_one_wish = std::chrono::steady_clock::now() - began < 500ms;
-    if (!is_one_wish) continue;
+    now_ms += 500;
+    ::raise(SIGINT);  // the same Ctrl-C
     CAF_CHECK(signals.look() == watch_wish::stop);
     CAF_CHECK_EQUAL(taken_outside.load(), 0);
-    std::this_thread::sleep_for(600ms);
+    ++now_ms;
     ::raise(SIGINT);
     CAF_CHECK_EQUAL(taken_outside.load(), 1);
   }
