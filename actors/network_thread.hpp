@@ -28,8 +28,8 @@ template <class Base>
 class on_network_thread : public Base {
  public:
   // Tests have no network.
-  explicit on_network_thread(caf::actor_config& config, bool is_wanted = true) : Base(config) {
-    if (is_wanted && this->home_system().has_middleman()) turns_.emplace(this->home_system().middleman().backend());
+  explicit on_network_thread(caf::actor_config& config, bool is_wanted = true, messages::turn_length length = messages::turn_length::brief) : Base(config) {
+    if (is_wanted && this->home_system().has_middleman()) turns_.emplace(this->home_system().middleman().backend(), length);
   }
 
   using Base::enqueue;
@@ -54,7 +54,7 @@ template <class Base>
 class evaluating : public on_network_thread<Base> {
  public:
   explicit evaluating(caf::actor_config& config)
-      : on_network_thread<Base>(config, caf::get_or(config.host->system().config(), on_network_thread_option, false)) {}
+      : on_network_thread<Base>(config, caf::get_or(config.host->system().config(), on_network_thread_option, false), messages::turn_length::lengthy) {}
 
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t messages_max) override {
     const auto began = messages::turn_list::coarse_time();

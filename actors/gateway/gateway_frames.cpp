@@ -1,4 +1,7 @@
 // Handles each kind of frame. messages/frame_table.hpp decides which peer may send it.
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -565,16 +568,40 @@ void take_frames(gateway_pointer self, gateway_connection* connection, std::size
   connections.settle_received(*connection, received_bytes, had_frames, now);
 }
 
+void take_bytes(gateway_pointer self, gateway_connection& connection, caf::io::new_data_msg& message) {
+  const auto now = now_of(*self);
+  connection.heard_at = now;
+  const auto received_bytes = message.buf.size();
+  connection.stream.take(message);
+  take_frames(self, &connection, received_bytes, now);
+}
+
+// CAF reads each socket once in a round of its loop, and a round may include a long turn of a partition. A heartbeat would
+// then wait for one such turn for each read's worth of bytes before it. So everything that a node has sent by now is read.
+void take_arrived(gateway_pointer self, caf::io::connection_handle handle) {
+  auto& connections = *self->state.connections;
+  const auto socket = static_cast<int>(handle.id());
+  int left = 0;
+  if (connections.find(handle) == nullptr || ::ioctl(socket, FIONREAD, &left) != 0) return;
+  caf::io::new_data_msg more{handle, {}};
+  for (auto* connection = connections.find(handle); connection != nullptr && left > 0; connection = connections.find(handle)) {
+    more.buf.resize(std::min<std::size_t>(left, messages::large_read_bytes_max));
+    const auto count = ::recv(socket, more.buf.data(), more.buf.size(), MSG_DONTWAIT);
+    if (count <= 0) return;
+    more.buf.resize(count);
+    left -= static_cast<int>(count);
+    take_bytes(self, *connection, more);
+  }
+}
+
 }  // namespace
 
 void take_data(gateway_pointer self, caf::io::new_data_msg& message) {
   auto* connection = self->state.connections->find(message.handle);
   if (connection == nullptr) return;
-  const auto now = now_of(*self);
-  connection->heard_at = now;
-  const auto received_bytes = message.buf.size();
-  connection->stream.take(message);
-  take_frames(self, connection, received_bytes, now);
+  const bool may_have_more = connection->is_node() && message.buf.size() >= messages::read_bytes_max;
+  take_bytes(self, *connection, message);
+  if (may_have_more) take_arrived(self, message.handle);
 }
 
 void take_handshake_result(gateway_pointer self, greeting& done) {

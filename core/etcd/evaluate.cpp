@@ -18,6 +18,8 @@ constexpr std::size_t keys_looked_at_max = 100'000;
 constexpr std::size_t bytes_looked_at_max = 64 << 20;
 // Of the values that puts with `ignore_value` write again, before the last of them: they go into the log entry too.
 constexpr std::size_t rewritten_bytes_max = 3 << 20;
+// Reading so many bytes takes about as long as finding a key, and counts as one in a slice.
+constexpr std::size_t bytes_for_key = 2 << 10;
 
 std::size_t bytes_of(const key_value& one) { return one.key.size() + one.value.size(); }
 
@@ -106,7 +108,7 @@ class sliced_evaluation::evaluator {
       const auto& txn = *to_choose_.back();
       bool holds_all = true;
       for (; holds_all && compared_ < txn.compare.size(); ++compared_)
-        if (!judge(txn.compare[compared_], holds_all)) return false;
+        if (keys_left_ == 0 || !judge(txn.compare[compared_], holds_all)) return false;
       compared_ = 0;
       to_choose_.pop_back();
       branches_.push_back(holds_all);
@@ -160,6 +162,7 @@ class sliced_evaluation::evaluator {
       return true;
     };
     for (; parts_done_ < parts_.size(); ++parts_done_) {
+      if (keys_left_ == 0) return false;
       const auto [op, answer] = parts_[parts_done_];
       const bool is_done =
           op->request_range ? run_part(*op->request_range, answer->response_range)
@@ -209,8 +212,9 @@ class sliced_evaluation::evaluator {
     if (is_first) page_bytes_ = 0;
     // A page is cut once it has reached a limit, so each has one more than is left.
     const auto keys_allowed = keys_looked_at_max - std::min(looked_at_, keys_looked_at_max);
-    const page_limits limits{std::min(keys_allowed, std::max<std::size_t>(keys_left_, 1)),
-                             answer_bytes_max - answer_bytes_ - page_bytes_ + 1, bytes_looked_at_max - bytes_looked_at_ + 1};
+    const auto bytes_allowed = bytes_looked_at_max - bytes_looked_at_ + 1;
+    const page_limits limits{std::min(keys_allowed, keys_left_), answer_bytes_max - answer_bytes_ - page_bytes_ + 1,
+                             std::min(bytes_allowed, std::min(keys_left_, keys_looked_at_max) * bytes_for_key)};
     std::unique_ptr<key_state> then;
     if (asked.revision > 0 && asked.revision != space_.revision()) {
       auto found = space_.at(asked.revision);
@@ -222,10 +226,10 @@ class sliced_evaluation::evaluator {
     if (!page) return fail(page.error());
     place_ = std::move(page->next);
     const bool is_at_limit =
-        page->keys_looked_at == keys_allowed || page->bytes >= limits.bytes || page->bytes_looked_at >= limits.bytes_looked_at;
+        page->keys_looked_at == keys_allowed || page->bytes >= limits.bytes || page->bytes_looked_at >= bytes_allowed;
     if (!place_.empty() && is_at_limit) return fail(error_of(failure::answer_too_large));
     page_bytes_ += page->bytes;
-    keys_left_ -= std::min(keys_left_, page->keys_looked_at);
+    spend(page->keys_looked_at, page->bytes_looked_at);
     std::ranges::move(page->answer.kvs, std::back_inserter(answer.kvs));
     answer.more = answer.more || page->answer.more;
     answer.count = page->answer.count;
@@ -240,8 +244,8 @@ class sliced_evaluation::evaluator {
     const bool is_one_key = range.is_one_key();
     if (!place_.empty()) range.from = std::exchange(place_, {}) + '\0';
     const auto visit_in_slice = [&](key_value&& found) {
-      auto last = keys_left_ <= 1 && !is_one_key ? found.key : std::string();
-      keys_left_ -= std::min<std::size_t>(keys_left_, 1);
+      spend(1, bytes_of(found));
+      auto last = keys_left_ == 0 && !is_one_key ? found.key : std::string();
       if (!visit(std::move(found))) return false;
       place_ = std::move(last);
       return place_.empty();
@@ -271,6 +275,8 @@ class sliced_evaluation::evaluator {
     return false;
   }
 
+  void spend(std::size_t keys, std::size_t bytes) { keys_left_ -= std::min(keys_left_, keys + bytes / bytes_for_key); }
+
   // These count what a request costs while it is evaluated. They return false beyond the limits.
   bool look_at(std::size_t keys, std::size_t bytes) {
     looked_at_ += keys;
@@ -293,6 +299,7 @@ class sliced_evaluation::evaluator {
   result<std::optional<key_value>> find(const std::string& key) {
     auto found = current_.find(key);
     if (!found) why_ = found.error();
+    if (found && *found) spend(0, bytes_of(**found));
     if (found && *found && !look_at(0, bytes_of(**found))) return *why_;
     return found;
   }

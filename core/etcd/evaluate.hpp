@@ -51,7 +51,7 @@ struct evaluation {
   std::vector<key_change> changes{};  // all of one revision: the next one
 };
 
-// Evaluates a request in slices, each of which walks over a bounded number of keys. The space must not change in between.
+// Evaluates a request in slices, each of which reads a bounded number of keys and bytes. The space must not change in between.
 class sliced_evaluation {
  public:
   // `method`: put, delete_range or txn. `space` must outlive this.

@@ -4,17 +4,27 @@
 // takes about five of them, from the frame that asked to the frames that are sent: so the kernel was asked five times, and whatever came meanwhile
 // followed one round later, in an entry, a frame and a sync of its own. Here they all have their turns, in the order in which they were given something to do,
 // until none has anything left, or some milliseconds have passed; then the kernel is asked, for all of it at once (docs/internals/architecture.md).
+//
+// A heartbeat takes several turns too: those of the tick, of a Raft peer and of a link. If each of them queued up after the partitions, the waits
+// would add up to an election timeout. So long turns have a queue of their own. Other threads add to these queues directly, because the multiplexer
+// takes only one actor a round from its pipe.
 #pragma once
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <deque>
+#include <mutex>
 
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
 
 namespace kahuna::messages {
 
-// Who is to have a turn, first come first served. One for each such thread, and only for it.
+// An actor with long turns, of some milliseconds, has one when no actor with short turns waits, or after turn_list::turns_max of those.
+enum class turn_length : std::uint8_t { brief, lengthy };
+
+// Who is to have a turn, first come first served. One for each such thread; any thread may add to it.
 class turn_list final : public caf::ref_counted, public caf::resumable {
  public:
   // So many turns, and the kernel is asked all the same: whoever gives itself something to do again and again must not keep the network waiting.
@@ -29,7 +39,7 @@ class turn_list final : public caf::ref_counted, public caf::resumable {
   explicit turn_list(clock* now = coarse_time) : now_(now) {}
 
   // Takes over the reference that the caller has added. Whether this list has to be resumed now, because it was not going to be.
-  [[nodiscard]] bool add(caf::resumable* who);
+  [[nodiscard]] bool add(caf::resumable* who, turn_length length = turn_length::brief);
 
   // Gives turns, also to those who are added meanwhile. `resume_later`: there were too many.
   resume_result resume(caf::execution_unit* unit, std::size_t throughput_max) override;
@@ -40,14 +50,18 @@ class turn_list final : public caf::ref_counted, public caf::resumable {
 
  private:
   clock* now_;
-  std::deque<caf::intrusive_ptr<caf::resumable>> waiting_;
+  std::mutex mutex_;
+  std::deque<caf::intrusive_ptr<caf::resumable>> brief_, lengthy_;
+  int overtakers_ = 0;  // short turns that the first of lengthy_ has waited for
   bool is_to_be_resumed_ = false;
 };
 
 // Given to CAF in place of the multiplexer wherever an actor of that thread is to have a turn.
 class network_turns : public caf::execution_unit {
  public:
-  explicit network_turns(caf::io::network::multiplexer& network) : caf::execution_unit(&network.system()), network_(&network) {}
+  explicit network_turns(caf::io::network::multiplexer& network, turn_length length = turn_length::brief)
+      : caf::execution_unit(&network.system()), network_(&network), length_(length) {}
+  ~network_turns() override;
 
   // From any thread; on others the multiplexer is woken up. Takes over the reference that the caller has added.
   void exec_later(caf::resumable* who) override;
@@ -56,6 +70,8 @@ class network_turns : public caf::execution_unit {
 
  private:
   caf::io::network::multiplexer* network_;
+  const turn_length length_;
+  std::atomic<turn_list*> list_{nullptr};  // of the multiplexer's thread, once this was called there; holds a reference
 };
 
 // A broker whose messages are handled so.

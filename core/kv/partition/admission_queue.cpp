@@ -104,15 +104,15 @@ bool admission_queue::refuse_if_stale(host& log, const waiting& one, instant now
 }
 
 bool admission_queue::take_next(host& log, instant now) {
-  std::array<lane*, 4> order{&lanes_[0], &lanes_[1], &lanes_[2], &slices_};
+  if (log.has_slice()) {
+    const auto began = log.clock();
+    log.take_slice();
+    charge(lane_of(cost_class::scan), began, log.clock());
+    return true;
+  }
+  std::array order{&lanes_[0], &lanes_[1], &lanes_[2]};
   std::ranges::stable_sort(order, {}, &lane::served);
   for (auto* next : order) {
-    if (next == &slices_ && log.has_slice()) {
-      const auto began = log.clock();
-      log.take_slice();
-      charge(slices_, began, log.clock());
-      return true;
-    }
     auto& all = next->requests;
     // A partition that is paused does not hold up the requests of others.
     const auto found = std::ranges::find_if(

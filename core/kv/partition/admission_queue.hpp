@@ -2,9 +2,8 @@
 // work of their thread. Pure: its host has the partitions and the clock.
 //
 //   - Small requests never wait. Reads wait only after a large answer has used up the time, or while their partition is paused.
-//   - Scans, bulk requests and the slices of long work spend a budget of time. Among the classes that wait, the one that has
-//   had the
-//     least time is next.
+//   - Scans and bulk requests spend a budget of time. Among the classes that wait, the one that has had the least is next.
+//   - Long work counts as a scan. Its slices are taken before anything else that waits, because its partition is paused.
 //   - Bulk requests also spend a budget of bytes: each one in the log delays all later writes, and the store may lag.
 //   - A request that waits is refused shortly before its deadline, and when the leadership that it came to ends.
 #pragma once
@@ -102,7 +101,6 @@ class admission_queue {
 
   std::shared_ptr<time_budget> budget_;
   std::array<lane, static_cast<std::size_t>(cost_class::small)> lanes_;
-  lane slices_;                      // has no requests
   duration last_served_{};           // of the lane that was served last, before that
   std::vector<request_cost> costs_;  // used only by take()
   std::size_t waiting_bytes_ = 0;

@@ -107,6 +107,31 @@ CAF_TEST(a round ends after a long turn) {
   CAF_CHECK_EQUAL(order, "abc");
 }
 
+CAF_TEST(a chain of short turns waits for only one long turn) {
+  const auto tick = [&] {
+    order += "t";
+    static_cast<void>(list->add(make("h")));
+    return result::awaiting_message;
+  };
+  const auto partition = [&] {
+    if (order.empty()) static_cast<void>(list->add(make(tick)));
+    order += "P";
+    now += turn_list::time_max;
+    return result::awaiting_message;
+  };
+  for (int count = 0; count < 3; ++count) static_cast<void>(list->add(make(partition), turn_length::lengthy));
+  while (resume() != result::done) order += " ";
+  CAF_CHECK_EQUAL(order, "P thP P");
+}
+
+CAF_TEST(short turns that never end do not starve the long ones) {
+  static_cast<void>(list->add(make([] { return result::resume_later; })));
+  for (const auto* name : {"a", "b"}) static_cast<void>(list->add(make(name), turn_length::lengthy));
+  for (int round = 0; round < 2; ++round) CAF_CHECK(resume() == result::resume_later);
+  CAF_CHECK_EQUAL(order, "a");
+  list.reset();
+}
+
 CAF_TEST(what waits is released with the list) {
   static_cast<void>(list->add(make("a")));
   list.reset();

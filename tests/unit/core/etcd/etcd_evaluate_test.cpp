@@ -347,6 +347,25 @@ CAF_TEST(the items of a message are counted while it is decoded) {
   CAF_CHECK(!protobuf::decode<lease_revoke_request>(message, too_few).has_value());
 }
 
+CAF_TEST(a slice reads only a few large values) {
+  state keys;
+  txn_request by_range, one_by_one, counting;
+  by_range.compare.push_back(
+      {.result = compare_result::greater, .target = compare_target::create, .key = "k", .range_end = "l"});
+  counting.success.emplace_back().request_range = range_request{.key = "k", .range_end = "l", .keys_only = true};
+  for (int i = 0; i < 8; ++i) {
+    const auto key = "k" + std::to_string(i);
+    keys.add(key, 2, 2, std::string(1 << 20, 'v'));
+    one_by_one.compare.push_back({.result = compare_result::greater, .target = compare_target::create, .key = key});
+  }
+  for (const auto* txn : {&by_range, &one_by_one, &counting}) {
+    sliced_evaluation work(kv::etcd_method::txn, protobuf::encode(*txn), keys);
+    int slices = 1;
+    while (!work.go_on(1'024)) ++slices;
+    CAF_CHECK_GREATER_OR_EQUAL(slices, 4);
+  }
+}
+
 CAF_TEST(the size of the slices does not change what a txn does) {
   state keys;
   prng dice(3);

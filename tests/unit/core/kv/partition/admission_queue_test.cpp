@@ -175,15 +175,15 @@ CAF_TEST(while the store lags bulk requests go on at a rate of bytes) {
   CAF_CHECK_EQUAL(go_on_after(0ms), "45");
 }
 
-CAF_TEST(slices spend the same time and a paused partition holds up no other) {
+CAF_TEST(slices spend the same time first and the requests of a paused partition hold up no others) {
   paused.insert(partition_id{1});
   slices = 3;
   CAF_CHECK_EQUAL(send({list()}, partition_id{1}), "");
   CAF_CHECK_EQUAL(send({list(), list()}), "");
-  CAF_CHECK_EQUAL(go_on_after(0ms), "2");
-  CAF_CHECK_EQUAL(slices, 2u);
-  CAF_CHECK_EQUAL(go_on_after(pause.value()), "3");
+  CAF_CHECK_EQUAL(go_on_after(0ms), "");
   CAF_CHECK_EQUAL(slices, 1u);
+  CAF_CHECK_EQUAL(go_on_after(pause.value()), "2");
+  CAF_CHECK_EQUAL(go_on_after(1s), "3");
   paused.clear();
   CAF_CHECK_EQUAL(go_on_after(1s), "1");
   CAF_CHECK_EQUAL(slices, 0u);
