@@ -27,6 +27,7 @@
 #include "core/routing/partition_map.hpp"
 #include "core/routing/membership/readiness.hpp"
 #include "messages/access_messages.hpp"
+#include "messages/relayed_order.hpp"
 #include "messages/protocol.hpp"
 
 namespace kahuna::actors {
@@ -367,6 +368,12 @@ struct access_answered {
   audit_event asked{};
 };
 
+// link → gateway: another node's reply to a relayed order.
+struct order_answered {
+  node_id peer;
+  std::variant<messages::cluster_reply, messages::membership_reply, messages::access_reply> reply;
+};
+
 // replica_host → log_writer: whether a replica is hosted here is written down; where it is not any more, its log goes, but for what it
 // has promised in its terms, and where it ended.
 struct record_replica {
@@ -461,7 +468,7 @@ using gateway_handle = caf::typed_actor<
     caf::reacts_to<links_changed>, caf::reacts_to<replicas_changed>,
     caf::reacts_to<membership_answered>,
     caf::reacts_to<access_changed>,     // judges by it, and closes on who may not be here any more; answers access_taken
-    caf::reacts_to<access_answered>,
+    caf::reacts_to<access_answered>, caf::reacts_to<order_answered>,
     caf::reacts_to<node_tick>,          // looks at the deadlines
     caf::reacts_to<stop>>;
 
@@ -540,7 +547,7 @@ using link_handle = caf::typed_actor<
     caf::reacts_to<leaders_changed>,   // tells the other node who leads here
     // Sends them, or drops them: they are repeated.
     caf::reacts_to<messages::map_news>, caf::reacts_to<messages::group_order>, caf::reacts_to<messages::group_report>,
-    caf::reacts_to<messages::node_condition>, caf::reacts_to<messages::access_news>,
+    caf::reacts_to<messages::node_condition>, caf::reacts_to<messages::access_news>, caf::reacts_to<messages::relayed_order>,
     caf::reacts_to<node_tick>, caf::reacts_to<stop>>;
 
 // On the network's thread.
@@ -748,3 +755,5 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::group_order)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::group_report)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::node_condition)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::access_news)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::relayed_order)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::order_answered)

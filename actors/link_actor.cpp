@@ -34,8 +34,19 @@ void tell_askable(self_pointer self, bool is_askable) {
     self->send(settings.confirmer, link_askable{settings.peer, is_askable ? caf::actor_cast<link_handle>(self) : link_handle()});
 }
 
+template <class Reply>
+std::optional<std::string> take_reply(self_pointer self, std::string_view body) {
+  auto reply = messages::decode<Reply>(body);
+  if (!reply) return reply.error().message;
+  self->send(self->state.gateway, order_answered{self->state.settings.peer, std::move(*reply)});
+  return std::nullopt;
+}
+
 // An answer to what this node asked; nothing else comes back over its own connection.
-std::optional<std::string> take_frame(self_pointer self, frame_kind, std::string_view body) {
+std::optional<std::string> take_frame(self_pointer self, frame_kind kind, std::string_view body) {
+  if (kind == frame_kind::cluster_reply) return take_reply<messages::cluster_reply>(self, body);
+  if (kind == frame_kind::membership_reply) return take_reply<messages::membership_reply>(self, body);
+  if (kind == frame_kind::access_reply) return take_reply<messages::access_reply>(self, body);
   auto answer = messages::decode<raft::leadership_answer>(body);
   if (!answer) return answer.error().message;
   const auto& settings = self->state.settings;
@@ -288,6 +299,7 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
       [=](const messages::group_report& report) { send_at_once(self, frame_kind::group_report, report); },
       [=](const messages::node_condition& condition) { send_at_once(self, frame_kind::node_condition, condition); },
       [=](const messages::access_news& news) { send_at_once(self, frame_kind::access_news, news); },
+      [=](const messages::relayed_order& order) { send_at_once(self, frame_kind::relayed_order, order); },
       [=](const node_tick&) { self->state.connection->tick(); },
       [=](const stop&) {
         // Another link may take its place.

@@ -2,13 +2,11 @@
 // HTTP port reports them to clients, and checks the names that browsers ask for.
 #pragma once
 
-#include <cstdio>
 #include <map>
 #include <mutex>
 #include <string>
 #include <vector>
 
-#include "core/routing/membership/formation.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::actors {
@@ -27,10 +25,15 @@ class shared_addresses {
     std::map<node_id, place> next;
     for (const auto& member : map.members) next[member.id] = {member.name, member.address, url_of(member.id), member.id};
     places_ = std::move(next);
-    identity_ = identity_of(map);
+    identity_ = routing::identity_of(map);
+    move_ = map.move;
   }
 
-  // Tells this cluster from all others, also from one that was formed with the same options.
+  routing::planned_move move() const {
+    const std::lock_guard guard(mutex_);
+    return move_;
+  }
+
   std::string identity() const {
     const std::lock_guard guard(mutex_);
     return identity_;
@@ -55,15 +58,6 @@ class shared_addresses {
   }
 
  private:
-  // The time of formation is appended once it is known. Its lowest bits are left out, since changes of the map count into them.
-  static std::string identity_of(const routing::partition_map& map) {
-    const unsigned long long id = map.cluster_id, formed = routing::formed_at_ms(map.version) >> 6;
-    char text[40];
-    const int size = formed == 0 ? std::snprintf(text, sizeof text, "%016llx", id)
-                                 : std::snprintf(text, sizeof text, "%016llx-%010llx", id, formed);
-    return {text, static_cast<std::size_t>(size)};
-  }
-
   std::string url_of(node_id node) const {
     const auto known = places_.find(node);
     return known != places_.end() ? known->second.url : std::string();
@@ -72,6 +66,7 @@ class shared_addresses {
   mutable std::mutex mutex_;
   std::map<node_id, place> places_;
   std::string identity_;
+  routing::planned_move move_;
 };
 
 }  // namespace kahuna::actors

@@ -129,7 +129,12 @@ int tell(const cli::transfer_report& report) {
 
 struct transfer_runner {
   client::client& connection;
+  const client::client_options& login;
 
+  cli::transfer_report operator()(cli::move_command& order) const {
+    order.backup.program = KAHUNA_VERSION;
+    return cli::move_cluster(connection, login, order);
+  }
   cli::transfer_report operator()(const cli::export_command& order) const { return cli::export_keys(connection, order); }
   cli::transfer_report operator()(cli::import_command& order) const {
     if (can_ask()) order.confirm = ask;
@@ -338,6 +343,9 @@ int main(int argc, char** argv) {
     connect_options.session.ttl = chosen.program->ttl;
     connect_options.session.changed = [&events](client::session_certainty) { events.ring(); };
   }
+  connect_options.is_pinned = chosen.transfer.has_value();
+  const bool moves = chosen.transfer && std::holds_alternative<cli::move_command>(*chosen.transfer);
+  const auto standby_login = moves ? connect_options : client::client_options{};
   auto connection = client::client::connect(std::move(connect_options));
   if (!connection) {
     // An endpoint that is none is a mistake in the options; all else means that nobody answered.
@@ -353,7 +361,7 @@ int main(int argc, char** argv) {
     return cli::run_program(*connection, *chosen.program, *guard, *program_signals, events, chosen.on_error == cli::error_policy::stop);
   if (chosen.transfer) {
     auto order = *chosen.transfer;
-    return tell(std::visit(transfer_runner{*connection}, order));
+    return tell(std::visit(transfer_runner{*connection, standby_login}, order));
   }
   if (chosen.console) {
     const auto failure = cli::serve_console(std::move(*connection), *chosen.console, self_of(chosen), std::cout);

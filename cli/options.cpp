@@ -358,6 +358,13 @@ class reader {
       if (auto* restored = std::get_if<restore_command>(&order)) chosen.transfer = std::move(*restored);
       return;
     }
+    if (words.size() > 1 && words[0] == "cluster" && words[1] == "move") {
+      if (!chosen.commands.empty()) throw usage_failure("cluster move and -e exclude each other; give one of them");
+      auto order = read_move_arguments(words);
+      if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
+      chosen.transfer = std::get<move_command>(std::move(order));
+      return;
+    }
     if (is_etcd_import(words)) {
       if (!chosen.commands.empty()) throw usage_failure("import and -e exclude each other; give one of them");
       auto order = read_etcd_import(words);

@@ -65,6 +65,8 @@ struct client_options {
   // Of a program that passes on the requests of others, as a node's http port does: lists and watches count the pages that they hold
   // against this budget, and get `overloaded` beyond it. Nodes leave it to that program to report the addresses of its callers.
   std::shared_ptr<memory_budget> relay_budget{};
+  // The client stays with the cluster that it has met first, even if that is gone and the endpoints lead to another one.
+  bool is_pinned = false;
 };
 
 struct access_report;

@@ -20,6 +20,7 @@
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 #include "messages/connection/outbound_connection.hpp"
+#include "messages/relayed_order.hpp"
 #include "messages/security/certificate_files.hpp"
 #include "messages/security/login_secret.hpp"
 
@@ -175,7 +176,9 @@ void send_changes(self_pointer self) {
   auto& connection = *state.connections[*slot];
   const auto due = state.changes.take_due(*slot, connection.level(), now);
   for (const auto& asked : due) {
-    if (const auto* members = std::get_if<messages::membership_request>(&asked))
+    if (state.core->relays_changes(*slot))
+      std::visit([&](const auto& order) { connection.send(messages::frame_kind::relayed_order, messages::relayed_order{no_node, order}); }, asked);
+    else if (const auto* members = std::get_if<messages::membership_request>(&asked))
       connection.send(messages::frame_kind::membership_request, *members);
     else
       connection.send(messages::frame_kind::access_request, std::get<messages::access_request>(asked));
@@ -183,8 +186,26 @@ void send_changes(self_pointer self) {
   if (!due.empty()) connection.flush();
 }
 
+void relay_order(self_pointer self, node_slot through, node_id to, messages::node_order order) {
+  auto& connection = *self->state.connections[through];
+  if (!connection.has_room()) return;
+  connection.send(messages::frame_kind::relayed_order, messages::relayed_order{to, std::move(order)});
+  connection.flush();
+}
+
+void take_cluster_reply(self_pointer self, node_slot slot, const messages::cluster_reply& reply) {
+  const auto& core = *self->state.core;
+  for (auto& [inquiry, done] : self->state.inquiries) {
+    inquiry.reply_came(slot, reply);
+    if (reply.token != inquiry.question().token || reply.node != core.node_at(slot)) continue;
+    for (const auto node : core.members_to_relay_to())
+      if (std::ranges::count(reply.alive, node) != 0 && inquiry.begin_relaying(node, slot)) relay_order(self, slot, node, inquiry.question());
+  }
+}
+
 std::optional<std::string> take_frame(self_pointer self, node_slot slot, messages::frame_kind kind, std::string_view body) {
   auto& core = *self->state.core;
+  if (core.node_at(slot) == no_node) return std::nullopt;  // the connection is about to be closed
   if (kind == messages::frame_kind::client_replies) {
     auto replies = messages::decode<messages::client_replies>(body);
     if (!replies) return replies.error().message;
@@ -196,7 +217,7 @@ std::optional<std::string> take_frame(self_pointer self, node_slot slot, message
   } else if (kind == messages::frame_kind::cluster_reply) {
     const auto reply = messages::decode<messages::cluster_reply>(body);
     if (!reply) return reply.error().message;
-    for (auto& inquiry : self->state.inquiries) inquiry.progress.reply_came(slot, *reply);
+    take_cluster_reply(self, slot, *reply);
   } else if (kind == messages::frame_kind::map_news) {
     const auto news = messages::decode<messages::map_news>(body);
     if (!news) return news.error().message;
@@ -253,7 +274,7 @@ void open_connection(self_pointer self, node_slot slot, const std::string& addre
   // A node's peers dial it within half a second; its clients, who may be thousands, spread over a longer time.
   settings.retry_pause_max = std::chrono::seconds(1);
   messages::outbound_events events;
-  events.objection = [=](const messages::welcome& said) { return self->state.core->objection_to(slot, said); };
+  events.objection = [=](const messages::welcome& said) { return self->state.core->node_answered(slot, said, now_of(self)); };
   events.opened = [=](const messages::welcome& said) {
     self->state.core->node_opened(slot, said, now_of(self));
     self->state.is_unreachable[slot] = false;
@@ -311,7 +332,9 @@ void settle_inquiries(self_pointer self, bool is_closing) {
   const auto now = now_of(self);
   std::vector<client_state::inquiry> settled;
   std::erase_if(state.inquiries, [&](client_state::inquiry& inquiry) {
-    if (!is_closing && !inquiry.progress.is_settled(state.connections.size(), now)) return false;
+    const auto has_answered = [&](const routing::member& one) { return inquiry.progress.has_answered(one.id); };
+    const bool is_complete = state.core->map() && std::ranges::all_of(state.core->map()->members, has_answered);
+    if (!is_closing && !is_complete && !inquiry.progress.is_settled(state.connections.size(), now)) return false;
     settled.push_back(std::move(inquiry));
     return true;
   });
@@ -355,6 +378,7 @@ void honour(self_pointer self) {
     state.is_unreachable[slot] = true;
     for (auto& inquiry : state.inquiries) inquiry.progress.node_lost(slot);
   }
+  if (ready.followed) state.changes.refuse_all(*ready.followed);
   send_changes(self);
   settle_waiting(self);
   settle_inquiries(self, false);
@@ -444,28 +468,24 @@ void submit_inquiry(self_pointer self, cluster_submission& asked) {
   want_drain(self);
 }
 
-// To every node: this client's idea of who leads may be old, and only who does takes it.
-void order_transfer(self_pointer self, const leader_transfer_submission& order) {
+template <class Order>
+void order_all(self_pointer self, messages::frame_kind kind, const Order& order, const std::function<void(error)>& denied) {
   auto& state = self->state;
-  const auto& map = state.core->map();
-  const auto* member = map ? routing::find_member(*map, order.to) : nullptr;
-  if (member == nullptr) return;
-  state.order_denied = order.denied;
+  state.order_denied = denied;
   for (auto& connection : state.connections) {
-    if (!connection->has_room()) continue;
-    connection->send(messages::frame_kind::transfer_leader, messages::transfer_leader{partition_id{order.partition}, member->id});
+    if (!connection->has_room() || connection->level() < messages::level_of(kind)) continue;
+    connection->send(kind, order);
     connection->flush();
   }
+  if (const auto slot = state.core->system_slot())
+    for (const auto node : state.core->members_to_relay_to()) relay_order(self, *slot, node, order);
 }
 
-void request_compaction(self_pointer self, const merge_submission& order) {
-  constexpr auto kind = messages::frame_kind::merge_files;
-  self->state.order_denied = order.denied;
-  for (auto& connection : self->state.connections) {
-    if (!connection->has_room() || connection->level() < messages::level_of(kind)) continue;
-    connection->send(kind, messages::merge_files{});
-    connection->flush();
-  }
+// To every node: this client's idea of who leads may be old, and only who does takes it.
+void order_transfer(self_pointer self, const leader_transfer_submission& order) {
+  const auto& map = self->state.core->map();
+  if (const auto* member = map ? routing::find_member(*map, order.to) : nullptr)
+    order_all(self, messages::frame_kind::transfer_leader, messages::transfer_leader{partition_id{order.partition}, member->id}, order.denied);
 }
 
 // Answers all that is open, once, and runs no callback afterwards.
@@ -519,6 +539,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
   if (options.is_relay) state.hello.zone = messages::relay_mark;
   client_core_options core_options;
   core_options.endpoints = std::move(options.endpoints);
+  core_options.is_pinned = options.is_pinned;
   core_options.are_nodes_certified = state.certificates != nullptr;
   state.core = std::make_unique<client_core>(std::move(core_options), prng(state.seed), now_of(self));
   honour(self);
@@ -573,7 +594,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
       [=](list_submission& s) { submit_list(self, std::move(s.query), s.timeout, std::move(s.done)); },
       [=](cluster_submission& asked) { submit_inquiry(self, asked); },
       [=](const leader_transfer_submission& order) { order_transfer(self, order); },
-      [=](const merge_submission& order) { request_compaction(self, order); },
+      [=](const merge_submission& order) { order_all(self, messages::frame_kind::merge_files, messages::merge_files{}, order.denied); },
       [=](membership_submission& asked) {
         auto& current = self->state;
         current.changes.add(messages::membership_request{current.next_token++, std::move(asked.what)}, now_of(self) + asked.timeout,

@@ -42,6 +42,7 @@ struct client_actor_options {
   std::string password{};
   std::optional<messages::act_for> act_for{};
   bool is_relay = false;  // it has a client_options::relay_budget
+  bool is_pinned = false;
 };
 
 // Answered once a node has said welcome; with an error once all that answer refuse, or where none did within `patience`.

@@ -104,6 +104,8 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   char cluster_id[17];
   std::snprintf(cluster_id, sizeof cluster_id, "%016llx", static_cast<unsigned long long>(map.cluster_id));
   overview.cluster_id = cluster_id;
+  overview.identity = routing::identity_of(map);
+  overview.move = map.move;
   if (!replies.empty()) overview.answered_by = name_of(map, replies.front().node);
 
   std::map<node_id, std::size_t> led;

@@ -81,6 +81,8 @@ struct cluster_overview {
   std::size_t failures_survived = 0;  // how many of the members that answer may fail before a partition has no majority
   kv::standby_state standby{};        // as the leader of partition 0 says
   std::uint64_t standby_lag_ms = 0;
+  std::string identity{};  // see routing::identity_of()
+  routing::planned_move move{};
 };
 
 // The first of `replies` is said to have answered; of a node that is there twice the first counts; numbers that the map does

@@ -67,10 +67,10 @@ inline constexpr auto frame_rows = [] {
       {frame_kind::client_replies, {node_of_client}},
       {frame_kind::leaders, {node, node_of_client}},
       {frame_kind::cluster_request, {client}, 1, access::right::observe},
-      {frame_kind::cluster_reply, {node_of_client}},
+      {frame_kind::cluster_reply, {node_of_client, node_of_node}},
       {frame_kind::transfer_leader, {client}, 1, access::right::operate},
       {frame_kind::membership_request, {client}},
-      {frame_kind::membership_reply, {node_of_client}},
+      {frame_kind::membership_reply, {node_of_client, node_of_node}},
       {frame_kind::map_news, {node, node_of_client}},
       {frame_kind::merge_files, {client}, 2, access::right::operate},
       {frame_kind::peer_messages, {node}},
@@ -80,12 +80,13 @@ inline constexpr auto frame_rows = [] {
       {frame_kind::group_report, {node}},
       {frame_kind::node_condition, {node}, 2},
       {frame_kind::access_request, {client}, 3},
-      {frame_kind::access_reply, {node_of_client}, 3},
+      {frame_kind::access_reply, {node_of_client, node_of_node}, 3},
       {frame_kind::access_news, {node}, 3},
       {frame_kind::introduction, {judged_node, node, greeted_node}, 5},
       {frame_kind::leadership_question, {node}, 5},
       {frame_kind::leadership_answer, {node_of_node}, 5},
       {frame_kind::act_for, {newcomer}, 5},
+      {frame_kind::relayed_order, {client, node}, 7},
   });
 }();
 

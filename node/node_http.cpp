@@ -151,6 +151,10 @@ std::optional<start_failure> running_node::implementation::open_http() {
   serving.origins.is_own_name = [places = http_places](const std::string& name) { return is_of_member(*places, name); };
   serving.answered = [this](std::string_view door, int status) { metrics.http_answered(door, status); };
   serving.memory = http_budget;
+  serving.why_closed = [places = http_places] {
+    const auto move = places->move();
+    return move.has_begun() ? move.text() + "; connect to that cluster" : std::string();
+  };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(std::move(*listening), std::move(serving), std::move(doors));
   return std::nullopt;

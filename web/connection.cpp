@@ -165,6 +165,11 @@ void connection::look(clock::time_point now) {
   refuse({408, "the request did not arrive in time; send it faster, or in several parts"});
 }
 
+void connection::send_away() {
+  const bool is_served = phase_ == phase::serving || phase_ == phase::streaming;
+  if (phase_ == phase::calls || (is_served && admitted_.by != nullptr && !admitted_.by->serves_while_closed())) close();
+}
+
 // The first byte selects the protocol. False: refused.
 bool connection::begin_speaking() {
   const auto first = stream_.peek();

@@ -105,6 +105,8 @@ class connection final : private http2_carrier {
   void handle(std::uint32_t events);
   // Ends calls or the connection after a timeout, and closes it if it is idle and may not stay.
   void look(clock::time_point now);
+  // Closes the connection if it has calls by gRPC, or a request that a closed cluster would refuse.
+  void send_away();
   void close();
 
  private:

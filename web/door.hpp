@@ -28,6 +28,9 @@ class door {
   // Whether pages of any site may request it, under any name of this host: only if it reveals no data.
   virtual bool is_for_any_site(const request& head) const = 0;
 
+  // Whether it goes on serving after the cluster has closed for a move.
+  virtual bool serves_while_closed() const { return false; }
+
   // Adds the header fields that all its answers have.
   virtual void add_common_fields(fields&) const {}
 

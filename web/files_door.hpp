@@ -24,6 +24,7 @@ class files_door final : public door {
   files_door(std::string_view name, const std::vector<embedded_file>& files);
 
   std::string_view name() const override { return name_; }
+  bool serves_while_closed() const override { return true; }
   bool takes(const request& head) const override;
   std::size_t body_bytes_max(const request&) const override { return 0; }
   // The files are public, and have no data.

@@ -18,7 +18,7 @@ errc code_of(int status) {
 
 std::string to_json(const refusal& why) {
   json::value object;
-  json::put_answer(object, error{code_of(why.status), why.message});
+  json::put_answer(object, error{why.is_closed ? errc::unavailable : code_of(why.status), why.message});
   return json::to_line(object) + '\n';
 }
 

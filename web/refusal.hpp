@@ -7,7 +7,8 @@ namespace kahuna::web {
 
 struct refusal {
   int status = 400;
-  std::string message{};  // what is wrong, then what to do
+  std::string message{};   // what is wrong, then what to do
+  bool is_closed = false;  // with 503: the cluster serves nobody, instead of being overloaded
 
   friend bool operator==(const refusal&, const refusal&) = default;
 };

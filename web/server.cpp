@@ -146,6 +146,9 @@ void server::look_at_times() {
   const auto now = connection::clock::now();
   // A connection that closes is erased in a later turn.
   for (const auto& [number, one] : connections_) one->look(now);
+  // Short requests that were under way have had the time between two looks.
+  if (const bool is_closed = !why_closed().empty(); std::exchange(was_closed_, is_closed) && is_closed)
+    for (const auto& [number, one] : connections_) one->send_away();
   look_ = connections_.empty() ? nullptr : loop_.after(look_interval, [this] { look_at_times(); });
 }
 
@@ -176,6 +179,8 @@ admission server::admit(const request& head, bool is_over_tls) {
     admitted.added = sharing_fields(options_.origins, head);
     one->add_common_fields(admitted.added);
     admitted.refused = check_origin(options_.origins, head, is_over_tls);
+    if (auto why = why_closed(); !admitted.refused && !why.empty() && !one->serves_while_closed())
+      admitted.refused = refusal{503, std::move(why), true};
     if (!admitted.refused && !has_place())
       admitted.refused = refusal{503, "this node serves its maximum number of requests; retry"};
     return admitted;

@@ -40,6 +40,9 @@ struct server_options {
   std::function<void(std::string_view door, int status)> answered{};  // for metrics
   std::function<void(const served_call&)> served{};                   // for `top`
   connection_times times{};
+  // Returns why the cluster is closed, or "". Callers are then refused and lose their connections, so that they connect again
+  // to wherever their address leads.
+  std::function<std::string()> why_closed{};
 };
 
 // Belongs to the loop's thread. Must be destroyed before the loop.
@@ -64,6 +67,7 @@ class server final : private connection_keeper {
   bool make_place();
   void note_eviction();
   void look_at_times();
+  std::string why_closed() const { return options_.why_closed ? options_.why_closed() : std::string(); }
 
   const connection_times& times() const override { return options_.times; }
   admission admit(const request& head, bool is_over_tls) override;
@@ -96,6 +100,7 @@ class server final : private connection_keeper {
   std::size_t held_bytes_ = 0;
   std::shared_ptr<const security::web_context> web_context_;  // from the newest certificates used
   bool is_draining_ = false;
+  bool was_closed_ = false;  // at the last look
   executor::timer look_;
   std::int64_t date_second_ = 0;
   std::string date_;

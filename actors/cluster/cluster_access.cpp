@@ -272,6 +272,9 @@ void cluster_access::take_command(access_asked& asked) {
     why = why_unchangeable(state);
   if (!why && has_limits(command.what) && state.members->map().level < access::format_level_of_rate_limits)
     why = error{errc::unavailable, "limits can't be set while a node runs an older release; upgrade all nodes, then retry"};
+  // The standby might not get the change.
+  if (const auto& move = state.members->map().move; !why && is_change && move.has_begun())
+    why = error{errc::unavailable, move.text() + "; change users and rights there"};
   if (why) return answer(token, {0, std::move(why), {}, {}});
   step(std::move(command));
 }

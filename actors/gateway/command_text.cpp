@@ -57,6 +57,7 @@ command_text words_of(const routing::membership_command& command) {
                         [](const set_leaders&) { return line("leaders", "set"); },
                         [](const drain_member& c) { return line("drain", c.name); },
                         [](const set_replication_factor& c) { return line("replication-factor", std::to_string(c.factor)); },
+                        [](const change_move& c) { return line("cluster move", c.to.has_begun() ? c.to.text() : "cancel"); },
                     },
                     command);
 }

@@ -25,19 +25,19 @@ void take_leaders(gateway_pointer self, const leaders_changed& news) {
     if (connection->is_client()) state.connections->send(*connection, messages::frame_kind::leaders, body);
 }
 
-// Clients hear of members that come and go; where replicas are they are told with what they ask of the cluster. A node that was a member and
+// Clients hear of members that come and go, and of a move; where replicas are they are told with what they ask of the cluster. A node that was a member and
 // is none any more is told so when it dials again.
 void take_map(gateway_pointer self, const map_changed& news) {
   auto& state = self->state;
   auto& connections = *state.connections;
-  const bool are_members_others = state.settings.map.members != news.map.members;
+  const bool is_for_clients = state.settings.map.members != news.map.members || state.settings.map.move != news.map.move;
   state.settings.map = news.map;
   state.settings.acquaintances->take_map(news.map);
   std::vector<std::uint64_t> former;
   std::vector<std::uint64_t> outdated;
   std::vector<std::uint64_t> posing;
   for (const auto& [handle, connection] : connections.all()) {
-    if (connection->is_client() && are_members_others && connection->stream.unsent_bytes() <= state.settings.connection_unread_bytes_max) send_map(self, *connection);
+    if (connection->is_client() && is_for_clients && connection->stream.unsent_bytes() <= state.settings.connection_unread_bytes_max) send_map(self, *connection);
     // Also one that is on its way in.
     const bool is_nodes = connection->is_node() || connection->peer == messages::frame_sender::judged_node;
     const auto node = connection->hello.node;
@@ -107,6 +107,7 @@ void on_tick(gateway_pointer self) {
   state.connections->close_distrusted(now);
   state.connections->log_plain_peers(now);
   tick_access(self);
+  tick_orders(self);
   tick_load(self);
 }
 
@@ -189,6 +190,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
       [=](const membership_answered& answered) { take_membership_answered(self, answered); },
       [=](const access_changed& news) { take_access_changed(self, news); },
       [=](const access_answered& answered) { take_access_answered(self, answered); },
+      [=](order_answered& answered) { take_order_answered(self, answered); },
       [=](const members_remembered& done) { take_members_remembered(self, done); },
       [=](const link_broken& broken) { take_link_broken(self, broken); },
       [=](const link_changed& change) { self->state.routes.take(change); },

@@ -18,6 +18,7 @@
 //   gateway_frames       what each kind of frame does; which peer may send it is in messages/frame_table.hpp
 //   gateway_requests     what is under way: the requesters, and the deadlines; core/api/request_route.hpp finds the way
 //   gateway_waiting      those of them that wait for a change or a lock, when whoever asked goes or loses the right to it
+//   gateway_orders       operators' orders, for this node or for another one
 //   gateway_access       who clients are, and what they may do
 //   gateway_load         who causes load, and the limits of users
 //   gateway_routes       where partitions are: replicas here, links to other nodes, and leaders
@@ -34,6 +35,7 @@
 #include "actors/cluster/clock_monitor.hpp"
 #include "actors/gateway/gateway_access.hpp"
 #include "actors/gateway/gateway_load.hpp"
+#include "actors/gateway/gateway_orders.hpp"
 #include "actors/gateway/gateway_outbox.hpp"
 #include "actors/gateway/gateway_requests.hpp"
 #include "actors/gateway/gateway_routes.hpp"
@@ -53,6 +55,7 @@ struct gateway_state {
   bool is_stopping = false;
 
   gateway_routes routes;
+  relayed_orders orders;
   std::unique_ptr<rate_limited_log> log;
   std::unique_ptr<gateway_connections> connections;
   std::unique_ptr<gateway_requests> requests;

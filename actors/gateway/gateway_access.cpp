@@ -1,5 +1,6 @@
 #include "actors/gateway/gateway_access.hpp"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -72,6 +73,20 @@ std::optional<error> check(gateway_pointer self, const gateway_connection& conne
   const auto& identity = client->owner().identity;
   if (identity.kind == security::owner_kind::node) return messages::check_membership_command(identity, wanted);
   return client->refusal(access::needs_of(wanted));
+}
+
+// A restore must not take away the rights that it needs to finish. A revocation names only a time, so that of another cluster
+// would also refuse the certificates of this cluster's own authority: it is left out.
+std::optional<error> keep_admitted(const peer_identity& restorer, access::access_record& saved) {
+  const auto& name = restorer.identity.name;
+  const auto own = std::ranges::find(saved.users, name, &access::user::name);
+  if (own != saved.users.end() && restorer.means == login_means::certificate &&
+      restorer.certificate_since_ms < own->certificates_since_ms)
+    own->certificates_since_ms = 0;
+  if (name == access::administrator || access::rights::of(saved, name).may(access::need{access::right::admin}))
+    return std::nullopt;
+  return error{errc::invalid_argument,
+               name + " is no administrator in the backup, and could not finish the restore; run it as user admin"};
 }
 
 std::optional<connection_refusal> why_no_client(const gateway_access& access, const peer_identity& owner) {
@@ -267,42 +282,32 @@ void note_unknown(const gateway_state& state, std::uint64_t token) {
 
 // --- changes ------------------------------------------------------------------------------------------------------
 
-void ask_for_members(gateway_pointer self, gateway_connection& connection, messages::membership_request& asked) {
-  auto& state = self->state;
+std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection,
+                                        const messages::membership_request& asked) {
   auto words = words_of(asked.what);
-  if (auto refusal = check(self, connection, asked.what)) {
-    note_order(self, connection, audit_kind::denial, words.what, refusal->message);
-    state.connections->send(connection, frame_kind::membership_reply,
-                            messages::membership_reply{asked.token, std::move(refusal), no_node, {}});
-    return;
-  }
-  ++connection.cluster_requests;
-  auto event = event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
-  self->send(state.cluster, membership_asked{connection.number, std::move(asked), std::move(event)});
+  auto refusal = check(self, connection, asked.what);
+  if (!refusal) return event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
+  note_order(self, connection, audit_kind::denial, words.what, refusal->message);
+  self->state.connections->send(connection, frame_kind::membership_reply,
+                                messages::membership_reply{asked.token, std::move(refusal), no_node, {}});
+  return std::nullopt;
 }
 
-void ask_for_access(gateway_pointer self, gateway_connection& connection, messages::access_request& asked) {
-  auto& state = self->state;
+std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection, messages::access_request& asked) {
   auto words = words_of(asked.what);
-  if (auto refusal = check(self, connection, asked.what)) {
+  auto refusal = check(self, connection, asked.what);
+  auto* restored = std::get_if<access::restore_access>(&asked.what);
+  if (const auto* owner = connection.login(); !refusal && restored != nullptr && owner != nullptr)
+    refusal = keep_admitted(*owner, restored->record);
+  if (refusal) {
     note_order(self, connection, audit_kind::denial, words.what, refusal->message);
-    state.connections->send(connection, frame_kind::access_reply,
-                            messages::access_reply{asked.token, std::move(refusal), {}, {}});
-    return;
+    self->state.connections->send(connection, frame_kind::access_reply,
+                                  messages::access_reply{asked.token, std::move(refusal), {}, {}});
+    return std::nullopt;
   }
-  ++connection.cluster_requests;
-  ++connection.access_requests;
-  const auto* client = rights_of(state, connection);
-  access_asked question;
-  question.connection = connection.number;
-  if (client != nullptr) question.asker = client->owner().identity.name;
-  question.is_administrator = client == nullptr || client->rights().may(access::need{access::right::admin});
-  question.now_ms = now_ms(state);
   // Reading changes nothing.
-  if (!std::holds_alternative<access::show_access>(asked.what))
-    question.asked = event_of(self, connection, audit_kind::access, std::move(words.what), std::move(words.detail));
-  question.request = std::move(asked);
-  self->send(state.cluster, std::move(question));
+  if (std::holds_alternative<access::show_access>(asked.what)) return audit_event{};
+  return event_of(self, connection, audit_kind::access, std::move(words.what), std::move(words.detail));
 }
 
 void take_access_answered(gateway_pointer self, const access_answered& answered) {

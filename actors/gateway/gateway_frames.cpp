@@ -20,12 +20,6 @@ namespace {
 using messages::frame_kind;
 using messages::frame_sender;
 
-// Longer than the cluster actor waits for its replicas.
-constexpr std::chrono::seconds cluster_answer_timeout{2};
-
-// Clients ask for the cluster's state, which takes up to 1.5 s, before they repeat an order.
-constexpr std::chrono::seconds repeated_order_pause_max{3};
-
 // The reason to close the connection; nullopt: it stays open.
 using complaint = std::optional<std::string>;
 
@@ -278,99 +272,8 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
   return std::nullopt;
 }
 
-messages::cluster_reply cluster_reply_of(node_id self, const messages::cluster_request& asked, const node_status& status,
-                                         const messages::answered_requests& answered) {
-  messages::cluster_reply reply{asked.token, self, status.alive, status.leaders, {}, status.conditions};
-  for (const auto& replica : status.replicas) {
-    reply.replicas.push_back({replica.partition, replica.role, replica.term, replica.commit_index, replica.applied_index,
-                              asked.described == replica.partition ? replica.description : std::string()});
-    const auto own = std::find_if(status.partitions.begin(), status.partitions.end(),
-                                  [&](const partition_status& p) { return p.partition == replica.partition; });
-    if (own == status.partitions.end()) continue;
-    reply.replicas.back().mode = own->figures.mode;
-    reply.replicas.back().backups = own->figures.backups;
-    reply.replicas.back().digest = own->figures.digest;
-    reply.replicas.back().verified = own->figures.verified;
-    reply.replicas.back().standby = own->figures.standby;
-    reply.replicas.back().standby_lag_ms = own->figures.standby_lag_ms;
-  }
-  reply.answered = answered;
-  return reply;
-}
-
-// Ignores requests of a client with too many unanswered ones; the client's deadline ends them.
-complaint take(gateway_pointer self, gateway_connection& connection, const messages::cluster_request& asked) {
-  auto& state = self->state;
-  if (connection.cluster_requests >= state.settings.connection_cluster_requests_max ||
-      connection.stream.unsent_bytes() > state.settings.connection_unread_bytes_max)
-    return std::nullopt;
-  // Descriptions and the load name clients and keys.
-  if ((asked.described || asked.with_load) && refuse_order(self, connection, asked.token, access::right::operate))
-    return std::nullopt;
-  ++connection.cluster_requests;
-  const auto finish = [self, number = connection.number](const auto& answer_connection) {
-    auto* asking = self->state.connections->find(number);
-    if (asking == nullptr) return;
-    --asking->cluster_requests;
-    answer_connection(*asking);
-  };
-  self->request(state.cluster, cluster_answer_timeout, get_status{})
-      .then(
-          [=](const node_status& status) {
-            finish([&](gateway_connection& asking) {
-              send_map(self, asking);
-              auto reply = cluster_reply_of(self->state.settings.self, asked, status, self->state.requests->answered());
-              if (asked.with_load) reply.load = report_load(self);
-              self->state.connections->send(asking, frame_kind::cluster_reply, reply);
-            });
-          },
-          [=](const caf::error&) { finish([](gateway_connection&) {}); });
-  return std::nullopt;
-}
-
-// Answered once it is durable, or refused. Requests of a client with too many unanswered ones are ignored.
-complaint take(gateway_pointer self, gateway_connection& connection, messages::membership_request& asked) {
-  auto& state = self->state;
-  if (connection.cluster_requests >= state.settings.connection_cluster_requests_max) return std::nullopt;
-  ask_for_members(self, connection, asked);
-  return std::nullopt;
-}
-
-// Likewise.
-complaint take(gateway_pointer self, gateway_connection& connection, messages::access_request& asked) {
-  if (connection.cluster_requests < self->state.settings.connection_cluster_requests_max)
-    ask_for_access(self, connection, asked);
-  return std::nullopt;
-}
-
-// Every node gets the order, but only the leader follows it. The leader notes it once, however often it is repeated.
-bool is_to_be_noted(gateway_pointer self, gateway_connection& connection, const messages::transfer_leader& order) {
-  const auto& state = self->state;
-  const auto now = now_of(*self);
-  auto& last = connection.transfers[order.partition];
-  if (last.to != order.to || now - last.heard_at > repeated_order_pause_max) last = {order.to};
-  last.heard_at = now;
-  const auto own = state.settings.self;
-  if (order.to == own || state.routes.leaders().at(order.partition.value).leader != own) return false;
-  return !std::exchange(last.is_noted, true);
-}
-
-complaint take(gateway_pointer self, gateway_connection& connection, const messages::transfer_leader& order) {
-  if (const auto* peer = self->state.routes.raft_peer_of(order.partition); peer != nullptr && order.to != no_node) {
-    raft_inputs news;
-    news.inputs.emplace_back(raft::transfer_leadership{order.to, raft::handover_kind::planned});
-    self->send(*peer, std::move(news));
-    if (!is_to_be_noted(self, connection, order)) return std::nullopt;
-    const auto* to = routing::find_member(self->state.settings.map, order.to);
-    note_order(self, connection, audit_kind::leader, "transfer",
-               "partition " + std::to_string(order.partition.value) + " to " +
-                   (to != nullptr ? to->name : std::to_string(order.to.value)));
-  }
-  return std::nullopt;
-}
-
-complaint take(gateway_pointer self, gateway_connection&, const messages::merge_files&) {
-  self->send(self->state.cluster, compact_everything{});
+complaint take(gateway_pointer self, gateway_connection& connection, messages::node_order order) {
+  take_order(self, connection, std::move(order));
   return std::nullopt;
 }
 
@@ -460,15 +363,15 @@ complaint take(gateway_pointer self, gateway_connection& connection, const messa
   return std::nullopt;
 }
 
+complaint take(gateway_pointer self, gateway_connection& connection, messages::relayed_order& order) {
+  take_relayed(self, connection, std::move(order));
+  return std::nullopt;
+}
+
 template <class Body>
-complaint take_body(gateway_pointer self, gateway_connection& connection, frame_kind kind, std::string_view body) {
+complaint take_body(gateway_pointer self, gateway_connection& connection, std::string_view body) {
   auto decoded = messages::decode<Body>(body);
   if (!decoded) return decoded.error().message;
-  if (const auto wanted = messages::right_for(kind)) {
-    std::uint64_t token = 0;
-    if constexpr (requires { decoded->token; }) token = decoded->token;
-    if (refuse_order(self, connection, token, *wanted)) return std::nullopt;
-  }
   return take(self, connection, *decoded);
 }
 
@@ -491,45 +394,47 @@ complaint take_frame(gateway_pointer self, gateway_connection& connection, frame
       take_login(self, connection, {kind, body});
       return std::nullopt;
     case frame_kind::act_for:
-      return take_body<messages::act_for>(self, connection, kind, body);
+      return take_body<messages::act_for>(self, connection, body);
     case frame_kind::hello:
-      return take_body<messages::hello>(self, connection, kind, body);
+      return take_body<messages::hello>(self, connection, body);
     case frame_kind::ping:
-      return take_body<messages::ping>(self, connection, kind, body);
+      return take_body<messages::ping>(self, connection, body);
     case frame_kind::client_requests:
-      return take_body<messages::client_requests>(self, connection, kind, body);
+      return take_body<messages::client_requests>(self, connection, body);
     case frame_kind::leaders:
-      return take_body<messages::leaders>(self, connection, kind, body);
+      return take_body<messages::leaders>(self, connection, body);
     case frame_kind::cluster_request:
-      return take_body<messages::cluster_request>(self, connection, kind, body);
+      return take_body<messages::cluster_request>(self, connection, body);
     case frame_kind::transfer_leader:
-      return take_body<messages::transfer_leader>(self, connection, kind, body);
+      return take_body<messages::transfer_leader>(self, connection, body);
     case frame_kind::membership_request:
-      return take_body<messages::membership_request>(self, connection, kind, body);
+      return take_body<messages::membership_request>(self, connection, body);
     case frame_kind::access_request:
-      return take_body<messages::access_request>(self, connection, kind, body);
+      return take_body<messages::access_request>(self, connection, body);
+    case frame_kind::relayed_order:
+      return take_body<messages::relayed_order>(self, connection, body);
     case frame_kind::access_news:
-      return take_body<messages::access_news>(self, connection, kind, body);
+      return take_body<messages::access_news>(self, connection, body);
     case frame_kind::introduction:
-      return take_body<messages::introduction>(self, connection, kind, body);
+      return take_body<messages::introduction>(self, connection, body);
     case frame_kind::map_news:
-      return take_body<messages::map_news>(self, connection, kind, body);
+      return take_body<messages::map_news>(self, connection, body);
     case frame_kind::merge_files:
-      return take_body<messages::merge_files>(self, connection, kind, body);
+      return take_body<messages::merge_files>(self, connection, body);
     case frame_kind::peer_messages:
-      return take_body<messages::peer_messages>(self, connection, kind, body);
+      return take_body<messages::peer_messages>(self, connection, body);
     case frame_kind::forwarded_requests:
-      return take_body<messages::forwarded_requests>(self, connection, kind, body);
+      return take_body<messages::forwarded_requests>(self, connection, body);
     case frame_kind::forwarded_replies:
-      return take_body<messages::forwarded_replies>(self, connection, kind, body);
+      return take_body<messages::forwarded_replies>(self, connection, body);
     case frame_kind::group_order:
-      return take_body<messages::group_order>(self, connection, kind, body);
+      return take_body<messages::group_order>(self, connection, body);
     case frame_kind::group_report:
-      return take_body<messages::group_report>(self, connection, kind, body);
+      return take_body<messages::group_report>(self, connection, body);
     case frame_kind::leadership_question:
-      return take_body<raft::leadership_question>(self, connection, kind, body);
+      return take_body<raft::leadership_question>(self, connection, body);
     case frame_kind::node_condition:
-      return take_body<messages::node_condition>(self, connection, kind, body);
+      return take_body<messages::node_condition>(self, connection, body);
     // Only a dialed node sends these (outbound_connection.hpp).
     case frame_kind::welcome:
     case frame_kind::refusal:
@@ -619,14 +524,6 @@ void take_members_remembered(gateway_pointer self, const members_remembered& don
   state.settings.acquaintances->note_done();
   auto* connection = state.connections->find(done.connection);
   if (connection != nullptr && connection->peer == frame_sender::judged_node) accept_node(self, *connection);
-}
-
-void take_membership_answered(gateway_pointer self, const membership_answered& answered) {
-  if (!answered.reply.refusal) self->state.settings.audited->note(answered.asked);
-  auto* connection = self->state.connections->find(answered.connection);
-  if (connection == nullptr) return;
-  --connection->cluster_requests;
-  self->state.connections->send(*connection, frame_kind::membership_reply, answered.reply);
 }
 
 void send_map(gateway_pointer self, gateway_connection& connection) {

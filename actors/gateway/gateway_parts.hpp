@@ -21,11 +21,19 @@ void take_data(gateway_pointer self, caf::io::new_data_msg& message);
 void take_handshake_result(gateway_pointer self, greeting& done);
 // The node's report on the members is on disk.
 void take_members_remembered(gateway_pointer self, const members_remembered& done);
-void take_membership_answered(gateway_pointer self, const membership_answered& answered);
 // If the peer has an older one.
 void send_map(gateway_pointer self, gateway_connection& connection);
 // Ends the connection.
 void refuse_hello(gateway_pointer self, gateway_connection& connection, const connection_refusal& refusal);
+
+// --- gateway_orders.cpp
+
+// A client's order for this node. It is ignored if the client has too many unanswered ones.
+void take_order(gateway_pointer self, gateway_connection& connection, messages::node_order order);
+void take_relayed(gateway_pointer self, gateway_connection& connection, messages::relayed_order order);
+void take_order_answered(gateway_pointer self, order_answered& answered);
+void take_membership_answered(gateway_pointer self, const membership_answered& answered);
+void tick_orders(gateway_pointer self);
 
 // --- gateway_access.cpp
 
@@ -59,8 +67,10 @@ audit_event writer_of(gateway_pointer self, const gateway_connection& connection
 void note_writes(const gateway_state& state, const audited_write& asked, const kv::operation_response& response);
 // Notes a request that may have been done, or may yet be, though its answer is an error.
 void note_unknown(const gateway_state& state, std::uint64_t token);
-void ask_for_members(gateway_pointer self, gateway_connection& connection, messages::membership_request& asked);
-void ask_for_access(gateway_pointer self, gateway_connection& connection, messages::access_request& asked);
+// Returns what to audit once the change is made; nullopt: the client has been refused.
+std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection,
+                                        const messages::membership_request& asked);
+std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection, messages::access_request& asked);
 void take_access_answered(gateway_pointer self, const access_answered& answered);
 void take_access_changed(gateway_pointer self, const access_changed& news);
 

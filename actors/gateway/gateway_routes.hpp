@@ -37,6 +37,11 @@ class gateway_routes {
     const auto peer = wiring_.raft_peers.find(carriers_.contains(partition) ? replica::shared_log : partition);
     return peer == wiring_.raft_peers.end() ? nullptr : &peer->second;
   }
+  // nullptr: the node is not connected.
+  const link_handle* link_to(node_id node) const {
+    const auto link = wiring_.links.find(node);
+    return link != wiring_.links.end() && connected_.contains(node) ? &link->second : nullptr;
+  }
   result<kv::request_route> find(const kv::operation& op, routing::may_go way, node_id self,
                                  const routing::partition_map& map) const {
     return kv::find_route(

@@ -27,6 +27,7 @@ using std::chrono::milliseconds;
 
 // How often to tell the guard that the lock is held.
 constexpr milliseconds look_period{250};
+constexpr milliseconds service_check_period{5'000};
 
 void tell(const std::string& text) { std::cerr << "kahuna-cli: " << text << std::endl; }
 
@@ -124,14 +125,27 @@ class locked_program {
       }
       events.ring();
     });
-    for (;;) {
+    for (auto check_at = std::chrono::steady_clock::now() + service_check_period;;) {
       {
         const std::lock_guard guard(answer->mutex);
         if (answer->what) return std::move(*answer->what);
       }
       if (run_.ended_by()) return error{errc::aborted, "ended by a signal"};
-      run_.wait(milliseconds(-1), false);
+      if (const auto now = std::chrono::steady_clock::now(); now >= check_at) {
+        check_at = now + service_check_period;
+        check_service();
+      }
+      run_.wait(service_check_period, false);
     }
+  }
+
+  // A claim outlasts any outage, which would look like a lock that is held. So each outage is reported once.
+  void check_service() {
+    connection_.submit(kv::read_clock_request{}, [is_told = is_outage_told_](const kv::operation_response& response) {
+      const auto* failure = std::get_if<error>(&response);
+      const bool is_out = failure != nullptr && failure->code == errc::unavailable;
+      if (!is_told->exchange(is_out) && is_out) tell("waits for the cluster: " + failure->message);
+    });
   }
 
   // Runs the program under the lock; nullopt: it was ended because the lock was lost.
@@ -168,6 +182,7 @@ class locked_program {
   client::client& connection_;
   const program_command& order_;
   kv::lock_command lock_;
+  const std::shared_ptr<std::atomic<bool>> is_outage_told_ = std::make_shared<std::atomic<bool>>(false);
   program_guard& guard_;
   program_run& run_;
   shell_events& events_;

@@ -7,6 +7,7 @@
 #include "client/shell/language/moment.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/units.hpp"
+#include "core/routing/addressing.hpp"
 
 namespace kahuna::cli {
 
@@ -98,6 +99,30 @@ class backup_reader {
     return order;
   }
 
+  move_command read_move() {
+    move_command order;
+    skip("move");
+    if (skip("cancel")) {
+      order.is_anyway = skip("anyway");
+      if (!is_at_end()) fail("anyway or nothing more");
+      return order;
+    }
+    if (!skip("to")) fail("to HOST:PORT through FOLDER, or cancel");
+    if (is_at_end() || !routing::parse_endpoint(words_[at_])) fail("one address of the standby, as HOST:PORT");
+    order.to = words_[at_++];
+    if (!skip("through")) fail("through FOLDER, with the folder of the backups");
+    order.backup.place = take("the folder of the backups");
+    while (!is_at_end()) {
+      if (skip("certs"))
+        order.certs = take("a folder of certificates");
+      else if (skip("wait"))
+        order.wait_ms = take_time();
+      else
+        fail("certs FOLDER, wait TIME or nothing more");
+    }
+    return order;
+  }
+
  private:
   bool is_at_end() const { return at_ == words_.size(); }
   bool is_option(backup_command::action what) const {
@@ -161,6 +186,14 @@ class backup_reader {
 };
 
 }  // namespace
+
+std::variant<move_command, std::string> read_move_arguments(const std::vector<std::string>& words) {
+  try {
+    return backup_reader(words).read_move();
+  } catch (wrong_words& wrong) {
+    return std::move(wrong.message);
+  }
+}
 
 std::variant<backup_command, restore_command, std::string> read_backup_arguments(const std::vector<std::string>& words) {
   backup_reader reader(words);

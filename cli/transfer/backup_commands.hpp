@@ -1,10 +1,12 @@
-// `kahuna-cli backup` and `kahuna-cli restore`.
+// `kahuna-cli backup`, `kahuna-cli restore` and `kahuna-cli cluster move`.
 //
 //   "backup" ( file | folder | "-" ) [ prefix ] { "full" time | "keep" time }
 //   "backup" "list" folder | "backup" "verify" source | "backup" "show" source [ prefix ] { "as" "of" moment | "etcd" }
 //   "restore" source { source } { "as" "of" moment | "without" ( "users" | "waiting" ) | "anyway" }
 //   "restore" folder "follow" { "without" "users" | "anyway" }
 //   "restore" source [ "etcd" ] ( "key" key | "by" ( "bucket" | "prefix" ) key ) { "as" "of" moment | "yes" }
+//   "cluster" "move" "to" address "through" folder { "certs" folder | "wait" time }
+//   "cluster" "move" "cancel" [ "anyway" ]
 //   source = file | folder | "-"
 //   etcd: the keys of etcd's clients
 #pragma once
@@ -46,6 +48,19 @@ struct restore_command {
   std::function<bool(const std::string& question)> confirm{};  // empty: there is no terminal to ask at
 };
 
+struct move_command {
+  std::string to{};                 // the standby, as HOST:PORT; empty: the move is cancelled
+  backup_command backup{};          // into the folder that the standby follows
+  std::string certs{};              // for the standby; empty: those for the first cluster
+  std::uint64_t wait_ms = 120'000;  // for each step
+  bool is_anyway = false;           // cancels although the standby may be serving
+};
+
+// Returns the order, or an error message. Requires that the first words are `cluster move`.
+std::variant<move_command, std::string> read_move_arguments(const std::vector<std::string>& words);
+// `login`: the options of `connection`, which must be pinned.
+transfer_report move_cluster(client::client& connection, client::client_options login, const move_command& order);
+
 // Returns the order, or an error message. Requires that the first word is `backup` or `restore`. Pure, except for the clock.
 std::variant<backup_command, restore_command, std::string> read_backup_arguments(const std::vector<std::string>& words);
 
@@ -58,6 +73,8 @@ transfer_report follow_backups(client::client& connection, const restore_command
 class checked_backup;
 class stop_signals;
 result<bool> has_no_keys(client::client& connection);
+// Says on standard error which revocations of certificates the cluster has left out.
+std::optional<error> restore_users(client::client& connection, const access::access_record& saved);
 // Refuses all other clients. `modes`: of all partitions. Returns a report if the cluster cannot be restored into.
 std::optional<transfer_report> close_for_restore(client::client& connection, const std::vector<kv::mode_response>& modes,
                                                  const std::string& if_not_empty);

@@ -344,8 +344,8 @@ class backup_follower {
     if (auto failure = writer.write(changes)) return ended_by(*failure);
     const bool has_users = writer.users() && !order_.is_without_users;
     if (has_users)
-      if (const auto written = connection_.change_access(access::restore_access{*writer.users()}); !written)
-        return {"users and roles: " + written.error().message + " (to leave them out: without users)", false};
+      if (const auto failure = restore_users(connection_, *writer.users()))
+        return {"users and roles: " + failure->message + " (to leave them out: without users)", false};
     const auto summary = number_of(writer.written(), "change") + (has_users ? ", users and roles" : "") + " restored, as of " +
                          date_in_words(state.newest().as_of);
     return finish_writing({summary, true}, state.newest());

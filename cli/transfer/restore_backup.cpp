@@ -249,9 +249,8 @@ class full_restore {
   transfer_report write_users(transfer_report done) {
     if (!users_ && from_.lacks_users()) done.summary += "; no users or roles, because no administrator made the backup";
     if (!users_) return done;
-    const auto written = connection_.change_access(access::restore_access{*users_});
-    if (!written)
-      return {done.summary + "\nusers and roles: " + written.error().message + " (to leave them out: without users)", false};
+    if (const auto failure = restore_users(connection_, *users_))
+      return {done.summary + "\nusers and roles: " + failure->message + " (to leave them out: without users)", false};
     std::string names;
     for (const auto& user : users_->users) names += (names.empty() ? "" : ", ") + user.name;
     done.summary += "; users: " + (names.empty() ? "none" : names);
@@ -283,6 +282,19 @@ class full_restore {
 };
 
 }  // namespace
+
+std::optional<error> restore_users(client::client& connection, const access::access_record& saved) {
+  const auto written = connection.change_access(access::restore_access{saved});
+  if (!written) return written.error();
+  for (const auto& user : saved.users)
+    if (const auto* now = access::find_user(written->record, user.name);
+        now != nullptr && now->certificates_since_ms < user.certificates_since_ms)
+      say("the revocation of the certificates of " + user.name +
+          " is left out, because it would refuse this command; if this cluster "
+          "trusts the revoked ones, run here: user revoke-certificates " +
+          user.name);
+  return std::nullopt;
+}
 
 result<bool> has_no_keys(client::client& connection) {
   const auto found = connection.scan_by_prefix("", {.limit = 1});

@@ -9,6 +9,7 @@
 #include "core/base/refusals.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/connection/certificate_rules.hpp"
+#include "messages/frame_table.hpp"
 
 namespace kahuna::client {
 
@@ -51,12 +52,21 @@ error unknown_before(const error& refusal) { return {errc::timeout, "the write m
 
 client_core::client_core(client_core_options options, prng dice, instant now)
     : options_(std::move(options)), dice_(dice), now_(now), due_(now) {
-  for (const auto& endpoint : options_.endpoints) {
-    ready_.connect.emplace_back(static_cast<node_slot>(slots_.size()), endpoint);
-    slots_.push_back({});
-    slots_.back().address = endpoint;
-    slots_.back().undecided_since = now;
-  }
+  for (const auto& endpoint : options_.endpoints) add_slot(endpoint, now).is_endpoint = true;
+}
+
+client_core::slot_state& client_core::add_slot(std::string address, instant now) {
+  ready_.connect.emplace_back(static_cast<node_slot>(slots_.size()), address);
+  auto& slot = slots_.emplace_back();
+  slot.address = std::move(address);
+  slot.undecided_since = now;
+  return slot;
+}
+
+void client_core::give_up_slot(node_slot number, const error& reason, instant now) {
+  slots_[number].is_left = true;
+  ready_.disconnect.push_back(number);
+  node_lost(number, reason, true, now);
 }
 
 // --- what applications ask ----------------------------------------------------------------------------------------
@@ -147,6 +157,7 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
       if (!request.may_be_applied) return answer(sequence, *refusal);
       return answer(sequence, unknown_before(*refusal));
     }
+  if (const auto why = slot ? std::nullopt : final_error()) return answer(sequence, request.may_be_applied ? unknown_before(*why) : *why);
   if (!slot) {
     request.retry_at = request.deadline;  // until a node is reached, or a leader known
     due_.add(sequence, request.deadline);
@@ -248,8 +259,9 @@ client_ready client_core::take_ready() {
 std::optional<error> client_core::objection_to(node_slot number, const messages::welcome& said) const {
   if (!map_) return std::nullopt;
   const auto& address = slots_.at(number).address;
-  if (map_->cluster_id != said.map.cluster_id)
+  if (is_stranger(said))
     return error{errc::invalid_argument, address + " belongs to another cluster than the other endpoints"};
+  if (slots_[number].is_scout) return error{errc::unavailable, address + " leads to a cluster that is closed"};
   if (!options_.are_nodes_certified) return std::nullopt;
   const auto& name = routing::find_member(said.map, said.node)->name;
   if (!messages::is_removed({security::owner_kind::node, name}, *map_)) return std::nullopt;
@@ -266,9 +278,12 @@ void client_core::node_opened(node_slot number, const messages::welcome& said, i
     value_bytes_max_ = said.value_bytes_max;
     for (std::uint32_t p = 0; p < map_->partitions; ++p) leaders_.push_back({partition_id{p}, {}, no_node});
     open_writes_.resize(map_->partitions);
+    update_scouts(now);
   } else {
     take_map(said.map, now);
   }
+  incarnations_.emplace(said.node, said.incarnation);
+  for (const auto& known : said.known) incarnations_.emplace(known.node, known.incarnation);
   // Not before: new members get slots of their own, and all slots may move for that.
   auto& slot = slots_.at(number);
   slot.node = said.node;
@@ -295,7 +310,7 @@ void client_core::take_map(const routing::partition_map& map, instant now) {
     const auto* after = routing::find_member(map, slot.node);
     slot.has_moved |= before != nullptr && after != nullptr && before->address != after->address && slot.address == before->address;
   }
-  map_ = map;
+  const auto former_map = std::exchange(*map_, map);
   for (node_slot number = 0; number < slots_.size(); ++number)
     if (slots_[number].has_moved && !slots_[number].is_open) leave_moved(number);
   for (node_slot number = 0; number < slots_.size(); ++number) {
@@ -304,11 +319,26 @@ void client_core::take_map(const routing::partition_map& map, instant now) {
     // left, and the other member gets one of its own.
     const bool is_address_used = std::any_of(map.members.begin(), map.members.end(), [&](const auto& m) { return m.address == slots_[number].address; });
     if (is_address_used && !slots_[number].is_open) continue;
-    slots_[number].is_left = true;
-    ready_.disconnect.push_back(number);
-    node_lost(number, {errc::unavailable, slots_[number].address + " is no member of the cluster any more"}, true, now);
+    // An endpoint such as a balancer may lead to another member next.
+    const auto* gone = routing::find_member(former_map, slots_[number].node);
+    if (slots_[number].is_endpoint && (gone == nullptr || gone->address != slots_[number].address))
+      add_slot(slots_[number].address, now).is_endpoint = true;
+    give_up_slot(number, {errc::unavailable, slots_[number].address + " is no member of the cluster any more"}, now);
   }
   learn_members(now);
+  if (map.move.is_decided != former_map.move.is_decided) update_scouts(now);
+}
+
+bool client_core::relays_changes(node_slot slot) const {
+  return slots_[slot].level >= messages::level_of(messages::frame_kind::relayed_order) && slots_[slot].node != leaders_.front().leader;
+}
+
+std::vector<node_id> client_core::members_to_relay_to() const {
+  std::vector<node_id> nodes;
+  if (!map_ || map_->level < messages::level_of(messages::frame_kind::relayed_order)) return nodes;
+  for (const auto& member : map_->members)
+    if (std::ranges::none_of(slots_, [&](const slot_state& slot) { return slot.is_open && slot.node == member.id; })) nodes.push_back(member.id);
+  return nodes;
 }
 
 std::optional<node_slot> client_core::system_slot() const {
@@ -326,13 +356,9 @@ std::optional<node_slot> client_core::system_slot() const {
 void client_core::learn_members(instant now) {
   for (const auto& member : map_->members) {
     const bool is_known = std::any_of(slots_.begin(), slots_.end(), [&](const slot_state& slot) {
-      return !slot.is_left && (slot.node == member.id || slot.address == member.address);
+      return !slot.is_left && !slot.is_scout && (slot.node == member.id || slot.address == member.address);
     });
-    if (is_known) continue;
-    ready_.connect.emplace_back(static_cast<node_slot>(slots_.size()), member.address);
-    slots_.push_back({});
-    slots_.back().address = member.address;
-    slots_.back().undecided_since = now;
+    if (!is_known) add_slot(member.address, now);
   }
 }
 
@@ -436,6 +462,10 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
   // What an earlier attempt was told about itself counts only if it is an answer; its refusal says nothing of the
   // attempt that is under way.
   const bool is_current = request.at && *request.at == slot && reply.attempt == request.attempts;
+  if (failure == nullptr ? is_standby_ && !std::holds_alternative<kv::mode_request>(request.op) : !is_standby_ && is_closed_as_standby(*failure)) {
+    is_standby_ = !is_standby_;
+    update_scouts(now);
+  }
   if (failure == nullptr) {
     // A later attempt may be judged otherwise than this one was: its answer is the one that holds.
     if (kv::is_refusal(reply.response) && !is_current) return;
@@ -450,6 +480,8 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
     case errc::not_leader:
     case errc::unavailable:
       if (!is_current) return;
+      if (const auto why = is_closed_for_move(*failure) ? final_error() : std::nullopt)
+        return answer(reply.sequence, request.may_be_applied ? unknown_before(*why) : *why);
       if (failure->code == errc::not_leader && request.partition) {
         auto& known = leaders_[request.partition->value];
         if (known.leader == slots_[slot].node && known.term == request.sent_in) known.leader = no_node;  // until somebody says better

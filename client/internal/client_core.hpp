@@ -47,6 +47,7 @@ struct client_core_options {
   std::size_t batch_bytes_max = 1 << 20;   // of one frame, unless one request alone is larger
   std::size_t pending_requests_max = 131'072;  // and as many more that wait for a change or a lock
   bool are_nodes_certified = false;  // each has shown a certificate of the name that its welcome gives it
+  bool is_pinned = false;            // never follows its endpoints to another cluster
 };
 
 // What is owed, in no particular order.
@@ -56,6 +57,7 @@ struct client_ready {
   std::vector<node_slot> disconnect;  // of nodes that are no members any more; their slots are not used again
   std::vector<std::pair<node_slot, messages::client_requests>> send;
   std::vector<std::pair<std::uint64_t, kv::operation_response>> answers;   // by token
+  std::optional<error> followed;  // the client has changed its cluster: why what was meant for the former one ends
 };
 
 class client_core {
@@ -72,6 +74,8 @@ class client_core {
   // Why the node that says this is not to be listened to: it is of another cluster, and its leaders are none of ours; or it was removed.
   // Nothing: as far as is known here it is a member. Requires check_welcome().
   std::optional<error> objection_to(node_slot slot, const messages::welcome& said) const;
+  // The same, after the client has followed its endpoints to the cluster of that node if that is due (client_identity.cpp).
+  std::optional<error> node_answered(node_slot slot, const messages::welcome& said, instant now);
   // Requires that there is no objection.
   void node_opened(node_slot slot, const messages::welcome& said, instant now);
   // `is_final`: it refuses this client, and will not think otherwise soon.
@@ -97,6 +101,12 @@ class client_core {
   std::optional<error> last_failure() const;
   // The slot of the node that leads partition 0, or of any that is open where that is not known or not reached.
   std::optional<node_slot> system_slot() const;
+  // no_node: the slot is not open.
+  node_id node_at(node_slot slot) const { return slots_[slot].is_open ? slots_[slot].node : no_node; }
+  // Whether the node of this open slot is to pass changes on to the leader of partition 0.
+  bool relays_changes(node_slot slot) const;
+  // The members that this client is not connected to, if the others can relay orders to them.
+  std::vector<node_id> members_to_relay_to() const;
   // Why no node lets this user in; nullptr where one does, or might. Nothing waits for that to change.
   const error* refusal_of_all() const;
   // Why one of them does not; nullptr: none says so.
@@ -116,6 +126,9 @@ class client_core {
     instant let_in_until{};   // its last connection that was open broke then; instant{}: none has
     instant refused_since{};  // its first refusal after it last let this user in, also while it is away; instant{}: none
     bool is_left = false;  // its node is no member any more, or has moved
+    bool is_endpoint = false;  // the program has given the address
+    bool is_scout = false;     // a further connection to an endpoint, which only waits for another cluster to answer there
+    bool is_stranger = false;  // a node of another cluster has answered last
     bool has_moved = false;  // the map has another address of its node than this one, since it was opened
     instant silent_since{};  // the last attempt that it did not answer in time; what it says later clears it
     std::vector<std::uint64_t> outbox;  // sequences to send
@@ -163,6 +176,17 @@ class client_core {
   void take_map(const routing::partition_map& map, instant now);
   void learn_members(instant now);
   void leave_moved(node_slot number);
+  slot_state& add_slot(std::string address, instant now);
+  void give_up_slot(node_slot number, const error& reason, instant now);
+
+  // --- client_identity.cpp
+  bool is_stranger(const messages::welcome& said) const;
+  bool is_cluster_gone() const;
+  void follow(node_slot number, const messages::welcome& said, instant now);
+  bool is_cluster_closed() const { return map_->move.is_decided || is_standby_; }
+  void update_scouts(instant now);
+  std::optional<error> final_error() const;
+
   messages::client_requests make_batch(slot_state& slot, std::size_t& taken, instant now);
 
   client_core_options options_;
@@ -170,6 +194,9 @@ class client_core {
   instant now_;
   std::vector<slot_state> slots_;
   std::optional<routing::partition_map> map_;
+  std::set<std::pair<node_id, std::uint64_t>> incarnations_;  // of the cluster's members
+  bool is_standby_ = false;                                   // by the last answer
+  std::optional<error> unfollowed_;                           // why the cluster that the endpoints lead to cannot be used
   std::uint32_t value_bytes_max_ = 0;
   std::vector<messages::partition_leader> leaders_;
   std::map<std::uint64_t, pending_request> requests_;  // by sequence

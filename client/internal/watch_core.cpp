@@ -370,6 +370,10 @@ void watch_core::take_clock(part& p, const kv::operation_response& answer, insta
 void watch_core::take_failure(part& p, error failure, instant now) {
   if (failure.code == errc::view_lost) return begin_anew(now);
   if (failure.code == errc::history_collected) return take_collected({}, now);
+  if (is_cluster_left(failure)) {
+    failure_ = std::move(failure);
+    return;
+  }
   // The query was accepted before, so one of two stamps is wrong. Either the one to resolve is ahead of a slow clock, or the
   // position is from another cluster, whose clock is ahead. A request without the stamp to resolve shows which.
   const bool is_too_soon = failure.code == errc::invalid_argument && p.until != timestamp{};

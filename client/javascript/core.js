@@ -53,7 +53,7 @@ export const json = { 'Content-Type': 'application/json' };
  */
 
 /** @typedef {Received & { answer: Answer, node: Node }} Result */
-/** @typedef {{ token: string, at: number }} Login */
+/** @typedef {{ token: string, at: number, cluster?: string | null }} Login */
 
 /** Returns the `timeout` of a query, with which the node answers before the client's time is up. @param {number} timeout */
 export const nodeTimeout = timeout => Math.min(Math.max(1, Math.ceil(timeout * 0.95)), 60_000);
@@ -174,23 +174,29 @@ export class Core {
     const calledAt = now();
     let { method = 'GET' } = request;
     let isUnknown = false;
+    /** The cluster that may have applied the request. @type {string | null} */
+    let cluster = null;
     /** @type {KahunaError | undefined} */
     let why;
     // A try with less time would only replace the last error by one that tells less.
     let needed = 0;
     for (let left = deadline - calledAt; left > needed && !signal?.aborted; left = deadline - now()) {
       const node = this.#nodes.first;
+      if (!isUnknown) cluster = this.#nodes.cluster;
       const triedAt = now();
       // A node that hangs must leave time for the next one. Even a single address may lead to several nodes.
       const share = waits > 0 ? waits + this.timeout / 2 : Math.max(left / 2, 1000);
       const patience = Math.min(left, patienceMax, share);
       let isSent = false;
       let login = null;
+      let isOtherCluster = false;
       try {
         if (node.isLearned && !await this.#within(node.verified ??= this.#verify(node), patience, request)) continue;
         login = this.#validLogin ?? (this.#password ? await this.#within(this.#logIn(node, patience), patience, request) : null);
         const headers = { ...request.headers, ...this.#headersFor(node, login) };
         if (identity) headers['Kahuna-Request'] = identity.nextTry(here);
+        // A promoted standby may have the write's effect, but does not remember its request.
+        if (effect && isUnknown && waits === 0 && cluster) headers['Kahuna-Cluster'] = cluster;
         const url = node.url + queryOf(request.path, typeof request.query === 'function' ? request.query() : request.query);
         isSent = true;
         const received = await this.#exchange({ method, url, headers, body: request.body }, {
@@ -216,12 +222,17 @@ export class Core {
           if (learning) await learning;
           return { ...received, answer, node };
         }
+        isOtherCluster = login?.cluster !== header('kahuna-cluster');
         const isOwn = isNodeError(answer);
         why = isOwn ? errorOf(answer, status) : foreignError(node.url, status);
         isUnknown ||= !isOwn || why.applied !== 'no';
         if (node.isLearned && (isOwn ? status === 421 : !isPassing(why))) {
           this.#nodes.drop(node);
           why = new Unavailable(why.message);
+        } else if (isOwn && status === 421 && isUnknown) {
+          this.#nodes.identify(node, header('kahuna-cluster'));
+          why = new Unavailable(`${node.url} now leads to another cluster`);
+          break;
         }
       } catch (error) {
         if (error instanceof Broken) isUnknown ||= isSent && error.isSent;
@@ -229,8 +240,8 @@ export class Core {
         if (!(error instanceof Broken || error instanceof KahunaError)) throw error;
         why = error instanceof Broken ? new Unavailable(`${node.url}: ${error.message}`) : withApplied(error, 'no');
       }
-      // The token may have expired. One that is younger than this call was refused for another reason.
-      if (why instanceof Unauthenticated && this.#password && login && login.at < calledAt) {
+      // The token may have expired. A younger one than this call was refused for another reason, unless the cluster has moved.
+      if (why instanceof Unauthenticated && this.#password && login && (login.at < calledAt || isOtherCluster)) {
         if (this.#login === login) this.#login = null;
         continue;
       }
@@ -306,7 +317,8 @@ export class Core {
       const outgoing = { method: 'POST', url: `${node.url}/v1/login`, headers: { ...json, ...this.#headersFor(node, null) }, body };
       const { reply, bytes } = await this.#exchange(outgoing, { patience, isBackground: true });
       const answer = objectIn(bytes);
-      if (reply.status === 200 && typeof answer.token === 'string') return (this.#login = { token: answer.token, at: now() });
+      if (reply.status === 200 && typeof answer.token === 'string')
+        return (this.#login = { token: answer.token, at: now(), cluster: reply.header('kahuna-cluster') });
       if (node.isLearned && reply.status === 421) throw new Broken('it belongs to another cluster', false);
       if (answer.code === Unauthenticated.code && String(password).endsWith('\n'))
         answer.message += '; the password ends with a line break, so give its file as passwordFile';
@@ -343,9 +355,8 @@ export class Core {
    * @param {Node} node @param {string | null} cluster @param {boolean} [isBackground]
    */
   #learn(node, cluster, isBackground) {
-    if (!this.#isDiscovering) return undefined;
     if (!this.#nodes.identify(node, cluster)) this.#learnAt = Math.min(this.#learnAt, now() + nodesAskedAgainAfter);
-    if (now() < this.#learnAt) return undefined;
+    if (!this.#isDiscovering || now() < this.#learnAt) return undefined;
     const isFirst = this.#learnAt === 0;
     this.#learnAt = now() + nodesAskedAgainAfter;
     const learning = this.#askNodes(node, this.#headersFor(node, this.#login), Boolean(isBackground) || !isFirst).then(found => {

@@ -41,7 +41,8 @@ result<std::uint64_t> read_formation_ms(client::client& connection, const std::s
   return std::is_sorted(oldest.begin(), oldest.end()) ? std::uint64_t{0} : unix_ms(oldest[1]);
 }
 
-// An inspection gives up after less than two seconds, which busy nodes may need.
+}  // namespace
+
 result<client::cluster_overview> inspect_patiently(client::client& connection) {
   constexpr int attempts_max = 5;
   for (int attempt = 1;; ++attempt) {
@@ -49,8 +50,6 @@ result<client::cluster_overview> inspect_patiently(client::client& connection) {
     if (overview || overview.error().code == errc::permission_denied || attempt == attempts_max) return overview;
   }
 }
-
-}  // namespace
 
 result<cluster_description> describe_cluster(client::client& connection, const std::string& prefix) {
   cluster_description found;

@@ -31,4 +31,7 @@ result<std::string> restore_settings(client::client& connection, const backup::f
 // Gives a standby the settings of a backup, also those that it already has a value for.
 std::optional<error> follow_settings(client::client& connection, const backup::file_head& saved);
 
+// Repeats the inspection, which gives up after less than two seconds; busy nodes may need longer.
+result<client::cluster_overview> inspect_patiently(client::client& connection);
+
 }  // namespace kahuna::cli

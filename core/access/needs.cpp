@@ -53,7 +53,7 @@ few_needs needs_of_one(const kv::read_clock_request&) { return {}; }
 few_needs needs_of_one(const kv::mode_request& request) {
   const need reading_all{right::read};
   const bool is_restoring =
-      request.mode == kv::partition_mode::restoring || request.forgets_history || request.is_about_standby();
+      (request.mode && kv::has_guest(*request.mode)) || request.forgets_history || request.is_about_standby();
   if (!request.mode && !is_restoring && !request.is_about_verification()) return reading_all;
   const need changing{is_restoring ? right::admin : right::operate};
   return request.saved_until != timestamp{} ? few_needs{changing, reading_all} : few_needs{changing};
@@ -126,6 +126,7 @@ needs needs_of(const routing::membership_command& command) {
                         [](const routing::set_leaders&) { return needs{operating}; },
                         [](const routing::drain_member&) { return needs{operating}; },
                         [](const routing::set_replication_factor&) { return needs{operating}; },
+                        [](const routing::change_move&) { return needs{need{right::admin}}; },
                     },
                     command);
 }

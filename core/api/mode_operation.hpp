@@ -1,4 +1,4 @@
-// The mode of a partition: it admits everything, only reads, or only a client that restores a backup (docs/operate/backup.md).
+// The mode of a partition: it admits everything, only reads, or only one client, which restores or moves the cluster.
 // Replicated: every leader applies it before it answers any request. Clients change one partition after the other.
 #pragma once
 
@@ -19,12 +19,23 @@ enum class partition_mode : std::uint8_t {
   open = 0,
   read_only = 1,  // no writes of persistent keys; locks, sessions and ephemeral keys go on
   restoring = 2,  // only requests of one client
+  closed = 3,     // for a planned move: only reads of one client, and the ends of locks and sessions
 };
 
 constexpr std::uint64_t enum_minimum(partition_mode) { return 0; }
-constexpr std::uint64_t enum_maximum(partition_mode) { return static_cast<std::uint64_t>(partition_mode::restoring); }
+constexpr std::uint64_t enum_maximum(partition_mode) { return static_cast<std::uint64_t>(partition_mode::closed); }
+
+inline constexpr format_level format_level_of_closing = 7;
+
+constexpr partition_mode enumerator_at(partition_mode mode, format_level level) {
+  return mode == partition_mode::closed && level < format_level_of_closing ? partition_mode::restoring : mode;
+}
+
+// Whether the mode admits only the client that has set it.
+constexpr bool has_guest(partition_mode mode) { return mode == partition_mode::restoring || mode == partition_mode::closed; }
 
 constexpr std::string_view to_string(partition_mode mode) {
+  if (mode == partition_mode::closed) return "closed";
   return mode == partition_mode::open ? "open" : mode == partition_mode::read_only ? "read-only" : "restoring";
 }
 
@@ -109,7 +120,7 @@ struct mode_request {
   static constexpr operation_row row{.name = "mode", .level = format_level_of_backups};
 
   partition_id partition{};
-  std::optional<partition_mode> mode{};           // `restoring`: for the client that sends this
+  std::optional<partition_mode> mode{};           // its guest is the client that sends this
   bool forgets_history = false;                   // earlier moments and watch positions end with history_collected
   timestamp saved_until{};                        // not 0: there is a backup of all keys as of then
   bool begins_verification = false;               // every replica computes its digest as of this request's entry
@@ -122,6 +133,7 @@ struct mode_request {
     return mode || forgets_history || saved_until != timestamp{} || is_about_verification() || is_about_standby();
   }
   format_level level() const {
+    if (mode == partition_mode::closed) return format_level_of_closing;
     return is_about_standby() ? format_level_of_standby : is_about_verification() ? format_level_of_verification : row.level;
   }
 

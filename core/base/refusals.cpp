@@ -50,6 +50,25 @@ error request_ahead() {
 
 bool is_request_ahead(const error& refusal) { return refusal == request_ahead(); }
 
+error closed_for_move() {
+  return {errc::unavailable, "this cluster is closed for a move; connect to the cluster that \"status\" names"};
+}
+
+bool is_closed_for_move(const error& refusal) { return refusal.message == closed_for_move().message; }
+
+error closed_as_standby() {
+  return {errc::unavailable,
+          "this cluster is a standby; connect to the cluster that it follows, or open it: \"cluster promote\""};
+}
+
+bool is_closed_as_standby(const error& refusal) { return refusal.message == closed_as_standby().message; }
+
+error cluster_left(std::string_view reason) {
+  return {errc::invalid_argument, std::string(reason) + "; connect anew to use that cluster"};
+}
+
+bool is_cluster_left(const error& refusal) { return refusal.message.ends_with(cluster_left("").message); }
+
 error step_reads_too_much(std::size_t bytes_max) {
   return {errc::invalid_argument, std::string(step_begin) + std::to_string(bytes_max) + " bytes; read it in several steps"};
 }

@@ -25,6 +25,18 @@ bool is_no_memory_left(const error& refusal);
 error request_ahead();
 bool is_request_ahead(const error& refusal);
 
+// unavailable: the partition is closed, because the cluster moves to its standby.
+error closed_for_move();
+bool is_closed_for_move(const error& refusal);
+
+// unavailable: the partition belongs to a standby.
+error closed_as_standby();
+bool is_closed_as_standby(const error& refusal);
+
+// invalid_argument: the client's cluster has moved or was replaced, and the client cannot follow.
+error cluster_left(std::string_view reason);
+bool is_cluster_left(const error& refusal);
+
 // invalid_argument: the answers of one step would be too large. Its operations can be done in several steps.
 error step_reads_too_much(std::size_t bytes_max);
 bool is_step_reading_too_much(const error& refusal);

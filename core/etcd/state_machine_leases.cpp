@@ -144,8 +144,8 @@ std::optional<error> state_machine::end_lease(std::int64_t id, const lease_revok
 }
 
 void state_machine::end_silent_leases(instant now) {
-  // While a backup is restored, clients can't renew leases: each gets its whole time afterwards.
-  if (host_.view().mode == kv::partition_mode::restoring) {
+  // While the partition is closed to them, clients can't renew leases: each gets its whole time afterwards.
+  if (kv::has_guest(host_.view().mode)) {
     are_leases_kept_ = true;
     return;
   }

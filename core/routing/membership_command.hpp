@@ -12,6 +12,7 @@
 #include "core/base/ids.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/leader_setting.hpp"
+#include "core/routing/planned_move.hpp"
 
 namespace kahuna::routing {
 
@@ -93,7 +94,15 @@ struct set_replication_factor {
   KAHUNA_FIELDS(set_replication_factor, factor)
 };
 
+// Takes a step of a planned move, unless another command has taken one since `from`.
+struct change_move {
+  planned_move from{};
+  planned_move to{};
+
+  KAHUNA_FIELDS(change_move, from, to)
+};
+
 using membership_command = std::variant<add_member, remove_member, replace_member, join_cluster, move_member, set_history,
-                                        set_leaders, drain_member, set_replication_factor>;
+                                        set_leaders, drain_member, set_replication_factor, change_move>;
 
 }  // namespace kahuna::routing

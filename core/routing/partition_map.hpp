@@ -17,6 +17,7 @@
 #include "core/routing/hash_slices.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/leader_setting.hpp"
+#include "core/routing/planned_move.hpp"
 
 namespace kahuna::routing {
 
@@ -89,6 +90,7 @@ struct partition_map {
   // The last so many partitions may be carried by the log of partition 0; all others are known to have their own
   // (core/replica/logs/epoch.hpp). Voters of a partition change only while it is among those, and partition 0's while all are.
   std::uint32_t sharing = 0;
+  planned_move move{};
 
   friend bool operator==(const partition_map&, const partition_map&) = default;
 
@@ -99,6 +101,7 @@ struct partition_map {
     if (class_version >= 2) archive& level& noted_level;
     if (class_version >= 3) archive& history;
     if (class_version >= 4) archive& leaders& drained& sharing;
+    if (class_version >= 5) archive& move;
   }
 };
 
@@ -131,6 +134,10 @@ void complete_formed(partition_map& map);
 // The member with this id or name; nullptr where there is none. Of two of a name it is the one that does not leave.
 const member* find_member(const partition_map& map, node_id id);
 const member* find_member(const partition_map& map, std::string_view name);
+
+// Tells the cluster from others, also from one that was formed with the same options: its id, and then the time of its
+// formation once that is known.
+std::string identity_of(const partition_map& map);
 
 // Whether a node of this number was a member and is none any more.
 bool is_former(const partition_map& map, node_id id);

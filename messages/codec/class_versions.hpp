@@ -28,7 +28,7 @@ struct write_result;
 
 BOOST_CLASS_VERSION(kahuna::raft::configuration, 1)
 BOOST_CLASS_VERSION(kahuna::routing::member, 1)
-BOOST_CLASS_VERSION(kahuna::routing::partition_map, 4)
+BOOST_CLASS_VERSION(kahuna::routing::partition_map, 5)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::add_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_response, 1)
@@ -69,7 +69,7 @@ template <class T>
 inline constexpr std::array<growth, 0> growths_of{};
 
 template <>
-inline constexpr std::array<growth, 4> growths_of<routing::partition_map>{{{1, 1}, {2, 2}, {3, 3}, {5, 4}}};
+inline constexpr std::array<growth, 5> growths_of<routing::partition_map>{{{1, 1}, {2, 2}, {3, 3}, {5, 4}, {7, 5}}};
 
 // Conditions on delete and extend. Who sends a request asks kv::level_of() first.
 template <>

@@ -118,6 +118,7 @@ class node_door::answers {
     const auto now = sources_.status();
     if (!now) return unknown_state();
     const auto& [is_ready, reason] = now->readiness;
+    if (now->map.move.has_begun()) return {503, text_type, "closed: " + now->map.move.text() + '\n'};
     // Only the probe tells this: for systemd and for the other members the node has caught up, and may take over from them.
     const auto closed = std::ranges::find(now->partitions, kv::partition_mode::restoring,
                                           [](const auto& partition) { return partition.figures.mode; });

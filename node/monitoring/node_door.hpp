@@ -39,6 +39,7 @@ class node_door final : public web::door {
   node_door(web::executor& thread, node_door_sources sources);
 
   std::string_view name() const override { return "node"; }
+  bool serves_while_closed() const override { return true; }
   bool takes(const web::request& head) const override;
   std::size_t body_bytes_max(const web::request&) const override { return 4096; }
   bool is_for_any_site(const web::request&) const override { return true; }

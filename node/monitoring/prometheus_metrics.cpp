@@ -171,8 +171,8 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
        [](const figures& f) { return f.versions_collected; });
   each("kahuna_takes_data", "0 where the disks of most nodes that hold the partition are full.", MetricType::Gauge,
        [](const figures& f) { return f.takes_data ? 1 : 0; });
-  each("kahuna_partition_mode", "0 open, 1 read-only, 2 restoring, 3 standby; the last two refuse clients.", MetricType::Gauge,
-       [](const figures& f) { return f.standby.is_standby ? 3 : static_cast<int>(f.mode); });
+  each("kahuna_partition_mode", "0 open, 1 read-only, 2 restoring, 3 standby, 4 closed for a move; the last three refuse clients.", MetricType::Gauge,
+       [](const figures& f) { return f.standby.is_standby ? 3 : f.mode == kv::partition_mode::closed ? 4 : static_cast<int>(f.mode); });
   each("kahuna_ephemeral_keys", "Ephemeral keys held here.", MetricType::Gauge, [](const figures& f) { return f.ephemeral_keys; });
   each("kahuna_ephemeral_partition_bytes", "Memory of the ephemeral keys held here.", MetricType::Gauge,
        [](const figures& f) { return f.ephemeral_bytes; });

@@ -17,7 +17,7 @@ set(fuzz_target_names
   membership_request membership_reply map_news group_order group_report node_condition cluster_reply
   peer_messages forwarded_requests forwarded_replies
   login challenge proof verdict access_request access_reply access_news introduction leadership_question leadership_answer
-  act_for
+  act_for relayed_order
   tls certificate
   version client_window write_batch log_entry hard_state log_start log_position configuration identity number synced_mark
   data_store raft_log_store

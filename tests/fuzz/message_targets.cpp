@@ -12,6 +12,7 @@
 #include "messages/connection/frame.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/connection/large_frame.hpp"
+#include "messages/relayed_order.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/codec_check.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
@@ -71,6 +72,7 @@ introduction sample_introduction() { return {{{node_id{1}, ~std::uint64_t{0}}, {
 access_news sample_access_news() { return {300, sample_access_record()}; }
 access_reply sample_access_reply() { return {300, error{errc::permission_denied, "not yours"}, sample_access_record(), {"n3"}}; }
 
+relayed_order sample_relayed_order() { return {node_id{2}, membership_request{9, routing::change_move{{}, {"h:1", true}}}, "ann", true}; }
 act_for sample_act_for() { return {"ann", shown_by::password, 1'700'000'000'000, "5f", "10.0.0.7"}; }
 
 leadership_question sample_leadership_question() { return {300, {{partition_id{5}, term_id{300}}, {partition_id{6}, term_id{2}}}}; }
@@ -306,7 +308,8 @@ std::vector<fuzz_target> message_targets() {
           {"introduction", fuzz_body<introduction>, encoded_sample<sample_introduction>},
           {"leadership_question", fuzz_leadership_question, encoded_sample<sample_leadership_question>},
           {"leadership_answer", fuzz_body<leadership_answer>, encoded_sample<sample_leadership_answer>},
-          {"act_for", fuzz_body<act_for>, encoded_sample<sample_act_for>}};
+          {"act_for", fuzz_body<act_for>, encoded_sample<sample_act_for>},
+          {"relayed_order", fuzz_body<relayed_order>, encoded_sample<sample_relayed_order>}};
 }
 
 }  // namespace kahuna::fuzz

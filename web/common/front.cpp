@@ -9,6 +9,7 @@ namespace {
 client::client_options relaying(const front_settings& settings) {
   auto options = settings.cluster;
   options.relay_budget = settings.memory;
+  options.is_pinned = true;
   return options;
 }
 

@@ -99,6 +99,10 @@ class Stranger(Exception):
     """A learned address does not lead to this cluster."""
 
 
+class Replaced(Exception):
+    """A given address leads to another cluster than the one that may have applied the request."""
+
+
 class Tries:
     """The tries of one request. Once the outcome of one is unknown, so is that of the request, whatever later ones are told."""
 
@@ -107,11 +111,12 @@ class Tries:
         self._core, self._local, self._home, self._nodes = core, local, home, core.nodes
         self._request, self._identity, self._stop = request, identity, stop
         self._applied = identity.applied if identity else "no"
+        self._cluster = core.nodes.cluster  # that may have applied the request
         self._node = core.nodes.choose()
         self._why: errors.KahunaError | None = None  # the last try has failed
         self._is_sent = False  # of the present try
         self._token: str | None = None  # that it was sent with
-        self._has_logged_in = False
+        self._logged_in_at: set[str | None] = set()  # clusters; a request that waits may outlast a move
 
     async def run(self, deadline: float, seconds: float) -> Reply:
         pauses = Pauses(self._core.transport, self._stop)
@@ -127,6 +132,8 @@ class Tries:
                 except Stranger:
                     self._nodes.drop(self._node)
                     continue
+                except Replaced:
+                    raise errors.unanswered(f"{self._node.authority} now leads to another cluster", "unknown") from None
                 except errors.KahunaError as refused:  # first, since a RequestTimeout is an OSError too
                     self._take_refusal(refused)
                     if isinstance(refused, errors.Overloaded):
@@ -154,7 +161,7 @@ class Tries:
         is_foreign = isinstance(refused, Foreign)
         if is_foreign or refused.applied == "unknown":
             self._doubt()
-        if isinstance(refused, errors.Unauthenticated) and self._token and not self._has_logged_in:
+        if isinstance(refused, errors.Unauthenticated) and self._token and self._nodes.cluster not in self._logged_in_at:
             if self._core.token == self._token:
                 self._core.token = None
         elif is_foreign and self._nodes.is_learned(self._node):
@@ -213,6 +220,11 @@ class Tries:
         connection = await self._connect(patience)
         if self._identity:
             head["Kahuna-Request"] = self._identity.next_try()
+        if self._applied == "no":
+            self._cluster = self._nodes.cluster
+        elif self._cluster and self._request.waits_until is None:
+            # A promoted standby may have the write's effect, but does not remember its request.
+            head["Kahuna-Cluster"] = self._cluster
         self._is_sent = True
         return await self._exchange(connection, self._request, head, patience, deadline)
 
@@ -220,13 +232,15 @@ class Tries:
         node, sent = self._node, now()
         is_learned = self._nodes.is_learned(node)
         if is_learned:
-            head["Kahuna-Cluster"] = str(self._nodes.cluster)
+            head.setdefault("Kahuna-Cluster", str(self._nodes.cluster))
         response = await self._response(connection, request, head, patience, deadline)
         is_open = not response.is_complete
         try:
             self._nodes.heard(node, response.head.get("kahuna-cluster"))
             if is_learned and response.status == 421 and (request.method == "HEAD" or parse(response.body).get("applied") == "no"):
                 raise Stranger
+            if response.status == 421 and "Kahuna-Cluster" in head and "kahuna-cluster" in response.head:
+                raise Replaced
             reply = Reply(node, response, answer_in(response, request), sent)
             is_open = False
             return reply
@@ -308,7 +322,7 @@ class Tries:
             if token is None or token == outdated:
                 token = await self._ask_token(password.text(), patience, deadline)
                 core.token, core.token_since = token, now()
-            self._has_logged_in = True
+            self._logged_in_at.add(self._nodes.cluster)
             return token
         finally:
             gate.leave()
@@ -331,7 +345,7 @@ class Tries:
             request = Request("GET", "/v1/nodes", ("found",))
             reply = await self._exchange(await self._connect(LEARNING_MAX), request, head, LEARNING_MAX, deadline)
             self._nodes.learn(self._node, reply.answer)
-        except (OSError, Stopped, Stranger, *TRANSIENT):
+        except (OSError, Stopped, Stranger, Replaced, *TRANSIENT):
             self._nodes.learn_soon()
         except (ValueError, errors.KahunaError):
             pass

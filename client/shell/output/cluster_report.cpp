@@ -50,7 +50,7 @@ std::string history_of(const client::cluster_overview& overview) {
 
 // "read-only", or "read-only in 3 of 16 partitions"; "" where all are open.
 std::string mode_of(const client::cluster_overview& overview) {
-  for (const auto mode : {kv::partition_mode::restoring, kv::partition_mode::read_only}) {
+  for (const auto mode : {kv::partition_mode::closed, kv::partition_mode::restoring, kv::partition_mode::read_only}) {
     const auto count = std::count_if(overview.partitions.begin(), overview.partitions.end(), [&](const auto& partition) { return partition.mode == mode; });
     if (count == 0) continue;
     const std::string text(kv::to_string(mode));
@@ -63,6 +63,14 @@ std::string mode_of(const client::cluster_overview& overview) {
 bool is_restoring(const client::cluster_overview& overview) {
   return std::any_of(overview.partitions.begin(), overview.partitions.end(),
                      [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
+}
+
+// "": the cluster does not move.
+std::string move_of(const client::cluster_overview& overview) {
+  if (overview.move.is_decided) return overview.move.text();
+  if (overview.move.has_begun()) return overview.move.text() + "; if \"cluster move\" was interrupted, run it again";
+  const bool is_closed = std::ranges::count(overview.partitions, kv::partition_mode::closed, &client::partition_overview::mode) != 0;
+  return is_closed ? "a cancelled move has left partitions closed; run \"cluster move cancel\" again" : "";
 }
 
 // A standby that can be promoted once it has written its present backup.
@@ -276,6 +284,7 @@ verdict judge(const client::cluster_overview& overview) {
     return {tone::bad, "impaired",
             "impaired: " + counted(leaderless, "partition") + (leaderless == 1 ? " has" : " have") + " no leader" +
                 (down.empty() ? "" : "; " + down_text)};
+  if (const auto move = move_of(overview); !move.empty()) return {tone::bad, "impaired", "impaired: clients are refused, because " + move};
   if (is_restoring(overview) && !is_working_standby(overview))
     return {tone::bad, "impaired",
             "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
@@ -340,12 +349,13 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
   if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity}});
   if (const auto* first = first_to_expire(overview))
     rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});
+  if (!overview.identity.empty()) rows.push_back({{"identity", tone::faint}, {overview.identity}});
   rows.push_back({{"formats", tone::faint}, {levels(overview)}});
   if (const auto logs = describe_logs(overview); !logs.empty()) rows.push_back({{"logs", tone::faint}, {logs}});
   if (const auto history = history_of(overview); !history.empty()) rows.push_back({{"history", tone::faint}, {history}});
   if (overview.standby.is_standby)
     rows.push_back({{"standby", tone::faint}, {standby_of(overview), tone::warning}});
-  else if (const auto mode = mode_of(overview); !mode.empty())
+  else if (const auto mode = mode_of(overview); !mode.empty() && move_of(overview).empty())
     rows.push_back({{"mode", tone::faint},
                     {mode + (is_restoring(overview) ? "; if the restore was interrupted, run it again; \"cluster set mode open\" would serve incomplete data"
                                                     : "; \"cluster set mode open\" ends it"),
@@ -416,6 +426,8 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   if (overview.history_since_ms != 0) object["history_since"] = overview.history_since_ms;
   put_settings(object, overview.history, overview.leaders);
   if (const auto mode = mode_of(overview); !mode.empty()) object["mode"] = mode;
+  if (!overview.identity.empty()) object["identity"] = overview.identity;
+  if (overview.move.has_begun()) object[overview.move.is_decided ? "moved_to" : "moving_to"] = overview.move.to;
   if (const auto& standby = overview.standby; standby.is_standby) {
     object["standby"]["complete"] = standby.is_complete();
     if (standby.reached != timestamp{}) {

@@ -95,6 +95,9 @@ result<mode_record> mode_record_of(const std::optional<version>& newest) {
 
 std::optional<error> refusal_of(const mode_record& record, const mode_request& asked, std::uint64_t client) {
   const auto step = asked.standby.step;
+  const bool reopens = step == standby_step::begin || (asked.mode && asked.mode != partition_mode::closed);
+  if (record.mode == partition_mode::closed && reopens && client != record.guest)
+    return error{errc::invalid_argument, "the cluster is closed for a move; to open it again: kahuna-cli cluster move cancel"};
   if (step == standby_step::none || step == standby_step::begin) return std::nullopt;
   if (!record.standby.is_standby) return error{errc::invalid_argument, "the cluster is no standby any more; see \"status\""};
   if (step < standby_step::write || client == record.guest) return std::nullopt;
@@ -104,7 +107,7 @@ std::optional<error> refusal_of(const mode_record& record, const mode_request& a
 mode_record changed_by(mode_record record, const mode_request& asked, std::uint64_t client, timestamp stamp) {
   if (asked.mode) {
     record.mode = *asked.mode;
-    record.guest = record.mode == partition_mode::restoring ? client : 0;
+    record.guest = has_guest(record.mode) ? client : 0;
     record.standby = {};
   }
   take_standby_step(record, asked.standby, client);

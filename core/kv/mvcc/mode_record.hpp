@@ -13,7 +13,7 @@ namespace kahuna::kv {
 
 struct mode_record {
   partition_mode mode = partition_mode::open;
-  std::uint64_t guest = 0;  // while `restoring`: the client that restores
+  std::uint64_t guest = 0;  // the client that restores or moves the cluster
   backup_times backups{};
   timestamp verification{};  // the newest one that was begun
   verification_result verified{};
@@ -29,7 +29,7 @@ std::optional<mode_record> decode_mode_record(std::string_view bytes);
 // Without a version the partition is open. Error: data_corrupted.
 result<mode_record> mode_record_of(const std::optional<version>& newest);
 
-// Returns why the request's step of a standby is refused; then nothing of the request is done.
+// Returns why the request is refused; then nothing of it is done.
 std::optional<error> refusal_of(const mode_record& record, const mode_request& asked, std::uint64_t client);
 // `stamp`: of the version that will hold the record.
 mode_record changed_by(mode_record record, const mode_request& asked, std::uint64_t client, timestamp stamp);

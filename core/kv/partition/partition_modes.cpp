@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
@@ -44,18 +45,23 @@ result<mode_record> partition_core::read_mode() const {
 }
 
 std::optional<error> partition_core::refuse_guests(const partition_request& request) const {
-  if (mode_.mode != partition_mode::restoring || request.client == mode_.guest || is_for_every_mode(request))
-    return std::nullopt;
+  if (!has_guest(mode_.mode) || request.client == mode_.guest || is_for_every_mode(request)) return std::nullopt;
+  if (mode_.mode == partition_mode::closed) {
+    // The move waits for these.
+    const bool is_end =
+        std::holds_alternative<release_request>(request.op) || std::holds_alternative<end_session_request>(request.op);
+    return is_end ? std::nullopt : std::optional(closed_for_move());
+  }
   KAHUNA_SOMETIMES("partition.refuses_while_restoring");
-  if (mode_.standby.is_standby)
-    return error{errc::unavailable,
-                 "this cluster is a standby; connect to the cluster that it follows, or open it: \"cluster promote\""};
+  if (mode_.standby.is_standby) return closed_as_standby();
   return error{errc::unavailable,
                "a backup is being restored; retry when that is done. If the restore was abandoned: "
                "\"cluster set mode open\""};
 }
 
 std::optional<error> partition_core::refuse_write(const partition_request& request) const {
+  // A commit that writes nothing here would still decide the writes that other partitions have prepared.
+  if (mode_.mode == partition_mode::closed && !request.is_internal) return closed_for_move();
   if (mode_.mode == partition_mode::open || request.is_internal || !changes_persistent_keys(request.op)) return std::nullopt;
   if (mode_.mode == partition_mode::restoring)
     return request.client == mode_.guest && !kv::is_internal(request.op)

@@ -582,6 +582,16 @@ result<evaluated> membership_core::evaluate(const set_leaders& command) const {
   return evaluated(std::move(later), no_node);
 }
 
+result<evaluated> membership_core::evaluate(const change_move& command) const {
+  if (auto older = find_older(planned_move::level_min, "the cluster can't move yet: ")) return *older;
+  if (command.to != planned_move{} && !parse_endpoint(command.to.to)) return wrong("the standby has no address; give it as HOST:PORT");
+  if (map_->move != command.from && map_->move != command.to)
+    return wrong("another command has continued or cancelled the move; see \"status\"");
+  auto later = *map_;
+  later.move = command.to;
+  return evaluated(std::move(later), no_node);
+}
+
 // The steps follow from the map (placement.hpp). A smaller group may have no majority without a silent member, so the factor
 // is lowered only while all members answer.
 result<evaluated> membership_core::evaluate(const set_replication_factor& command) const {

@@ -169,6 +169,7 @@ class membership_core {
   result<std::pair<partition_map, node_id>> evaluate(const set_leaders& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const drain_member& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const set_replication_factor& command) const;
+  result<std::pair<partition_map, node_id>> evaluate(const change_move& command) const;
   std::optional<error> find_older(format_level wanted, const std::string& what) const;
   const std::string* said_address(node_id node) const;
   bool is_moved(const member& m) const;

@@ -12,6 +12,7 @@
 #include "messages/access_messages.hpp"
 #include "messages/frame_table.hpp"
 #include "messages/json/bytes.hpp"
+#include "messages/relayed_order.hpp"
 #include "tests/support/callers/curl.hpp"
 #include "tests/support/callers/wire_client.hpp"
 #include "tests/support/cluster/secured_cluster.hpp"
@@ -123,6 +124,7 @@ member-history             no     no     no     no       yes      yes   no  no
 member-leaders             no     no     no     no       yes      yes   no  no
 member-drain               no     no     no     no       yes      yes   no  no
 member-factor              no     no     no     no       yes      yes   no  no
+member-change_move         no     no     no     no       no       yes   no  no
 
 access-add_user            no     no     no     no       no       yes   no  no
 access-remove_user         no     no     no     no       no       yes   no  no
@@ -346,7 +348,8 @@ std::vector<std::pair<std::string, routing::membership_command>> membership_comm
           {"member-history", routing::set_history{}},
           {"member-leaders", routing::set_leaders{}},
           {"member-drain", routing::drain_member{"n9"}},
-          {"member-factor", routing::set_replication_factor{}}};
+          {"member-factor", routing::set_replication_factor{}},
+          {"member-change_move", routing::change_move{}}};
 }
 
 std::vector<std::pair<std::string, rights::access_command>> access_commands() {
@@ -431,9 +434,20 @@ class asker {
   template <class Body>
   std::string order(frame_kind kind, Body body) {
     if constexpr (requires { body.token; }) body.token = ++number_;
+    auto answer = answer_to_order(kind, kind, body);
+    // A client cannot gain rights by what it says of itself in a relayed order.
+    if constexpr (!std::is_same_v<Body, messages::ping>)
+      CAF_CHECK_EQUAL(
+          answer_to_order(kind, frame_kind::relayed_order, messages::relayed_order{kahuna::node_id{1}, body, "admin", true}),
+          answer);
+    return answer;
+  }
+
+  template <class Body>
+  std::string answer_to_order(frame_kind kind, frame_kind sent_as, const Body& body) {
     // A request without an answer is done when a later ping is answered.
     const messages::ping fence{++number_};
-    if (!connection_->say(kind, body) || !connection_->say(frame_kind::ping, fence)) return "cut";
+    if (!connection_->say(sent_as, body) || !connection_->say(frame_kind::ping, fence)) return "cut";
     const bool has_answer = kind != frame_kind::transfer_leader && kind != frame_kind::merge_files && kind != frame_kind::ping;
     std::optional<std::string> answer;
     bool is_past_fence = false;
@@ -638,7 +652,7 @@ CAF_TEST(each client can do exactly what was granted) {
       check(is_there ? row->first : prefix, who.say(static_cast<std::uint8_t>(kind)));
     }
     // client_requests, and the kinds tried above.
-    CAF_CHECK_EQUAL(clients_kinds, 7);
+    CAF_CHECK_EQUAL(clients_kinds, 8);
     for (const auto& [row, marks] : expected.rows)
       if (!asked.contains(row)) CAF_ERROR("no request belongs to a row of the table: " << row);
   }

@@ -455,6 +455,53 @@ CAF_TEST(a node of another cluster is not listened to) {
   CAF_CHECK_EQUAL(objection->message, "h:2 belongs to another cluster than the other endpoints");
 }
 
+CAF_TEST(a client follows its endpoint to another installation only once its own is gone) {
+  open_all();
+  const auto written = submit(set("k")), read = submit(get("k"));
+  auto stranger = welcome_of(1);
+  stranger.incarnation = 77;
+  for (const node_slot slot : {0u, 1u, 2u, 1u, 2u}) {
+    if (slot != 0) CAF_CHECK(core->node_answered(0, stranger, now).has_value());
+    lose(slot);
+  }
+  CAF_CHECK(core->node_answered(1, stranger, now).has_value());  // this address was only learned
+  CAF_REQUIRE(!core->node_answered(0, stranger, now));
+  requests.clear();
+  core->node_opened(0, stranger, now);
+  drain();
+  CAF_CHECK_EQUAL(answer(written), "timeout");
+  CAF_CHECK_EQUAL(answer(read), "none");
+  CAF_CHECK_EQUAL(requests.size(), 1u);
+  CAF_CHECK(core->objection_to(0, welcome_of(1)).has_value());
+}
+
+CAF_TEST(a client leaves a standby once its endpoint leads elsewhere) {
+  open_all();
+  submit(get("k"));
+  reply(0, requests.back().request.sequence, closed_as_standby());
+  const auto [scout, address] = dialed.back();
+  CAF_REQUIRE_EQUAL(address, "h:1");
+  auto said = welcome_of(1);
+  CAF_CHECK(core->node_answered(scout, said, now).has_value());
+  said.incarnation = 77;
+  CAF_REQUIRE(!core->node_answered(scout, said, now));
+  core->node_opened(scout, said, now);
+  const auto ready = core->take_ready();
+  CAF_CHECK(ready.followed.has_value());
+  CAF_CHECK(ready.send.size() == 1 && ready.send.front().first == scout);
+}
+
+CAF_TEST(the address of a balancer is dialed again after its node was removed) {
+  fixture f({"balancer:1"});
+  f.open(0, 2);
+  f.map.version = 2;
+  f.map.members.erase(f.map.members.begin() + 1);
+  for (auto& held : f.map.placements) held.voters = {node_id{1}, node_id{3}};
+  f.core->map_came({2, f.map}, f.now);
+  f.drain();
+  CAF_CHECK_EQUAL(f.dialed.back().second, "balancer:1");
+}
+
 // Its key may be in others' hands, and the map that comes from there is theirs.
 CAF_TEST(a node that was removed is not listened to where nodes have certificates) {
   for (const bool is_certified : {false, true}) {

@@ -8,6 +8,7 @@
 #include "messages/access_messages.hpp"
 #include "messages/codec/portable_archive.hpp"
 #include "messages/protocol.hpp"
+#include "messages/relayed_order.hpp"
 #include "tests/fuzz/message_samples.hpp"
 
 using namespace kahuna;
@@ -506,6 +507,8 @@ CAF_TEST(grown classes end in what is new) {
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_leaders{routing::leader_choice::gather}}, 5)), "0009" "06" "00" "02");
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::drain_member{"n2"}}, 5)), "0009" "07" "00" "026e32");
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_replication_factor{5}}, 6)), "0009" "08" "00" "05");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::change_move{{}, {"h:1", true}}}, 7)), "0009" "09" "00" "000000000000" "00" "03683a31" "01" "000000");
+  CAF_CHECK_EQUAL(hex(encode(relayed_order{node_id{2}, merge_files{}, "a", true}, 7)), "00" "02" "0200" "0161" "01");
   CAF_CHECK_EQUAL(hex(encode(introduction{known}, 5)), "00" + known_bytes);
   const auto check_of_level_5 = [](const auto& grown, const std::string& added) {
     CAF_CHECK_EQUAL(hex(encode(grown, 4)), hex(encode(grown, 1)));

@@ -13,6 +13,7 @@
 #include "messages/connection/frame.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/peer_protocol.hpp"
+#include "messages/relayed_order.hpp"
 #include "tests/fuzz/message_samples.hpp"
 
 using namespace kahuna;
@@ -99,6 +100,8 @@ bool comes_back(const frame& f, format_level level) {
       return comes_back<leadership_question>(f.body, level);
     case frame_kind::leadership_answer:
       return comes_back<leadership_answer>(f.body, level);
+    case frame_kind::relayed_order:
+      return comes_back<relayed_order>(f.body, level);
     case frame_kind::act_for:
       return comes_back<act_for>(f.body, level);
   }

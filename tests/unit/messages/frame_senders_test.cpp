@@ -36,10 +36,10 @@ const std::map<int, std::string> expected{
     {11, "node of client"},
     {12, "node, node of client"},
     {13, "client"},
-    {14, "node of client"},
+    {14, "node of client, node of node"},
     {15, "client"},
     {16, "client"},
-    {17, "node of client"},
+    {17, "node of client, node of node"},
     {18, "node, node of client"},
     {19, "client"},
     {20, "node"},
@@ -49,18 +49,19 @@ const std::map<int, std::string> expected{
     {24, "node"},
     {25, "node"},
     {26, "client"},
-    {27, "node of client"},
+    {27, "node of client, node of node"},
     {28, "node"},
     {29, "judged node, node, greeted node"},
     {30, "node"},
     {31, "node of node"},
     {32, "newcomer"},
+    {33, "client, node"},
 };
 
 // Rights for the frames of clients. "by content": each operation and command in it is checked.
 const std::map<int, std::string> needed_by_client{
     {4, "to be logged in"}, {10, "by content"}, {13, "observe"},    {15, "operate"},
-    {16, "by content"},     {19, "operate"},    {26, "by content"},
+    {16, "by content"},     {19, "operate"},    {26, "by content"}, {33, "by content"},
 };
 
 }  // namespace

@@ -866,6 +866,23 @@ CAF_TEST(where leaders are placed is in the map) {
   CAF_CHECK((w.stored->leaders == leader_setting{leader_choice::spread, true}));
 }
 
+CAF_TEST(a move is either decided or cancelled) {
+  world w(3, 4);
+  const planned_move begun{"h:1", false}, decided{"h:1", true};
+  w.pass(milliseconds(500));
+  CAF_CHECK(w.refusal(change_move{{}, begun}).starts_with("the cluster can't move yet"));
+  for (const auto node : w.up) w.speaks[node] = 7;
+  w.pass(milliseconds(500));
+  CAF_CHECK_EQUAL(w.refusal(change_move{{}, begun}), "");
+  CAF_CHECK_EQUAL(w.refusal(change_move{begun, {}}), "");
+  CAF_CHECK(w.refusal(change_move{begun, decided}).starts_with("another command"));
+  CAF_CHECK_EQUAL(w.refusal(change_move{{}, begun}), "");
+  CAF_CHECK(w.refusal(change_move{{"h:1", false, 7}, {"h:1", true, 7}}).starts_with("another command"));
+  for (int attempt = 0; attempt < 2; ++attempt) CAF_CHECK_EQUAL(w.refusal(change_move{begun, decided}), "");
+  CAF_CHECK(w.refusal(change_move{begun, {}}).starts_with("another command"));
+  CAF_CHECK(w.stored->move == decided);
+}
+
 CAF_TEST(the replication factor is raised and lowered) {
   world w(5, 4);
   const auto have_all = [&](std::size_t replicas) {

@@ -73,6 +73,20 @@ CAF_TEST(a read only partition refuses only writes of persistent keys) {
   CAF_CHECK_EQUAL(done(set("a", "2")), "set r1");
 }
 
+CAF_TEST(a closed partition serves only the reads of the client that has closed it) {
+  CAF_CHECK_EQUAL(done(set("a", "1")), "set r0");
+  CAF_CHECK_EQUAL(set_mode(partition_mode::closed, restorer), "closed");
+  change_leader();
+  CAF_CHECK_EQUAL(done(get("a")), "unavailable");
+  CAF_CHECK_EQUAL(done(ephemeral(set("e", "1"))), "unavailable");
+  CAF_CHECK_EQUAL(commit_by_transaction("b", durability::ephemeral), "unavailable");
+  CAF_CHECK_EQUAL(done(set("a", "2"), restorer), "unavailable");
+  CAF_CHECK_EQUAL(done(get("a"), restorer), "1 r0");
+  CAF_CHECK_EQUAL(set_mode(partition_mode::open), "invalid_argument");
+  CAF_CHECK_EQUAL(done(mode_request{.standby = {standby_step::begin}}), "invalid_argument");
+  CAF_CHECK_EQUAL(set_mode(partition_mode::open, restorer), "open");
+}
+
 CAF_TEST(no write is acknowledged after the answer that a partition is read only) {
   const auto before = ask(set("a", "1"));
   const auto closing = ask(mode_request{.mode = partition_mode::read_only});
