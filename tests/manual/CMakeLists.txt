@@ -27,10 +27,11 @@ add_test(NAME manual
 set_tests_properties(manual PROPERTIES LABELS long TIMEOUT 900 COST 120 PROCESSORS 2)
 
 # Recipes of docs/operate. Each script names its interpreter, because only Debian's finds python3-yaml.
-foreach(name backup_trial kubernetes)
+foreach(name addresses backup_trial kubernetes operators)
   add_custom_target(manual_${name})
   add_dependencies(manual_${name} kahuna-node kahuna-cli)
   add_test(NAME manual_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(manual_${name} PROPERTIES LABELS long TIMEOUT 600 PROCESSORS 2 SKIP_RETURN_CODE 77
     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endforeach()
+add_dependencies(manual_operators conformance_check conformance_driver)

@@ -69,7 +69,8 @@ async def mirror(db: Any, call: Json) -> None:
 async def perform(call: Json) -> Any:
     op = call["op"]
     if op == "connect":
-        clients[call["id"]] = aio.connect(call["addresses"], **lines.seconds_in(call, "timeout"))
+        login = lines.picked(call, "user", "password", "ca")
+        clients[call["id"]] = aio.connect(call["addresses"], **login, **lines.seconds_in(call, "timeout"))
         return None
     db = clients[call["client"]]
     if op == "close":

@@ -77,7 +77,8 @@ def mirror(db: Any, call: Json) -> None:
 def perform(call: Json) -> Any:
     op = call["op"]
     if op == "connect":
-        clients[call["id"]] = kahuna.connect(call["addresses"], **lines.seconds_in(call, "timeout"))
+        login = lines.picked(call, "user", "password", "ca")
+        clients[call["id"]] = kahuna.connect(call["addresses"], **login, **lines.seconds_in(call, "timeout"))
         return None
     db = clients[call["client"]]
     if op == "close":

@@ -93,7 +93,8 @@ function hold(id, lock) {
 }
 
 const operations = {
-  connect: (_, call) => void clients.set(call.id, connect(call.addresses, { timeout: call.timeout_ms })),
+  connect: (_, { id, addresses, timeout_ms: timeout, user, password, ca }) =>
+    void clients.set(id, connect(addresses, { timeout, user, password, ca })),
   close: db => db.close(),
   get: async (db, { key }) => entryOf(await db.get(key)),
   set: async (db, call) => writtenOf(await db.set(call.key, call.value, conditionsOf(call))),

@@ -243,6 +243,10 @@ class driver {
     client::client_options options;
     call.at("addresses").get_to(options.endpoints);
     options.timeout = options.connect_timeout = time_in(call, "timeout_ms");
+    options.user = call.value("user", "");
+    options.password = call.value("password", "");
+    options.certs = call.value("ca", "");
+    options.certs.resize(options.certs.rfind('/') + 1);
     clients_.put(call.at("id"), std::make_shared<client::client>(value_of(client::client::connect(options))));
     return {};
   }
