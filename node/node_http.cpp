@@ -130,6 +130,8 @@ std::optional<start_failure> running_node::implementation::open_http() {
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.
     doors.push_back(std::make_unique<web::original::original_door>(front));
     doors.push_back(std::make_unique<web::api::api_door>(front));
+    if (!options.anonymous_user.empty())
+      events->write(severity::info, "etcd's clients need no login", {{"user", options.anonymous_user}});
     doors.push_back(std::make_unique<web::etcd::etcd_door>(front, etcd_node()));
     doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
   } else if (options.http_serves == config::http_service::by_protection) {
@@ -153,7 +155,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
   serving.memory = http_budget;
   serving.why_closed = [places = http_places] {
     const auto move = places->move();
-    return move.has_begun() ? move.text() + "; connect to that cluster" : std::string();
+    return move.has_begun() ? move.text() + (move.is_decided ? "; connect to that cluster" : "; retry") : std::string();
   };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(std::move(*listening), std::move(serving), std::move(doors));

@@ -24,7 +24,7 @@ namespace {
 constexpr std::chrono::milliseconds move_look_interval{100};
 // A shorter wait is not worth a message.
 constexpr std::chrono::seconds quiet_wait_max{1};
-constexpr std::chrono::seconds follower_answers_within{3};
+constexpr std::chrono::seconds standby_answers_within{3};
 constexpr std::uint32_t ephemeral_keys_a_page = 256;
 constexpr std::size_t ephemeral_bytes_under_way_max = 8 << 20;
 
@@ -128,7 +128,7 @@ class cluster_mover {
           !backup::is_same_cluster(newest.head, {.as_of = state.target, .formed_at_ms = state.source}))
         throw move_failure{order_.to + " is the standby of another cluster; name the one that follows this folder"};
       if (state.is_complete() && state.reached >= newest.head.as_of) return std::string();
-      return "\"restore FOLDER follow\" to restore " + escape_text(newest.name) + " into the standby";
+      return "\"restore FOLDER follow\" to restore " + escape_text(newest.name) + ", or its copy, into the standby";
     });
   }
 
@@ -177,12 +177,15 @@ class cluster_mover {
       });
     }
     // The follower ends with success if it opens the standby itself. The standby has everything even if it does not.
-    if (std::holds_alternative<error>(promote_standby(standby_, follower_answers_within, false)))
+    if (std::holds_alternative<error>(promote_standby(standby_, standby_answers_within, false)))
       required(open_standby(standby_));
   }
 
   kv::standby_state standby_state() {
     const auto state = required(change_mode(standby_, {})).standby;
+    if (!state.is_standby && move_.has_begun())
+      throw move_failure{order_.to +
+                         " has been opened by another command, and may be serving without the last writes; stop it first"};
     if (!state.is_standby)
       throw move_failure{order_.to + " is no standby; name a cluster that \"restore FOLDER follow\" keeps current"};
     return state;
@@ -207,9 +210,19 @@ class cluster_mover {
   routing::planned_move move_;
 };
 
-transfer_report cancel_move(client::client& connection, bool is_anyway) try {
+// False also if this user cannot find out.
+bool is_seen_serving(const std::string& address, client::client_options login) {
+  login.endpoints = {address};
+  login.timeout = login.connect_timeout = standby_answers_within;
+  auto other = client::client::connect(std::move(login));
+  const auto seen = other ? change_mode(*other, {}) : other.error();
+  return seen && !kv::has_guest(seen->mode);
+}
+
+transfer_report cancel_move(client::client& connection, client::client_options login, bool is_anyway) try {
   const auto move = required(inspect_patiently(connection)).move;
-  if (move.is_decided && !is_anyway)
+  const bool may_serve = move.is_decided || (move.has_begun() && is_seen_serving(move.to, std::move(login)));
+  if (may_serve && !is_anyway)
     return {move.text() + ", which may be serving; if you have stopped that cluster, give up its writes by adding: anyway",
             false};
   // Only the client that has closed a partition last may open it. So a move that begins after the cancellation stays closed.
@@ -224,7 +237,9 @@ transfer_report cancel_move(client::client& connection, bool is_anyway) try {
   set_closed_ones(kv::partition_mode::closed);
   required(connection.change_members(routing::change_move{move, {}}));
   set_closed_ones(kv::partition_mode::open);
-  return {"the move is cancelled, and this cluster serves again", true};
+  return {"the move is cancelled, and this cluster serves again" +
+              (may_serve ? "; make sure that " + move.to + " stays stopped" : ""),
+          true};
 } catch (const move_failure& failure) {
   return {failure.message, false};
 }
@@ -232,11 +247,11 @@ transfer_report cancel_move(client::client& connection, bool is_anyway) try {
 }  // namespace
 
 transfer_report move_cluster(client::client& connection, client::client_options login, const move_command& order) {
-  if (order.to.empty()) return cancel_move(connection, order.is_anyway);
+  if (order.to.empty()) return cancel_move(connection, std::move(login), order.is_anyway);
   login.endpoints = {order.to};
   if (!order.certs.empty()) login.certs = order.certs;
   auto standby = client::client::connect(std::move(login));
-  if (!standby) return {"the standby cannot be reached: " + standby.error().message, false};
+  if (!standby) return {"cannot connect to the standby: " + standby.error().message, false};
   return cluster_mover(connection, *standby, order).run();
 }
 

@@ -136,6 +136,18 @@ def a_move_is_cancelled_and_repeated() -> None:
     first.kill()
 
 
+def a_cancel_notices_a_promoted_standby() -> None:
+    first, second, _ = with_standby("10.0.7")
+    bash(cli("10.0.7.1", "lock long ex 1h"))
+    move = cli("10.0.7.1", "cluster move to 10.0.7.2:4870 through 10.0.7 wait 2h")
+    Background("move", move).says("waits for the lock long").kill()
+    bash(cli("10.0.7.2", "cluster promote"))
+    for command in move, cli("10.0.7.1", "cluster move cancel"):
+        assert "may be serving" in bash(f"! {command}")
+    first.kill()
+    second.kill()
+
+
 def a_lost_answer_is_not_repeated_at_another_cluster(balancer: Balancer) -> None:
     ready(node("10.0.6.1"), node("10.0.6.2"))
     Path("add.py").write_text(f"""import kahuna
@@ -168,4 +180,5 @@ if __name__ == "__main__":
         a_client_stays_with_its_installation()
         a_command_follows_a_failover_or_ends(shared)
         a_move_is_cancelled_and_repeated()
+        a_cancel_notices_a_promoted_standby()
         a_lost_answer_is_not_repeated_at_another_cluster(shared)

@@ -64,7 +64,8 @@ async def main() -> None:
 
     await shell.run(f"kahuna-cli certs node n4=10.0.0.4 also {SHARED_NAME}")
     advice = re.search(r"kahuna-node .*--data-dir \S+", await shell.run(commands_under("membership.md", "Adding a node")))[0]
-    first.append(Background("n4", re.sub(r"--certs \S+", "", advice) + " --certs certs/n4 --http 10.0.0.4:4871"))
+    own = re.sub(r"--(certs|data-dir) \S+", "", advice)
+    first.append(Background("n4", f"{own} --certs certs/n4 --data-dir data-n4 --http 10.0.0.4:4871"))
     await asyncio.to_thread(first[-1].says, " ready on ")
     await shell.run(commands_under("membership.md", "Adding a node"))
     await programs.go_on()

@@ -67,7 +67,7 @@ bool is_restoring(const client::cluster_overview& overview) {
 
 // "": the cluster does not move.
 std::string move_of(const client::cluster_overview& overview) {
-  if (overview.move.is_decided) return overview.move.text();
+  if (overview.move.is_decided) return overview.move.text() + "; if that is still a standby, run \"cluster move\" again";
   if (overview.move.has_begun()) return overview.move.text() + "; if \"cluster move\" was interrupted, run it again";
   const bool is_closed = std::ranges::count(overview.partitions, kv::partition_mode::closed, &client::partition_overview::mode) != 0;
   return is_closed ? "a cancelled move has left partitions closed; run \"cluster move cancel\" again" : "";

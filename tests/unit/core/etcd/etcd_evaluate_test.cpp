@@ -359,7 +359,8 @@ CAF_TEST(a slice reads only a few large values) {
     one_by_one.compare.push_back({.result = compare_result::greater, .target = compare_target::create, .key = key});
   }
   for (const auto* txn : {&by_range, &one_by_one, &counting}) {
-    sliced_evaluation work(kv::etcd_method::txn, protobuf::encode(*txn), keys);
+    const space present(keys);
+    sliced_evaluation work(kv::etcd_method::txn, protobuf::encode(*txn), present);
     int slices = 1;
     while (!work.go_on(1'024)) ++slices;
     CAF_CHECK_GREATER_OR_EQUAL(slices, 4);
