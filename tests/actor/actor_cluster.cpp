@@ -385,7 +385,7 @@ gateway_handle actor_cluster::make_gateway(int node) {
         [](const replicas_changed&) {},
         [](const membership_answered&) {},
         [](const access_changed&) {},
-        [](const access_answered&) {},
+        [](const access_answered&) {}, [](const order_answered&) {},
         [](const node_tick&) {},
         [=](const stop&) { self->quit(); },
     };
@@ -412,7 +412,7 @@ link_handle actor_cluster::make_link(node_id from, node_id to) {
         [](const messages::group_order&) {},
         [](const messages::group_report&) {},
         [](const messages::node_condition&) {},
-        [](const messages::access_news&) {},
+        [](const messages::access_news&) {}, [](const messages::relayed_order&) {},
         [](const node_tick&) {},
         [=](const stop&) { self->quit(); },
     };

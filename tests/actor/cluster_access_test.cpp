@@ -105,6 +105,7 @@ struct fixture : test_coordinator_fixture<> {
             if (!is_ending && !n.is_gateway_stuck) self->send(n.cluster, access_taken{news.record->version});
           },
           [&n](const access_answered& answered) { n.answered.push_back(answered); },
+          [](const order_answered&) {},
           [](const node_tick&) {},
           [self](const stop&) { self->quit(); },
       };
@@ -135,6 +136,7 @@ struct fixture : test_coordinator_fixture<> {
           [=, this](const messages::access_news& news) {
             if (!is_cut() && !untold.contains({from, to})) self->send(nodes[to].cluster, access_heard{from, news});
           },
+          [](const messages::relayed_order&) {},
           [](const node_tick&) {},
           [=](const stop&) { self->quit(); },
       };

@@ -54,7 +54,7 @@ link_handle::behavior_type wire(link_handle::pointer self, node_id from, node_id
         net->reports.push_back(report);
         if (const auto there = cluster_behind(*net, from, to)) self->send(there, group_reported{to, report});
       },
-      [](const messages::access_news&) {},
+      [](const messages::access_news&) {}, [](const messages::relayed_order&) {},
       [=](const messages::node_condition& condition) {
         if (const auto there = cluster_behind(*net, from, to)) self->send(there, condition_heard{condition});
       },
@@ -96,7 +96,7 @@ gateway_handle::behavior_type listening_gateway(gateway_handle::pointer self, st
       [](const replicas_changed&) {},
       [=](const membership_answered& answered) { heard->changed.push_back(answered); },
       [](const access_changed&) {},
-      [](const access_answered&) {},
+      [](const access_answered&) {}, [](const order_answered&) {},
       [=](const stop&) { self->quit(); },
   };
 }

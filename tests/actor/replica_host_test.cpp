@@ -43,7 +43,7 @@ partition_handle::behavior_type idle_partition(partition_handle::pointer self, r
 
 link_handle::behavior_type idle_link(link_handle::pointer self) {
   return {[](const peer_output&) {},           [](const raft::leadership_question&) {}, [](const forward_requests&) {},    [](const forward_replies&) {}, [](const leaders_changed&) {},
-          [](const messages::map_news&) {},    [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {},
+          [](const messages::map_news&) {},    [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const messages::relayed_order&) {},
           [](const node_tick&) {},             [=](const stop&) { self->quit(); }};
 }
 
@@ -64,7 +64,7 @@ gateway_handle::behavior_type listening_gateway(gateway_handle::pointer, std::sh
             for (const auto& [id, partition] : news.partitions) heard->by_gateway.insert(id);
           },
           [=](const membership_answered& answered) { heard->replies.push_back(answered.reply); },
-          [](const access_changed&) {}, [](const access_answered&) {},
+          [](const access_changed&) {}, [](const access_answered&) {}, [](const order_answered&) {},
           [](const node_tick&) {}, [](const stop&) {}};
 }
 
@@ -265,7 +265,7 @@ CAF_TEST(a version is told to be settled when all is made and dropped that it wa
   const link_handle link = sys.spawn([&](link_handle::pointer) -> link_handle::behavior_type {
     return {[](const peer_output&) {}, [](const raft::leadership_question&) {}, [](const forward_requests&) {}, [](const forward_replies&) {}, [](const leaders_changed&) {},
             [&](const messages::map_news& news) { was_recorded.emplace(news.settled_version, is_recorded(2)); },
-            [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const node_tick&) {}, [](const stop&) {}};
+            [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const messages::relayed_order&) {}, [](const node_tick&) {}, [](const stop&) {}};
   });
   cluster_wiring wiring;
   wiring.gateway = gateway;
@@ -301,7 +301,7 @@ CAF_TEST(nothing is told to be settled before the log has recorded it) {
   const link_handle link = sys.spawn([&](link_handle::pointer) -> link_handle::behavior_type {
     return {[](const peer_output&) {}, [](const raft::leadership_question&) {}, [](const forward_requests&) {}, [](const forward_replies&) {}, [](const leaders_changed&) {},
             [&](const messages::map_news& news) { settled = std::max(settled, news.settled_version); },
-            [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const node_tick&) {}, [](const stop&) {}};
+            [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const messages::relayed_order&) {}, [](const node_tick&) {}, [](const stop&) {}};
   });
   const auto slow_host = sys.spawn(replica_host_actor, host_settings(), replica_host_peers{cluster, gateway, keeper, slow});
   cluster_wiring wiring;

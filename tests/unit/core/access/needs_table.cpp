@@ -146,7 +146,7 @@ const std::vector<row<routing::membership_command>> membership_rows{
     {routing::set_leaders{}, "operate", "operator admin"},
     {routing::drain_member{"n2"}, "operate", "operator admin"},
     {routing::set_replication_factor{5}, "operate", "operator admin"},
-    {routing::change_move{}, "admin", "admin"},
+    {routing::change_move{}, "admin", "officer admin"},
 };
 
 // Asked by the user reader.
