@@ -142,7 +142,7 @@ void connection::handle(std::uint32_t events) {
   is_next_waiting_ = true;
 }
 
-bool connection::has_unread() const { return is_reading() && !stream_.is_full() && stream_.peek(); }
+bool connection::has_unread() const { return is_reading() && !stream_.is_full() && !stream_.peek().value_or("").empty(); }
 
 void connection::look(clock::time_point now) {
   if (phase_ == phase::over || (waits_for_ == wait::none && http2_ == nullptr)) return;
@@ -170,12 +170,14 @@ void connection::send_away() {
   if (phase_ == phase::calls || (is_served && admitted_.by != nullptr && !admitted_.by->serves_while_closed())) close();
 }
 
-// The first byte selects the protocol. False: refused.
+// The first byte selects the protocol. False: nothing is to be read now.
 bool connection::begin_speaking() {
   const auto first = stream_.peek();
   if (!first) return true;
+  // Bytes that arrive just after this look would be read as clear text.
+  if (first->empty()) return false;
   const auto speaks = std::exchange(speaks_, speech::plain);
-  if (*first != tls_handshake) {
+  if (first->front() != tls_handshake) {
     if (speaks == speech::either) return true;
     refuse({400, "this port accepts only TLS; use https://"});
     return false;

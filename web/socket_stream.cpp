@@ -23,9 +23,11 @@ bool is_for_later() { return errno == EAGAIN || errno == EINTR; }
 
 socket_stream::~socket_stream() { ::close(socket_); }
 
-std::optional<char> socket_stream::peek() const {
+std::optional<std::string> socket_stream::peek() const {
   char first = 0;
-  return ::recv(socket_, &first, 1, MSG_PEEK) == 1 ? std::optional(first) : std::nullopt;
+  const auto count = ::recv(socket_, &first, 1, MSG_PEEK);
+  if (count < 0 && is_for_later()) return std::string();
+  return count == 1 ? std::optional(std::string(1, first)) : std::nullopt;
 }
 
 std::optional<std::string_view> socket_stream::receive() {

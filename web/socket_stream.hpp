@@ -30,8 +30,8 @@ class socket_stream {
   void protect(std::unique_ptr<security::web_channel> tls) { tls_ = std::move(tls); }
   const security::web_channel* tls() const { return tls_.get(); }
 
-  // Returns the first byte without removing it; nullopt: none has arrived.
-  std::optional<char> peek() const;
+  // Returns the first byte without removing it. Empty: none has arrived; nullopt: none will.
+  std::optional<std::string> peek() const;
   // Up to 64 KiB, valid until the next call of any stream on this thread. nullopt: the other side has ended.
   std::optional<std::string_view> receive();
 

@@ -89,6 +89,17 @@ class WithNodes(unittest.TestCase):
 
 
 class Connections(WithNodes):
+    def test_tls_is_recognized_whenever_its_first_byte_arrives(self) -> None:
+        port = self.start(is_secured=True).nodes[0].http_port
+        for attempt in range(4000):
+            with connect(port) as connection:
+                send_at = time.perf_counter() + attempt % 200 / 1e6
+                while time.perf_counter() < send_at:
+                    pass
+                # This is a malformed record of TLS, and a malformed request of HTTP.
+                connection.sendall(b"\x16\x03\x01\x00\x04\r\n\r\n")
+                self.assertNotEqual(connection.recv(4), b"HTTP", attempt)
+
     def test_stopping_node_sends_goaway(self) -> None:
         node = self.start().nodes[0]
         with Http2(node.http_port) as idle, Http2(node.http_port) as watching:
