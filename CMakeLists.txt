@@ -53,7 +53,8 @@ kahuna_library(core_mvcc DIRECTORY core/kv/mvcc SUBFOLDERS operations DEPENDS co
   LINK absl::flat_hash_map absl::flat_hash_set PLANTED)
 kahuna_library(core_script DIRECTORY core/script DEPENDS core_api PLANTED)
 include(${kahuna_cmake}/script_parser.cmake)
-kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_script LINK absl::node_hash_map PLANTED)
+kahuna_library(core_redis DIRECTORY core/redis DEPENDS core_api LINK lua PLANTED)
+kahuna_library(core_txn DIRECTORY core/kv/txn DEPENDS core_mvcc core_redis core_script LINK absl::node_hash_map PLANTED)
 kahuna_library(core_coordination DIRECTORY core/kv/coordination DEPENDS core_txn PLANTED)
 kahuna_library(core_etcd DIRECTORY core/etcd DEPENDS core_coordination PLANTED)
 kahuna_library(core_partition DIRECTORY core/kv/partition DEPENDS core_etcd LINK absl::flat_hash_map PLANTED)
@@ -75,8 +76,9 @@ kahuna_library(web_common DIRECTORY web/common DEPENDS web shell LINK OpenSSL::S
 kahuna_library(web_api DIRECTORY web/api DEPENDS web_common LINK CAF::io OpenSSL::SSL nlohmann_json PRECOMPILE_CAF)
 kahuna_library(web_etcd DIRECTORY web/etcd DEPENDS web_common core_etcd LINK CAF::io nlohmann_json PRECOMPILE_CAF)
 kahuna_library(web_original DIRECTORY web/original DEPENDS web_common PRECOMPILE_CAF)
+kahuna_library(web_redis DIRECTORY web/redis DEPENDS web_common core_redis LINK OpenSSL::SSL)
 
-kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json web web_api web_etcd web_original
+kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json web web_api web_etcd web_original web_redis
   LINK CAF::io nlohmann_json prometheus spdlog PRECOMPILE_CAF)
 kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/etcd transfer/formats DEPENDS core_etcd shell web web_api
   LINK Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline)

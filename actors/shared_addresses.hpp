@@ -27,6 +27,12 @@ class shared_addresses {
     places_ = std::move(next);
     identity_ = routing::identity_of(map);
     move_ = map.move;
+    history_ = map.history;
+  }
+
+  routing::history_setting history() const {
+    const std::lock_guard guard(mutex_);
+    return history_;
   }
 
   routing::planned_move move() const {
@@ -67,6 +73,7 @@ class shared_addresses {
   std::map<node_id, place> places_;
   std::string identity_;
   routing::planned_move move_;
+  routing::history_setting history_;
 };
 
 }  // namespace kahuna::actors

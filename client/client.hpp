@@ -194,6 +194,9 @@ class client {
   result<kv::script_response> run_script(kv::script_step script);
   void submit_script(kv::script_step script, const submit_options& how, std::function<void(result<kv::script_response>)> done);
 
+  // Runs commands of Redis's protocol likewise. A node's Redis port uses this (docs/internals/redis.md).
+  void submit_redis(kv::redis_step step, std::function<void(result<kv::redis_response>)> done);
+
   // A timestamp at or after every write acknowledged so far: a read as of it sees them all.
   result<timestamp> read_clock();
 

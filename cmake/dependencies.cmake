@@ -25,6 +25,8 @@ kahuna_import(zstd zstd.h LIBRARIES -lzstd)
 kahuna_import(boost_beast boost/beast/http/basic_parser.hpp)
 # HTTP/2 for gRPC.
 kahuna_import(nghttp2 nghttp2/nghttp2.h LIBRARIES -lnghttp2)
+# Lua's C++ build raises errors as exceptions, so that destructors run.
+kahuna_import(lua lua5.4/lua.h LIBRARIES -llua5.4-c++)
 kahuna_import(nlohmann_json nlohmann/json.hpp)
 kahuna_import(spdlog spdlog/spdlog.h LIBRARIES -lspdlog -lfmt DEFINITIONS SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
 # The node's allocator returns unused memory to the system, which glibc's keeps. Sanitizers have their own.

@@ -43,6 +43,8 @@ po::options_description describe_options() {
       ("http-serves", text(), "what the http port serves: all, status or auto. With status, it serves only the cluster's state. auto means all on loopback or if only TLS is accepted, and status otherwise (default: auto)")
       ("http-origins", text(), "web pages that may use the HTTP API, as https://HOST,... (default: the node's own origin)")
       ("http-names", text(), "further host names under which browsers may reach the http port without TLS, as HOST,... (default: only the members' names)")
+      ("redis", text(), "HOST:PORT for clients of Redis, or off (default: off)")
+      ("redis-lua", text(), "whether the node runs the Lua scripts of Redis's clients: on or off (default: on with --redis, and off without)")
       ("etcd-version", text(), "the release that the node reports to etcd's clients, some of which refuse older ones (default: 3.5.24)")
       ("data-dir", text(), "data directory of this node (default: ./kahuna-data)")
       ("initial-cluster", text(), "founding members, as n1=HOST:PORT,n2=HOST:PORT,... Give all founders the same list (default: this node alone)")
@@ -432,6 +434,8 @@ std::optional<error> check_together(node_options& options) {
                  std::to_string(options.initial_members.size()) + (options.initial_members.size() == 1 ? " member" : " members") +
                  "; lower it");
   if (!options.http && !options.http_advertise.empty()) return wrong("--http-advertise needs a port to advertise, and --http is off; leave one of them out");
+  if (options.redis && (options.redis == options.listen || options.redis == options.http))
+    return wrong("--redis has the address of --listen or --http, " + options.redis->text() + "; give it a port of its own");
   if (options.http && *options.http == options.listen)
     return wrong("--http and --listen are both " + options.listen.text() + "; give them different ports");
   return std::nullopt;
@@ -457,6 +461,9 @@ result<node_options> parse(const settings& given) {
     options.http_advertise = value;
     return std::nullopt;
   });
+  read.text("redis", [&](const std::string& value) { return value != "off" ? take_endpoint(value, options.redis.emplace()) : std::nullopt; });
+  options.redis_lua = options.redis.has_value();
+  read.choice<bool>("redis-lua", options.redis_lua, {{"on", true}, {"off", false}});
   read.text("etcd-version", [&](const std::string& value) -> std::optional<std::string> {
     const bool is_release = value.starts_with("3.") && value.size() <= 12 && std::ranges::count(value, '.') == 2 && !value.ends_with('.') &&
                             value.find("..") == std::string::npos && value.find_first_not_of("0123456789.") == std::string::npos;
@@ -529,14 +536,18 @@ result<node_options> parse_temporary(const settings& given) {
   // These ports are replaced below, and differ from any that is given.
   auto with_ports = given;
   with_ports.insert({{"listen", {"127.0.0.1:1", "--listen"}}, {"http", {"127.0.0.1:2", "--http"}}});
+  const auto redis = with_ports.find("redis");
+  const bool is_redis_port_free = redis != with_ports.end() && redis->second.value.ends_with(":0");
+  if (is_redis_port_free) redis->second.value.back() = '3';
   auto options = parse(with_ports);
   if (!options) return options;
-  for (const auto& address : {options->listen, options->http.value_or(options->listen)})
+  for (const auto& address : {options->listen, options->http.value_or(options->listen), options->redis.value_or(options->listen)})
     if (address.host != "127.0.0.1" && address.host != "::1")
       return wrong("--temporary listens only on loopback, not on " + address.text() + "; give 127.0.0.1 or [::1], or leave the address out");
   options->is_temporary = true;
   if (!given.contains("listen")) options->listen.port = 0;
   if (!given.contains("http")) options->http->port = 0;
+  if (is_redis_port_free) options->redis->port = 0;
   return options;
 }
 

@@ -34,6 +34,8 @@ struct node_options {
   std::vector<std::string> http_origins;  // of pages that may use the http port besides its own: "https://console.example"
   std::vector<std::string> http_names;    // by which it may be asked in clear text, besides addresses and its members' names
   std::string etcd_version = "3.5.24";    // that etcd's clients are told; kubeadm 1.34 refuses older ones
+  std::optional<endpoint> redis;
+  bool redis_lua = false;
   std::string data_dir = "./kahuna-data";
   std::vector<std::pair<std::string, std::string>> initial_members;  // name, address
   bool is_initial_cluster_given = false;                             // otherwise initial_members is this node alone

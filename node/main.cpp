@@ -193,6 +193,7 @@ void wait_for_end(kahuna::node::running_node& node, kahuna::node::systemd_notify
     const auto advice = program.advice();
     node.tell_trouble("program", advice);
     node.watch_security();
+    node.watch_history();
     if (node.is_to_rejoin()) kahuna::node::begin_anew();
     node.delete_damaged();
     if (!notice.is_wanted()) continue;

@@ -43,6 +43,16 @@ void running_node::watch_security() {
   if (auto trouble = implementation_->secured.look()) tell_trouble("certificates", std::move(*trouble));
 }
 
+void running_node::watch_history() {
+  auto& node = *implementation_;
+  if (!node.options.redis || node.options.is_temporary) return;
+  const bool is_unlimited = node.http_places->history().age_ms_max.value_or(node.options.history_max_age_ms) == 0;
+  if (std::exchange(node.has_warned_of_history, is_unlimited) == is_unlimited) return;
+  const std::string trouble = "the Redis port is open and history is kept forever, so sessions will fill the disk; limit it, for example with: cluster set history-max-age 1h";
+  if (is_unlimited) node.events->write(severity::warn, "history has no limit", {{"reason", trouble}});
+  tell_trouble("history", is_unlimited ? trouble : "");
+}
+
 running_node::running_node(std::unique_ptr<implementation> implementation) : implementation_(std::move(implementation)) {}
 running_node::~running_node() = default;
 

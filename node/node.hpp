@@ -35,6 +35,8 @@ class running_node {
 
   // Called about once a second: takes renewed certificates, and says what is wrong with the node's security.
   void watch_security();
+  // Likewise: warns while the Redis port is open and history is kept forever.
+  void watch_history();
 
   // Whether the process is to begin anew (damaged_data.hpp): data is damaged, and the cluster can do without it. The node has
   // handed over its leaderships then. To be called often; looks once a second.

@@ -13,6 +13,7 @@
 #include "web/files_door.hpp"
 #include "web/origin_rules.hpp"
 #include "web/original/original_door.hpp"
+#include "web/redis/redis_port.hpp"
 
 namespace kahuna::node {
 
@@ -29,7 +30,7 @@ std::string without_scheme(const std::string& url) {
 // Names by which browsers may request more than the state of the cluster (web/origin_rules.hpp), besides those of the members.
 std::vector<std::string> own_names(const config::node_options& options) {
   auto names = options.http_names;
-  names.insert(names.end(), {options.http->host, options.listen.host});
+  names.insert(names.end(), {options.http.value_or(options.listen).host, options.listen.host});
   if (options.advertise) names.push_back(options.advertise->host);
   if (auto name = web::host_name(without_scheme(options.http_advertise))) names.push_back(std::move(*name));
   char own[HOST_NAME_MAX + 1] = "";
@@ -110,8 +111,10 @@ std::string running_node::implementation::own_http_url(const std::vector<message
 
 // Runs before the data is opened, to answer probes meanwhile.
 std::optional<start_failure> running_node::implementation::open_http() {
-  auto listening = open_http_port(options);
+  auto listening = options.http ? open_http_port(options) : std::vector<messages::listener>();
   if (!listening) return start_failure{2, listening.error().message};
+  auto redis = options.redis ? open_redis_port(options) : std::vector<messages::listener>();
+  if (!redis) return start_failure{2, redis.error().message};
   http = std::make_unique<web::web_system>(http_workers, *events);
 
   node_door_sources sources;
@@ -124,9 +127,9 @@ std::optional<start_failure> running_node::implementation::open_http() {
   std::vector<std::unique_ptr<web::door>> doors;
   doors.push_back(std::make_unique<node_door>(http->thread(), std::move(sources)));
 
-  if (serves_data(options, *listening)) {
+  const auto front = std::make_shared<web::common::front>(front_settings(), http->thread());
+  if (options.http && serves_data(options, *listening)) {
     http_places->heard(member.self, own_http_url(*listening));
-    const auto front = std::make_shared<web::common::front>(front_settings(), http->thread());
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.
     doors.push_back(std::make_unique<web::original::original_door>(front));
     doors.push_back(std::make_unique<web::api::api_door>(front));
@@ -134,7 +137,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
       events->write(severity::info, "etcd's clients need no login", {{"user", options.anonymous_user}});
     doors.push_back(std::make_unique<web::etcd::etcd_door>(front, etcd_node()));
     doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
-  } else if (options.http_serves == config::http_service::by_protection) {
+  } else if (options.http && options.http_serves == config::http_service::by_protection) {
     events->write(severity::info, "http port tells the state alone",
                   {{"http", options.http->text()},
                    {"reason",
@@ -159,6 +162,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
   };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(std::move(*listening), std::move(serving), std::move(doors));
+  if (options.redis) http->serve_also(std::move(*redis), web::redis::make_port(front, {options.redis_lua, config::version}));
   return std::nullopt;
 }
 

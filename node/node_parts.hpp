@@ -187,6 +187,7 @@ struct running_node::implementation {
   std::map<partition_id, actors::hosted_replica> hosted;  // until the replica_host takes them over
   actors::replica_host_handle replica_host;
   std::unique_ptr<web::web_system> http;
+  bool has_warned_of_history = false;
   std::string bound;  // the bound addresses of --listen
 };
 

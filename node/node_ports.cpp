@@ -10,6 +10,10 @@ namespace {
 
 bool is_loopback(const std::string& host) { return host == "localhost" || host.starts_with("127.") || host == "::1"; }
 
+bool is_protected(const config::node_options& options, const std::vector<messages::listener>& listening) {
+  return std::ranges::all_of(listening, &messages::listener::is_loopback) || (!options.certs.empty() && !options.also_plain);
+}
+
 }  // namespace
 
 result<node_port> open_node_port(const config::node_options& options) {
@@ -34,11 +38,22 @@ result<std::vector<messages::listener>> open_http_port(const config::node_option
                "can't listen on " + options.http->text() + " (--http, which may be off): " + listening.error().message};
 }
 
+result<std::vector<messages::listener>> open_redis_port(const config::node_options& options) {
+  auto listening = messages::listen_on(options.redis->host, options.redis->port);
+  if (!listening)
+    return error{errc::invalid_argument,
+                 "can't listen on " + options.redis->text() + " (--redis): " + listening.error().message};
+  if (is_protected(options, *listening) || options.http_serves == config::http_service::everything) return listening;
+  return error{
+      errc::invalid_argument,
+      "other machines would reach --redis " + options.redis->text() +
+          " without TLS and without a login; give --certs without --also-plain, or --http-serves all if that is intended"};
+}
+
 bool serves_data(const config::node_options& options, const std::vector<messages::listener>& http) {
   if (options.http_serves != config::http_service::by_protection)
     return options.http_serves == config::http_service::everything;
-  const bool is_for_this_machine = std::all_of(http.begin(), http.end(), [](const auto& one) { return one.is_loopback; });
-  return is_for_this_machine || (!options.certs.empty() && !options.also_plain);
+  return is_protected(options, http);
 }
 
 std::string http_url(const config::node_options& options, const std::string& own_host, bool is_for_this_machine) {

@@ -23,6 +23,8 @@ struct node_port {
 result<node_port> open_node_port(const config::node_options& options);
 // Errors as above. Requires that an http port is configured.
 result<std::vector<messages::listener>> open_http_port(const config::node_options& options);
+// Likewise. It refuses a port that other machines reach without TLS, unless the options say that this is intended.
+result<std::vector<messages::listener>> open_redis_port(const config::node_options& options);
 
 // Whether the http port serves data besides the cluster's state. An upgrade must not open a node's data to the network from
 // which its metrics are scraped.

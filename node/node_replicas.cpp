@@ -56,6 +56,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.load = threads;
   settings.options.self = member.self;
   settings.options.bounds.value_bytes_max = options.max_value_size;
+  settings.options.bounds.is_lua_allowed = options.redis_lua;
   settings.options.cache_bytes_max = share_of(memory.version_cache, partitions);
   settings.options.request_budget = partition_budget;
   settings.options.pending_bytes_max =

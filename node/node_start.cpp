@@ -121,7 +121,7 @@ std::optional<start_failure> running_node::implementation::bind_ports() {
   tell_unreached(*port, options, *events);
   secured.tell_openness(port->is_for_this_machine, metrics);
   spawn_gateway(std::move(port->sockets));
-  return options.http ? open_http() : std::nullopt;
+  return options.http || options.redis ? open_http() : std::nullopt;
 }
 
 std::optional<start_failure> running_node::implementation::open_data() {

@@ -96,7 +96,8 @@ class connection::turn {
   const bool is_outermost_;
 };
 
-connection::connection(connection_keeper& keeper, std::uint64_t number, int socket, speech speaks, caller from)
+connection::connection(connection_keeper& keeper, std::uint64_t number, int socket, speech speaks, caller from,
+                       const conversation_maker& converse)
     : keeper_(keeper),
       number_(number),
       stream_(socket),
@@ -104,6 +105,10 @@ connection::connection(connection_keeper& keeper, std::uint64_t number, int sock
       from_(std::move(from)),
       unsent_claim_(keeper.memory()),
       body_claim_(keeper.memory()) {
+  if (converse) {
+    talk_ = converse(*this);
+    phase_ = phase::talking;
+  }
   events_ = wanted_events();
   watch_time(true);
 }
@@ -117,6 +122,7 @@ void connection::close() {
   if (place_) keeper_.waiting().erase(*std::exchange(place_, std::nullopt));
   hold_body(0);
   if (auto* exchange = std::exchange(serving_, nullptr)) exchange->detach();
+  if (talk_ != nullptr) talk_->detach();
   if (http2_ != nullptr) {
     // Tells the caller which calls were not begun, if the socket takes that at once.
     auto last = http2_->close();
@@ -145,14 +151,18 @@ void connection::handle(std::uint32_t events) {
 bool connection::has_unread() const { return is_reading() && !stream_.is_full() && !stream_.peek().value_or("").empty(); }
 
 void connection::look(clock::time_point now) {
-  if (phase_ == phase::over || (waits_for_ == wait::none && http2_ == nullptr)) return;
+  if (phase_ == phase::over || (waits_for_ == wait::none && http2_ == nullptr && talk_ == nullptr)) return;
   const turn one(*this);
   const bool is_idle = waits_for_ == wait::request && !stream_.has_unsent();
   const bool may_stay = !keeper_.is_draining() && (stream_.tls() == nullptr || !keeper_.is_outdated(*stream_.tls()));
   if (is_idle && !may_stay && http2_ == nullptr) return close();
+  const auto& shown = (talk_ != nullptr ? from_ : calls_from_).certificate;
+  const bool has_expired = shown && shown->expires_at <= std::chrono::system_clock::now();
+  if (phase_ == phase::talking) {
+    if (!may_stay || has_expired) talk_->end({});
+    if (is_idle && talk_->may_idle()) return;
+  }
   if (phase_ == phase::calls) {
-    const auto& shown = calls_from_.certificate;
-    const bool has_expired = shown && shown->expires_at <= std::chrono::system_clock::now();
     if (keeper_.is_draining() || has_expired || (is_idle && !may_stay)) http2_->drain();
     const auto& times = keeper_.times();
     http2_->look(now, {times.body_max, times.stalled_max, times.stream_stalled_max});
@@ -166,6 +176,7 @@ void connection::look(clock::time_point now) {
 }
 
 void connection::send_away() {
+  if (phase_ == phase::talking) return talk_->end({});
   const bool is_served = phase_ == phase::serving || phase_ == phase::streaming;
   if (phase_ == phase::calls || (is_served && admitted_.by != nullptr && !admitted_.by->serves_while_closed())) close();
 }
@@ -179,7 +190,10 @@ bool connection::begin_speaking() {
   const auto speaks = std::exchange(speaks_, speech::plain);
   if (first->front() != tls_handshake) {
     if (speaks == speech::either) return true;
-    refuse({400, "this port accepts only TLS; use https://"});
+    if (talk_ != nullptr)
+      talk_->end("this port accepts only TLS; connect with TLS");
+    else
+      refuse({400, "this port accepts only TLS; use https://"});
     return false;
   }
   auto tls = keeper_.make_channel();
@@ -197,6 +211,7 @@ void connection::receive() {
   is_next_waiting_ = false;
   if (speaks_ != speech::plain && !begin_speaking()) return;
   const auto said = stream_.receive();
+  if (phase_ == phase::talking) return hear(said);
   if (!said && http2_ != nullptr) return close();
   if (!said) {
     is_silent_ = true;
@@ -210,7 +225,32 @@ void connection::receive() {
     return;
   }
   ignored_bytes_ += said->size();
-  if (ignored_bytes_ > (is_body_refused_ ? ignored_body_bytes_max : ignored_bytes_max)) close();
+  if (ignored_bytes_ > (is_body_refused_ || talk_ != nullptr ? ignored_body_bytes_max : ignored_bytes_max)) close();
+}
+
+// The requests that have arrived are still served after the caller has ended its sending half.
+void connection::hear(std::optional<std::string_view> said) {
+  if (!said)
+    is_silent_ = true;
+  else if (waits_for_ == wait::request && !keeper_.has_place())
+    talk_->end("this node serves its maximum number of connections; retry");
+  else
+    talk_->receive(*said);
+}
+
+void connection::talk() {
+  while (!stream_.is_full()) {
+    auto bytes = talk_->take_output();
+    const bool has_output = !bytes.empty();
+    if (has_output) {
+      ++requests_;
+      stream_.send(std::move(bytes));
+    }
+    const auto now = talk_->now();
+    if (now == conversation::state::over || (is_silent_ && !has_output && now != conversation::state::serving))
+      phase_ = phase::leaving;
+    if (!has_output || phase_ == phase::leaving) return;
+  }
 }
 
 bool connection::take_preface(std::string_view said) {
@@ -487,7 +527,8 @@ void connection::settle() {
       if (bytes.empty()) break;
       stream_.send(std::move(bytes));
     }
-    is_blocked = is_reading() && stream_.is_full();
+    if (phase_ == phase::talking) talk();
+    is_blocked = (is_reading() || phase_ == phase::talking) && stream_.is_full();
     has_progress = flush() || has_progress;
     if (stream_.is_full()) break;
   }
@@ -520,8 +561,9 @@ connection::wait connection::waits_for() const {
   if (phase_ == phase::leaving) return wait::farewell;
   if (phase_ == phase::calls && http2_->has_only_unfinished_head()) return wait::rest_of_head;
   if (phase_ == phase::calls) return http2_->has_calls() ? wait::none : wait::request;
-  if (phase_ != phase::reading) return wait::none;
-  if (reader_.now() == request_reader::state::body) return wait::rest_of_body;
+  if (phase_ == phase::talking ? talk_->now() == conversation::state::serving : phase_ != phase::reading) return wait::none;
+  if (talk_ != nullptr ? talk_->now() == conversation::state::receiving : reader_.now() == request_reader::state::body)
+    return wait::rest_of_body;
   const bool is_shaking_hands = stream_.tls() != nullptr && requests_ == 0;
   return reader_.has_begun() || is_shaking_hands ? wait::rest_of_head : wait::request;
 }

@@ -1,6 +1,7 @@
 // One HTTP connection: reads a request, hands it to a door, sends the answer, and reads on.
 //
-// A caller that begins with HTTP/2's preface may have many gRPC calls open at once (http2_session.hpp).
+// A caller that begins with HTTP/2's preface may have many gRPC calls open at once (http2_session.hpp). A connection to
+// another port passes all its bytes to a conversation (conversation.hpp).
 //
 // A slow, silent or lost caller costs only its own connection: each wait for it has a limit.
 #pragma once
@@ -18,6 +19,7 @@
 
 #include "core/base/memory_claim.hpp"
 #include "web/answer_head.hpp"
+#include "web/conversation.hpp"
 #include "web/door.hpp"
 #include "web/http2_session.hpp"
 #include "web/request_reader.hpp"
@@ -83,11 +85,12 @@ class connection_keeper {
 // The protocol that a caller may use; its first byte decides.
 enum class speech : std::uint8_t { plain, either, tls };
 
-class connection final : private http2_carrier {
+class connection final : private http2_carrier, private conversation_carrier {
  public:
   using clock = std::chrono::steady_clock;
 
-  connection(connection_keeper& keeper, std::uint64_t number, int socket, speech speaks, caller from);
+  connection(connection_keeper& keeper, std::uint64_t number, int socket, speech speaks, caller from,
+             const conversation_maker& converse = {});
   connection(const connection&) = delete;
   connection& operator=(const connection&) = delete;
   ~connection() override;
@@ -105,7 +108,7 @@ class connection final : private http2_carrier {
   void handle(std::uint32_t events);
   // Ends calls or the connection after a timeout, and closes it if it is idle and may not stay.
   void look(clock::time_point now);
-  // Closes the connection if it has calls by gRPC, or a request that a closed cluster would refuse.
+  // Closes the connection if it has a conversation, calls by gRPC, or a request that a closed cluster would refuse.
   void send_away();
   void close();
 
@@ -115,6 +118,7 @@ class connection final : private http2_carrier {
   enum class phase : std::uint8_t {
     reading,    // a request, or nothing yet
     calls,      // of HTTP/2
+    talking,    // in a conversation
     serving,    // a door has the request
     streaming,  // its answer has begun
     leaving,    // sends the last answer, or waits for the caller to close
@@ -128,8 +132,11 @@ class connection final : private http2_carrier {
   // Whether the caller speaks HTTP/2, as far as the first bytes show.
   bool take_preface(std::string_view said);
   void receive_calls(std::string_view said);
-  bool is_reading() const { return phase_ == phase::reading || phase_ == phase::calls; }
-  caller known_caller();
+  bool is_reading() const { return phase_ == phase::reading || phase_ == phase::calls || is_hearing(); }
+  bool is_hearing() const { return phase_ == phase::talking && !is_silent_ && talk_->wants_bytes(); }
+  void hear(std::optional<std::string_view> said);
+  void talk();
+  caller known_caller() override;
 
   // --- of http2_carrier
   bool serve(std::shared_ptr<rpc_exchange> call) override;
@@ -145,7 +152,7 @@ class connection final : private http2_carrier {
   void admit();
   void serve();
   void refuse(const refusal& why);
-  bool hold_body(std::size_t bytes);
+  bool hold_body(std::size_t bytes) override;
 
   // Called by the exchange being served.
   void answer(int status, const fields& head, std::string body, std::vector<std::string> rest = {});
@@ -174,6 +181,7 @@ class connection final : private http2_carrier {
   request_reader reader_;
   std::string preface_;  // the part received so far
   std::unique_ptr<http2_session> http2_;
+  std::shared_ptr<conversation> talk_;
   caller calls_from_;
   std::string_view calls_door_;  // of the newest call
   memory_claim unsent_claim_;

@@ -61,24 +61,25 @@ server::~server() {
   connections_.clear();
 }
 
-void server::listen(std::vector<messages::listener> listening) {
+void server::listen(std::vector<messages::listener> listening, const conversation_maker& converse) {
   for (auto& listener : listening) {
     detect_vanished_callers(listener.socket);
     if (!loop_.watch(listener.socket, EPOLLIN, listening_.size()))
       events_.write(severity::error, "the http port is not served", {{"address", listener.address}});
     listening_.push_back(std::move(listener));
+    protocols_.push_back(converse);
   }
 }
 
 void server::handle(std::uint64_t number, std::uint32_t events) {
   if (number < first_connection) {
-    if (number < listening_.size()) take_connections(listening_[number]);
+    if (number < listening_.size()) take_connections(listening_[number], protocols_[number]);
     return;
   }
   if (const auto found = connections_.find(number); found != connections_.end()) found->second->handle(events);
 }
 
-void server::take_connections(const messages::listener& from) {
+void server::take_connections(const messages::listener& from, const conversation_maker& converse) {
   for (int i = 0; i < taken_in_a_row; ++i) {
     const auto [socket, was_closed] = taker_.take(from.socket);
     if (was_closed) continue;
@@ -99,7 +100,7 @@ void server::take_connections(const messages::listener& from) {
     const auto number = next_number_++;
     connection_keeper& keeper = *this;
     auto& made = connections_[number];
-    made = std::make_unique<connection>(keeper, number, socket, speaks, std::move(who));
+    made = std::make_unique<connection>(keeper, number, socket, speaks, std::move(who), converse);
     if (!loop_.watch(socket, made->events(), number)) {
       made->close();
       continue;

@@ -55,7 +55,8 @@ class server final : private connection_keeper {
 
   // Requests are offered to the doors in the order of these calls.
   void add(std::unique_ptr<door> next) { doors_.push_back(std::move(next)); }
-  void listen(std::vector<messages::listener> listening);
+  // With `converse`, these sockets have its protocol instead of HTTP.
+  void listen(std::vector<messages::listener> listening, const conversation_maker& converse = {});
 
   // Takes no new connections, and closes others after their answers.
   void drain();
@@ -63,7 +64,7 @@ class server final : private connection_keeper {
 
  private:
   void handle(std::uint64_t number, std::uint32_t events);
-  void take_connections(const messages::listener& from);
+  void take_connections(const messages::listener& from, const conversation_maker& converse);
   bool make_place();
   void note_eviction();
   void look_at_times();
@@ -94,6 +95,7 @@ class server final : private connection_keeper {
   messages::connection_taker taker_;
   std::vector<std::unique_ptr<door>> doors_;
   std::vector<messages::listener> listening_;
+  std::vector<conversation_maker> protocols_;  // one for each of them; they outlive their conversations
   std::unordered_map<std::uint64_t, std::unique_ptr<connection>> connections_;
   waiting_list waiting_;
   std::uint64_t next_number_;

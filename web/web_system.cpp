@@ -146,4 +146,9 @@ void web_system::serve(std::vector<messages::listener> listening, server_options
   });
 }
 
+void web_system::serve_also(std::vector<messages::listener> listening, conversation_maker converse) {
+  auto& all = *implementation_;
+  all.run_there([&] { all.serving->listen(std::move(listening), std::exchange(converse, {})); });
+}
+
 }  // namespace kahuna::web

@@ -36,6 +36,8 @@ class web_system {
 
   // Call it once. The port is served when this returns.
   void serve(std::vector<messages::listener> listening, server_options options, std::vector<std::unique_ptr<door>> doors);
+  // Adds a port with another protocol, after serve().
+  void serve_also(std::vector<messages::listener> listening, conversation_maker converse);
 
  private:
   struct implementation;

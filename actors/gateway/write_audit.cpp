@@ -140,16 +140,19 @@ void add_all_of(const kv::run_and_commit_step& step, const kv::operation_respons
         step.operations[i]);
 }
 
+void add_possible_write(std::string_view what, std::optional<std::string> key, std::string_view detail,
+                        std::vector<audit_event>& events) {
+  audit_event event{audit_kind::write};
+  event.what = what;
+  event.detail = detail;
+  event.key = std::move(key);
+  events.push_back(std::move(event));
+}
+
 // Notes the keys that a script names for writing, in any branch.
 void add_script_writes(const kv::script_step& step, std::string_view detail, std::vector<audit_event>& events) {
-  for (auto& named : kv::names_in(step).names) {
-    if (!named.is_written) continue;
-    audit_event event{audit_kind::write};
-    event.what = "script";
-    event.key = std::move(named.name);
-    event.detail = detail;
-    events.push_back(std::move(event));
-  }
+  for (auto& named : kv::names_in(step).names)
+    if (named.is_written) add_possible_write("script", std::move(named.name), detail, events);
 }
 
 void add_all_of(const kv::script_step& step, const kv::operation_response& response, std::vector<audit_event>& events) {
@@ -157,22 +160,29 @@ void add_all_of(const kv::script_step& step, const kv::operation_response& respo
   if (ran != nullptr && ran->is_done()) add_script_writes(step, "if its statement was reached and done", events);
 }
 
+void add_redis_writes(const kv::redis_step& step, std::string_view detail, std::vector<audit_event>& events) {
+  for (const auto& named : step.keys)
+    if (named.is_written) add_possible_write("redis", named.key, detail, events);
+}
+
+void add_all_of(const kv::redis_step& step, const kv::operation_response& response, std::vector<audit_event>& events) {
+  const auto* ran = std::get_if<kv::redis_response>(&response);
+  if (ran != nullptr && ran->has_written) add_redis_writes(step, "if its command was reached and done", events);
+}
+
 // A whole transaction without writes leaves no event.
 std::optional<timestamp> commit_stamp_in(const kv::operation_response& response, bool has_writes) {
   if (const auto* committed = std::get_if<kv::commit_response>(&response)) return committed->modified;
   if (const auto* all = std::get_if<kv::run_and_commit_response>(&response); all != nullptr && has_writes) return all->modified;
   if (const auto* ran = std::get_if<kv::script_response>(&response); ran != nullptr && has_writes) return ran->modified;
+  if (const auto* ran = std::get_if<kv::redis_response>(&response); ran != nullptr && has_writes) return ran->modified;
   return std::nullopt;
 }
 
 // --- unknown outcomes
 
 void add_unknown(std::string_view what, std::optional<std::string> key, std::vector<audit_event>& events) {
-  audit_event event{audit_kind::write};
-  event.what = what;
-  event.detail = unknown_words;
-  event.key = std::move(key);
-  events.push_back(std::move(event));
+  add_possible_write(what, std::move(key), unknown_words, events);
 }
 
 template <class Request>
@@ -212,6 +222,8 @@ std::vector<audit_event> attempts_of(const kv::operation& op) {
     add_attempts(whole->operations, events);
   else if (const auto* script = std::get_if<kv::script_step>(&asked->step))
     add_script_writes(*script, unknown_words, events);
+  else if (const auto* redis = std::get_if<kv::redis_step>(&asked->step))
+    add_redis_writes(*redis, unknown_words, events);
   else
     std::visit([&](const auto& step) { add_attempt(step, events); }, asked->step);
   if (kv::is_commit(asked->step)) add_unknown("commit", std::nullopt, events);

@@ -503,6 +503,7 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
       if (!request.may_be_applied) break;
       request.last_error = *failure;
       return wait(reply.sequence, now);
+    case errc::data_corrupted:
     case errc::permission_denied:
     case errc::unauthenticated:
       if (!is_current) return;

@@ -1,4 +1,4 @@
-// Transactions in one request: lists of operations, and scripts.
+// Transactions in one request: lists of operations, scripts, and commands of Redis's protocol.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -156,6 +156,23 @@ void client::submit_script(kv::script_step script, const submit_options& how,
 
 result<kv::script_response> client::run_script(kv::script_step script) {
   return wait_for<result<kv::script_response>>([&](auto done) { submit_script(std::move(script), {}, std::move(done)); });
+}
+
+void client::submit_redis(kv::redis_step step, std::function<void(result<kv::redis_response>)> done) {
+  transaction_options options;
+  options.locking = step.may_write() ? kv::locking_mode::pessimistic : kv::locking_mode::optimistic;
+  const auto whole = std::make_shared<whole_attempts>(implementation_, options, submit_options{});
+  if (!step.keys.empty())
+    whole->anchor = routing::partition_of_key(implementation_->lanes.front().found.slices, step.keys.front().key);
+  const auto most = step.commands.size();
+  const auto least = step.is_pipeline ? std::min<std::size_t>(most, 1) : most;
+  whole->done = [done = std::move(done), least, most](kv::operation_response response) {
+    auto ran = answer_as<kv::redis_response>(std::move(response));
+    const bool has_replies = ran && !ran->has_conflict && !ran->are_replies_omitted;
+    done(has_replies && (ran->replies.size() < least || ran->replies.size() > most) ? wrong_reply() : std::move(ran));
+  };
+  whole->step = std::move(step);
+  whole->send();
 }
 
 }  // namespace kahuna::client

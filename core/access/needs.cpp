@@ -98,6 +98,10 @@ few_needs needs_of_one(const kv::script_name& named) {
   if (named.is_read && named.is_written) return {on_key(right::write, named.name), on_key(right::read, named.name)};
   return on_key(named.is_written ? right::write : right::read, named.name);
 }
+few_needs needs_of_one(const kv::redis_key& named) {
+  if (named.is_read && named.is_written) return {on_key(right::write, named.key), on_key(right::read, named.key)};
+  return on_key(named.is_written ? right::write : right::read, named.key);
+}
 few_needs needs_of_one(const kv::commit_step&) { return {}; }
 few_needs needs_of_one(const kv::commit_with_receipt&) { return {}; }
 few_needs needs_of_one(const kv::rollback_step&) { return {}; }

@@ -2,6 +2,7 @@
 // without one. docs/reference/operations.md has the table for users, messages/frame_table.hpp the rights for whole frames.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <optional>
@@ -78,6 +79,7 @@ few_needs needs_of_one(const kv::participant_request& request);
 few_needs needs_of_one(const kv::etcd_watch_request& request);
 few_needs needs_of_one(const kv::wanted_lock& lock);
 few_needs needs_of_one(const kv::script_name& named);
+few_needs needs_of_one(const kv::redis_key& named);
 few_needs needs_of_one(const kv::commit_step& step);
 few_needs needs_of_one(const kv::commit_with_receipt& step);
 few_needs needs_of_one(const kv::rollback_step& step);
@@ -111,6 +113,7 @@ struct need_visitor {
       if (!(*this)(named)) return false;
     return true;
   }
+  bool operator()(const kv::redis_step& step) const { return std::ranges::all_of(step.keys, *this); }
   bool operator()(const kv::transaction_request& request) const { return std::visit(*this, request.step); }
   bool operator()(const kv::etcd_write_request& request) const { return of_message(request); }
   bool operator()(const kv::etcd_read_request& request) const { return of_message(request); }

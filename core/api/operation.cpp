@@ -77,6 +77,7 @@ std::size_t bytes_of(const script_step& r) {
   for (const auto& parameter : r.parameters) bytes += sizeof parameter + parameter.name.size() + parameter.value.size();
   return bytes;
 }
+std::size_t bytes_of(const redis_step& r) { return payload_bytes(r); }
 
 std::size_t bytes_of(const transaction_request& r) {
   return std::visit([](const auto& step) { return bytes_of(step); }, r.step);
@@ -85,6 +86,12 @@ std::size_t bytes_of(const transaction_request& r) {
 std::size_t bytes_of(const script_response& r) {
   auto bytes = r.message.size();
   for (const auto& value : r.result) bytes += sizeof value + value.key.size() + value.text.size();
+  return bytes;
+}
+
+std::size_t bytes_of(const redis_response& r) {
+  auto bytes = kv::bytes_of(r.replies);
+  for (const auto& watch : r.watched) bytes += sizeof watch + watch.key.size();
   return bytes;
 }
 
@@ -190,6 +197,7 @@ std::size_t payload_bytes(const operation_response& response) {
   if (const auto* several = std::get_if<several_response>(&response)) return bytes_of(several->answers);
   if (const auto* whole = std::get_if<run_and_commit_response>(&response)) return bytes_of(whole->answers);
   if (const auto* script = std::get_if<script_response>(&response)) return bytes_of(*script);
+  if (const auto* redis = std::get_if<redis_response>(&response)) return bytes_of(*redis);
   if (const auto* changes = std::get_if<changes_response>(&response)) return bytes_of(*changes);
   if (const auto* busy = std::get_if<claim_response>(&response)) return bytes_of(busy->holders);
   if (const auto* held = std::get_if<holders_response>(&response)) return bytes_of(held->holders);
@@ -206,11 +214,20 @@ std::size_t payload_bytes(const operation_response& response) {
 std::size_t payload_bytes(const std::vector<step_operation>& operations) { return bytes_of_all(operations); }
 std::size_t payload_bytes(const std::vector<write_request>& writes) { return bytes_of_all(writes); }
 
+std::size_t payload_bytes(const redis_step& step) {
+  std::size_t bytes = 0;
+  for (const auto& named : step.keys) bytes += sizeof named + named.key.size();
+  for (const auto& watch : step.watched) bytes += sizeof watch + watch.key.size();
+  for (const auto& command : step.commands) bytes += kv::bytes_of(command.words);
+  return bytes;
+}
+
 std::size_t operations_in(const operation& op) {
   std::size_t count = 0;
   if (const auto* asked = std::get_if<transaction_request>(&op)) {
     for_each_keyed(asked->step, [&](const auto&) { ++count; });
     if (const auto* script = std::get_if<script_step>(&asked->step)) count = names_in(*script).names.size();
+    if (const auto* redis = std::get_if<redis_step>(&asked->step)) count = std::max(count, redis->commands.size());
   } else if (const auto* restore = std::get_if<restore_request>(&op)) {
     count = restore->keys.size();
   } else if (const auto* write = std::get_if<etcd_write_request>(&op)) {

@@ -36,7 +36,7 @@ class operation_response
                           several_response, commit_refusal, add_response, changes_response, attach_response, renew_response,
                           end_session_response, claim_response, release_response, relock_response, holders_response,
                           require_response, locks_response, sessions_response, mode_response, etcd_response,
-                          run_and_commit_response, script_response> {
+                          run_and_commit_response, script_response, redis_response> {
   KAHUNA_VARIANT(operation_response)
 };
 
@@ -55,6 +55,7 @@ std::size_t payload_bytes(const operation& op);
 std::size_t payload_bytes(const operation_response& response);
 std::size_t payload_bytes(const std::vector<step_operation>& operations);
 std::size_t payload_bytes(const std::vector<write_request>& writes);
+std::size_t payload_bytes(const redis_step& step);
 std::size_t bytes_of(const listed_lock& lock);
 std::size_t bytes_of(const listed_session& session);
 

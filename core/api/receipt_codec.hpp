@@ -10,7 +10,7 @@
 namespace kahuna::kv {
 
 // The order is on disk: append only.
-using kept_answer = std::variant<error, run_and_commit_response, script_response>;
+using kept_answer = std::variant<error, run_and_commit_response, script_response, redis_response>;
 
 struct receipt_codec {
   std::string (*encode)(const kept_answer& answer) = nullptr;

@@ -13,6 +13,7 @@
 
 #include "core/api/coordination_operation.hpp"
 #include "core/api/key_operation.hpp"
+#include "core/api/redis_operation.hpp"
 #include "core/api/script_operation.hpp"
 #include "core/api/transaction_id.hpp"
 #include "core/base/fields.hpp"
@@ -130,13 +131,14 @@ struct rollback_step {
 class transaction_step
     : public std::variant<set_request, get_request, exists_request, delete_request, extend_request, get_by_bucket_request,
                           commit_step, rollback_step, lock_step, several_step, write_and_commit_step, add_request,
-                          require_request, commit_with_receipt, run_and_commit_step, script_step> {
+                          require_request, commit_with_receipt, run_and_commit_step, script_step, redis_step> {
   KAHUNA_VARIANT(transaction_step)
 };
 
 // Whether the step is a whole transaction (docs/internals/transactions.md, "A transaction in one request").
 inline bool is_whole(const transaction_step& step) {
-  return std::holds_alternative<run_and_commit_step>(step) || std::holds_alternative<script_step>(step);
+  return std::holds_alternative<run_and_commit_step>(step) || std::holds_alternative<script_step>(step) ||
+         std::holds_alternative<redis_step>(step);
 }
 
 inline bool is_commit(const transaction_step& step) {
@@ -162,6 +164,8 @@ lock_demand demand_of([[maybe_unused]] const Request& request) {
     return lock_demand::shared;
   else if constexpr (requires { request.lock; })
     return request.lock;
+  else if constexpr (std::is_same_v<Request, redis_key>)
+    return request.is_written ? lock_demand::exclusive : lock_demand::shared;
   else
     return lock_demand::exclusive;
 }
@@ -177,6 +181,8 @@ void for_each_keyed(const transaction_step& step, Visit visit) {
           for (const auto& operation : s.operations) std::visit(visit, operation);
         else if constexpr (requires { s.writes; })
           for (const auto& write : s.writes) std::visit(visit, write);
+        else if constexpr (requires { s.keys; })
+          for (const auto& key : s.keys) visit(key);
         else if constexpr (requires { s.key; })
           visit(s);
       },
@@ -185,10 +191,12 @@ void for_each_keyed(const transaction_step& step, Visit visit) {
 
 // A step of a transaction. Number 1 begins it; a repeated step gets the same answer, and another step under its number is refused.
 // The answer is that of the operation, several_response, commit_response, commit_refusal, rollback_response, lock_response,
-// run_and_commit_response, script_response, or an error; `aborted` if the transaction is over. A rollback is accepted under any number.
+// run_and_commit_response, script_response, redis_response, or an error; `aborted` if the transaction is over.
+// A rollback is accepted under any number.
 struct transaction_request {
   static constexpr operation_row row{.name = "transaction"};
   format_level level() const {
+    if (std::holds_alternative<redis_step>(step)) return format_level_of_redis;
     const bool has_receipt = std::holds_alternative<commit_with_receipt>(step) || is_whole(step);
     auto highest = has_receipt ? format_level_of_receipts : format_level_first;
     for_each_keyed(step, [&](const auto& request) { highest = std::max(highest, level_needed_by(request)); });

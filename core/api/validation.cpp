@@ -13,13 +13,6 @@ constexpr std::int64_t revision_restored_max = std::int64_t{1} << 60;
 
 error invalid(std::string message) { return {errc::invalid_argument, std::move(message)}; }
 
-std::optional<error> validate_value(const shared_bytes& value, std::string_view what, const limits& bounds) {
-  if (value.size() > bounds.value_bytes_max)
-    return invalid(std::string(what) + " has " + std::to_string(value.size()) + " bytes; at most " +
-                   std::to_string(bounds.value_bytes_max) + " are allowed");
-  return std::nullopt;
-}
-
 // What any key may be, reserved ones too.
 std::optional<error> validate_bytes(std::string_view name, std::string_view what) {
   if (name.empty()) return invalid(std::string(what) + " is empty; give 1 to " + std::to_string(key_bytes_max) + " bytes");
@@ -270,6 +263,17 @@ struct validator {
     return invalid("the parameters of a script have at most " + std::to_string(bounds.transaction_bytes_max()) +
                    " bytes together; split the script");
   }
+  std::optional<error> operator()(const redis_step& r) const {
+    if (r.commands.size() > redis_commands_max) return invalid("a step has at most " + std::to_string(redis_commands_max) + " commands; split it");
+    for (const auto& command : r.commands)
+      if (command.words.empty() || command.words.size() > redis_words_max)
+        return invalid("a command has 1 to " + std::to_string(redis_words_max) + " words, not " + std::to_string(command.words.size()));
+    for (const auto& named : r.keys)
+      if (auto e = validate_name(named.key, "key")) return e;
+    const auto bytes_max = 2 * bounds.value_bytes_max + step_bytes_above_values;
+    if (payload_bytes(r) <= bytes_max) return std::nullopt;
+    return invalid("the commands and keys of a transaction take at most " + std::to_string(bytes_max) + " bytes together; split it");
+  }
   std::optional<error> operator()(const write_and_commit_step& r) const { return validate_several(r.writes); }
   std::optional<error> operator()(const transaction_request& r) const {
     if (r.transaction.timeout_ms == 0 || r.transaction.timeout_ms > transaction_timeout_ms_max)
@@ -328,6 +332,13 @@ std::optional<error> validate_name(std::string_view name, std::string_view what)
   if (auto e = validate_bytes(name, what)) return e;
   if (name.starts_with(routing::reserved_prefix))
     return invalid(std::string(what) + " starts with " + std::string(routing::reserved_prefix) + ", which is reserved");
+  return std::nullopt;
+}
+
+std::optional<error> validate_value(const shared_bytes& value, std::string_view what, const limits& bounds) {
+  if (value.size() > bounds.value_bytes_max)
+    return invalid(std::string(what) + " has " + std::to_string(value.size()) + " bytes; at most " +
+                   std::to_string(bounds.value_bytes_max) + " are allowed");
   return std::nullopt;
 }
 

@@ -16,6 +16,7 @@ inline constexpr std::size_t step_bytes_above_values = 2 << 20;
 
 struct limits {
   std::size_t value_bytes_max = 1 << 20;
+  bool is_lua_allowed = false;
 
   // What a transaction may write, and what one of its steps may read.
   std::size_t transaction_bytes_max() const { return value_bytes_max + (1 << 20); }
@@ -23,6 +24,7 @@ struct limits {
 
 // `what` names the argument in the message: "key", "bucket", "prefix".
 std::optional<error> validate_name(std::string_view name, std::string_view what);
+std::optional<error> validate_value(const shared_bytes& value, std::string_view what, const limits& bounds);
 
 std::optional<error> validate(const operation& op, const limits& bounds);
 

@@ -84,7 +84,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::commit_response>{{{1, 0}, 
 template <>
 inline constexpr std::array<growth, 4> growths_of<kv::operation>{{{1, 10}, {3, 11}, {4, 19}, {5, 26}}};
 template <>
-inline constexpr std::array<growth, 5> growths_of<kv::operation_response>{{{1, 14}, {3, 15}, {4, 24}, {5, 28}, {6, 30}}};
+inline constexpr std::array<growth, 6> growths_of<kv::operation_response>{{{1, 14}, {3, 15}, {4, 24}, {5, 28}, {6, 30}, {7, 31}}};
 template <>
 inline constexpr std::array<growth, 3> growths_of<kv::step_operation>{{{1, 6}, {3, 7}, {7, 8}}};
 template <>
@@ -92,7 +92,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::step_answer>{{{1, 6}, {3, 
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::write_request>{{{1, 3}, {3, 4}}};
 template <>
-inline constexpr std::array<growth, 4> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}, {6, 16}}};
+inline constexpr std::array<growth, 5> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}, {6, 16}, {7, 17}}};
 // Sessions and locks; the time in which a partition has not served.
 template <>
 inline constexpr std::array<growth, 3> growths_of<kv::write_batch>{{{1, 0}, {4, 1}, {7, 2}}};

@@ -86,7 +86,7 @@ void skip_syncs() {
 
 result<std::unique_ptr<temporary_node>> temporary_node::prepare(config::node_options& options) {
   const auto parent = ::getppid();
-  for (auto* address : {&options.listen, options.http ? &*options.http : nullptr}) {
+  for (auto* address : {&options.listen, options.http ? &*options.http : nullptr, options.redis ? &*options.redis : nullptr}) {
     if (address == nullptr || address->port != 0) continue;
     const auto port = reserve_port();
     if (!port) return port.error();
@@ -120,7 +120,8 @@ temporary_node::~temporary_node() {
 
 std::string temporary_node::announcement(const config::node_options& options) {
   const auto url = options.http ? R"(,"url":"http://)" + options.http->text() + '"' : "";
-  return R"({"endpoint":")" + options.listen.text() + '"' + url + '}';
+  const auto redis = options.redis ? R"(,"redis":"redis://)" + options.redis->text() + '"' : "";
+  return R"({"endpoint":")" + options.listen.text() + '"' + url + redis + '}';
 }
 
 }  // namespace kahuna::node

@@ -3,7 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/(libfuzzer_entry|write_seeds)\\.cpp$")
 add_library(fuzz_targets STATIC ${sources})
 target_link_libraries(fuzz_targets PUBLIC kahuna_options kahuna_cli kahuna_client kahuna_config kahuna_connection kahuna_persistence kahuna_web
-  kahuna_web_api kahuna_web_etcd kahuna_backup kahuna_core_script)
+  kahuna_web_api kahuna_web_etcd kahuna_backup kahuna_core_script kahuna_web_redis)
 if(KAHUNA_UNITY STREQUAL "ALL")
   kahuna_unite(fuzz_targets)
   # Its encoded_sample() has the name of another.
@@ -28,7 +28,8 @@ set(fuzz_target_names
   ticket transaction_order script_request conditions
   etcd_message etcd_request etcd_json http2
   backup import_file
-  script)
+  script
+  resp lua)
 set_property(TARGET fuzz_targets PROPERTY TARGET_NAMES ${fuzz_target_names})
 
 if(KAHUNA_FUZZ)

@@ -30,12 +30,13 @@ std::vector<fuzz_target> etcd_targets();
 std::vector<fuzz_target> backup_targets();
 std::vector<fuzz_target> import_targets();
 std::vector<fuzz_target> script_targets();
+std::vector<fuzz_target> redis_targets();
 
 inline std::vector<fuzz_target> all_targets() {
   std::vector<fuzz_target> all;
   for (const auto group :
        {language_targets, message_targets, security_targets, record_targets, store_targets, client_targets, option_targets, shell_targets, web_targets,
-        api_targets, etcd_targets, backup_targets, import_targets, script_targets})
+        api_targets, etcd_targets, backup_targets, import_targets, script_targets, redis_targets})
     for (const auto& target : group()) all.push_back(target);
   return all;
 }

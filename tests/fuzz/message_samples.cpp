@@ -47,6 +47,7 @@ std::vector<kv::operation> transaction_operations() {
                                          kv::write_and_commit_step{{kv::delete_request{.key = "k", .if_value = "v"}, kv::add_request{.key = "l", .max = 3}}},
                                          kv::add_request{.key = "k", .amount = -5},
                                          kv::run_and_commit_step{{kv::add_request{.key = "k", .amount = -5, .min = 0}, kv::get_request{.key = "l"}}},
+                                         kv::redis_step{{{.key = "redis0:k", .is_read = true}}, {{.key = "redis0:l"}}, {{0, {"GET", "k"}}}},
                                          kv::script_step{"SET @k 1", {{"k", "l"}}}})
     all.push_back(kv::transaction_request{header, 3, 77, step});
   for (const kv::participant_body& body : std::vector<kv::participant_body>{
@@ -70,6 +71,7 @@ std::vector<kv::operation_response> transaction_responses() {
           kv::run_and_commit_response{timestamp{9}, 1, {kv::add_response{true, 4, timestamp{9}, -300}, kv::set_response{}}},
           kv::script_response{.status = kv::script_status::found,
                               .result = {{.type = kv::script_type::array, .number = 1}, {.type = kv::script_type::string, .text = "v", .key = "k"}}},
+          kv::redis_response{timestamp{9}, {"+OK\r\n"}, {{.key = "redis0:l", .is_live = true}}},
           kv::script_response{.outcome = kv::script_outcome::thrown, .message = "no", .line = 2, .column = 3},
           kv::commit_refusal{1, kv::extend_response{}}, kv::add_response{true, 4, timestamp{9}, -300},
           kv::participant_response{kv::read_answer{v, 7}},

@@ -29,6 +29,7 @@ unit_test(kv FOLDERS core/api core/etcd core/kv/coordination core/kv/mvcc core/k
   DEPENDS core_partition codec persistence)
 unit_test(script FOLDERS core/script SOURCES ${support}/scripts/random_script.cpp ${support}/scripts/script_model.cpp
   DEPENDS core_script LINK nlohmann_json)
+unit_test(redis FOLDERS core/redis DEPENDS core_txn codec)
 unit_test(replica FOLDERS core/replica SOURCES ${support}/raft_replica.cpp DEPENDS core_replica codec persistence)
 
 # It specializes a Boost template, which only the global namespace allows.

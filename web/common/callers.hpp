@@ -42,6 +42,7 @@ class callers {
   using found = std::function<void(result<messages::act_for>)>;
   // `then` runs once, now or after a password check. Errors: unauthenticated, permission_denied, overloaded, unavailable.
   void identify(const request& asked, found then);
+  void check_password(const caller& from, std::string user, security::secret_bytes password, found then);
 
   // Makes a token for the user in the body, {"user":"ann","password":"…"}, or for the user of a valid token.
   using made = std::function<void(result<std::pair<std::string, login_token>>)>;
@@ -53,7 +54,6 @@ class callers {
     executor::clock::time_point until{};
   };
 
-  void check_password(const caller& from, std::string user, security::secret_bytes password, found then);
   void took_password(const std::string& user, const std::string& address, const std::string& mark, std::uint64_t since_ms,
                      bool is_right, const found& then);
   std::string mark_of(const std::string& user, std::string_view password) const;

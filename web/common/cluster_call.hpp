@@ -89,6 +89,7 @@ class cluster_call {
   // `done` runs later, on the server's thread, and has to own this object. It gets `overloaded` if the port's memory has no
   // room for a large request, or for the large answer to a read.
   void send_to_cluster(kv::operation op, const client::submit_options& how, std::function<void(kv::operation_response)> done);
+  bool has_room_for_answer(std::size_t bytes) const;
 
   // How often a result is in memory until it is sent, in all its forms.
   virtual std::size_t result_copies() const { return 4; }
@@ -98,8 +99,6 @@ class cluster_call {
   std::shared_ptr<principal> by_;
 
  private:
-  bool has_room_for_answer(std::size_t bytes) const;
-
   const std::shared_ptr<call_context> context_;
   std::shared_ptr<result_meter> meter_;
   std::shared_ptr<lasting_requests::ender> end_;

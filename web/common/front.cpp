@@ -23,9 +23,18 @@ front::front(front_settings settings, executor& thread)
 
 void front::identify(const request& asked, call_record& record, logins::found then) {
   if (asked.from.is_trusted) return logins_.find(std::nullopt, std::move(then));
-  callers_.identify(asked, [this, &record, then = std::move(then)](const result<messages::act_for>& who) {
+  callers_.identify(asked, acting(record, std::move(then)));
+}
+
+void front::identify(const caller& from, std::string user, security::secret_bytes password, call_record& record,
+                     logins::found then) {
+  callers_.check_password(from, std::move(user), std::move(password), acting(record, std::move(then)));
+}
+
+callers::found front::acting(call_record& record, logins::found then) {
+  return [this, &record, then = std::move(then)](const result<messages::act_for>& who) {
     who ? act_for(*who, record, then) : then(who.error());
-  });
+  };
 }
 
 void front::act_for(const messages::act_for& who, call_record& record, logins::found then) {

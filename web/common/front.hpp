@@ -1,5 +1,6 @@
-// What the three interfaces of the http port have in common: one count of wrong passwords and password checks, one client for
-// each user, one list of lasting calls, and one budget of memory. So a limit that is stated for a node holds for the node.
+// What the Redis port and the three interfaces of the http port have in common: one count of wrong passwords and password
+// checks, one client for each user, one list of lasting calls, and one budget of memory. So a limit that is stated for a node
+// holds for the node.
 //
 // Shared by the doors, only on the server's thread.
 #pragma once
@@ -60,6 +61,7 @@ class front {
   // Finds the caller's user and its client, and notes them in `record`, which `then` has to keep alive. `then` runs once, now
   // or later. Errors: those of callers::identify() and logins::find().
   void identify(const request& asked, call_record& record, logins::found then);
+  void identify(const caller& from, std::string user, security::secret_bytes password, call_record& record, logins::found then);
   // The same for a caller whose user is known.
   void act_for(const messages::act_for& who, call_record& record, logins::found then);
   void log_in(const request& asked, std::string body, callers::made then) {
@@ -70,6 +72,8 @@ class front {
   void drain() { context_->lasting.end_all(); }
 
  private:
+  callers::found acting(call_record& record, logins::found then);
+
   const front_settings settings_;
   const std::shared_ptr<call_context> context_;
   logins logins_;

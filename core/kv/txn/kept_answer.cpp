@@ -26,6 +26,10 @@ script_response shortened(const script_response& whole) {
           .column = whole.column};
 }
 
+redis_response shortened(const redis_response& whole) {
+  return {.has_written = whole.has_written, .are_replies_omitted = true};
+}
+
 // An encoding is never shorter than a sixteenth of the bytes in memory.
 template <class Answer>
 shared_bytes receipt_with(const receipt_codec& codec, const Answer& answer, std::size_t bytes_in_memory) {
@@ -50,6 +54,7 @@ shared_bytes receipt_of(const receipt_codec& codec, const operation_response& an
   const auto bytes = payload_bytes(answer);
   if (const auto* list = std::get_if<run_and_commit_response>(&answer)) return receipt_with(codec, *list, bytes);
   if (const auto* script = std::get_if<script_response>(&answer)) return receipt_with(codec, *script, bytes);
+  if (const auto* redis = std::get_if<redis_response>(&answer)) return receipt_with(codec, *redis, bytes);
   return receipt_with(codec, std::get<error>(answer), bytes);
 }
 
@@ -63,6 +68,7 @@ operation_response with_commit_stamp(operation_response answer, timestamp commit
     for (auto& value : script->result)
       if (value.is_written) value.modified = script->modified;
   }
+  if (auto* redis = std::get_if<redis_response>(&answer)) redis->modified = committed;
   return answer;
 }
 

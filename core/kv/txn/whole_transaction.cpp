@@ -7,6 +7,8 @@
 #include "core/base/check.hpp"
 #include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
+#include "core/kv/txn/kept_answer.hpp"
+#include "core/redis/evaluation.hpp"
 #include "core/routing/hash_slices.hpp"
 
 namespace kahuna::kv {
@@ -28,6 +30,27 @@ script::answer answer_for_machine(Answers answers) {
       answers);
 }
 
+// Writes what Redis's commands have made of a key. It is evaluated at the moment at which they have read the key, so that the
+// key cannot expire in between.
+std::optional<error> write_slot(working_set& keys, const key_name& name, const redis::slot& slot, timestamp read_at,
+                                std::size_t bytes_max) {
+  std::optional<error> failure;
+  const auto write = [&](const auto& request) {
+    auto stamp = read_at;
+    if (const auto done = keys.evaluate(request, stamp, bytes_max); !done) failure = done.error();
+  };
+  if (slot.is_set) {
+    const set_request set{
+        .key = name.second, .value = slot.value, .space = name.first, .restored = restored_version{0, slot.expires_at_ms}};
+    slot.has_new_lifetime ? write(set) : write(set_keeping_lifetime{set});
+  } else if (slot.is_live) {
+    const auto left_ms = slot.expires_at_ms != 0 ? static_cast<std::int64_t>(slot.expires_at_ms - unix_ms(read_at)) : 0;
+    write(extend_request{.key = name.second, .space = name.first, .expires_ms = left_ms});
+  }
+  if (!slot.is_live) write(delete_request{.key = name.second, .space = name.first});
+  return failure;
+}
+
 }  // namespace
 
 whole_transaction::whole_transaction(const transaction_step& step, whole_limits limits, std::int64_t clock_lag_ms)
@@ -36,6 +59,16 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
     operations_ = list->operations;
     wanted_ = wanted_by(step);
     for_each_keyed(step, [&]<class Request>(const Request&) { may_write_ = may_write_ || is_write_request<Request>; });
+    return;
+  }
+  if (const auto* commands = std::get_if<redis_step>(&step)) {
+    if (auto wrong = redis::validate(*commands)) {
+      answer_ = std::move(*wrong);
+      return;
+    }
+    redis_ = std::make_unique<redis::evaluation>(*commands, limits_.bounds, kept_answer_bytes_max);
+    wanted_ = wanted_by(step);
+    may_write_ = commands->may_write();
     return;
   }
   const auto& text = std::get<script_step>(step);
@@ -63,6 +96,13 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
   }
 }
 
+whole_transaction::~whole_transaction() = default;
+
+std::size_t whole_transaction::kept_bytes() const {
+  if (redis_ != nullptr) return redis_->kept_bytes();
+  return machine_ ? machine_->kept_bytes() : 0;
+}
+
 template <class Request>
 result<step_answer> whole_transaction::evaluate(working_set& keys, const Request& request, timestamp& stamp) const {
   if constexpr (requires { request.lifetime_ms(); })
@@ -80,6 +120,8 @@ const script::request* whole_transaction::run(working_set& keys, timestamp& stam
   const script::request* needed = nullptr;
   if (machine_)
     needed = run_script(keys, stamp, steps);
+  else if (redis_ != nullptr)
+    run_redis(keys, stamp, steps);
   else
     answer_ = run_operations(keys, stamp);
   if (answer_ && (std::holds_alternative<error>(*answer_) || is_refusal(*answer_)) &&
@@ -166,6 +208,24 @@ const script::request* whole_transaction::run_script(working_set& keys, timestam
 
 void whole_transaction::take(operation_response answered) {
   if (machine_) machine_->take(answer_for_machine(std::move(answered)));
+}
+
+// --- Redis's commands ---------------------------------------------------------------------------------------------
+
+void whole_transaction::run_redis(working_set& keys, timestamp stamp, std::uint64_t& steps) {
+  auto& space = redis_->keys();
+  if (!std::exchange(has_begun_, true)) {
+    redis_began_ = timestamp_at(unix_ms(stamp));
+    space.now_ms = static_cast<std::int64_t>(unix_ms(stamp)) + clock_lag_ms_;
+    for (const auto& [name, entry] : keys.keys) space.load(name, entry.current(), unix_ms(stamp));
+  }
+  auto ended = redis_->run(steps);
+  if (!ended) return;
+  answer_ = *ended ? operation_response(std::move(**ended)) : ended->error();
+  if (!*ended) return;
+  for (const auto& [name, slot] : space.slots())
+    if (slot.is_changed())
+      if (auto failure = write_slot(keys, name, slot, redis_began_, limits_.written_bytes_max)) answer_ = std::move(*failure);
 }
 
 }  // namespace kahuna::kv

@@ -1,4 +1,4 @@
-// Runs a transaction that came in one request, a list of operations or a script, on a working set.
+// Runs a transaction that came in one request, on a working set: a list of operations, a script, or Redis's commands.
 //
 // Pure. The transaction manager drives it under locks. The leader of a log drives it in one turn
 // (core/kv/partition/one_turn.hpp).
@@ -7,12 +7,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
 #include "core/api/validation.hpp"
 #include "core/kv/txn/working_set.hpp"
 #include "core/script/machine.hpp"
+
+namespace kahuna::redis {
+class evaluation;
+}
 
 namespace kahuna::kv {
 
@@ -32,6 +37,7 @@ class whole_transaction {
   // Requires is_whole(step). `clock_lag_ms` is added to each lifetime (core/kv/coordination/paused_clock.hpp). A script that is
   // invalid has ended at once.
   whole_transaction(const transaction_step& step, whole_limits limits, std::int64_t clock_lag_ms);
+  ~whole_transaction();
 
   // The keys that the working set must have, each with the lock that it needs.
   const std::map<key_name, lock_demand>& wanted() const { return wanted_; }
@@ -51,7 +57,7 @@ class whole_transaction {
   // Requires has_ended(). Returns the answer without its commit timestamp (kept_answer.hpp).
   operation_response take_answer();
 
-  std::size_t kept_bytes() const { return machine_ ? machine_->kept_bytes() : 0; }
+  std::size_t kept_bytes() const;
 
  private:
   template <class Request>
@@ -60,11 +66,14 @@ class whole_transaction {
   const script::request* run_script(working_set& keys, timestamp& stamp, std::uint64_t& steps);
   template <class Request>
   script::answer evaluate_for_script(working_set& keys, const Request& request, timestamp& stamp) const;
+  void run_redis(working_set& keys, timestamp stamp, std::uint64_t& steps);
 
   whole_limits limits_;
   std::int64_t clock_lag_ms_ = 0;
   std::vector<step_operation> operations_;
   std::optional<script::machine> machine_;
+  std::unique_ptr<redis::evaluation> redis_;
+  timestamp redis_began_{};  // the start of the millisecond at which its keys were judged
   std::map<key_name, lock_demand> wanted_;
   std::map<key_name, lock_demand> wanted_buckets_;
   bool may_write_ = false;

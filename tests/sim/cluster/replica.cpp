@@ -39,6 +39,7 @@ raft::raft_options options_of(const cluster_options& given) {
 // As node/node_replicas.cpp has them.
 kv::manager_options manager_options_of(partition_id id, const cluster_options& given) {
   kv::manager_options options{id, {static_cast<std::uint32_t>(given.partitions)}};
+  options.bounds.is_lua_allowed = true;
   options.may_commit_jointly = true;
   options.receipts = messages::receipts();
   return options;

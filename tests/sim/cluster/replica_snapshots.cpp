@@ -27,6 +27,7 @@ kahuna::replica::carried_partition replica::carried_settings() {
   settings.partition = id_;
   settings.make_core = [this] {
     kv::partition_options options;
+    options.bounds.is_lua_allowed = true;
     // Partition 0 says from where its log is replayed, for all that it carries: log_driver writes that down.
     options.checkpoint_entries = id_ == kahuna::replica::shared_log ? std::numeric_limits<std::uint32_t>::max()
                                                                     : static_cast<std::uint32_t>(world_.options.checkpoint_entries);

@@ -175,6 +175,7 @@ std::string in_words(const kv::operation_response& response) {
     std::string operator()(const kv::several_response& s) const { return "answers " + std::to_string(s.answers.size()); }
     std::string operator()(const kv::commit_refusal& c) const { return "refused write " + std::to_string(c.write); }
     std::string operator()(const kv::run_and_commit_response& w) const { return w.is_done() ? "committed" : "not committed"; }
+    std::string operator()(const kv::redis_response& r) const { return std::to_string(r.replies.size()) + " replies"; }
     std::string operator()(const kv::script_response& s) const { return std::string(to_string(s.outcome)); }
     std::string operator()(const kv::participant_response&) const { return "an answer between nodes"; }
     std::string operator()(const kv::changes_response& c) const { return "changes " + std::to_string(c.changes.size()); }

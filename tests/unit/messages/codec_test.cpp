@@ -487,6 +487,7 @@ CAF_TEST(ranges and remarks and locks of buckets are written from format level 7
   CAF_CHECK_EQUAL(level_of_step(kv::get_by_bucket_request{.bucket = "b"}), 1);
   CAF_CHECK_EQUAL(level_of_step(kv::get_by_bucket_request{.bucket = "b", .is_reversed = true}), 7);
   CAF_CHECK_EQUAL(level_of_step(kv::require_request{}), 4);
+  CAF_CHECK_EQUAL(level_of_step(kv::redis_step{}), 7);
   CAF_CHECK_EQUAL(level_of_step(kv::run_and_commit_step{{kv::require_request{}}}), 7);
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/redis/evaluation.hpp"
+
 namespace kahuna::testing {
 
 namespace {
@@ -37,7 +39,10 @@ void whole_client::begin_work() {
       routing::partition_of_key(routing::hash_slices{static_cast<std::uint32_t>(w.options.partitions)}, keys_.front());
   header.locking = w.dice.chance(1, 5) ? kv::locking_mode::optimistic : kv::locking_mode::pessimistic;
   header.timeout_ms = w.dice.chance(1, 8) ? 100 : whole_timeout_ms;
-  request.step = w.dice.chance(1, 3) ? kv::transaction_step(draw_operations()) : draw_script();
+  if (w.dice.chance(1, 4))
+    request.step = draw_commands();
+  else
+    request.step = w.dice.chance(1, 3) ? kv::transaction_step(draw_operations()) : draw_script();
   ask(std::move(request), std::int64_t{whole_timeout_ms} * 1'000, [this](const outcome& o) {
     take(o);
     rest();
@@ -74,7 +79,8 @@ kv::script_step whole_client::draw_script() {
     text += "IF NOT FOUND THEN SET" + key + value + " ELSE SET" + key + "concat(" + name + ", ' " + value + "') END ";
   }
   // These make it take locks.
-  if (dice.chance(1, 10)) text += std::string("LET all = GET BY BUCKET t0 ") + (dice.chance(1, 2) ? "REVERSE LIMIT 1 " : "");
+  if (dice.chance(1, 10))
+    text += std::string("LET all = GET BY BUCKET `redis0:t0` ") + (dice.chance(1, 2) ? "REVERSE LIMIT 1 " : "");
   if (dice.chance(1, 20)) text += "FOR i IN 1..6000 DO LET last = i END ";
   text += "RETURN [" + lists + "]";
   // Whether it commits depends on what it reads, so two attempts may differ.
@@ -84,6 +90,21 @@ kv::script_step whole_client::draw_script() {
   }
   work_.note = text;
   return {.text = text};
+}
+
+// As MULTI would queue them.
+kv::redis_step whole_client::draw_commands() {
+  work_.note = "Redis's commands";
+  const auto name_of = [](const std::string& key) { return key.substr(key.find(':') + 1); };
+  std::string append = "local list = redis.call('GET', KEYS[1]) ";
+  if (board_.w.dice.chance(1, 10)) append += "for i = 1, 15000 do end ";
+  append += "return redis.call('SET', KEYS[1], list and list .. ' ' .. ARGV[1] or ARGV[1])";
+  kv::redis_step step;
+  for (const auto& key : keys_) step.commands.push_back({0, {"GET", name_of(key)}});
+  for (const auto& [key, values] : work_.appends)
+    step.commands.push_back({0, {"EVAL", append, "1", name_of(key), std::to_string(values.front())}});
+  step.keys = redis::keys_of(step);
+  return step;
 }
 
 void whole_client::take_read(std::size_t place, std::string_view text) {
@@ -102,6 +123,12 @@ void whole_client::take(const outcome& o) {
   }
   if (const auto* all = std::get_if<kv::run_and_commit_response>(&*o.response)) {
     for (std::size_t i = 0; i < keys_.size(); ++i) take_read(i, std::get<kv::get_response>(all->answers.at(i)).value.view());
+  } else if (const auto* redis = std::get_if<kv::redis_response>(&*o.response)) {
+    for (std::size_t i = 0; i < keys_.size(); ++i) {
+      auto text = redis->replies.at(i).view();
+      text.remove_prefix(text.find('\n') + 1);
+      take_read(i, text.substr(0, text.find('\r')));
+    }
   } else {
     const auto& ran = std::get<kv::script_response>(*o.response);
     if (ran.result.size() != keys_.size() + 1) throw violation(work_.note + " has no result: " + ran.message);

@@ -1,4 +1,4 @@
-// Transactions in one request, on the lists of append_client: lists of operations, and scripts.
+// Transactions in one request, on the lists of append_client: lists of operations, scripts, and Redis's commands.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@ class whole_client final : public client {
  private:
   kv::run_and_commit_step draw_operations();
   kv::script_step draw_script();
+  kv::redis_step draw_commands();
   void take(const outcome& o);
   void take_read(std::size_t place, std::string_view text);
 

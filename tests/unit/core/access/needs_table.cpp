@@ -114,6 +114,9 @@ const std::vector<row<kv::transaction_step>> step_rows{
     {kv::script_step{"SET k 1 CMP 2"}, "write on key k, read on key k", "editor admin"},
     {kv::script_step{"IF false THEN DELETE k ELSE GET l AT 0 END"}, "write on key k, read on key l", "editor admin"},
     {kv::script_step{"GET BY BUCKET b"}, "read on bucket b", "reader editor admin"},
+    {kv::redis_step{{{.key = "k", .is_read = true}}}, "read on key k", "reader editor admin"},
+    {kv::redis_step{{{.key = "k", .is_written = true}}}, "write on key k", "writer editor admin"},
+    {kv::redis_step{{{.key = "k", .is_read = true, .is_written = true}}}, "write on key k, read on key k", "editor admin"},
 };
 
 const std::vector<row<kv::step_operation>> several_rows{

@@ -1,0 +1,107 @@
+#include "core/redis/commands.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "core/redis/invocation.hpp"
+#include "core/redis/storage.hpp"
+#include "core/redis/words.hpp"
+#include "core/routing/partition_map.hpp"
+
+namespace kahuna::redis {
+
+namespace {
+
+// A step stands for about 50 ns, as in native scripts.
+constexpr std::size_t copied_bytes_per_step = 1024;
+
+reply run_ping(invocation& call) {
+  call.require_arity(call.words.size() <= 2);
+  return call.words.size() == 2 ? bulk(call.words[1]) : status("PONG");
+}
+
+reply run_time(invocation& call) {
+  return {.kind = reply_kind::array,
+          .items = {bulk(std::to_string(call.now_ms() / 1000)), bulk(std::to_string(call.now_ms() % 1000 * 1000))}};
+}
+
+constexpr command_row other_rows[] = {
+    {"eval", -3, key_layout::counted, key_use::both, nullptr},
+    {"ping", -1, key_layout::none, key_use::read, run_ping},
+    {"echo", 2, key_layout::none, key_use::read, [](invocation& call) { return bulk(call.words[1]); }},
+    {"time", 1, key_layout::none, key_use::read, run_time},
+};
+
+}  // namespace
+
+const command_row* find_command(const shared_bytes& name) {
+  for (const auto rows : {string_commands(), key_commands(), std::span<const command_row>(other_rows), hash_commands()})
+    for (const auto& row : rows)
+      if (is_word(name, row.name)) return &row;
+  return nullptr;
+}
+
+std::string wrong_arity(std::string_view name) {
+  return "ERR wrong number of arguments for '" + std::string(name) + "' command";
+}
+
+std::optional<reply> check_key(std::uint8_t database, std::string_view name) {
+  auto wrong = kv::validate_name(stored_key(database, name), "key");
+  if (!wrong && name.starts_with(routing::reserved_prefix)) wrong = kv::validate_name(name, "key");
+  return wrong ? std::optional(failure("ERR " + wrong->message)) : std::nullopt;
+}
+
+std::optional<reply> check(const command_row* row, const kv::redis_command& command) {
+  if (row == nullptr)
+    return failure("ERR unknown command '" + std::string(command.words[0].view().substr(0, 64)) +
+                   "'; Kahuna serves strings, hashes, transactions and scripts");
+  if (!has_arity(command, row->arity)) return failure(wrong_arity(row->name));
+  for (const auto place : key_places(*row, command))
+    if (auto wrong = check_key(command.database, command.words[place].view())) return wrong;
+  return std::nullopt;
+}
+
+std::optional<reply> check_key_count(const kv::redis_command& command) {
+  const auto count = integer_in(command.words[2].view());
+  if (!count) return failure(not_an_integer);
+  if (*count < 0) return failure("ERR Number of keys can't be negative");
+  if (*count > std::ssize(command.words) - 3) return failure("ERR Number of keys can't be greater than number of args");
+  if (static_cast<std::size_t>(*count) <= kv::script_names_max) return std::nullopt;
+  return failure("ERR a script has at most " + std::to_string(kv::script_names_max) + " keys; split it");
+}
+
+std::vector<std::size_t> key_places(const command_row& row, const kv::redis_command& command) {
+  if (row.layout == key_layout::none || (row.is_script() && check_key_count(command))) return {};
+  if (row.layout == key_layout::first) return {1};
+  const std::size_t first = row.is_script() ? 3 : 1;
+  const auto end =
+      row.is_script() ? first + static_cast<std::size_t>(*integer_in(command.words[2].view())) : command.words.size();
+  std::vector<std::size_t> places;
+  for (auto place = first; place < end; place += row.layout == key_layout::pairs ? 2 : 1) places.push_back(place);
+  return places;
+}
+
+void add_keys(const command_row& row, const kv::redis_command& command, std::vector<kv::redis_key>& keys) {
+  const auto& words = command.words;
+  const bool returns_value =
+      row.name == "set" && std::any_of(words.begin() + 3, words.end(), [](const auto& word) { return is_word(word, "get"); });
+  for (const auto place : key_places(row, command))
+    keys.push_back({space_of(command.database), stored_key(command.database, words[place].view()),
+                    row.use != key_use::write || returns_value, row.use != key_use::read});
+}
+
+reply execute(const command_row& row, const kv::redis_command& command, key_space& keys, std::uint64_t& steps) {
+  constexpr std::uint64_t steps_of_error = 50;
+  steps += command.words.size();
+  try {
+    invocation call(row, command, keys, steps);
+    auto made = row.run(call);
+    steps += bytes_of(made) / copied_bytes_per_step;
+    return made;
+  } catch (command_error& thrown) {
+    steps += steps_of_error;
+    return failure(std::move(thrown.text));
+  }
+}
+
+}  // namespace kahuna::redis

@@ -1,0 +1,55 @@
+// The table of the commands that a step can carry, with their arity, keys and rights. The commands that concern a connection
+// or a whole database are in web/redis.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "core/api/redis_operation.hpp"
+#include "core/redis/key_space.hpp"
+#include "core/redis/reply.hpp"
+
+namespace kahuna::redis {
+
+class invocation;
+
+// Which arguments are keys. `counted` is the form of EVAL.
+enum class key_layout : std::uint8_t { none, first, all, pairs, counted };
+enum class key_use : std::uint8_t { read, write, both };
+
+struct command_row {
+  bool is_script() const { return layout == key_layout::counted; }
+
+  std::string_view name;
+  int arity;  // the number of words with the name; -N means N or more
+  key_layout layout;
+  key_use use;
+  reply (*run)(invocation&);  // nullptr for a script
+};
+
+// nullptr: there is no such command.
+const command_row* find_command(const shared_bytes& name);
+
+inline bool has_arity(const kv::redis_command& command, int arity) {
+  return arity < 0 ? std::ssize(command.words) >= -arity : std::ssize(command.words) == arity;
+}
+std::string wrong_arity(std::string_view name);
+std::optional<reply> check_key(std::uint8_t database, std::string_view name);
+// Returns the error for a command that must not be queued or run. `row` may be nullptr.
+std::optional<reply> check(const command_row* row, const kv::redis_command& command);
+
+// The following functions require that the command has passed check().
+
+// Returns the error for an EVAL whose number of keys is wrong. Such a command has no keys.
+std::optional<reply> check_key_count(const kv::redis_command& command);
+// Returns the indexes of the words that are keys.
+std::vector<std::size_t> key_places(const command_row& row, const kv::redis_command& command);
+void add_keys(const command_row& row, const kv::redis_command& command, std::vector<kv::redis_key>& keys);
+
+// Runs a command other than a script, and adds its cost to `steps`. A command that fails changes nothing.
+reply execute(const command_row& row, const kv::redis_command& command, key_space& keys, std::uint64_t& steps);
+
+}  // namespace kahuna::redis
