@@ -6,6 +6,7 @@ import argparse
 import json
 import os
 import re
+import shutil
 import statistics
 import sys
 from contextlib import ExitStack
@@ -13,6 +14,7 @@ from functools import partial
 from typing import Sequence, Tuple
 
 import figures
+import redis_protocol
 import stored_data
 from clusters import (
     HTTP_CLIENTS,
@@ -198,7 +200,7 @@ def parse_options() -> argparse.Namespace:
     add("--seconds", type=positive, default=2, help="measured time of each turn, after a second of warm-up (default: 2)")
     add("--only", type=lambda text: text.split(","), default=[],
         help="figures whose names begin with these, e.g. set,get; http: the HTTP API, the C++ client and etcd's JSON gateway; "
-             "etcd: both over etcd's protocol")
+             "etcd: both over etcd's protocol; redis: the Redis port, and the server that VALKEY names")
     add("--all", action="store_true", help="all figures, instead of the usual ones: " + ", ".join(figures.ALL))
     add("--delay", type=delay_s, metavar="TIME",
         help="puts each node and the load into a network namespace, with this delay in each direction, e.g. 1ms; needs root")
@@ -219,7 +221,9 @@ def parse_options() -> argparse.Namespace:
         parser.error("--interleave compares the rates of two builds on loopback; give it with --against or --secured, and without --delay")
     if options.delay and (options.footprint or options.backup):
         parser.error("--delay is for rates; leave it out with --footprint and --backup")
-    if options.against or options.only not in (["http"], ["etcd"]):
+    if options.only == ["redis"] and (options.delay or not shutil.which(redis_protocol.SERVER)):
+        parser.error("--only redis compares with a server on loopback; set VALKEY to valkey-server or redis-server, and give no --delay")
+    if options.against or options.only not in (["http"], ["etcd"], ["redis"]):
         for prefix in options.only:
             if not figures.beginning_with([prefix]):
                 parser.error(f"--only: the name of no figure begins with '{prefix}'; --help lists them")
@@ -234,6 +238,8 @@ def measure(options: argparse.Namespace, network: Network, stack: ExitStack) -> 
         return over_http(options, network, stack)
     if options.only == ["etcd"]:
         return over_etcds_protocol(options, network, stack)
+    if options.only == ["redis"]:
+        return redis_protocol.compare(options.build, KEYS, options.rounds, options.seconds, stack)
     return with_peers(options, network, chosen, stack)
 
 
@@ -254,7 +260,8 @@ def main() -> None:
     except UnknownWorkload as refused:
         sys.exit(str(refused))
     print(printed)
-    print(f"\nCompared with {options.against or etcd_version()}, {network.describe()}.")
+    peer = options.against or (redis_protocol.server_version() if options.only == ["redis"] else etcd_version())
+    print(f"\nCompared with {peer}, {network.describe()}.")
     turns = "interleaved rounds" if options.interleave else "turns"
     print(f"Each figure is the median of {options.rounds} {turns} of {options.seconds} s. A ratio also has its lowest and highest value.")
     if options.json:
