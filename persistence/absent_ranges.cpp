@@ -9,7 +9,7 @@ namespace kahuna::persistence {
 namespace {
 
 std::size_t bytes_of(const key_range& range) {
-  constexpr std::size_t node_bytes = 128;
+  constexpr std::size_t node_bytes = 144;
   return node_bytes + range.from.size() + range.to.size();
 }
 
@@ -18,9 +18,10 @@ std::size_t bytes_of(const key_range& range) {
 void absent_ranges::add(run found) {
   auto& [from, to] = found.range;
   bool is_wanted = found.keys >= keys_min_;
-  for (auto next = ranges_.lower_bound(from); next != ranges_.end() && next->second.from <= to; is_wanted = true) {
+  for (auto next = ranges_.lower_bound(from); next != ranges_.end() && next->range.from <= to; is_wanted = true) {
     auto other = take(next++);
     from = std::min(from, other.range.from);
+    if (other.range.to > to || (other.range.to == to && !found.next_revision)) found.next_revision = other.next_revision;
     to = std::max(to, other.range.to);
     found.since = std::max(found.since, other.since);
     found.keys += other.keys;
@@ -29,20 +30,19 @@ void absent_ranges::add(run found) {
   shrink();
 }
 
-std::optional<key_range> absent_ranges::find(std::string_view key, timestamp visible, std::uint64_t now_ms) const {
+const absent_ranges::run* absent_ranges::find(std::string_view key, timestamp visible, std::uint64_t now_ms) const {
   const auto found = ranges_.upper_bound(key);
-  if (found == ranges_.end() || key < found->second.from) return std::nullopt;
-  const auto since = found->second.since;
-  if (since > visible || unix_ms(since) > now_ms) return std::nullopt;
-  return key_range{found->second.from, found->first};
+  if (found == ranges_.end() || key < found->range.from) return nullptr;
+  return found->since > visible || unix_ms(found->since) > now_ms ? nullptr : &*found;
 }
 
-void absent_ranges::note_written(std::string_view key) {
-  const auto found = ranges_.upper_bound(key);
-  if (found == ranges_.end() || key < found->second.from) return;
+void absent_ranges::note_written(std::string_view key, std::optional<std::int64_t> revision) {
+  const auto found = ranges_.lower_bound(key);
+  if (found == ranges_.end() || key < found->range.from) return;
   auto whole = take(found);
-  insert({{std::move(whole.range.from), std::string(key)}, whole.since, whole.keys / 2});
-  insert({{std::string(key) + '\x01', std::move(whole.range.to)}, whole.since, whole.keys / 2});
+  const auto keys_after = key == whole.range.to ? 0 : whole.keys / 2;
+  insert({{std::move(whole.range.from), std::string(key)}, whole.since, whole.keys - keys_after, revision});
+  insert({{std::string(key) + '\x01', std::move(whole.range.to)}, whole.since, keys_after, whole.next_revision});
   shrink();
 }
 
@@ -54,12 +54,11 @@ void absent_ranges::clear() {
 void absent_ranges::insert(run one) {
   if (one.range.from >= one.range.to) return;
   bytes_ += bytes_of(one.range);
-  ranges_.emplace(std::move(one.range.to), known_range{std::move(one.range.from), one.since, one.keys});
+  ranges_.insert(std::move(one));
 }
 
 absent_ranges::run absent_ranges::take(ranges::iterator place) {
-  auto node = ranges_.extract(place);
-  run one{{std::move(node.mapped().from), std::move(node.key())}, node.mapped().since, node.mapped().keys};
+  auto one = std::move(ranges_.extract(place).value());
   bytes_ -= bytes_of(one.range);
   return one;
 }
@@ -71,7 +70,7 @@ void absent_ranges::shrink() {
     all.reserve(ranges_.size());
     for (auto place = ranges_.begin(); place != ranges_.end(); ++place) all.push_back(place);
     const auto last = all.begin() + static_cast<std::ptrdiff_t>(all.size() / 4);
-    std::ranges::nth_element(all, last, {}, [](ranges::iterator place) { return place->second.keys; });
+    std::ranges::nth_element(all, last, {}, [](ranges::iterator place) { return place->keys; });
     std::for_each(all.begin(), last + 1, [&](ranges::iterator place) { take(place); });
   }
 }

@@ -1,15 +1,16 @@
 // Remembers ranges of a partition's keys that are all deleted, expired or removed, so that lists need not walk over them again.
 //
 // History keeps such keys in their places. Without this cache, the head of a queue would cost a step for each item that the
-// queue has ever had. Pure, and not thread safe.
+// queue has ever had. A range also names the version that follows it. A list can read that from the one file that has it, while
+// a seek would read the history around it from all files. Pure, and not thread safe.
 //
 // Invariant: each key of a range has no version, or its newest one is a tombstone or has expired by the range's `since`.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -27,27 +28,31 @@ class absent_ranges {
     key_range range{};       // has an end, and no NUL in its bounds
     timestamp since{};       // the last deletion or expiry in it
     std::uint64_t keys = 0;  // about how many steps a jump saves
+    // Of the newest version of the key `range.to`, if that is known to be a value. It may have been removed since.
+    std::optional<std::int64_t> next_revision{};
   };
   // Joins the run with the ranges that it overlaps or touches. When the memory is full, the ranges that save least are
   // forgotten.
   void add(run found);
 
   // Returns the range around the key, if it has no key for a read that sees up to `visible` and judges expiry at `now_ms`.
-  std::optional<key_range> find(std::string_view key, timestamp visible, std::uint64_t now_ms) const;
+  // The result is good until the next change.
+  const run* find(std::string_view key, timestamp visible, std::uint64_t now_ms) const;
 
-  // To be called for each version that is written.
-  void note_written(std::string_view key);
+  // To be called for each version that is written. A tombstone is given without its revision.
+  void note_written(std::string_view key, std::optional<std::int64_t> revision);
   void clear();
 
   std::size_t bytes() const { return bytes_; }
 
  private:
-  struct known_range {
-    std::string from;
-    timestamp since;
-    std::uint64_t keys = 0;
+  struct by_end {
+    using is_transparent = void;
+    static std::string_view end_of(const run& one) { return one.range.to; }
+    static std::string_view end_of(std::string_view key) { return key; }
+    bool operator()(const auto& a, const auto& b) const { return end_of(a) < end_of(b); }
   };
-  using ranges = std::map<std::string, known_range, std::less<>>;  // by their ends
+  using ranges = std::set<run, by_end>;
 
   void insert(run one);
   run take(ranges::iterator place);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/protobuf.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
 #include "persistence/record.hpp"
@@ -53,17 +54,7 @@ char* put_varint(char* out, std::uint64_t n) {
   return out;
 }
 
-// Returns false if `in` does not begin with a whole number.
-bool take_varint(std::string_view& in, std::uint64_t& n) {
-  n = 0;
-  for (unsigned shift = 0; shift < 64 && !in.empty(); shift += 7) {
-    const auto byte = static_cast<unsigned char>(in.front());
-    in.remove_prefix(1);
-    n |= std::uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80) return true;
-  }
-  return false;
-}
+constexpr auto take_varint = protobuf::field_reader::take_varint;
 
 // The cluster's own records are not listed; nodes learn of them by messages. etcd's key space has a log of its own.
 bool is_listed(std::string_view key) {

@@ -33,6 +33,10 @@ void append_version(std::string& key, std::int64_t revision, bool is_tombstone) 
   key.push_back(is_tombstone ? 0 : 1);
 }
 
+std::optional<std::int64_t> revision_of_value(const kv::version& one) {
+  return one.is_tombstone ? std::nullopt : std::optional(one.revision);
+}
+
 std::size_t mark_of(std::string_view user_key) { return std::hash<std::string_view>()(user_key); }
 
 // The user's key inside a stored one; empty where it is none of ours. Only with one NUL, in its place, do stored keys order
@@ -90,7 +94,7 @@ void data_store::put(std::span<const kv::mutation> mutations) {
     append_version(key, mutation.version.revision, mutation.version.is_tombstone);
     auto record = sealed(key, mutation.version);
     unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
-    absent_.note_written(mutation.key);
+    absent_.note_written(mutation.key, revision_of_value(mutation.version));
   }
 }
 
@@ -230,36 +234,85 @@ class data_store::walker {
       : store_(store), asked_(asked), prefix_(store.prefix()), keys_{bound_of(asked.range.from), bound_of(asked.range.to)} {}
 
   std::optional<error> run(const visitor& visit) {
-    if (!keys_.to.empty() && keys_.from >= keys_.to) return std::nullopt;
-    open();
-    while (cursor_->is_valid()) {
-      versions_.assign(prefix_).append(user_key(cursor_->key())).push_back('\0');
-      const auto key = std::string_view(versions_).substr(partition_bytes, versions_.size() - partition_bytes - 1);
-      if (key.empty()) return store_.damaged(cursor_->key(), "no version of a key is stored so");
-      if (asked_.is_reversed) seek(versions_);
-      const auto seen = store_.newest_created_by(asked_.visible, *cursor_, versions_);
+    for (;;) {
+      const auto seen = read_next();
       if (!seen) return seen.error();
-      if (!cursor_->is_valid() && cursor_->damage()) break;
-      const bool is_stored = seen->version || seen->has_newer;
-      auto next = is_stored ? visit(key, seen->version ? &*seen->version : nullptr) : step{};
-      const auto known = asked_.live_at_ms ? note(key, *seen) : std::nullopt;
+      if (!*seen) break;
+      const auto& [version, has_newer] = **seen;
+      const auto next = version || has_newer ? visit(key(), version ? &*version : nullptr) : step{};
+      if (asked_.live_at_ms) note(**seen);
       if (next.what == walk::stop) break;
-      if (next.what == walk::skip_to) end_run();
-      if (next.what == walk::next && known) {
-        KAHUNA_SOMETIMES("store.absent_keys_jumped_over");
-        next = {walk::skip_to, asked_.is_reversed ? known->from : known->to};
-      } else if (asked_.cut != nullptr && (detours_ >= detours_max || cursor_->is_spent())) {
+      asked_.is_reversed ? keys_.to.assign(key()) : keys_.from.assign(key()) += '\x01';
+      if (next.what == walk::skip_to) {
+        end_run();
+        skip_to(bound_of(next.target));
+      } else if (asked_.is_reversed && jump_from(key()) != nullptr) {
+        continue;
+      }
+      if (asked_.cut != nullptr && (detours_ >= detours_max || (cursor_ && cursor_->is_spent()))) {
         KAHUNA_SOMETIMES("store.walk_cut");
-        *asked_.cut = key;
+        *asked_.cut = key();
         break;
       }
-      move_on(key, next);
     }
     end_run();
-    return damage_of(*cursor_, store_.partition_);
+    return std::nullopt;
   }
 
  private:
+  std::string_view key() const {
+    return std::string_view(versions_).substr(partition_bytes, versions_.size() - partition_bytes - 1);
+  }
+  void set_key(std::string_view key) { versions_.assign(prefix_).append(key).push_back('\0'); }
+  void skip_to(const std::string& bound) {
+    if (asked_.is_reversed)
+      keys_.to = std::clamp(bound, behind(""), keys_.to);  // an empty end would be no bound
+    else
+      keys_.from = std::max(keys_.from, bound);
+  }
+
+  // Skips the known range around the key, and returns it.
+  const absent_ranges::run* jump_from(std::string_view key) {
+    const auto* known = asked_.live_at_ms ? store_.absent_.find(key, asked_.visible, *asked_.live_at_ms) : nullptr;
+    if (known == nullptr) return nullptr;
+    KAHUNA_SOMETIMES("store.absent_keys_jumped_over");
+    skip_to(asked_.is_reversed ? known->range.from : known->range.to);
+    if (run_) run_->since = std::max(run_->since, known->since);
+    return known;
+  }
+
+  // Goes to the next key. Returns nothing at the end of the walk.
+  result<std::optional<seen_version>> read_next() {
+    const auto* known = asked_.is_reversed ? nullptr : jump_from(keys_.from);
+    if (!keys_.to.empty() && keys_.from >= keys_.to) return std::optional<seen_version>();
+    // Where new keys have filled a range, the steps of a cursor are cheaper than lookups.
+    if (known != nullptr && known->keys != 0) {
+      if (known->next_revision) {
+        ++detours_;
+        auto version = store_.at_revision(keys_.from, *known->next_revision);
+        if (!version) return version.error();
+        if (*version && (*version)->created <= asked_.visible) {
+          set_key(keys_.from);
+          return std::optional(seen_version{std::move(*version)});
+        }
+      }
+      // The range learns what follows it.
+      if (!run_) run_ = {.range = {keys_.from, keys_.from}};
+    }
+    cursor_ ? move_on() : open();
+    std::optional<seen_version> found;
+    if (cursor_->is_valid()) {
+      set_key(user_key(cursor_->key()));
+      if (key().empty()) return store_.damaged(cursor_->key(), "no version of a key is stored so");
+      if (asked_.is_reversed) seek(versions_);
+      auto seen = store_.newest_created_by(asked_.visible, *cursor_, versions_);
+      if (!seen) return seen.error();
+      found = std::move(*seen);
+    }
+    if (auto damage = damage_of(*cursor_, store_.partition_)) return *damage;
+    return found;
+  }
+
   void open() {
     const bool is_one_key = !asked_.is_reversed && keys_.to.size() == keys_.from.size() + 1 && keys_.to == behind(keys_.from);
     const auto stored =
@@ -275,57 +328,51 @@ class data_store::walker {
     cursor_->seek(stored);
   }
 
-  void move_on(std::string_view key, const step& next) {
-    const bool skips = next.what == walk::skip_to;
-    if (asked_.is_reversed)
-      return cursor_->seek_before(prefix_ + bound_of(skips ? std::min<std::string_view>(key, next.target) : key));
+  void move_on() {
+    if (asked_.is_reversed) return cursor_->seek_before(prefix_ + keys_.to);
     const auto is_in_key = [&] { return cursor_->is_valid() && cursor_->key().starts_with(versions_); };
     if (is_in_key()) cursor_->next();
-    for (std::size_t bytes = 0; is_in_key();) {
-      if (!cursor_->is_at_gap()) bytes += cursor_->key().size() + cursor_->value().size();
-      cursor_->is_at_gap() || bytes > linear_bytes_max ? seek(prefix_ + behind(key)) : cursor_->next();
+    for (std::size_t bytes = 0; is_in_key() && !cursor_->is_at_gap(); cursor_->next()) {
+      bytes += cursor_->key().size() + cursor_->value().size();
+      if (bytes > linear_bytes_max) break;
     }
-    if (!skips) return;
-    if (const auto target = prefix_ + bound_of(next.target); cursor_->is_valid() && cursor_->key() < target) seek(target);
+    if (cursor_->is_valid() && cursor_->key().substr(partition_bytes) < keys_.from) seek(prefix_ + keys_.from);
   }
 
-  // Adds the key to the run of absent keys, or ends that run. Returns the range around the key that the walk may jump over.
-  std::optional<key_range> note(std::string_view key, const seen_version& seen) {
-    const bool is_first = std::exchange(is_first_, false);
+  // Adds the present key to the run of absent keys, or ends that run.
+  void note(const seen_version& seen) {
     const auto& newest = seen.version;
     // A later expiry would have to be made certain by an entry.
     if (seen.has_newer || (newest && newest->is_live(unix_ms(store_.applied_.stamp)))) {
-      end_run();
-      return std::nullopt;
+      if (run_ && !asked_.is_reversed) {
+        run_->range.to = key();
+        if (!seen.has_newer) run_->next_revision = newest->revision;
+      }
+      return end_run();
     }
     ++detours_;
-    if (run_.keys == 0) {
-      // The run of the page before ends where this walk begins.
-      const bool joins = is_first && !(asked_.is_reversed && keys_.to.empty());
-      run_.range = {joins && !asked_.is_reversed ? keys_.from : std::string(key),
-                    joins && asked_.is_reversed ? keys_.to : behind(key)};
-    }
-    asked_.is_reversed ? run_.range.from.assign(key) : run_.range.to.assign(key) += '\x01';
-    run_.keys += newest ? 1 : keys_of_gap;
+    // Nothing is stored between the walk's bound and the key. So the run also touches that of the page before.
+    if (!run_) run_ = {.range = {keys_.from, keys_.to.empty() ? behind(key()) : keys_.to}};
+    asked_.is_reversed ? run_->range.from.assign(key()) : run_->range.to.assign(key()) += '\x01';
+    run_->keys += newest ? 1 : keys_of_gap;
     if (newest)
-      run_.since =
-          std::max({run_.since, newest->created, newest->is_tombstone ? timestamp{} : timestamp_at(newest->expires_at_ms)});
-    return store_.absent_.find(key, asked_.visible, *asked_.live_at_ms);
+      run_->since =
+          std::max({run_->since, newest->created, newest->is_tombstone ? timestamp{} : timestamp_at(newest->expires_at_ms)});
   }
 
   void end_run() {
-    if (run_.keys != 0) store_.absent_.add(std::exchange(run_, {}));
+    if (run_) store_.absent_.add(std::move(*run_));
+    run_.reset();
   }
 
   const data_store& store_;
   const kv::key_walk& asked_;
   const std::string prefix_;
-  const key_range keys_;
-  std::unique_ptr<store_cursor> cursor_;
-  std::string versions_;  // versions_key() of the present key
+  key_range keys_;                        // that are left
+  std::unique_ptr<store_cursor> cursor_;  // made when it is first needed
+  std::string versions_;                  // versions_key() of the present key
   std::size_t detours_ = 0;
-  absent_ranges::run run_;
-  bool is_first_ = true;
+  std::optional<absent_ranges::run> run_;
 };
 
 std::optional<error> data_store::walk_range(const kv::key_walk& asked, const visitor& visit) const {

@@ -18,6 +18,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 #include <rocksdb/slice_transform.h>
@@ -152,6 +153,18 @@ class nearby_prefix final : public rocksdb::SliceTransform {
 
  private:
   nearby_writes nearby_;
+};
+
+// Each large value has a block of its own, so that it is not read with its neighbours. The option block_size_deviation would do
+// that too, but it also shrinks the blocks of filters and indexes to a hundredth, whose pinned lists then fill the block cache.
+class separate_large_values final : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "kahuna.separate_large_values"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& table,
+                                                 const rocksdb::BlockBuilder& block) const override {
+    constexpr int empty_percent_max = 99;  // RocksDB takes 100 for 0
+    return rocksdb::FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(table.block_size, empty_percent_max, block);
+  }
 };
 
 // The column families that there are, and those that are made when something is first written there. Thread safe.
@@ -514,8 +527,9 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
       options.prefix_extractor = std::make_shared<group_prefix>(*settings.groups);
       table.whole_key_filtering = false;
     }
-    // Each large value has a block of its own, so that it is not read with its neighbours.
-    table.block_size_deviation = 99;  // RocksDB takes 100 for 0
+    table.flush_block_policy_factory = std::make_shared<separate_large_values>();
+    // A block of a filter ends at a quarter of metadata_block_size, so a lookup that misses the cache reads one page of it.
+    table.block_size_deviation = 75;
     // With the exact last key of each block in the index, a seek does not read the value before its key.
     table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
     // Packing the young levels, which are written soonest and merged most often, was two fifths of what it cost to write them out.
@@ -549,7 +563,8 @@ rocksdb::Status family_handles::find_or_make(family f, rocksdb::ColumnFamilyHand
 
 std::shared_ptr<rocksdb::Cache> make_block_cache(std::size_t bytes) {
   // Few shards, since each has to hold blocks with the largest values.
-  return rocksdb::NewLRUCache(bytes, 2);
+  // No half is reserved for indexes and filters: once pinned blocks had the other half, no block of data would stay.
+  return rocksdb::NewLRUCache(bytes, 2, /*strict_capacity_limit=*/false, /*high_pri_pool_ratio=*/0);
 }
 
 result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& wanted) {

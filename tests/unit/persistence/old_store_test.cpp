@@ -1,5 +1,6 @@
 // Reads of current keys in a store that is mostly history, or whose history was removed.
 #define CAF_SUITE old_store
+#include <rocksdb/cache.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
 
@@ -28,6 +29,7 @@ struct aged {
       disk = *open_rocksdb({.path = directory.path().string(),
                             .kept = journal::none,
                             .may_create = true,
+                            .block_cache = cache,
                             .nearby = data_store_writes,
                             .groups = data_store_groups});
     store = *data_store::open(disk, partition_id{1}, [](const error& e) { CAF_FAIL(e.message); }, {2'000, 500});
@@ -72,6 +74,7 @@ struct aged {
   }
 
   const testing::temporary_directory directory;
+  const std::shared_ptr<rocksdb::Cache> cache = make_block_cache(32 << 20);
   std::shared_ptr<ordered_store> disk;
   std::unique_ptr<data_store> store;
   std::uint64_t now_ms = 1'000;
@@ -140,6 +143,32 @@ CAF_TEST(the head of a queue costs no step for each former item) {
   }
 }
 
+CAF_TEST(a list reads live keys between known ranges without a seek) {
+  aged data;
+  for (std::uint64_t i = 0; i <= 1'000; ++i) data.write(item(i), 0, "v", i % 100 == 50 ? 0 : data.now_ms + 2);
+  CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 11u);
+  const auto before_ms = data.now_ms;
+  data.write(item(70), 1, "within a range");
+  data.write(item(150), 1, "at the end of a range", data.now_ms + 2);
+  data.flush();
+  const auto seeks_for = [&](const std::vector<std::string>& expected) {
+    const auto cost = data.cost_of([&] { CAF_CHECK_EQUAL(data.list(data.now_ms, false, 3), expected); });
+    return cost.seek_child_seek_count + cost.seek_on_memtable_count;
+  };
+  CAF_CHECK_EQUAL(seeks_for({item(50), item(70), item(150)}), 0u);
+  CAF_CHECK_EQUAL(data.list(before_ms, false, 3), (std::vector{item(50), item(150), item(250)}));
+  data.write(item(50), 0, std::nullopt);
+  seeks_for({item(70), item(250), item(350)});
+  CAF_CHECK_EQUAL(seeks_for({item(70), item(250), item(350)}), 0u);
+}
+
+CAF_TEST(a file pins less than a thousandth of its size in the block cache) {
+  aged data;
+  for (std::uint64_t i = 0; i < 30'000; ++i) data.write(item(i), 0, std::string(100, 'x'));
+  data.flush();
+  CAF_CHECK_LESS(data.cache->GetPinnedUsage(), data.disk->file_bytes() / 1'000);
+}
+
 CAF_TEST(a read of one key passes neither removed keys nor the values of its neighbours) {
   aged data;
   std::vector<kv::removal> removed;
@@ -198,7 +227,7 @@ CAF_TEST(the ranges that save most stay within the memory) {
   known.add({{"a", "b"}, {}, 1'000'000});
   for (std::uint64_t i = 0; i < 1'000; ++i) known.add({{item(2 * i), item(2 * i + 1)}, {}, 100});
   CAF_CHECK_LESS_OR_EQUAL(known.bytes(), 2'000u);
-  CAF_CHECK(known.find("a/1", {}, 0).has_value());
+  CAF_CHECK(known.find("a/1", {}, 0));
 }
 
 CAF_TEST(a scan that is cut among reserved keys does not name one) {
