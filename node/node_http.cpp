@@ -127,7 +127,9 @@ std::optional<start_failure> running_node::implementation::open_http() {
   std::vector<std::unique_ptr<web::door>> doors;
   doors.push_back(std::make_unique<node_door>(http->thread(), std::move(sources)));
 
-  const auto front = std::make_shared<web::common::front>(front_settings(), http->thread());
+  auto settings = front_settings();
+  settings.audited = &secured.auditor();
+  const auto front = std::make_shared<web::common::front>(std::move(settings), http->thread());
   if (options.http && serves_data(options, *listening)) {
     http_places->heard(member.self, own_http_url(*listening));
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.

@@ -54,7 +54,7 @@ std::optional<reply> check_key(std::uint8_t database, std::string_view name) {
 std::optional<reply> check(const command_row* row, const kv::redis_command& command) {
   if (row == nullptr)
     return failure("ERR unknown command '" + std::string(command.words[0].view().substr(0, 64)) +
-                   "'; Kahuna serves strings, hashes, transactions and scripts");
+                   "'; Kahuna's manual lists the commands that it serves");
   if (!has_arity(command, row->arity)) return failure(wrong_arity(row->name));
   for (const auto place : key_places(*row, command))
     if (auto wrong = check_key(command.database, command.words[place].view())) return wrong;

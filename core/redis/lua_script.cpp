@@ -32,6 +32,8 @@ std::string message_at(lua_State* lua, int index) {
   return std::string(string_at(lua, index).value_or("the script has raised an error").substr(0, message_bytes_max));
 }
 
+std::string quoted(const shared_bytes& word) { return '\'' + std::string(word.view().substr(0, 64)) + '\''; }
+
 // Leaves the script's function on the stack.
 std::optional<reply> compile(lua_State* lua, std::string_view text) {
   if (text.size() > lua_text_bytes_max)
@@ -173,11 +175,13 @@ reply lua_script::call() {
       return failure("ERR the command is larger than a request may be; split it");
   }
   const auto* row = find_command(command.words[0]);
-  if (row == nullptr || row->is_script()) return failure("ERR this command is unknown, or is not allowed in a script");
+  if (row == nullptr || row->is_script())
+    return failure("ERR the command " + quoted(command.words[0]) + " is unknown, or is not allowed in a script");
   if (!has_arity(command, row->arity)) return failure(wrong_arity(row->name));
   for (const auto place : key_places(*row, command))
     if (!own_keys_.contains(command.words[place].view()))
-      return failure("ERR the script uses a key that is not among its KEYS; pass every key there");
+      return failure("ERR the script uses the key " + quoted(command.words[place]) +
+                     ", which is not among its KEYS; pass every key there");
   auto steps = steps_of_call;
   auto made = execute(*row, command, keys_, steps);
   meter_.charge(steps);

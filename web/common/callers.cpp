@@ -17,8 +17,6 @@ constexpr std::size_t passwords_known_max = 1'000;
 
 error unauthenticated(std::string message) { return {errc::unauthenticated, std::move(message)}; }
 
-error wrong_login() { return unauthenticated("no user has this name and password"); }
-
 // Returns the text after the scheme's name.
 std::optional<std::string_view> credentials_of(std::string_view authorization, std::string_view scheme) {
   if (authorization.size() <= scheme.size() || authorization[scheme.size()] != ' ') return std::nullopt;
@@ -38,8 +36,8 @@ bool is_password(const access::verifier& known, std::string_view password) {
 
 }  // namespace
 
-callers::callers(std::function<known_users()> users, executor& thread)
-    : users_(std::move(users)), thread_(thread), mark_key_(security::random_bytes(32)) {}
+callers::callers(std::function<known_users()> users, executor& thread, audit* audited)
+    : users_(std::move(users)), thread_(thread), audited_(audited), mark_key_(security::random_bytes(32)) {}
 
 instant callers::now() const { return instant(std::chrono::duration_cast<duration>(thread_.now().time_since_epoch())); }
 
@@ -81,6 +79,15 @@ std::string callers::mark_of(const std::string& user, std::string_view password)
   return mark;
 }
 
+// A name that is no user's may be a mistyped password, so it stays out of the log.
+error callers::refuse_login(const std::string& user, const std::string& address) const {
+  auto why = unauthenticated("no user has this name and password");
+  const auto name = access::find_user(*users_().record, user) != nullptr ? "user " + user : "";
+  if (audited_ != nullptr)
+    audited_->note({audit_kind::refusal, name, address, {}, std::string(to_string(why.code)), why.message});
+  return why;
+}
+
 void callers::check_password(const caller& from, std::string user, security::secret_bytes password, found then) {
   if (!from.is_private)
     return then(unauthenticated(
@@ -95,7 +102,7 @@ void callers::check_password(const caller& from, std::string user, security::sec
     return then(messages::act_for{std::move(user), messages::shown_by::password, since_ms, {}, from.address});
   if (!users.is_compared && !is_user)
     return then(error{errc::unavailable, "this node does not know the cluster's users yet; retry, or ask another node"});
-  if (!limits_.is_heard(user, from.address, now())) return then(wrong_login());
+  if (!limits_.is_heard(user, from.address, now())) return then(refuse_login(user, from.address));
   if (checks_ >= checks_max) return then(error{errc::overloaded, "this node is checking other passwords; retry"});
   ++checks_;
   // Neither the answer nor its time shows whether the user exists.
@@ -117,7 +124,7 @@ void callers::took_password(const std::string& user, const std::string& address,
   --checks_;
   if (!is_right) {
     limits_.failed(user, access::find_user(*users_().record, user) != nullptr, now());
-    return then(wrong_login());
+    return then(refuse_login(user, address));
   }
   limits_.succeeded(user, address, now());
   if (known_.size() >= passwords_known_max) known_.clear();

@@ -16,6 +16,7 @@
 
 #include "core/access/access_record.hpp"
 #include "core/access/login_limits.hpp"
+#include "core/base/audit.hpp"
 #include "core/base/errc.hpp"
 #include "messages/access_messages.hpp"
 #include "messages/security/secret_bytes.hpp"
@@ -36,8 +37,8 @@ class callers {
   static constexpr std::chrono::minutes known_time{10};
   static constexpr std::chrono::hours token_time{12};
 
-  // `users`: returns the newest users that this node knows. `thread` must outlive this.
-  callers(std::function<known_users()> users, executor& thread);
+  // `users`: returns the newest users that this node knows. `thread` and `audited` must outlive this.
+  callers(std::function<known_users()> users, executor& thread, audit* audited);
 
   using found = std::function<void(result<messages::act_for>)>;
   // `then` runs once, now or after a password check. Errors: unauthenticated, permission_denied, overloaded, unavailable.
@@ -56,11 +57,13 @@ class callers {
 
   void took_password(const std::string& user, const std::string& address, const std::string& mark, std::uint64_t since_ms,
                      bool is_right, const found& then);
+  error refuse_login(const std::string& user, const std::string& address) const;
   std::string mark_of(const std::string& user, std::string_view password) const;
   instant now() const;
 
   const std::function<known_users()> users_;
   executor& thread_;
+  audit* const audited_;        // nullptr: there is no audit log
   const std::string mark_key_;  // random, so that stored marks of passwords are useless outside this process
   access::login_limits limits_;
   std::map<std::string, known_password> known_;

@@ -19,10 +19,10 @@ front::front(front_settings settings, executor& thread)
     : settings_(std::move(settings)),
       context_(new call_context{thread, settings_.memory}),
       logins_(relaying(settings_), settings_.certs, thread),
-      callers_(settings_.users, thread) {}
+      callers_(settings_.users, thread, settings_.audited) {}
 
 void front::identify(const request& asked, call_record& record, logins::found then) {
-  if (asked.from.is_trusted) return logins_.find(std::nullopt, std::move(then));
+  if (asked.from.is_trusted) return logins_.find(std::nullopt, 0, std::move(then));
   callers_.identify(asked, acting(record, std::move(then)));
 }
 
@@ -39,10 +39,13 @@ callers::found front::acting(call_record& record, logins::found then) {
 
 void front::act_for(const messages::act_for& who, call_record& record, logins::found then) {
   record.user = who.user;
-  logins_.find(who, [this, &record, then = std::move(then)](result<std::shared_ptr<principal>> by) {
-    record.identified_at = context_->thread.now();
-    then(std::move(by));
-  });
+  const auto users = settings_.users().record;
+  const auto* known = access::find_user(*users, who.user);
+  logins_.find(who, known != nullptr ? known->lost_at_ms : 0,
+               [this, &record, then = std::move(then)](result<std::shared_ptr<principal>> by) {
+                 record.identified_at = context_->thread.now();
+                 then(std::move(by));
+               });
 }
 
 }  // namespace kahuna::web::common

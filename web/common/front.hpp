@@ -48,6 +48,7 @@ struct front_settings {
   std::optional<single_user> alone{};                 // then `cluster`, `certs` and `users` are not used
   std::uint32_t value_bytes_max = 1 << 20;
   std::shared_ptr<memory_budget> memory{};  // the same as the server's; nullptr: there is no bound
+  audit* audited = nullptr;                 // hears of wrong passwords
 };
 
 class front {

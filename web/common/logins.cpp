@@ -9,13 +9,16 @@ logins::~logins() {
     if (login.open != nullptr) login.open->cluster.close();
 }
 
-void logins::find(const std::optional<messages::act_for>& who, found then) {
+void logins::find(const std::optional<messages::act_for>& who, std::uint64_t lost_at_ms, found then) {
   const auto name = who ? login_name(who->user, who->shown_by, who->since_ms, who->certificate, who->address) : login_name();
   const auto known = all_.find(name);
   if (known == all_.end() && all_.size() >= clients_max)
     return then(error{errc::overloaded, "this node serves its maximum number of users; retry, or ask another one"});
   auto& login = all_[name];
   login.used_at = thread_.now();
+  // The client of a user who was disabled would go on refusing for seconds after the user is enabled. One that is in use stays,
+  // so that the destructor can end it.
+  if (login.open.use_count() <= 1 && std::exchange(login.lost_at_ms, lost_at_ms) != lost_at_ms) login.open.reset();
   if (login.open != nullptr) return then(login.open);
   login.waiting.push_back(std::move(then));
   if (login.waiting.size() == 1) connect(name, who);

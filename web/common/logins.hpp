@@ -38,7 +38,8 @@ class logins {
 
   using found = std::function<void(result<std::shared_ptr<principal>>)>;
   // `who`: empty if everything is allowed. `then` runs once, now or after connecting. Errors: those of connecting, overloaded.
-  void find(const std::optional<messages::act_for>& who, found then);
+  // `lost_at_ms` is that of the user's record.
+  void find(const std::optional<messages::act_for>& who, std::uint64_t lost_at_ms, found then);
 
  private:
   // Logins of one user differ in their credentials, and in the address for the audit log.
@@ -48,6 +49,7 @@ class logins {
     std::shared_ptr<principal> open{};
     std::vector<found> waiting{};  // while it connects
     executor::clock::time_point used_at{};
+    std::uint64_t lost_at_ms = 0;
   };
 
   void connect(const login_name& name, const std::optional<messages::act_for>& who);

@@ -55,7 +55,7 @@ std::string warning_of(const access_order& order) {
   const auto* given = std::get_if<access::give_rights>(&order.what);
   if (given == nullptr || given->grants.empty()) return {};
   const auto& range = given->grants.front();
-  if (range.kind != range_kind::prefix || range.name.ends_with('/')) return {};
+  if (range.kind != range_kind::prefix || range.name.ends_with('/') || range.name.ends_with(':')) return {};
   return "the prefix " + quote(range.name) + " covers " + quote(range.name + "0") + " too; for only the keys below it write " +
          quote(range.name + "/");
 }

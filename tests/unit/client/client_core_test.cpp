@@ -351,7 +351,7 @@ CAF_TEST(an outcome that was lost is asked for until the deadline) {
 
 CAF_TEST(a write that may have been applied ends unknown where its user is refused after that) {
   open_all();
-  for (const auto code : {errc::permission_denied, errc::unauthenticated}) {
+  for (const auto code : {errc::permission_denied, errc::unauthenticated, errc::data_corrupted}) {
     const auto written = submit(set("k"));
     const auto sequence = requests.back().request.sequence;
     reply(0, sequence, fails(errc::leadership_lost));
