@@ -103,8 +103,9 @@ class backup_reader {
     move_command order;
     skip("move");
     if (skip("cancel")) {
+      if (skip("certs")) order.certs = take("a folder of certificates");
       order.is_anyway = skip("anyway");
-      if (!is_at_end()) fail("anyway or nothing more");
+      if (!is_at_end()) fail(order.is_anyway ? "nothing more" : "certs FOLDER, anyway or nothing more");
       return order;
     }
     if (!skip("to")) fail("to HOST:PORT through FOLDER, or cancel");

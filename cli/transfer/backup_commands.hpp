@@ -6,7 +6,7 @@
 //   "restore" folder "follow" { "without" "users" | "anyway" }
 //   "restore" source [ "etcd" ] ( "key" key | "by" ( "bucket" | "prefix" ) key ) { "as" "of" moment | "yes" }
 //   "cluster" "move" "to" address "through" folder { "certs" folder | "wait" time }
-//   "cluster" "move" "cancel" [ "anyway" ]
+//   "cluster" "move" "cancel" [ "certs" folder ] [ "anyway" ]
 //   source = file | folder | "-"
 //   etcd: the keys of etcd's clients
 #pragma once

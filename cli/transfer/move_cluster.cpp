@@ -2,6 +2,8 @@
 //
 // The command remembers nothing, and every step may be repeated. The move is decided by one change of the first cluster's
 // partition map. The standby is opened only after that, and the move can be cancelled only before it.
+// Once the standby also has the ephemeral keys, a hash of its identity replaces the move's number. A repeated command knows by
+// this whether a cluster that it finds open has everything.
 #include <algorithm>
 #include <chrono>
 #include <iostream>
@@ -16,6 +18,7 @@
 #include "client/shell/cluster_mode.hpp"
 #include "client/shell/language/moment.hpp"
 #include "client/shell/standby.hpp"
+#include "core/routing/hash_slices.hpp"
 
 namespace kahuna::cli {
 
@@ -52,7 +55,14 @@ class cluster_mover {
       if (move_.has_begun() && move_.to != order_.to) return {move_.text() + "; repeat the command with that address", false};
       if (!move_.has_begun()) prepare();
       if (!move_.is_decided) hand_over();
-      promote();
+      const auto receiver = routing::stable_hash(required(inspect_patiently(standby_)).identity);
+      promote(receiver);
+      // Another run of this command may have done the work.
+      if (move_.number != receiver && required(inspect_patiently(first_)).move.number != receiver)
+        return {order_.to +
+                    " is open, but not by this move: it is another cluster, or was promoted without the ephemeral keys; "
+                    "check its keys before you switch the programs to it",
+                false};
       return {"the cluster has moved to " + order_.to + "; now switch the address that the programs use", true};
     } catch (const move_failure& failure) {
       if (move_.is_decided) return {failure.message + "\nthe move has not finished; repeat the command", false};
@@ -96,7 +106,7 @@ class cluster_mover {
   void hand_over() {
     standby_state();
     if (!move_.has_begun()) record({order_.to, false, client::random_number()});
-    required(set_mode(first_, {.mode = kv::partition_mode::closed}));
+    close_first();
     tell_step("the first cluster is closed");
     // No session can be renewed and no lock claimed, so each holder has given up by the time that its lock ends here.
     await([&] {
@@ -107,6 +117,20 @@ class cluster_mover {
     copy_persistent_keys();
     const auto standby = standby_state();
     record({order_.to, true, move_.number, standby.reached, standby.source});
+  }
+
+  // A cancellation that has ended before a partition closes cannot open it, so this command has to. If a later move has closed
+  // the partition since, it refuses that.
+  void close_first() {
+    required(set_mode(first_, {.mode = kv::partition_mode::closed}));
+    // Unlike an inspection, these changes of nothing compare with the newest map.
+    const auto confirmed = first_.change_members(routing::change_move{move_, move_});
+    if (!confirmed && first_.change_members(routing::change_move{})) {
+      required(set_mode(first_, {.mode = kv::partition_mode::open}));
+      move_ = {};
+      throw move_failure{"another command has cancelled the move, and this cluster serves again"};
+    }
+    required(confirmed);
   }
 
   void record(const routing::planned_move& next) {
@@ -155,7 +179,7 @@ class cluster_mover {
     if (const auto failure = writes.finish()) throw move_failure{"ephemeral keys: " + ended_by(*failure).summary};
   }
 
-  void promote() {
+  void promote(std::uint64_t receiver) {
     const auto modes = required(set_mode(standby_, {}));
     if (!modes.front().standby.is_standby) {
       if (!kv::has_guest(modes.front().mode) && modes.front().backups.saved_until >= move_.reached) return;
@@ -168,13 +192,14 @@ class cluster_mover {
                          " no longer has this cluster's last backup; let \"restore FOLDER follow\" restore it there"};
     if (!is_promotion_unfinished(modes)) {
       // Each cluster admits only one client, which may have been an earlier run of this command.
-      required(set_mode(first_, {.mode = kv::partition_mode::closed}));
+      close_first();
       required(set_mode(standby_, {.standby = {kv::standby_step::take_over}}));
       copy_ephemeral_keys();
       // Tokens of locks are times, and must go on rising.
       await([&] {
         return std::string(required(standby_.read_clock()) > standby.reached ? "" : "the standby's clock, which is slow");
       });
+      record({move_.to, true, receiver, move_.reached, move_.source});
     }
     // The follower ends with success if it opens the standby itself. The standby has everything even if it does not.
     if (std::holds_alternative<error>(promote_standby(standby_, standby_answers_within, false)))
@@ -210,33 +235,41 @@ class cluster_mover {
   routing::planned_move move_;
 };
 
-// False also if this user cannot find out.
-bool is_seen_serving(const std::string& address, client::client_options login) {
-  login.endpoints = {address};
+// Returns why the standby may be serving, or "" if it is seen not to.
+std::string doubt_about_standby(const routing::planned_move& move, client::client_options login) {
+  if (!move.has_begun()) return "";
+  auto doubt = move.text() + ", which may be serving";
+  if (move.is_decided) return doubt;
+  login.endpoints = {move.to};
   login.timeout = login.connect_timeout = standby_answers_within;
-  auto other = client::client::connect(std::move(login));
-  const auto seen = other ? change_mode(*other, {}) : other.error();
-  return seen && !kv::has_guest(seen->mode);
+  auto standby = client::client::connect(std::move(login));
+  const auto seen = standby ? change_mode(*standby, {}) : standby.error();
+  if (!seen)
+    return doubt + ", and cannot be asked (" + seen.error().message + "); if it has its own certificates, add: certs FOLDER";
+  return kv::has_guest(seen->mode) ? "" : doubt;
 }
 
 transfer_report cancel_move(client::client& connection, client::client_options login, bool is_anyway) try {
   const auto move = required(inspect_patiently(connection)).move;
-  const bool may_serve = move.is_decided || (move.has_begun() && is_seen_serving(move.to, std::move(login)));
+  const auto doubt = doubt_about_standby(move, std::move(login));
+  const bool may_serve = !doubt.empty();
   if (may_serve && !is_anyway)
-    return {move.text() + ", which may be serving; if you have stopped that cluster, give up its writes by adding: anyway",
-            false};
-  // Only the client that has closed a partition last may open it. So a move that begins after the cancellation stays closed.
-  const auto modes = required(set_mode(connection, {}));
-  const auto set_closed_ones = [&](kv::partition_mode mode) {
+    return {doubt + "; if you have stopped that cluster, give up its writes by adding: anyway", false};
+  const auto find_closed = [&] {
+    const auto modes = required(set_mode(connection, {}));
+    std::vector<partition_id> found;
     for (std::uint32_t number = 0; number < modes.size(); ++number)
-      if (modes[number].mode == kv::partition_mode::closed)
-        required(change_mode(connection, {.partition = partition_id{number}, .mode = mode}));
+      if (modes[number].mode == kv::partition_mode::closed) found.push_back(partition_id{number});
+    return found;
   };
-  if (!move.has_begun() && std::ranges::count(modes, kv::partition_mode::closed, &kv::mode_response::mode) == 0)
-    return {"this cluster is not moving", true};
-  set_closed_ones(kv::partition_mode::closed);
+  const auto closed = find_closed();
+  if (!move.has_begun() && closed.empty()) return {"this cluster is not moving", true};
+  // Only the client that has closed a partition last may open it. So a move that begins after the cancellation stays closed.
+  for (const auto one : closed) required(change_mode(connection, {.partition = one, .mode = kv::partition_mode::closed}));
   required(connection.change_members(routing::change_move{move, {}}));
-  set_closed_ones(kv::partition_mode::open);
+  for (const auto one : closed) required(change_mode(connection, {.partition = one, .mode = kv::partition_mode::open}));
+  if (!find_closed().empty())
+    return {"a running \"cluster move\" has closed further partitions; end it, and repeat this command", false};
   return {"the move is cancelled, and this cluster serves again" +
               (may_serve ? "; make sure that " + move.to + " stays stopped" : ""),
           true};
@@ -247,9 +280,9 @@ transfer_report cancel_move(client::client& connection, client::client_options l
 }  // namespace
 
 transfer_report move_cluster(client::client& connection, client::client_options login, const move_command& order) {
+  if (!order.certs.empty()) login.certs = order.certs;
   if (order.to.empty()) return cancel_move(connection, std::move(login), order.is_anyway);
   login.endpoints = {order.to};
-  if (!order.certs.empty()) login.certs = order.certs;
   auto standby = client::client::connect(std::move(login));
   if (!standby) return {"cannot connect to the standby: " + standby.error().message, false};
   return cluster_mover(connection, *standby, order).run();

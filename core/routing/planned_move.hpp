@@ -16,7 +16,7 @@ struct planned_move {
 
   std::string to{};          // an address of the standby; empty: the cluster does not move
   bool is_decided = false;   // the standby has everything, and may be serving
-  std::uint64_t number = 0;  // random, so that a command of a cancelled move cannot decide a later one
+  std::uint64_t number = 0;  // random, so that a cancelled move cannot decide a later one; at last, see move_cluster.cpp
   // Once it is decided: what the standby has reached, as in kv::standby_state.
   timestamp reached{};
   std::uint64_t source = 0;

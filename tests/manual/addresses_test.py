@@ -5,7 +5,9 @@ from __future__ import annotations
 
 import json
 import sys
+import threading
 from pathlib import Path
+from typing import Callable
 
 from recipes import PATIENCE_SECONDS, SOURCE, bash, isolate, use_programs, wait_until
 from sites import SHARED_ADDRESS, Background, Balancer, sites
@@ -132,6 +134,10 @@ def a_move_is_cancelled_and_repeated() -> None:
     assert f"has moved to {new}:4870" in refused(cli(old, "get a"))
     assert "anyway" in refused(cli(old, "cluster move cancel"))
     second.kill()
+    second = node(new, name="unrelated").says(" ready on ")
+    bash(f"mkdir unrelated-backups; {cli(new, 'backup unrelated-backups')}")
+    assert "not by this move" in refused(move)
+    second.kill()
     bash(f"{cli(old, 'cluster move cancel anyway')}; {cli(old, 'set a 5')}")
     first.kill()
 
@@ -146,6 +152,55 @@ def a_cancel_notices_a_promoted_standby() -> None:
         assert "may be serving" in bash(f"! {command}")
     first.kill()
     second.kill()
+
+
+def a_cancel_asks_a_standby_with_its_own_certificates() -> None:
+    first, second, follower = with_standby("10.0.8")
+    bash(cli("10.0.8.1", "lock long ex 1h"))
+    Background("move", cli("10.0.8.1", "cluster move to 10.0.8.2:4870 through 10.0.8 wait 2h")).says("waits for the lock").kill()
+    follower.kill()
+    second.kill()
+    bash("mkdir own; cd own; kahuna-cli certs node n1=10.0.8.2; kahuna-cli certs user admin")
+    second = node("10.0.8.2", "--partitions 2 --certs own/certs/n1").says(" ready on ")
+    cancel = cli("10.0.8.1", "cluster move cancel")
+    assert "cannot be asked" in bash(f"! {cancel}")
+    bash(f"{cancel} certs own/certs/admin; {cli('10.0.8.1', 'set a 2')}")
+    first.kill()
+    second.kill()
+
+
+def a_move_is_overtaken(balancer: Balancer, net: str, passes: Callable[[bytes], bool]) -> tuple[Background, ...]:
+    """Returns the programs, after the move has failed. `passes` sees its traffic with the first cluster."""
+    programs = with_standby(net)
+    bash(cli(f"{net}.1", "eset cached only-in-memory"))
+    balancer.host, balancer.passes = f"{net}.1", passes
+    bash(f"! kahuna-cli --timeout 10s -c {SHARED_ADDRESS}:4870 cluster move to {net}.2:4870 through {net}")
+    del balancer.passes
+    return programs
+
+
+def a_move_that_closes_after_its_cancel_opens_again(balancer: Balancer) -> None:
+    guard, said = threading.Lock(), []
+
+    def cancel_once_begun(_: bytes) -> bool:
+        with guard:
+            if not said and status("10.0.9.1").get("moving_to"):
+                said.append(bash(cli("10.0.9.1", "cluster move cancel")))
+        return True
+
+    programs = a_move_is_overtaken(balancer, "10.0.9", cancel_once_begun)
+    assert "serves again" in said[0]
+    bash(cli("10.0.9.1", "set a 2"))
+    for one in programs:
+        one.kill()
+
+
+def a_repeated_move_notices_missing_ephemeral_keys(balancer: Balancer) -> None:
+    programs = a_move_is_overtaken(balancer, "10.0.10", lambda data: b"only-in-memory" not in data)
+    bash(cli("10.0.10.2", "cluster promote anyway"))
+    assert "without the ephemeral keys" in bash("! " + cli("10.0.10.1", "cluster move to 10.0.10.2:4870 through 10.0.10"))
+    for one in programs:
+        one.kill()
 
 
 def a_lost_answer_is_not_repeated_at_another_cluster(balancer: Balancer) -> None:
@@ -181,4 +236,7 @@ if __name__ == "__main__":
         a_command_follows_a_failover_or_ends(shared)
         a_move_is_cancelled_and_repeated()
         a_cancel_notices_a_promoted_standby()
+        a_cancel_asks_a_standby_with_its_own_certificates()
+        a_move_that_closes_after_its_cancel_opens_again(shared)
+        a_repeated_move_notices_missing_ephemeral_keys(shared)
         a_lost_answer_is_not_repeated_at_another_cluster(shared)
