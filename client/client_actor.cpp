@@ -261,6 +261,7 @@ void ask_where_it_stands(self_pointer self, node_slot slot, cluster_inquiry& inq
 
 void open_connection(self_pointer self, node_slot slot, const std::string& address) {
   auto& state = self->state;
+  if (slot < state.connections.size()) return state.connections[slot]->start();
   messages::outbound_settings settings;
   settings.address = address;
   settings.hello = state.hello;

@@ -52,9 +52,9 @@ struct client_core_options {
 
 // What is owed, in no particular order.
 struct client_ready {
-  // Slots to connect, by rising number from the last one named: slot and HOST:PORT.
+  // Slots to connect, by rising number from the last one named, or a former one with its address: slot and HOST:PORT.
   std::vector<std::pair<node_slot, std::string>> connect;
-  std::vector<node_slot> disconnect;  // of nodes that are no members any more; their slots are not used again
+  std::vector<node_slot> disconnect;  // of nodes that are no members any more, and of scouts; to be done after `connect`
   std::vector<std::pair<node_slot, messages::client_requests>> send;
   std::vector<std::pair<std::uint64_t, kv::operation_response>> answers;   // by token
   std::optional<error> followed;  // the client has changed its cluster: why what was meant for the former one ends

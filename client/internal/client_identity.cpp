@@ -90,8 +90,16 @@ void client_core::update_scouts(instant now) {
     if (slots_[number].is_scout) leave_moved(number);
   if (!is_cluster_closed() || options_.is_pinned) return;
   for (const auto& endpoint : options_.endpoints) {
-    auto& scout = add_slot(endpoint, now);
+    // A standby may open and close any number of times, so a scout takes the slot of its predecessor.
+    const auto is_free = [&](const slot_state& slot) { return slot.is_scout && slot.is_left && slot.address == endpoint; };
+    const auto number = static_cast<node_slot>(std::ranges::find_if(slots_, is_free) - slots_.begin());
+    if (number == slots_.size()) slots_.emplace_back();
+    auto& scout = slots_[number] = slot_state();
+    scout.address = endpoint;
+    scout.undecided_since = now;
     scout.is_endpoint = scout.is_scout = true;
+    std::erase(ready_.disconnect, number);
+    ready_.connect.emplace_back(number, endpoint);
   }
   // Watches would go on waiting there, and seem current.
   for (auto& [sequence, request] : requests_) {

@@ -40,7 +40,7 @@ instant outbound_connection::now() const {
 }
 
 void outbound_connection::start() {
-  if (phase_ == phase::idle) dial();
+  if (phase_ == phase::idle || phase_ == phase::stopped) dial();
 }
 
 void outbound_connection::stop() {

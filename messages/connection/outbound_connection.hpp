@@ -107,9 +107,9 @@ class outbound_connection {
   outbound_connection& operator=(const outbound_connection&) = delete;
   ~outbound_connection();
 
-  // Begins, and goes on for ever. No-op where it has begun.
+  // Begins, and goes on until stop(). No-op while it runs.
   void start();
-  // Ends for good; tells nobody.
+  // Ends until the next start(); tells nobody.
   void stop();
   // Comes now and then, at least every quarter of a second: pings, patience, pauses.
   void tick();

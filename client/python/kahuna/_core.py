@@ -100,7 +100,7 @@ class Stranger(Exception):
 
 
 class Replaced(Exception):
-    """A given address leads to another cluster than the one that may have applied the request."""
+    """An address leads to another cluster than the one that may have applied the request."""
 
 
 class Tries:
@@ -233,11 +233,13 @@ class Tries:
         is_learned = self._nodes.is_learned(node)
         if is_learned:
             head.setdefault("Kahuna-Cluster", str(self._nodes.cluster))
+        # A retry may name the former cluster, and a node of the present one rightly refuses it.
+        is_suspect = is_learned and str(self._nodes.cluster).startswith(head["Kahuna-Cluster"])
         response = await self._response(connection, request, head, patience, deadline)
         is_open = not response.is_complete
         try:
             self._nodes.heard(node, response.head.get("kahuna-cluster"))
-            if is_learned and response.status == 421 and (request.method == "HEAD" or parse(response.body).get("applied") == "no"):
+            if is_suspect and response.status == 421 and (request.method == "HEAD" or parse(response.body).get("applied") == "no"):
                 raise Stranger
             if response.status == 421 and "Kahuna-Cluster" in head and "kahuna-cluster" in response.head:
                 raise Replaced

@@ -157,6 +157,23 @@ class Addresses(Case):
         self.proxy.heal()
         self.assertEqual((write.result(PATIENCE), len(learned.requests)), (1, 3))
 
+    def test_a_retry_for_the_former_cluster_keeps_the_addresses_of_the_present_one(self):
+        db, learned = self.client_that_has_learned()
+        db.set(self.key(), "learned")
+        known = db._core.nodes
+        present, known.cluster = known.cluster, "former"
+
+        def move_meanwhile(request):
+            if known.cluster != present:
+                known.cluster = present
+                return LOSE_ANSWER
+
+        learned.rule = move_meanwhile
+        with self.assertRaisesRegex(kahuna.KahunaError, "now leads to another cluster") as raised:
+            db.set(self.key(), "in doubt", timeout=3)
+        self.assertEqual(raised.exception.applied, "unknown")
+        db.set(self.key(), "still reached")
+
 
 class Arguments(Case):
     def test_names_that_proxies_would_rewrite(self):

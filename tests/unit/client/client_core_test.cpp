@@ -491,6 +491,19 @@ CAF_TEST(a client leaves a standby once its endpoint leads elsewhere) {
   CAF_CHECK(ready.send.size() == 1 && ready.send.front().first == scout);
 }
 
+CAF_TEST(a standby that refuses and answers in turn needs only one scout) {
+  open_all();
+  for (int round = 0; round < 3; ++round) {
+    submit(get("refused"));
+    dialed.clear();
+    reply(0, requests.back().request.sequence, closed_as_standby());
+    CAF_REQUIRE_EQUAL(dialed.size(), 1u);
+    CAF_CHECK_EQUAL(dialed.back().first, 3u);
+    submit(get("answered"));
+    reply(0, requests.back().request.sequence, kv::get_response{});
+  }
+}
+
 CAF_TEST(the address of a balancer is dialed again after its node was removed) {
   fixture f({"balancer:1"});
   f.open(0, 2);
