@@ -2,6 +2,8 @@
 
 Three nodes with the smallest memory budget run the workload `age` of kahuna-bench, in ten equal parts. The cluster is then
 restarted, and runs one more round. The run is made with the history kept, and with the history limited.
+
+The load generator does the same work in each tenth. If its own CPU time changes, so has the speed of the machine.
 """
 
 from __future__ import annotations
@@ -29,11 +31,13 @@ def peak_mib(cluster: Kahuna) -> int:
 
 
 def run_rounds(cluster: Kahuna, label: object, first: int, count: int, faults: list[str]) -> list[float]:
-    """Prints a row, and returns the CPU time of all nodes for one operation of each kind, in microseconds."""
+    """Prints a row, and returns the CPU time of all nodes for one operation of each kind, and then the generator's for a write."""
     command = cluster.command("kahuna-bench", "--workload", "age", "--first-round", first, "--rounds", count, "--concurrency", CLIENTS,
                               "--format", "json", "--pids", ",".join(str(process.pid) for process in cluster.processes))
-    found = {one["op"]: one for one in report_of(subprocess.run(command, capture_output=True, text=True))["operations"]}
+    report = report_of(subprocess.run(command, capture_output=True, text=True))
+    found = {one["op"]: one for one in report["operations"]}
     costs = [1e6 * found[kind].get("nodes_cpu_s", 0) / max(found[kind]["count"], 1) for kind in KINDS]
+    costs.append(1e6 * report["client_cpu_cores"] * report["duration_s"] / (count * WRITES_A_ROUND))
     peak = peak_mib(cluster)
     row(label, *(f"{cost:.0f}" for cost in costs), peak, f"{directory_mb(cluster.directory) / cluster.nodes:,.0f}")
     faults += [f"{kind} has failed in the row {label}: {found[kind]['errors']}" for kind in KINDS if found[kind]["errors"]]
@@ -44,7 +48,7 @@ def run_rounds(cluster: Kahuna, label: object, first: int, count: int, faults: l
 def age_cluster(options: argparse.Namespace, history: str) -> list[str]:
     faults: list[str] = []
     rounds = math.ceil(options.writes / 10 / WRITES_A_ROUND)
-    heading(f"tenth (history {history})", *(f"{kind}, µs" for kind in KINDS), "peak MiB", "disk MB a node")
+    heading(f"tenth (history {history})", *(f"{kind}, µs" for kind in KINDS), "generator, µs", "peak MiB", "disk MB a node")
     with Kahuna(options.build, arguments=("--memory", f"{BUDGET_MIB}MiB", *HISTORIES[history])) as cluster:
         tenths = [run_rounds(cluster, tenth + 1, tenth * rounds, rounds, faults) for tenth in range(10)]
         cluster.restart()
@@ -56,5 +60,5 @@ def age_cluster(options: argparse.Namespace, history: str) -> list[str]:
 
 
 def age(options: argparse.Namespace) -> None:
-    if faults := [fault for history in HISTORIES for fault in age_cluster(options, history)]:
+    if faults := [fault for history in options.history or HISTORIES for fault in age_cluster(options, history)]:
         sys.exit("\n".join(f"FAILED: {fault}" for fault in faults))

@@ -12,7 +12,7 @@ import tempfile
 import threading
 import time
 
-from age import age
+from age import HISTORIES, age
 from clusters import Kahuna, run
 from tables import heading, row
 
@@ -119,6 +119,7 @@ def main():
     parser.add_argument("--keys-max", type=int, default=1_000_000, help="the largest key space; 10000000 takes ten minutes")
     parser.add_argument("--keys-max-start", type=int, default=1_000_000, help="keys of the node whose start is measured")
     parser.add_argument("--writes", type=int, default=10_000_000, help="writes of each of the two runs of the part age")
+    parser.add_argument("--history", action="append", choices=HISTORIES, help="make only this run of the part age")
     parser.add_argument("parts", nargs="*", metavar="PART", help="one of " + ", ".join(PARTS) + "; default: all but age")
     options = parser.parse_args()
     for part in options.parts or [name for name in PARTS if name != "age"]:
