@@ -32,6 +32,8 @@ void progress::clear() {
   if (std::exchange(is_shown_, false)) std::cerr << "\r\x1b[K" << std::flush;
 }
 
+void say(const std::string& text) { std::cerr << "kahuna-cli: " << text << std::endl; }
+
 std::string bar(std::uint64_t done, std::uint64_t total, std::size_t columns) {
   done = std::min(done, total);
   const auto filled =

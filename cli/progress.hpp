@@ -33,6 +33,9 @@ class progress {
   clock::time_point shown_at_ = began_;
 };
 
+// Writes a line to standard error, after the name of the program.
+void say(const std::string& text);
+
 // "[=====> ] 52%", with this many columns between the brackets. Pure.
 std::string bar(std::uint64_t done, std::uint64_t total, std::size_t columns);
 

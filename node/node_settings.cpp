@@ -1,7 +1,6 @@
 #include "node/node_settings.hpp"
 
 #include <algorithm>
-#include <random>
 
 #include "core/replica/logs/epoch.hpp"
 
@@ -9,11 +8,6 @@ namespace kahuna::node {
 
 std::uint32_t partition_threads_of(const config::node_options& options, std::uint32_t cores) {
   return options.partition_threads.value_or(cores < 4 ? 0 : std::min(cores / 2, options.partitions));
-}
-
-std::uint64_t random_number() {
-  std::random_device device;
-  return (static_cast<std::uint64_t>(device()) << 32) | device();
 }
 
 disk_pace_options disk_pace_of(const config::node_options& options) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "client/internal/machine.hpp"
 #include "config/node_options.hpp"
 #include "core/raft/raft_core.hpp"
 #include "core/routing/disk_room.hpp"
@@ -26,6 +27,6 @@ std::size_t share_of(std::size_t bytes, std::uint32_t partitions);
 raft::raft_options raft_options_of(const config::node_options& options, partition_id log, std::uint32_t partitions,
                                    const routing::disk_budget& budget, std::size_t cache_bytes);
 
-std::uint64_t random_number();
+using client::random_number;
 
 }  // namespace kahuna::node

@@ -8,20 +8,11 @@
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "client/shell/language/moment.hpp"
+#include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
 #include "persistence/backup/saved_state.hpp"
 
 namespace kahuna::cli {
-
-namespace {
-
-std::string joined_by_commas(const std::vector<std::string>& names) {
-  std::string text;
-  for (const auto& name : names) text += (text.empty() ? "" : ", ") + name;
-  return text;
-}
-
-}  // namespace
 
 result<checked_backup> checked_backup::open(const std::vector<std::string>& places, timestamp as_of) {
   auto found = find_backups(places);
@@ -146,10 +137,9 @@ result<checked_backup::description> checked_backup::describe_rescue() const {
   }
   if (!missing.empty() && !chain_.empty()) {
     tell_source(missing.size(), found_.files()[chain_.back()], ", as of ");
-    lines.back() += ", because no node has them: " + joined_by_commas(missing) + "; later changes of their keys are lost";
+    lines.back() += ", because no node has them: " + joined(missing) + "; later changes of their keys are lost";
   } else if (!missing.empty()) {
-    lines.push_back("no file has the partitions " + joined_by_commas(missing) +
-                    ": their keys are lost, unless you also name a backup");
+    lines.push_back("no file has the partitions " + joined(missing) + ": their keys are lost, unless you also name a backup");
   }
   const bool is_incomplete = !missing.empty() && (chain_.empty() || !taken.empty());
   if (is_incomplete || (superseded != 0 && !taken.empty()))
@@ -160,7 +150,7 @@ result<checked_backup::description> checked_backup::describe_rescue() const {
   for (const auto& key : state->undecided()) undecided.push_back(escape_text(key));
   if (!undecided.empty())
     lines.push_back("transactions on these keys may have committed, which no file shows; their former values are restored: " +
-                    joined_by_commas(undecided));
+                    joined(undecided));
   lines.emplace_back("lost nodes must never serve again: delete their data directories before you start them");
   return description{std::move(lines), is_incomplete};
 }

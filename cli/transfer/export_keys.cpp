@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <future>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -15,6 +14,7 @@
 #include "cli/transfer/formats/env_lines.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "cli/transfer/transfer_keys.hpp"
+#include "client/internal/answers.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/output/output.hpp"
 
@@ -25,11 +25,7 @@ namespace {
 using batch = result<std::vector<kv::listed_key>>;
 
 batch wait_for_batch(client::prefix_reading& reading) {
-  // Shared, since the waiter may return before set_value() does.
-  auto answered = std::make_shared<std::promise<batch>>();
-  auto future = answered->get_future();
-  reading.next([answered](batch found) { answered->set_value(std::move(found)); });
-  return future.get();
+  return client::wait_for<batch>([&](auto done) { reading.next(std::move(done)); });
 }
 
 // Returns how many bytes standard output accepted; if not all, errno has the reason.

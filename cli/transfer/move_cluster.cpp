@@ -6,10 +6,10 @@
 // this whether a cluster that it finds open has everything.
 #include <algorithm>
 #include <chrono>
-#include <iostream>
 #include <thread>
 #include <utility>
 
+#include "cli/progress.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/bulk_writer.hpp"
@@ -41,8 +41,6 @@ T required(result<T> outcome) {
   if (!outcome) throw move_failure{ended_by(outcome.error()).summary};
   return std::move(*outcome);
 }
-
-void tell_step(const std::string& text) { std::cerr << "kahuna-cli: " << text << std::endl; }
 
 class cluster_mover {
  public:
@@ -107,7 +105,7 @@ class cluster_mover {
     standby_state();
     if (!move_.has_begun()) record({order_.to, false, client::random_number()});
     close_first();
-    tell_step("the first cluster is closed");
+    say("the first cluster is closed");
     // No session can be renewed and no lock claimed, so each holder has given up by the time that its lock ends here.
     await([&] {
       if (const auto held = required(first_.locks({.limit = 1})).locks; !held.empty())
@@ -224,7 +222,7 @@ class cluster_mover {
       if (what.empty()) return;
       const auto waited = std::chrono::steady_clock::now() - began;
       if (waited >= wait_) throw move_failure{"has waited in vain for " + what + "; find the cause, or allow a longer wait"};
-      if (waited >= quiet_wait_max && std::exchange(told, what) != what) tell_step("waits for " + what);
+      if (waited >= quiet_wait_max && std::exchange(told, what) != what) say("waits for " + what);
     }
   }
 

@@ -31,8 +31,6 @@ constexpr std::uint64_t request_ms_max = 60'000;
 constexpr int rounds_max = 5;
 const key_selection all_of_etcd{kv::watched_kind::prefix, {}, kv::durability::etcd};
 
-void say(const std::string& text) { std::cerr << "kahuna-cli: " << text << std::endl; }
-
 // Returns the longest value that the cluster accepts.
 std::size_t value_bytes_max(const std::vector<kv::mode_response>& partitions) {
   std::uint64_t least = UINT64_MAX;

@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "actors/node_clock.hpp"
 #include "messages/json/bytes.hpp"
 
 namespace kahuna::node {
@@ -19,11 +20,6 @@ namespace {
 constexpr std::size_t kinds_gathered_max = 1024;  // clients choose the user names in these events
 constexpr std::size_t written_at_once_max = 256 * 1024;
 constexpr std::chrono::minutes lost_told_interval{1};
-
-std::uint64_t unix_ms_now() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
-}
 
 bool is_gathered(audit_kind kind) { return kind == audit_kind::refusal || kind == audit_kind::denial; }
 
@@ -144,7 +140,7 @@ audit_log::~audit_log() {
 }
 
 void audit_log::note(audit_event event) {
-  const auto now = unix_ms_now();
+  const auto now = actors::system_wall_ms();
   const std::lock_guard guard(mutex_);
   if (event.kind == audit_kind::login) ++counts_.logins;
   if (event.kind == audit_kind::refusal) ++counts_.refusals;

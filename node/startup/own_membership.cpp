@@ -68,7 +68,7 @@ membership found_cluster(const config::node_options& options) {
   const auto* member = routing::find_member(forming.formed, options.node_id);
   KAHUNA_CHECK(member != nullptr, options.node_id);
   forming.self = member->id;
-  forming.incarnation = std::max<std::uint64_t>(1, random_number());
+  forming.incarnation = random_number();
   forming.is_new = true;
   return forming;
 }
@@ -78,7 +78,7 @@ membership membership_of(const admission& answer) {
   joining.formed = joining.newest = answer.reply.map;
   joining.self = answer.reply.node;
   joining.known = answer.known;
-  joining.incarnation = std::max<std::uint64_t>(1, random_number());
+  joining.incarnation = random_number();
   joining.is_founder = false;
   joining.is_new = true;
   return joining;
