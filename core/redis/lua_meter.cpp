@@ -93,7 +93,8 @@ void lua_meter::set_hook() {
 void lua_meter::count_instructions(lua_State* lua, lua_Debug*) {
   auto& meter = of(lua);
   const auto instructions = static_cast<std::uint64_t>(meter.period_);
-  const auto weight = 1 + meter.longest_string_ / string_bytes_per_step + meter.largest_block_ / block_bytes_per_step;
+  const auto weight =
+      meter.base_weight_ + meter.longest_string_ / string_bytes_per_step + meter.largest_block_ / block_bytes_per_step;
   meter.slice_left_ -= std::min(meter.slice_left_, instructions * (meter.slice_weight() - weight));
   meter.charge(instructions * weight);
   if (meter.slice_left_ == 0) lua_yield(lua, 0);

@@ -31,7 +31,7 @@ class lua_meter {
   // Counts work that a function is about to do for the script. It raises a Lua error beyond the bound.
   void charge(std::uint64_t steps);
 
-  // The remainder of two floats can take as long as a hundred other instructions, so such a script gets shorter slices.
+  // The remainder of two floats can take as long as a hundred other instructions, so all of them count for more.
   void expect_remainders() { base_weight_ = 8; }
 
   // Says which bound has stopped the script; empty: none.
