@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import json
 import sys
-import threading
 from pathlib import Path
 from typing import Callable
 
@@ -179,18 +178,26 @@ def a_move_is_overtaken(balancer: Balancer, net: str, passes: Callable[[bytes], 
     return programs
 
 
+def has_requests(frames: bytes) -> bool:
+    """Whether one is of the kind client_requests (messages/connection/frame.hpp)."""
+    return len(frames) > 4 and (frames[4] == 10 or has_requests(frames[4 + int.from_bytes(frames[:4], "little"):]))
+
+
 def a_move_that_closes_after_its_cancel_opens_again(balancer: Balancer) -> None:
-    guard, said = threading.Lock(), []
+    said: list[str] = []
+    has_begun = False
 
-    def cancel_once_begun(_: bytes) -> bool:
-        with guard:
-            if not said and status("10.0.9.1").get("moving_to"):
-                said.append(bash(cli("10.0.9.1", "cluster move cancel")))
-        return True
+    def cancel_before_closing(data: bytes) -> bool:
+        nonlocal has_begun
+        has_begun |= b"10.0.11.2:4870" in data
+        if said or not has_begun or not has_requests(data):
+            return True
+        said.append(bash(cli("10.0.11.1", "cluster move cancel")))
+        return False  # the client sends the requests again
 
-    programs = a_move_is_overtaken(balancer, "10.0.9", cancel_once_begun)
+    programs = a_move_is_overtaken(balancer, "10.0.11", cancel_before_closing)
     assert "serves again" in said[0]
-    bash(cli("10.0.9.1", "set a 2"))
+    bash(cli("10.0.11.1", "set a 2"))
     for one in programs:
         one.kill()
 

@@ -160,7 +160,7 @@ class Addresses(Case):
     def test_a_retry_for_the_former_cluster_keeps_the_addresses_of_the_present_one(self):
         db, learned = self.client_that_has_learned()
         db.set(self.key(), "learned")
-        known = db._core.nodes
+        known = db._work._core.nodes
         present, known.cluster = known.cluster, "former"
 
         def move_meanwhile(request):
