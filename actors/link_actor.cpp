@@ -23,6 +23,7 @@ void drop_everything(self_pointer self) {
   auto& state = self->state;
   state.peer_messages.envelopes.clear();
   state.held.clear();
+  state.settings.waiting_replies->force(0);
   state.requests.requests.clear();
   state.replies.replies.clear();
   self->send(state.gateway, link_broken{state.settings.peer});
@@ -151,7 +152,7 @@ void send_held(link_state& state) {
   auto& clock = *state.settings.clock;
   while (connection.is_open() && !connection.is_sending_parts()) {
     auto next = state.held.next(connection.unsent_bytes());
-    if (!next) return;
+    if (!next) break;
     std::visit(overloaded{
                    [&](messages::peer_envelope& envelope) {
                      send_alone(connection, frame_kind::peer_messages, messages::peer_messages{clock.told_to_nodes(), {}},
@@ -168,6 +169,7 @@ void send_held(link_state& state) {
                },
                *next);
   }
+  state.settings.waiting_replies->force(state.held.reply_bytes());
 }
 
 // As few frames as it takes for everything that has collected. A peer that does not take what it is sent gets no more: Raft's

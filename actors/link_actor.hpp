@@ -31,6 +31,9 @@ struct link_settings {
   std::shared_ptr<shared_acquaintances> acquaintances = std::make_shared<shared_acquaintances>();
   log_writer_handle log_writer{};
   confirmer_handle confirmer{};  // none: the other node is asked nothing of leaderships
+  // Counts the large answers that wait here against the partitions' budget. Partitions make them faster than a busy link sends them, so they
+  // would otherwise fill the memory, and hold up the entries that wait after them.
+  std::shared_ptr<memory_claim> waiting_replies = std::make_shared<memory_claim>();
 };
 
 struct link_state {

@@ -23,6 +23,7 @@ std::size_t bytes_of(const held_item& item) {
 void held_messages::hold(held_item item) {
   if (const auto* envelope = std::get_if<peer_envelope>(&item)) ++held_of_[envelope->partition];
   bytes_ += bytes_of(item);
+  if (std::holds_alternative<forwarded_reply>(item)) reply_bytes_ += bytes_of(item);
   held_.push_back(std::move(item));
 }
 
@@ -62,6 +63,7 @@ std::optional<held_item> held_messages::next(std::size_t under_way_bytes) {
   auto item = std::move(held_.front());
   held_.pop_front();
   bytes_ -= bytes_of(item);
+  if (std::holds_alternative<forwarded_reply>(item)) reply_bytes_ -= bytes_of(item);
   if (const auto* envelope = std::get_if<peer_envelope>(&item)) being_sent_ = envelope->partition;
   return item;
 }

@@ -43,6 +43,7 @@ class held_messages {
   std::optional<held_item> next(std::size_t under_way_bytes);
 
   std::size_t bytes() const { return bytes_; }
+  std::size_t reply_bytes() const { return reply_bytes_; }
   void clear() { *this = held_messages(); }
 
  private:
@@ -54,6 +55,7 @@ class held_messages {
   std::map<partition_id, std::size_t> held_of_;  // how many messages of a partition wait, or are being sent
   std::optional<partition_id> being_sent_;
   std::size_t bytes_ = 0;  // of those that wait
+  std::size_t reply_bytes_ = 0;  // of the answers among them
 };
 
 }  // namespace kahuna::messages

@@ -104,6 +104,7 @@ actors::link_handle running_node::implementation::spawn_link(const routing::memb
   actors::link_settings settings;
   settings.peer = peer.id;
   settings.peer_name = peer.name;
+  settings.waiting_replies = std::make_shared<memory_claim>(partition_budget);
   settings.connection.address = peer.address;
   settings.connection.frame_bytes_max = messages::frame_bytes_max(static_cast<std::uint32_t>(options.max_value_size));
   settings.connection.seed = random_number();

@@ -45,6 +45,21 @@ CAF_TEST(nothing waits while little is on its way) {
   CAF_CHECK(!held.next(0));
 }
 
+CAF_TEST(answers that wait are counted apart from entries) {
+  held_messages held;
+  std::vector entries{append(1, 1, much)};
+  held.hold_back(entries, much);
+  CAF_CHECK_EQUAL(held.reply_bytes(), 0u);
+  kv::get_response large;
+  large.value = shared_bytes(std::string(much, 'v'));
+  std::vector<forwarded_reply> replies{{1, large}};
+  held.hold_back(replies);
+  CAF_REQUIRE(held.next(0).has_value());
+  CAF_CHECK_GREATER_OR_EQUAL(held.reply_bytes(), much);
+  CAF_REQUIRE(held.next(0).has_value());
+  CAF_CHECK_EQUAL(held.reply_bytes(), 0u);
+}
+
 CAF_TEST(what is small passes what is large but not in its own partition) {
   held_messages held;
   std::vector<peer_envelope> collected;
