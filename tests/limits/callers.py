@@ -14,6 +14,7 @@ from urllib.parse import quote, urlencode
 import messages
 from messages import Call
 from nodes import Cluster, end_with_parent
+from resp import Connection, Error
 from wire import Http2, Reply, ask_http, fields_of, framed, http_request, to_json, to_protobuf
 
 
@@ -49,12 +50,13 @@ def basic(user: str, password: str) -> dict[str, str]:
 class Caller:
     name = ""  # as in docs/reference/limits.md
     is_grpc = False
+    key_prefix = ""  # that the node puts before the caller's keys
 
     def __init__(self, cluster: Cluster, user: str = "admin", secret: str = "") -> None:
         self.cluster, self.user = cluster, user
         self.port = cluster.nodes[0].http_port
         self.head: dict[str, str] = {}
-        if secret and not isinstance(self, Native):
+        if secret and not isinstance(self, (Native, Redis)):
             self.head["Authorization"] = "Bearer " + succeeds(Http(cluster).log_in(user, secret)).fields["token"]
 
     def close(self) -> None:
@@ -267,4 +269,43 @@ class OriginalGrpc(Original):
     name, is_grpc = "original gRPC", True
 
 
-CALLERS = [Native, Http, EtcdJson, EtcdGrpc, OriginalRest, OriginalGrpc]
+class Redis(Caller):
+    """One connection to the Redis port."""
+
+    name, key_prefix = "Redis", "redis0:"
+
+    def __init__(self, cluster: Cluster, user: str = "admin", secret: str = "") -> None:
+        super().__init__(cluster, user)
+        self._connection = Connection(cluster.nodes[0].redis_port)
+        if secret:
+            succeeds(self.log_in(user, secret))
+
+    def ask_all(self, commands: list) -> Answer:
+        """Sends a pipeline. Returns the first refusal, or else the last answer."""
+        self._connection.send(commands)
+        began = time.monotonic()
+        replies = [self._connection.read() for _ in commands]
+        refusal = next((reply.text for reply in replies if isinstance(reply, Error)), "")
+        pause = re.search(r"retry after (\d+) ms", refusal)
+        return Answer(not refusal, refusal, time.monotonic() - began, pause and pause[1])
+
+    def ask(self, *words: object) -> Answer:
+        return self.ask_all([words])
+
+    def set(self, key: str, value: bytes = b"v", expires_ms: int = 0) -> Answer:
+        return self.ask("SET", key, value, *(["PX", expires_ms] if expires_ms else []))
+
+    def transaction(self, commands: list) -> Answer:
+        return self.ask_all([["MULTI"], *commands, ["EXEC"]])
+
+    def script(self, text: str, *keys: str) -> Answer:
+        return self.ask("EVAL", text, len(keys), *keys)
+
+    def log_in(self, user: str, password: str) -> Answer:
+        return self.ask("AUTH", user, password)
+
+    def close(self) -> None:
+        self._connection.close()
+
+
+CALLERS = [Native, Http, EtcdJson, EtcdGrpc, OriginalRest, OriginalGrpc, Redis]

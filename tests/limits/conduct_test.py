@@ -22,8 +22,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import messages as m
-from callers import CALLERS, Etcd, EtcdGrpc, Http, Native, Original, OriginalGrpc, OriginalRest, answer_of_grpc, succeeds
+from callers import CALLERS, EtcdGrpc, Http, Native, OriginalGrpc, OriginalRest, answer_of_grpc, succeeds
 from nodes import KIB, MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, program, wait_for
+from resp import Connection, encode
 from wire import Http2, ask_http, connect, framed, http_request, read_http, to_json, to_protobuf
 
 OPTIONS = ["--partitions", "2"]
@@ -137,7 +138,8 @@ class Connections(WithNodes):
         self.assertLess(ticks / os.sysconf("SC_CLK_TCK"), 30)
 
     def test_silent_callers_lose_their_places(self) -> None:
-        port = self.start().nodes[0].http_port
+        node = self.start(has_redis=True).nodes[0]
+        port = node.http_port
         message = framed(to_protobuf(RANGE.message))
 
         def by_grpc(sent: bytes) -> str:
@@ -151,13 +153,23 @@ class Connections(WithNodes):
                 connection.sendall(sent)
                 return b"".join(iter(lambda: connection.recv(4096), b"")).decode()
 
+        def by_redis(sent: bytes) -> str:
+            with Connection(node.redis_port) as connection:
+                try:
+                    connection.socket.sendall(sent)
+                except ConnectionError:
+                    return "reset"
+                return f"{len(connection.read_until_closed())} replies"
+
         def timed(ask, sent: bytes) -> tuple[str, float]:
             began = time.monotonic()
             return ask(sent), time.monotonic() - began
 
         request = http_request("POST", RANGE.json_path, b'{"key":"aw=="}')
         cases = {"no message": (by_grpc, b"", "^4 .*30 s", 30), "half a message": (by_grpc, message[:-1], "^4 .*30 s", 30),
-                 "half a head": (by_http, request[:20], "^$|^HTTP/1.1 408", 5), "half a body": (by_http, request[:-1], "^HTTP/1.1 408", 30)}
+                 "half a head": (by_http, request[:20], "^$|^HTTP/1.1 408", 5), "half a body": (by_http, request[:-1], "^HTTP/1.1 408", 30),
+                 "half a command": (by_redis, encode(["PING"]) + encode(["GET", "k"])[:-1], "^1 replies", 30),
+                 "unread replies": (by_redis, encode(["ECHO", bytes(64 * KIB)]) * 1024, "reset", 10)}
         with ThreadPoolExecutor(len(cases)) as pool:
             outcomes = {name: pool.submit(timed, ask, sent) for name, (ask, sent, _, _) in cases.items()}
         for name, (_, _, expected, limit) in cases.items():
@@ -509,15 +521,14 @@ class FirstProcess(WithNodes):
 
 class Top(WithNodes):
     def test_names_user_address_and_bucket_of_each_interface(self) -> None:
-        cluster = self.start(is_secured=True)
+        cluster = self.start(is_secured=True, has_redis=True)
         writes, size = 20, 1000
         for kind in CALLERS:
             name = kind.name.lower().replace(" ", "-")
             with self.subTest(kind.name), contextlib.closing(kind(cluster, name, cluster.add_user(name))) as caller:
-                interface = "native" if kind is Native else "etcd" if isinstance(caller, Etcd) else (
-                    "original" if isinstance(caller, Original) else "api")
+                interface = "api" if kind is Http else name.partition("-")[0]
                 wanted = {"users": {"user": name}, "addresses": {"address": "127.0.0.1", "interface": interface},
-                          "buckets": {"bucket": f"of-{name}", **({"space": "etcd"} if interface == "etcd" else {})}}
+                          "buckets": {"bucket": f"{kind.key_prefix}of-{name}", **({"space": "etcd"} if interface == "etcd" else {})}}
                 for number in range(writes):
                     succeeds(caller.set(f"of-{name}/{number}", b"x" * size))
                 top = cluster.ask("top", "limit", "50")

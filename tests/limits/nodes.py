@@ -61,21 +61,25 @@ class Node:
     """A process that is killed when the peak of its resident memory, as the kernel records it, exceeds its cap."""
 
     def __init__(self, name: str, port: int, http_port: int, folder: Path, command: list[str], cap: int, open_files: int,
-                 environment: dict[str, str]) -> None:
-        self.name, self.port, self.http_port, self.cap = name, port, http_port, cap
+                 environment: dict[str, str], redis_port: int = 0) -> None:
+        self.name, self.port, self.http_port, self.redis_port, self.cap = name, port, http_port, redis_port, cap
         self.log = folder / f"{name}.log"
         self.peak = 0  # resident bytes
+        self._command, self._open_files, self._environment = command, open_files, environment
+        self.start()
 
+    def start(self) -> None:
+        """Also starts it again after end(). The process ends with the calling thread."""
         def prepare() -> None:
             end_with_parent()
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-            if open_files:
-                resource.setrlimit(resource.RLIMIT_NOFILE, (open_files, open_files))
+            if self._open_files:
+                resource.setrlimit(resource.RLIMIT_NOFILE, (self._open_files, self._open_files))
 
-        with open(self.log, "wb") as log:
+        with open(self.log, "ab") as log:
             # A large disk would count as nearly full with 20 GiB free.
-            self.process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log, preexec_fn=prepare,
-                                            env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20", **environment})
+            self.process = subprocess.Popen(self._command, cwd=self.log.parent, stdout=log, stderr=log, preexec_fn=prepare,
+                                            env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20", **self._environment})
         threading.Thread(target=self._watch, daemon=True).start()
 
     def _watch(self) -> None:
@@ -125,24 +129,34 @@ class Node:
 
 class Cluster:
     def __init__(self, count: int = 1, options: Sequence[str] = (), *, memory: int = 512 * MIB, is_secured: bool = False,
-                 open_files: int = 0, cores: int = 0) -> None:
-        """Each node has `memory` as its budget, and a quarter more as its cap. With `cores`, it is told that the machine has so many."""
+                 open_files: int = 0, cores: int = 0, has_redis: bool = False, planted_bug: str = "",
+                 relay: Optional[Callable[[int], int]] = None) -> None:
+        """Each node has `memory` as its budget, and a quarter more as its cap. With `cores`, it is told that the machine has so many.
+
+        `relay` gets the port of each node, and returns the port at which the others are to reach it.
+        """
         self.folder = Path(tempfile.mkdtemp(prefix="kahuna-limits-"))
         self.is_secured = is_secured
         self.nodes: list[Node] = []
         ports = {f"n{number + 1}": free_ports(2) for number in range(count)}
-        members = ",".join(f"{name}=127.0.0.1:{port}" for name, (port, _) in ports.items())
+        advertised = {name: f"127.0.0.1:{relay(port) if relay else port}" for name, (port, _) in ports.items()}
+        members = ",".join(f"{name}={address}" for name, address in advertised.items())
         try:
             environment = {"LD_PRELOAD": simulate_cores(cores, self.folder)} if cores else {}
+            if planted_bug:
+                environment["KAHUNA_PLANTED_BUG"] = planted_bug
             if is_secured:
                 for name in ports:
                     self.make_certificate("node", f"{name}=127.0.0.1")
                 self.make_certificate("user", "admin")
             for name, (port, http_port) in ports.items():
+                redis_port = free_ports(1)[0] if has_redis else 0
                 command = [program("kahuna-node"), "--node-id", name, "--data-dir", name, "--initial-cluster", members,
                            "--listen", f"127.0.0.1:{port}", "--http", f"127.0.0.1:{http_port}", "--memory", f"{memory // MIB}MiB",
+                           *(["--redis", f"127.0.0.1:{redis_port}"] if has_redis else []),
+                           *(["--advertise", advertised[name]] if relay else []),
                            *(["--certs", f"certs/{name}"] if is_secured else []), *options]
-                self.nodes.append(Node(name, port, http_port, self.folder, command, memory // 4 * 5, open_files, environment))
+                self.nodes.append(Node(name, port, http_port, self.folder, command, memory // 4 * 5, open_files, environment, redis_port))
             for node in self.nodes:
                 wait_for(f"{node.name} to be ready", node.is_ready)
         except BaseException:

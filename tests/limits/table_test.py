@@ -18,7 +18,8 @@ from dataclasses import dataclass
 from typing import Callable
 
 import messages as m
-from callers import CALLERS, Answer, Caller, Etcd, EtcdGrpc, Http, Native, Original, OriginalGrpc, answer_of_grpc, answer_of_http, succeeds
+from callers import (CALLERS, Answer, Caller, Etcd, EtcdGrpc, Http, Native, Original, OriginalGrpc, Redis, answer_of_grpc, answer_of_http,
+                     succeeds)
 from nodes import KIB, MIB, SOURCE, Cluster, wait_for
 from wire import Http2, ask_http, connect, fields_of, framed, http_request, to_json, to_protobuf
 
@@ -79,7 +80,7 @@ def simple_case(item: str, limit: str, value: int, ask: Callable[[Caller, int], 
 @functools.lru_cache(maxsize=None)
 def cluster_for(is_secured: bool) -> Cluster:
     # A result of 64 MiB needs a budget of 2 GiB.
-    cluster = Cluster(1, ["--partitions", "2"], memory=(512 if is_secured else 2048) * MIB, is_secured=is_secured)
+    cluster = Cluster(1, ["--partitions", "2"], memory=(512 if is_secured else 2048) * MIB, is_secured=is_secured, has_redis=True)
     unittest.addModuleCleanup(cluster.end)
     return cluster
 
@@ -156,7 +157,7 @@ def thousand_etcd_keys() -> str:
 
 # Keys, locks and sessions
 
-simple_case("Name of a key", "4,096 bytes", 4096, lambda caller, size: caller.set(padded("k", size)))
+simple_case("Name of a key", "4,096 bytes", 4096, lambda caller, size: caller.set(padded("k", size - len(caller.key_prefix))))
 simple_case("Prefix of a list", "4,096 bytes", 4096, lambda caller, size: caller.list(padded("p", size)))
 simple_case("Value", "1 MiB", MIB, lambda caller, size: caller.set("value", b"x" * size))
 simple_case("Expiry", "3,155,760,000,000 ms", 3_155_760_000_000, lambda caller, ms: caller.set("expiring", expires_ms=ms))
@@ -254,6 +255,8 @@ def fill_transaction(trial: Trial, caller: Caller, legal: list[dict], excess: di
 
 
 def touch_keys(trial: Trial, caller: Caller, count: int, name_bytes: int) -> None:
+    if isinstance(caller, Redis):
+        return trial.check(lambda amount: caller.ask("EXISTS", *redis_keys(amount, name_bytes)), count, is_counted=True)
     *legal, excess = ({"op": "exists", "key": padded(f"absent/{number}-", name_bytes)} for number in range(count + 1))
     fill_transaction(trial, caller, legal, excess, count)
 
@@ -305,12 +308,20 @@ def transaction_timeout(trial: Trial, caller: Caller) -> None:
 
 @case("Reads of a transaction", "64 MiB")
 def transaction_reads(trial: Trial, caller: Caller) -> None:
+    if isinstance(caller, Redis):
+        keys = redis_keys(65, start="large")
+        succeeds(caller.ask_all([["SET", key, LARGE] for key in keys]))
+        return trial.check(lambda count: caller.ask("EXISTS", *keys[:count]), 64, is_counted=True)
     *legal, excess = ({"op": "exists", "key": key} for key in large_keys(False))
     fill_transaction(trial, caller, legal, excess, 8)
 
 
 @case("Writes of a transaction", "2 MiB")
 def transaction_writes(trial: Trial, caller: Caller) -> None:
+    if isinstance(caller, Redis):
+        keys = redis_keys(3, start="written")
+        succeeds(caller.ask_all([["SET", key, LARGE] for key in keys]))
+        return trial.check(lambda count: caller.transaction([["EXPIRE", key, 600 * count] for key in keys[:count]]), 2)
     legal = [{"op": "set", "key": key, "value": "x" * (MIB - len(key))} for key in ("written/a", "written/b")]
     fill_transaction(trial, caller, legal, {"op": "set", "key": "written/c", "value": "v"}, 1)
 
@@ -428,6 +439,68 @@ def stream_messages(trial: Trial, caller: Etcd) -> None:
     renewal = m.etcd_keep_alive(next(numbers))
     succeeds(caller.ask(m.etcd_grant(600, renewal.message[1, "ID"])))
     trial.check(lambda count: caller.ask(renewal, to_json(renewal.message) * count), 8192)
+
+
+# The Redis port
+
+def redis_keys(count: int, name_bytes: int = 0, start: str = "absent") -> list[str]:
+    return [padded(f"{start}{number}-", name_bytes - len(Redis.key_prefix)) for number in range(count)]
+
+
+def lua_doubled(times: int) -> str:
+    return f"local s = 'x' for i = 1,{times} do s = s..s end "
+
+
+def lua_filled(count: int, value: str) -> str:
+    return f"local t = {{}} for i = 1,{count} do t[i] = {value} end "
+
+
+simple_case("Arguments of a command", "20,001", 20_001, lambda caller, count: caller.ask("EXISTS", *["k"] * (count - 1)))
+simple_case("Bytes of a command", "2 MiB", 2 * MIB,
+            lambda caller, size: caller.ask("MSET", "a", bytes(MIB), "a", bytes(size - MIB - len("MSETaa"))))
+simple_case("Commands in `MULTI`", "10,000", 10_000, lambda caller, count: caller.transaction([["EXISTS", "k"]] * count), is_counted=True)
+simple_case("Bytes in `MULTI`", "2 MiB", 2 * MIB,
+            lambda caller, size: caller.transaction([["SET", "a", bytes(part - len("SETa"))] for part in (MIB, size - MIB)]))
+simple_case("Reply to a command or `EXEC`", "2 MiB", 2,
+            lambda caller, count: caller.ask_all([["SET", "a", LARGE], ["MGET", *["a"] * count]]))
+simple_case("Watched keys", "10,000", 10_000, lambda caller, count: caller.ask("WATCH", *redis_keys(count)))
+simple_case("Names of watched keys", "1 MiB", 256, lambda caller, count: caller.ask("WATCH", *redis_keys(count, 4096)))
+simple_case("Hash", "1 MiB", 0, lambda caller, is_above: caller.ask("HSET", "hash", is_above, bytes(2 * KIB) if is_above else LARGE))
+simple_case("Pattern", "256 bytes", 256, lambda caller, size: caller.ask("KEYS", "none" + "?" * size))
+simple_case("Text of a Lua script", "16 KiB", 16 * KIB, lambda caller, size: caller.script("return 1".ljust(size)))
+simple_case("Keys of a Lua script", "256", 256, lambda caller, count: caller.script("return 1", *redis_keys(count)))
+simple_case("Steps of a Lua script", "1,000,000", 99, lambda caller, share: caller.script(f"for i = 1,{share * 10_000} do end"),
+            is_counted=True)
+simple_case("Memory of a Lua script", "16 MiB", 14, lambda caller, copies: caller.script(lua_doubled(20) + "local c = s..'x' " * copies))
+simple_case("String in a Lua script", "1 MiB", 0,
+            lambda caller, is_above: caller.script(f"{lua_doubled(20)} return #(s..string.sub(s, 1, {is_above * KIB}))"))
+simple_case("Result of a Lua script", "1 MiB", 0,
+            lambda caller, is_above: caller.script(f"{lua_doubled(20)} return {{s, string.sub(s, 1, {is_above * KIB})}}"))
+simple_case("Elements of a Lua script's result", "100,000", 99, is_counted=True,
+            ask=lambda caller, rows: caller.script(lua_filled(1000, "i") + f"return {{{'t,' * rows}}}"))
+simple_case("Results of `unpack`", "8,000", 8000, lambda caller, count: caller.script(f"unpack({{}}, 1, {count})"))
+simple_case("Tables in a Lua script's result", "256 levels", 256,
+            lambda caller, depth: caller.script(f"local t = 1 for i = 1,{depth} do t = {{t}} end return t"))
+
+
+@case("Fields of a hash", "10,000")
+def hash_fields(trial: Trial, caller: Redis) -> None:
+    succeeds(caller.ask("HSET", "wide", *(word for field in range(1, 10_000) for word in (field, "v"))))
+    trial.check(lambda count: caller.ask("HSET", "wide", count, "v"), 10_000)
+
+
+@case("Command before the login", "16 KiB", is_secured=True)
+def command_before_login(trial: Trial, caller: Redis) -> None:
+    user = fresh("user")
+    words = ["HELLO", "3", "AUTH", user, caller.cluster.add_user(user), "SETNAME"]
+    trial.check(lambda size: trial.open(Redis, caller.cluster).ask(*words, "n" * (size - len("".join(words)))), 16 * KIB)
+
+
+@case("Reply to `KEYS`", "64 MiB")
+def listed_keys(trial: Trial, caller: Redis) -> None:
+    keys = redis_keys(16_300, 4096, "listed:a") + redis_keys(200, 4096, "listed:b")
+    succeeds(caller.ask_all([["MSET", *(word for key in keys[at:at + 50] for word in (key, ""))] for at in range(0, len(keys), 50)]))
+    trial.check(lambda is_above: caller.ask("KEYS", "listed:*" if is_above else "listed:a*"), 0, is_counted=True)
 
 
 # The http port
@@ -549,7 +622,7 @@ def user_requests(trial: Trial, _: Caller) -> None:
     refusal = next((answer for answer in answers if not answer.is_ok), None)
     trial.assertIsNotNone(refusal, "twenty requests in a row have succeeded")
     refused_with_pause(trial, refusal)
-    time.sleep(int(refusal.pause) / (1000 if caller.is_grpc or isinstance(caller, Native) else 1))
+    time.sleep(int(refusal.pause) / (1000 if caller.is_grpc or isinstance(caller, (Native, Redis)) else 1))
     succeeds(caller.set("paced"))
     if isinstance(caller, Native):
         # Denied requests count too.
@@ -561,6 +634,8 @@ def user_requests(trial: Trial, _: Caller) -> None:
 def exempt_requests(caller: Caller) -> list[Callable[[], Answer]]:
     """Takes locks, a session or a lease. Returns the requests that renew and release them."""
     name = fresh("held")
+    if isinstance(caller, Redis):
+        return []
     if isinstance(caller, Etcd):
         lease = next(numbers)
         succeeds(caller.ask(m.etcd_grant(600, lease)))
@@ -616,7 +691,7 @@ def wrong_passwords(trial: Trial, caller: Caller) -> None:
         user = fresh("user")
         secret = caller.cluster.add_user(user)
         for kind in itertools.islice(itertools.cycle(kinds), failures):
-            trial.assertFalse(kind(caller.cluster).log_in(user, "a wrong password").is_ok)
+            trial.assertFalse(trial.open(kind, caller.cluster).log_in(user, "a wrong password").is_ok)
         return caller.log_in(user, secret)
 
     succeeds(log_in_after(9))
