@@ -1,0 +1,160 @@
+"""The Redis port under kills, pauses and cut links. It needs redis-py.
+
+KAHUNA_REDIS_ROUNDS says how often each fault occurs. From the second round on, pauses and cuts may outlast the node's retries.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import os
+import random
+import signal
+import threading
+import time
+import unittest
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Iterator
+
+from servers import Node, leader_of, start_cluster, wait_for
+from links import Links
+from workloads import Attempt, Bank, Client, Counters, Locks, Registers, check, check_counter, library_at
+
+ROUNDS = int(os.environ.get("KAHUNA_REDIS_ROUNDS", 1))
+
+
+class WithLinks(unittest.TestCase):
+    planted_bug = ""
+
+    def setUp(self) -> None:
+        self.links = self.enterContext(contextlib.closing(Links()))
+        self.cluster = self.enterContext(start_cluster(3, relay=self.links.relay, planted_bug=self.planted_bug))
+
+    def client_at(self, node: Node) -> Client:
+        return self.enterContext(contextlib.closing(Client(node)))
+
+    def others_than(self, node: Node) -> list[Node]:
+        return [other for other in self.cluster.nodes if other is not node]
+
+    @contextlib.contextmanager
+    def cut(self, directions: list[tuple[Node, Node]]) -> Iterator[None]:
+        self.links.cut(directions)
+        try:
+            yield
+        finally:
+            self.links.cut([])
+
+    def lose_answers(self) -> tuple[list[Attempt], list[str]]:
+        """Has a follower pass on two writes, and hear nothing more. Returns what its clients saw, and what the checkers say."""
+        for trial in range(5):
+            leader, counter, register = leader_of(self.cluster), f"counter{trial}", f"register{trial}"
+            deaf = self.others_than(leader)[0]
+            adder, writer, reader = (self.client_at(node) for node in (deaf, deaf, leader))
+            wait_for("the follower", lambda: all(client.ask("SET", "warm", 1).outcome == "applied" for client in (adder, writer)))
+            with self.cut([(other, deaf) for other in self.others_than(deaf)]), ThreadPoolExecutor() as pool:
+                under_way = [pool.submit(adder.ask, "INCR", counter), pool.submit(writer.ask, "SET", register, 1)]
+                addition, write = (one.result() for one in under_way)
+            read = reader.ask("MGET", counter, register)
+            # On a busy machine the follower may notice the silence first, and pass nothing on.
+            if read.outcome == "applied" and None not in read.reply:
+                return [addition, write], check_counter([addition], read.reply[0]) + check(
+                    "register", writes=[write.record(value=1)], reads=[read.record(value=int(read.reply[1]))])
+        self.fail("the writes never reached the leader")
+
+
+class Unknown(WithLinks):
+    def test_a_lost_answer_closes_the_connection(self) -> None:
+        attempts, violations = self.lose_answers()
+        self.assertEqual(violations, [])
+        self.assertEqual([attempt.outcome for attempt in attempts], ["unknown"] * 2)
+
+
+class Planted(WithLinks):
+    """Only debug builds have planted bugs."""
+
+    planted_bug = "redis.error_for_unknown_outcome"
+
+    def test_an_error_for_a_lost_answer_is_caught(self) -> None:
+        self.assertRegex("\n".join(self.lose_answers()[1]), "counter: 1 numbers are in no answer.*\nregister: .*whose write was refused")
+
+
+class Faults(WithLinks):
+    @contextlib.contextmanager
+    def killed(self, node: Node) -> Iterator[None]:
+        node.end()
+        yield
+        node.start()
+
+    @contextlib.contextmanager
+    def paused(self, node: Node) -> Iterator[None]:
+        node.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            node.process.send_signal(signal.SIGCONT)
+
+    def isolated(self, node: Node):
+        return self.cut([direction for other in self.others_than(node) for direction in ((node, other), (other, node))])
+
+    def deafened(self, node: Node):
+        return self.cut([(other, node) for other in self.others_than(node)])
+
+    def wait_for_steps(self, nodes: list[Node]) -> None:
+        goals = {client: self.steps[client] + 3 for client in self.running if client.node in nodes}
+
+        def have_gone_on() -> bool:
+            for work in self.running.values():
+                if work.done():
+                    work.result()
+            return all(self.steps[client] >= goal for client, goal in goals.items())
+
+        wait_for("all clients to go on", have_gone_on)
+
+    def suffer(self, fault, victim: Node, further_seconds: float) -> None:
+        survivors = self.others_than(victim)
+        held = library_at(victim).lock("held", timeout=600)
+        self.assertTrue(held.acquire(blocking=False))
+        with fault(victim):
+            self.wait_for_steps(survivors)
+            for node in survivors:
+                self.assertFalse(library_at(node).lock("held").acquire(blocking=False), "the lock has a second holder")
+            if fault != self.killed:
+                time.sleep(further_seconds)
+        self.wait_for_steps(self.cluster.nodes)
+        held.release()
+        for client in self.running:
+            if client.node is victim:
+                self.outcomes.update(failure.outcome for failure in client.failures)
+                client.failures.clear()
+            self.assertEqual(client.failures, [], f"at {client.node.name}, while {victim.name} was {fault.__name__}")
+
+    def test_histories_are_right_and_surviving_nodes_give_no_error(self) -> None:
+        nodes, is_over = self.cluster.nodes, threading.Event()
+        workloads = [Registers(), Counters(), Bank(self.client_at(nodes[0])), Locks(nodes)]
+        self.steps, self.outcomes = collections.Counter(), collections.Counter()
+        self.running: dict[Client, Future] = {}
+
+        def work(workload, client: Client, dice: random.Random) -> None:
+            while not is_over.wait(dice.uniform(0, 0.01)):
+                self.steps[client] += workload.step(client, dice)
+
+        with ThreadPoolExecutor(len(workloads) * len(nodes)) as pool, contextlib.ExitStack() as stack:
+            stack.callback(is_over.set)
+            for workload in workloads:
+                for client in map(self.client_at, nodes):
+                    self.running[client] = pool.submit(work, workload, client, random.Random(len(self.running)))
+            self.wait_for_steps(nodes)
+            dice = random.Random(ROUNDS)
+            for number in range(ROUNDS):
+                for fault in (self.killed, self.paused, self.isolated, self.deafened):
+                    victim = dice.choice(nodes) if number % 3 == 2 else leader_of(self.cluster)
+                    self.suffer(fault, victim, dice.choice([0, 0, 6]) if number else 0)
+        for done in self.running.values():
+            done.result()
+        print(f"{sum(self.steps.values())} steps; at the victims: {dict(self.outcomes)}")
+        self.assertEqual([wrong for workload in workloads for wrong in workload.violations(self.client_at(nodes[0]))], [])
+        self.assertEqual(self.cluster.faults(), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
