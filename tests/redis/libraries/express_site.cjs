@@ -1,0 +1,19 @@
+// An Express application with the pages that libraries_test.py describes.
+const { RedisStore } = require('connect-redis');
+const express = require('express');
+const session = require('express-session');
+const { createClient } = require('redis');
+
+const client = createClient({ url: process.env.REDIS_URL });
+client.on('error', (error) => console.error(error.message));
+
+const app = express();
+app.use(session({ store: new RedisStore({ client }), secret: 'only for this test', resave: false, saveUninitialized: false }));
+app.get('/login/:name', (request, response) => {
+  Object.assign(request.session, { user: request.params.name, visits: 0 });
+  response.send('welcome');
+});
+app.get('/visit', ({ session: state }, response) => response.send(state.user ? `${state.user} ${++state.visits}` : 'nobody'));
+app.get('/logout', (request, response) => request.session.destroy(() => response.send('goodbye')));
+
+client.connect().then(() => app.listen(Number(process.env.PORT), '127.0.0.1'));
