@@ -90,7 +90,7 @@ file(GLOB checker_sources CONFIGURE_DEPENDS checkers/*.cpp)
 add_library(kahuna_checkers STATIC ${checker_sources})
 target_link_libraries(kahuna_checkers PUBLIC kahuna_options)
 
-foreach(folder fuzz unit scenario sim actor system clients manual limits)
+foreach(folder fuzz unit scenario sim actor system clients manual limits redis)
   add_subdirectory(${folder})
 endforeach()
 
