@@ -27,8 +27,8 @@ class Valkey(Cluster):
         require_free_ports(self.ports)
         for i, port in enumerate(self.ports):
             os.makedirs(folder := f"{self.directory}/n{i}", exist_ok=True)
-            self.spawn(i + 1, [SERVER, "--bind", "127.0.0.1", "--port", port, "--dir", folder, "--appendonly", "yes", "--appendfsync", "always",
-                               "--save", "", "--repl-timeout", 1200, "--repl-diskless-sync-delay", 0,
+            self.spawn(i + 1, [SERVER, "--bind", "127.0.0.1", "--port", port, "--dir", folder, "--appendonly", "yes",
+                               "--appendfsync", "always", "--save", "", "--repl-timeout", 1200, "--repl-diskless-sync-delay", 0,
                                *(["--replicaof", "127.0.0.1", self.ports[0]] if i else [])])
         self.endpoints = f"127.0.0.1:{self.ports[0]}"
 
