@@ -113,12 +113,16 @@ class ageing {
   }
 
   void dequeue(std::uint64_t job, const ended& done) {
-    client_.submit_list({.argument = queue_of(job), .options = {.limit = 1}},
-                        [this, job, done](const result<client::key_list>& head) {
-                          if (!head) return done(head.error().code);
-                          if (head->items.empty() || head->items.front().key != key_of_job(job)) return done(errc::internal);
-                          ask(kv::delete_request{.key = key_of_job(job)}, done, [](const auto&) { return true; });
-                        });
+    client_.submit_list(
+        {.argument = queue_of(job), .options = {.limit = 1}}, [this, job, done](const result<client::key_list>& head) {
+          const auto failure =
+              head ? wrong_unless(!head->items.empty() && head->items.front().key == key_of_job(job)) : head.error().code;
+          // A job that stayed would make every later head of its queue wrong.
+          ask(
+              kv::delete_request{.key = key_of_job(job)},
+              [done, failure](std::optional<errc> deleting) { done(failure ? failure : deleting); },
+              [](const auto&) { return true; });
+        });
   }
 
   std::string queue_of(std::uint64_t job) const { return "queues/" + std::to_string(job % options_.concurrency); }
