@@ -39,6 +39,7 @@ class option_drawer {
     o_.reads = choose_.one_of({{"lease", 1}, {"rounds", 1}}) == "lease" ? raft::read_mode::lease : raft::read_mode::read_index;
     is_plain_ = choose_.has("plain", 0, 1);
     o_.whole_clients = choose_.sometimes("whole", unless(is_plain_, {1, 3}), 1, 4);
+    if (o_.whole_clients != 0) o_.has_redis = choose_.has("redis", is_plain_ ? 0 : 1, 3);
     changes_logs_ = choose_.has("logs", is_plain_ ? 0 : 1, o_.whole_clients != 0 ? 2 : 4);
     if (changes_logs_) o_.move_strike_percent = choose_.sometimes("move_strikes", {1, 2}, 2, 30);
     is_calm_ = choose_.has("calm", o_.move_strike_percent != 0 ? 2 : 0, 3);
@@ -220,7 +221,7 @@ std::string cluster_options::describe() const {
   std::ostringstream out;
   out << "seed " << seed << ": " << nodes << " nodes, " << partitions << " partitions, reads by "
       << (reads == raft::read_mode::lease ? "lease" : "read-index") << ", tick " << tick_ms << " ms, small bounds " << has_small_bounds
-      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes, slices of " << slice_keys << "; clients " << register_clients << '+' << append_clients << '+' << whole_clients << " keys " << keys
+      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes, slices of " << slice_keys << "; clients " << register_clients << '+' << append_clients << '+' << whole_clients << (has_redis ? " with Redis" : "") << " keys " << keys
       << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms forget "
       << forget_percent << "%; delay "
       << delay_ms_max << " ms loss " << loss_percent << "% doubled " << double_percent << "% late " << late_percent << "% slow links "

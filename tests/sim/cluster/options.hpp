@@ -31,6 +31,7 @@ struct cluster_options {
   int register_clients = 4;
   int append_clients = 2;
   int whole_clients = 0;  // their transactions come in one request
+  bool has_redis = false;  // they use lists in a database of the Redis port, also by its commands
   int keys = 4;
   int ephemeral_percent = 15;  // of the operations on single keys
   int optimistic_percent = 50;

@@ -97,8 +97,7 @@ class append_client final : public client {
 
   static constexpr int buckets = 2;
   static constexpr int keys_per_bucket = 3;
-  // The lists are in a database of the Redis port, so that its commands can use them too.
-  static std::string key_name(int bucket, int key) { return "redis0:t" + std::to_string(bucket) + "/k" + std::to_string(key); }
+  static std::string key_name(int bucket, int key) { return "t" + std::to_string(bucket) + "/k" + std::to_string(key); }
   static std::vector<std::uint64_t> parse(std::string_view text);
 
  private:

@@ -18,9 +18,9 @@ struct watched_range {
   const char* name;
 };
 constexpr watched_range ranges[] = {
-    {kv::watched_kind::prefix, ""},          {kv::watched_kind::prefix, "redis0:t"}, {kv::watched_kind::prefix, "w"},
-    {kv::watched_kind::bucket, "redis0:t0"}, {kv::watched_kind::bucket, "w"},        {kv::watched_kind::key, "w/k0"},
-    {kv::watched_kind::key, "redis0:t1/k0"}, {kv::watched_kind::key, "r0"},
+    {kv::watched_kind::prefix, ""},   {kv::watched_kind::prefix, "t"}, {kv::watched_kind::prefix, "w"},
+    {kv::watched_kind::bucket, "t0"}, {kv::watched_kind::bucket, "w"}, {kv::watched_kind::key, "w/k0"},
+    {kv::watched_kind::key, "t1/k0"}, {kv::watched_kind::key, "r0"},
 };
 
 }  // namespace

@@ -25,6 +25,7 @@ void whole_client::begin_work() {
   for (auto count = w.dice.between(1, 3); count > 0; --count) {
     if (!is_one_bucket) bucket = w.dice.below(append_client::buckets);
     const auto key =
+        (w.options.has_redis ? "redis0:" : "") +
         append_client::key_name(static_cast<int>(bucket), static_cast<int>(w.dice.below(append_client::keys_per_bucket)));
     if (std::ranges::find(keys_, key) == keys_.end()) keys_.push_back(key);
   }
@@ -39,7 +40,7 @@ void whole_client::begin_work() {
       routing::partition_of_key(routing::hash_slices{static_cast<std::uint32_t>(w.options.partitions)}, keys_.front());
   header.locking = w.dice.chance(1, 5) ? kv::locking_mode::optimistic : kv::locking_mode::pessimistic;
   header.timeout_ms = w.dice.chance(1, 8) ? 100 : whole_timeout_ms;
-  if (w.dice.chance(1, 4))
+  if (w.options.has_redis && w.dice.chance(2, 3))
     request.step = draw_commands();
   else
     request.step = w.dice.chance(1, 3) ? kv::transaction_step(draw_operations()) : draw_script();
@@ -79,8 +80,7 @@ kv::script_step whole_client::draw_script() {
     text += "IF NOT FOUND THEN SET" + key + value + " ELSE SET" + key + "concat(" + name + ", ' " + value + "') END ";
   }
   // These make it take locks.
-  if (dice.chance(1, 10))
-    text += std::string("LET all = GET BY BUCKET `redis0:t0` ") + (dice.chance(1, 2) ? "REVERSE LIMIT 1 " : "");
+  if (dice.chance(1, 10)) text += std::string("LET all = GET BY BUCKET t0 ") + (dice.chance(1, 2) ? "REVERSE LIMIT 1 " : "");
   if (dice.chance(1, 20)) text += "FOR i IN 1..6000 DO LET last = i END ";
   text += "RETURN [" + lists + "]";
   // Whether it commits depends on what it reads, so two attempts may differ.
