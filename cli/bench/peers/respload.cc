@@ -11,7 +11,11 @@ struct resp_caller {
   uint64_t keys, seq = 0;
   size_t vsize;
 
-  resp_caller(const Opts& o) : op(o.s("op", "put")), waits(o.l("wait", 0) != 0), keys(uint64_t(o.l("keys", 100000))), vsize(size_t(o.l("vsize", 100))) {}
+  resp_caller(const Opts& o)
+      : op(o.s("op", "put")),
+        waits(o.l("wait", 0) != 0),
+        keys(uint64_t(o.l("keys", 100000))),
+        vsize(size_t(o.l("vsize", 100))) {}
   const char* default_ep() { return "127.0.0.1:6379"; }
   void hello(Conn& c) {
     c.fifo.clear();

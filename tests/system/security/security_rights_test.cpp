@@ -110,6 +110,7 @@ step-whole-set             no     no     yes    no       no       yes   no  no
 step-whole-get             no     yes    no     no       no       yes   no  no
 step-script-set            no     no     yes    no       no       yes   no  no
 step-script-get            no     yes    no     no       no       yes   no  no
+step-redis-watch           no     yes    no     no       no       yes   no  no
 step-require               no     yes    no     no       no       yes   no  no
 step-several-require       no     yes    no     no       no       yes   no  no
 step-script-require        no     yes    no     no       no       yes   no  no
@@ -330,6 +331,7 @@ std::vector<std::pair<std::string, make_step>> steps() {
       {"step-whole-get", [=](const asking& a) { return kv::run_and_commit_step{{get(a)}}; }},
       {"step-script-set", [](const asking& a) { return kv::script_step{"IF false THEN SET @k 1 END", {{"k", a.key}}}; }},
       {"step-script-get", [](const asking& a) { return kv::script_step{"GET @k", {{"k", a.key}}}; }},
+      {"step-redis-watch", [](const asking& a) { return kv::redis_step{{{.key = a.key, .is_read = true}}, {{.key = a.key}}}; }},
       {"step-require", [](const asking& a) { return kv::require_request{kv::lock_key(a.key), kahuna::timestamp{1}}; }},
       {"step-several-require",
        [](const asking& a) { return kv::several_step{{kv::require_request{kv::lock_key(a.key), kahuna::timestamp{1}}}}; }},
