@@ -9,7 +9,7 @@
 #include <string>
 
 struct lua_State;
-struct lua_Debug;
+struct lua_Debug;  // NOLINT(readability-identifier-naming): the name is Lua's
 
 namespace kahuna::redis {
 
