@@ -1,9 +1,8 @@
 // SCAN, KEYS and FLUSHDB read a database in the order of its keys, one batch at a time. None of them is atomic.
 #include <algorithm>
 #include <chrono>
-#include <cstring>
 
-#include "messages/security/scram.hpp"
+#include "client/internal/machine.hpp"
 #include "web/redis/session.hpp"
 
 namespace kahuna::web::redis {
@@ -18,11 +17,7 @@ constexpr std::size_t wildcard_bytes_max = 256;
 constexpr std::size_t deletions_at_once = 256;
 
 // JavaScript's numbers are exact below 2^53.
-std::uint64_t new_cursor() {
-  std::uint64_t number = 0;
-  std::memcpy(&number, security::random_bytes(sizeof number).data(), sizeof number);
-  return number >> 11 | 1;
-}
+std::uint64_t new_cursor() { return client::random_number() >> 11 | 1; }
 
 }  // namespace
 
