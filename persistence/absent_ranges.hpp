@@ -24,23 +24,29 @@ class absent_ranges {
   // `keys_min`: a shorter run costs less than the seek that would jump over it.
   explicit absent_ranges(std::size_t bytes_max, std::uint64_t keys_min = 16) : bytes_max_(bytes_max), keys_min_(keys_min) {}
 
+  struct value {
+    std::int64_t revision = 0;
+    std::uint64_t absent_from_ms = UINT64_MAX;  // Unix time
+  };
   struct run {
     key_range range{};       // has an end, and no NUL in its bounds
     timestamp since{};       // the last deletion or expiry in it
     std::uint64_t keys = 0;  // about how many steps a jump saves
-    // Of the newest version of the key `range.to`, if that is known to be a value. It may have been removed since.
-    std::optional<std::int64_t> next_revision{};
+    // The newest version of the key `range.to`, if that is known to be a value. It may have been removed since.
+    std::optional<value> next{};
   };
   // Joins the run with the ranges that it overlaps or touches. When the memory is full, the ranges that save least are
   // forgotten.
   void add(run found);
 
   // Returns the range around the key, if it has no key for a read that sees up to `visible` and judges expiry at `now_ms`.
-  // The result is good until the next change.
-  const run* find(std::string_view key, timestamp visible, std::uint64_t now_ms) const;
+  // The result is good until the next call.
+  const run* find(std::string_view key, timestamp visible, std::uint64_t now_ms);
 
-  // To be called for each version that is written. A tombstone is given without its revision.
-  void note_written(std::string_view key, std::optional<std::int64_t> revision);
+  // To be called for each version that is written. A tombstone is no value.
+  void note_written(std::string_view key, std::optional<value> written);
+  // What has expired by this stamp stays absent. Ranges grow over such keys without a read.
+  void note_applied(timestamp stamp) { applied_ms_ = unix_ms(stamp); }
   void clear();
 
   std::size_t bytes() const { return bytes_; }
@@ -56,11 +62,13 @@ class absent_ranges {
 
   void insert(run one);
   run take(ranges::iterator place);
+  ranges::iterator grow(ranges::iterator place, std::uint64_t upto_ms);
   void shrink();
 
   std::size_t bytes_max_;
   std::uint64_t keys_min_;
   std::size_t bytes_ = 0;
+  std::uint64_t applied_ms_ = 0;
   ranges ranges_;
 };
 

@@ -92,6 +92,7 @@ void data_store::apply(const kv::applied_effects& effects) {
     changes_.append(*effects.mutations, applied_.stamp, effects.stamp, level_->get() >= kv::format_level_of_backups);
   applied_.index = effects.index;
   applied_.stamp = effects.stamp;
+  absent_.note_applied(effects.stamp);
   applied_.collected_below_ms = effects.collected_below_ms;
   changes_.collect_below(applied_.collected_below_ms);
   if (changes_.is_void_due()) erase_void_expiries();

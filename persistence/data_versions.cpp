@@ -33,8 +33,9 @@ void append_version(std::string& key, std::int64_t revision, bool is_tombstone) 
   key.push_back(is_tombstone ? 0 : 1);
 }
 
-std::optional<std::int64_t> revision_of_value(const kv::version& one) {
-  return one.is_tombstone ? std::nullopt : std::optional(one.revision);
+std::optional<absent_ranges::value> value_in(const kv::version& one) {
+  if (one.is_tombstone) return std::nullopt;
+  return {{one.revision, one.expires_at_ms == 0 ? UINT64_MAX : std::max(one.expires_at_ms, unix_ms(one.created) + 1)}};
 }
 
 std::size_t mark_of(std::string_view user_key) { return std::hash<std::string_view>()(user_key); }
@@ -94,7 +95,7 @@ void data_store::put(std::span<const kv::mutation> mutations) {
     append_version(key, mutation.version.revision, mutation.version.is_tombstone);
     auto record = sealed(key, mutation.version);
     unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
-    absent_.note_written(mutation.key, revision_of_value(mutation.version));
+    absent_.note_written(mutation.key, value_in(mutation.version));
   }
 }
 
@@ -287,9 +288,9 @@ class data_store::walker {
     if (!keys_.to.empty() && keys_.from >= keys_.to) return std::optional<seen_version>();
     // Where new keys have filled a range, the steps of a cursor are cheaper than lookups.
     if (known != nullptr && known->keys != 0) {
-      if (known->next_revision) {
+      if (known->next) {
         ++detours_;
-        auto version = store_.at_revision(keys_.from, *known->next_revision);
+        auto version = store_.at_revision(keys_.from, known->next->revision);
         if (!version) return version.error();
         if (*version && (*version)->created <= asked_.visible) {
           set_key(keys_.from);
@@ -346,7 +347,7 @@ class data_store::walker {
     if (seen.has_newer || (newest && newest->is_live(unix_ms(store_.applied_.stamp)))) {
       if (run_ && !asked_.is_reversed) {
         run_->range.to = key();
-        if (!seen.has_newer) run_->next_revision = newest->revision;
+        if (!seen.has_newer) run_->next = value_in(*newest);
       }
       return end_run();
     }

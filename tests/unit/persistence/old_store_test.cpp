@@ -230,6 +230,23 @@ CAF_TEST(the ranges that save most stay within the memory) {
   CAF_CHECK(known.find("a/1", {}, 0));
 }
 
+CAF_TEST(keys that expire within a range do not use up the memory) {
+  absent_ranges known(2'000);
+  known.add({{"q/", "r"}, {}, 100});
+  for (std::uint64_t ms = 1; ms <= 1'000; ++ms) {
+    known.note_written(item(ms * 7 % 1'000), {{.absent_from_ms = ms + 2}});
+    known.note_applied(timestamp_at(ms));
+  }
+  const auto end_at = [&](std::uint64_t ms) {
+    const auto* found = known.find("q/", timestamp_at(ms), ms);
+    return found != nullptr ? found->range.to : "";
+  };
+  CAF_CHECK_EQUAL(end_at(2'000), item(0));  // no entry has made this expiry certain
+  known.note_applied(timestamp_at(1'002));
+  CAF_CHECK_EQUAL(end_at(1'002), "r");
+  CAF_CHECK_EQUAL(end_at(1'001), "");
+}
+
 CAF_TEST(a scan that is cut among reserved keys does not name one) {
   aged data(std::make_shared<memory_store>(1));
   const std::string reserved(routing::reserved_prefix);
