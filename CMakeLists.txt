@@ -86,6 +86,7 @@ kahuna_executable(bench DIRECTORY cli/bench DEPENDS client LINK Boost::program_o
 
 if(TARGET jemalloc)
   target_link_libraries(kahuna-node PRIVATE jemalloc)
+  target_link_libraries(kahuna-bench PRIVATE jemalloc)
 endif()
 include(${kahuna_cmake}/install.cmake)
 

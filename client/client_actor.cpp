@@ -17,6 +17,7 @@
 #include "client/internal/machine.hpp"
 #include "client/process_mark.hpp"
 #include "client/internal/whole_list.hpp"
+#include "messages/connection/broker_system.hpp"
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 #include "messages/connection/outbound_connection.hpp"
@@ -105,6 +106,7 @@ struct client_state {
   std::shared_ptr<security::certificate_files> certificates;  // nothing: in clear text
   std::shared_ptr<const security::login_secret> login;        // nothing: by certificate, or nobody asks
   std::optional<messages::act_for> act_for;
+  std::shared_ptr<const char> dialing;  // see messages::hosting_node
   std::uint64_t seed = 0;
   std::deque<std::unique_ptr<messages::outbound_connection>> connections;  // by slot
   std::unordered_map<std::uint64_t, std::function<void(kv::operation_response)>> callbacks;  // by token
@@ -203,13 +205,18 @@ void take_cluster_reply(self_pointer self, node_slot slot, const messages::clust
   }
 }
 
+void take_replies(self_pointer self, node_slot slot, messages::client_replies replies) {
+  auto& core = *self->state.core;
+  if (core.node_at(slot) != no_node) core.replies_came(slot, std::move(replies), now_of(self));
+}
+
 std::optional<std::string> take_frame(self_pointer self, node_slot slot, messages::frame_kind kind, std::string_view body) {
   auto& core = *self->state.core;
   if (core.node_at(slot) == no_node) return std::nullopt;  // the connection is about to be closed
   if (kind == messages::frame_kind::client_replies) {
     auto replies = messages::decode<messages::client_replies>(body);
     if (!replies) return replies.error().message;
-    core.replies_came(slot, std::move(*replies), now_of(self));
+    take_replies(self, slot, std::move(*replies));
   } else if (kind == messages::frame_kind::leaders) {
     const auto news = messages::decode<messages::leaders>(body);
     if (!news) return news.error().message;
@@ -233,7 +240,6 @@ std::optional<std::string> take_frame(self_pointer self, node_slot slot, message
   } else {
     return "sent a frame of kind " + std::to_string(static_cast<int>(kind)) + ", which is not for clients";
   }
-  want_drain(self);
   return std::nullopt;
 }
 
@@ -264,6 +270,7 @@ void open_connection(self_pointer self, node_slot slot, const std::string& addre
   if (slot < state.connections.size()) return state.connections[slot]->start();
   messages::outbound_settings settings;
   settings.address = address;
+  if (const auto* host = messages::host_of(self->system()); host != nullptr && host->address == address) settings.gateway = host->gateway;
   settings.hello = state.hello;
   settings.seed = state.seed;
   if (state.certificates != nullptr) {
@@ -283,6 +290,7 @@ void open_connection(self_pointer self, node_slot slot, const std::string& addre
     want_drain(self);
   };
   events.frame_came = [=](messages::frame_kind kind, std::string_view body) { return take_frame(self, slot, kind, body); };
+  events.replies_came = [=](messages::client_replies replies) { take_replies(self, slot, std::move(replies)); };
   events.lost = [=](const messages::connection_loss& loss) {
     self->state.core->node_lost(slot, loss.reason, loss.is_final, now_of(self));
     self->state.changes.node_lost(slot);
@@ -369,8 +377,7 @@ void honour(self_pointer self) {
     auto& connection = *state.connections[slot];
     // Closed since, which the core knows by now; or full, and then what is in it will time out and be retried.
     if (!connection.has_room()) continue;
-    connection.send(messages::frame_kind::client_requests, batch);
-    connection.flush();
+    connection.send_requests(std::move(batch));
   }
   for (auto& [slot, address] : ready.connect) open_connection(self, slot, address);
   for (const auto slot : ready.disconnect) {
@@ -542,6 +549,10 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
   core_options.endpoints = std::move(options.endpoints);
   core_options.is_pinned = options.is_pinned;
   core_options.are_nodes_certified = state.certificates != nullptr;
+  if (const auto* host = messages::host_of(self->system())) {
+    core_options.dials_members = host->dialing.use_count() <= messages::hosting_node::dialing_clients_max;
+    if (core_options.dials_members) state.dialing = host->dialing;
+  }
   state.core = std::make_unique<client_core>(std::move(core_options), prng(state.seed), now_of(self));
   honour(self);
   follow_beat(self->system(), caf::actor(self));
@@ -552,12 +563,19 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
   };
   return {
       // What comes with every operation first: CAF tries them one after the other.
+      [=](caf::io::new_data_msg& message) {
+        to_connection(message);
+        honour(self);
+      },
+      [=](const submissions_waiting& message) { submit_waiting(self, *message.queue); },
+      [=](messages::passed_frames& passed) {
+        for (auto& frame : passed.frames) to_connection(frame);
+        honour(self);
+      },
       [=](const client_drain&) {
         self->state.is_drain_sent = false;
         honour(self);
       },
-      [=](caf::io::new_data_msg& message) { to_connection(message); },
-      [=](const submissions_waiting& message) { submit_waiting(self, *message.queue); },
       answering<kv::set_request>(self),
       answering<kv::get_request>(self),
       answering<kv::exists_request>(self),

@@ -61,7 +61,7 @@ po::options_description describe_options() {
       ("ephemeral-max-bytes", text(), "memory for ephemeral keys (default: 256MiB, or an eighth of --memory if that is less)")
       ("disk-reserve", text(), "free space below which the disk counts as full. It is at least 512MiB, but at most a quarter of the disk (default: 5% of the disk, up to 8GiB)")
       ("file-check-interval", text(), "the pause between two checks of all files for damage; 0 switches the check off (default: 1h)")
-      ("partition-threads", text(), "number of threads for partitions, up to 256. With 0, they run on the network thread (default: half of the cores that the node may use if those are at least 4, but no more than --partitions; otherwise 0)")
+      ("partition-threads", text(), "number of threads for partitions, up to 256. Clients' connections and the http port each get as many, up to 8. With 0, partitions and connections run on the network thread (default: half of the cores that the node may use if those are at least 4, but no more than --partitions; otherwise 0)")
       ("join", text(), "HOST:PORT of a member of the cluster to join. Run kahuna-cli cluster add first")
       ("zone", text(), "zone of this node, such as its rack. The replicas of a partition are kept in different zones")
       ("rejoin", "join again with an empty data directory, after this node has lost its data")

@@ -2,6 +2,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "actors/gateway/connection_thread.hpp"
 #include "config/version.hpp"
 #include "core/routing/membership/formation.hpp"
 #include "node/node_parts.hpp"
@@ -62,6 +63,11 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
 void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   actors::gateway_settings settings;
   settings.listening = std::move(listening);
+  settings.inbox = inbox;
+  while (connection_systems.size() < connection_threads) {
+    auto& thread = *connection_systems.emplace_back(std::make_unique<messages::broker_system>());
+    settings.connection_threads.push_back(actors::spawn_connection_thread(thread.system, inbox));
+  }
   const auto open_files = shares_of_open_files(memory.total);
   settings.connections_max = open_files.connections_max;
   settings.handshakes_max = std::min(settings.handshakes_max, settings.connections_max);

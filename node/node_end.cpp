@@ -43,6 +43,7 @@ void running_node::implementation::stop_actors() {
   }
   // Before the handles are reset: the replica_host and the cluster's actor may still read them for new replicas or links.
   system.await_all_actors_done();
+  for (const auto& thread : connection_systems) thread->system.await_all_actors_done();
   gateway = actors::gateway_handle();
   cluster = actors::cluster_handle();
   links.clear();

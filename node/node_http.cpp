@@ -46,7 +46,7 @@ bool is_of_member(const actors::shared_addresses& places, const std::string& nam
   });
 }
 
-// The address at which the node connects to itself as a client.
+// The address by which the http port's clients know their own node.
 std::string own_endpoint(const config::node_options& options) {
   auto own = options.listen;
   if (own.host == "0.0.0.0") own.host = "127.0.0.1";
@@ -59,7 +59,7 @@ std::string own_endpoint(const config::node_options& options) {
 web::common::front_settings running_node::implementation::front_settings() const {
   web::common::front_settings settings;
   settings.cluster.endpoints = {own_endpoint(options)};
-  settings.cluster.system = &http->actors();
+  settings.threads = std::max(connection_threads, 1u);
   settings.certs = options.certs;
   settings.users = [users = access] {
     const bool is_compared = users->is_compared();
@@ -115,7 +115,16 @@ std::optional<start_failure> running_node::implementation::open_http() {
   if (!listening) return start_failure{2, listening.error().message};
   auto redis = options.redis ? open_redis_port(options) : std::vector<messages::listener>();
   if (!redis) return start_failure{2, redis.error().message};
-  http = std::make_unique<web::web_system>(http_workers, *events);
+  auto settings = front_settings();
+  settings.audited = &secured.auditor();
+  http = std::make_unique<web::web_system>(
+      http_workers, *events, settings.threads,
+      std::make_shared<messages::hosting_node>(messages::hosting_node{own_endpoint(options), inbox}));
+  std::vector<std::shared_ptr<web::common::front>> fronts;
+  for (std::size_t i = 0; i < settings.threads; ++i) {
+    settings.cluster.system = &http->actors(i);
+    fronts.push_back(std::make_shared<web::common::front>(settings, http->thread(i)));
+  }
 
   node_door_sources sources;
   sources.self = member.self;
@@ -124,21 +133,25 @@ std::optional<start_failure> running_node::implementation::open_http() {
   sources.pace = [this] { return pace.reading(); };
   sources.access = access;
   sources.audited = &secured.auditor();
-  std::vector<std::unique_ptr<web::door>> doors;
-  doors.push_back(std::make_unique<node_door>(http->thread(), std::move(sources)));
+  std::vector<web::web_system::doors> doors(fronts.size());
+  auto state = std::make_unique<node_door>(http->thread(), std::move(sources));
+  for (std::size_t i = 1; i < doors.size(); ++i) doors[i].push_back(std::make_unique<node_door>(http->thread(i), *state));
+  doors.front().push_back(std::move(state));
 
-  auto settings = front_settings();
-  settings.audited = &secured.auditor();
-  const auto front = std::make_shared<web::common::front>(std::move(settings), http->thread());
   if (options.http && serves_data(options, *listening)) {
     http_places->heard(member.self, own_http_url(*listening));
     // Must come before the HTTP API, which has locks of all names below /v1/locks/.
-    doors.push_back(std::make_unique<web::original::original_door>(front));
-    doors.push_back(std::make_unique<web::api::api_door>(front));
+    auto original = std::make_unique<web::original::original_door>(fronts.front());
+    for (std::size_t i = 1; i < doors.size(); ++i)
+      doors[i].push_back(std::make_unique<web::original::original_door>(fronts[i], *original));
+    doors.front().push_back(std::move(original));
+    for (std::size_t i = 0; i < doors.size(); ++i) {
+      doors[i].push_back(std::make_unique<web::api::api_door>(fronts[i]));
+      doors[i].push_back(std::make_unique<web::etcd::etcd_door>(fronts[i], etcd_node()));
+      doors[i].push_back(std::make_unique<web::files_door>("console", web::console_files()));
+    }
     if (!options.anonymous_user.empty())
       events->write(severity::info, "etcd's clients need no login", {{"user", options.anonymous_user}});
-    doors.push_back(std::make_unique<web::etcd::etcd_door>(front, etcd_node()));
-    doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
   } else if (options.http && options.http_serves == config::http_service::by_protection) {
     events->write(severity::info, "http port tells the state alone",
                   {{"http", options.http->text()},
@@ -163,8 +176,8 @@ std::optional<start_failure> running_node::implementation::open_http() {
     return move.has_begun() ? move.text() + (move.is_decided ? "; connect to that cluster" : "; retry") : std::string();
   };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
-  http->serve(std::move(*listening), std::move(serving), std::move(doors));
-  if (options.redis) http->serve_also(std::move(*redis), web::redis::make_port(front, {options.redis_lua, config::version}));
+  http->serve(*listening, serving, std::move(doors));
+  if (options.redis) http->serve_also(*redis, web::redis::make_port(fronts, {options.redis_lua, config::version}));
   return std::nullopt;
 }
 

@@ -43,6 +43,7 @@
 #include "config/machine.hpp"
 #include "config/memory_plan.hpp"
 #include "core/replica/automatic_rejoin.hpp"
+#include "messages/connection/broker_system.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
 #include "node/monitoring/file_checker.hpp"
 #include "node/monitoring/node_door.hpp"
@@ -83,7 +84,8 @@ struct system_config : caf::actor_system_config {
     set("scheduler.max-threads", std::max<std::uint32_t>(1, partition_threads));
     set("scheduler.max-throughput", 300);
     set("middleman.workers", 0);
-    // Unread data is reported again, while asking for it would cost a system call each time.
+    // Unread data is reported again, while asking for it would cost a system call each time. The gateway also relies on this
+    // when it hands a socket to another thread.
     set("middleman.max-consecutive-reads", 1);
     put(content, actors::on_network_thread_option, partition_threads == 0);
   }
@@ -135,6 +137,7 @@ struct running_node::implementation {
   const config::node_options options;
   const std::uint32_t cores = kahuna::config::usable_cores();
   const std::uint32_t partition_threads = partition_threads_of(options, cores);
+  const std::uint32_t connection_threads = connection_threads_of(options, cores);
   std::unique_ptr<event_log> events;
   std::unique_ptr<event_log> elections;  // a hanging disk may be their reason, and would block the write
   disk_latency_monitor pace;
@@ -176,6 +179,8 @@ struct running_node::implementation {
   std::vector<std::unique_ptr<persistence::data_store>> stores_left;
   std::vector<std::unique_ptr<raft::log_reader>> readers_left;
 
+  std::shared_ptr<messages::gateway_inbox> inbox = std::make_shared<messages::gateway_inbox>();
+  std::vector<std::unique_ptr<messages::broker_system>> connection_systems;
   caf::actor_system system;  // destroyed before all objects to which its actors point
   actors::cluster_handle cluster;
   actors::gateway_handle gateway;

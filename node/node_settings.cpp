@@ -6,8 +6,18 @@
 
 namespace kahuna::node {
 
+namespace {
+
+std::uint32_t threads_for(std::uint32_t cores) { return cores < 4 ? 0 : cores / 2; }
+
+}  // namespace
+
 std::uint32_t partition_threads_of(const config::node_options& options, std::uint32_t cores) {
-  return options.partition_threads.value_or(cores < 4 ? 0 : std::min(cores / 2, options.partitions));
+  return options.partition_threads.value_or(std::min(threads_for(cores), options.partitions));
+}
+
+std::uint32_t connection_threads_of(const config::node_options& options, std::uint32_t cores) {
+  return std::min(options.partition_threads.value_or(threads_for(cores)), 8u);
 }
 
 disk_pace_options disk_pace_of(const config::node_options& options) {

@@ -16,6 +16,9 @@ namespace kahuna::node {
 // throughput by switching. With few cores, the network's own thread does the work better. A log runs on one thread at a
 // time, so more threads than partitions would only be woken in vain.
 std::uint32_t partition_threads_of(const config::node_options& options, std::uint32_t cores);
+// The same rule for the connection threads, and for those of the http port, which has at least one. All their requests pass the
+// gateway, which cannot keep more than eight of them busy.
+std::uint32_t connection_threads_of(const config::node_options& options, std::uint32_t cores);
 
 // Declaring a disk slow may cost an election, so this is not too strict.
 disk_pace_options disk_pace_of(const config::node_options& options);

@@ -97,6 +97,7 @@ std::optional<start_failure> running_node::implementation::start() {
                  {"partitions", std::to_string(member.newest.partitions)},
                  {"cores", std::to_string(cores)},
                  {"partition_threads", std::to_string(partition_threads)},
+                 {"connection_threads", std::to_string(connection_threads)},
                  {"memory", memory.total != 0 ? format_bytes(memory.total) : "unlimited"}});
   return std::nullopt;
 }

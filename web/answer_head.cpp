@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <boost/beast/http/status.hpp>
-#include <ctime>
+#include <chrono>
 
 namespace kahuna::web {
 
@@ -53,16 +53,25 @@ std::string answer_head(int status, const fields& head, const answer_framing& fr
 }
 
 std::string http_date(std::int64_t unix_seconds) {
-  const auto seconds = static_cast<std::time_t>(unix_seconds);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  // Not strftime, which depends on the locale.
-  constexpr const char* days[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr const char* months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  char text[64];
-  const auto size = std::snprintf(text, sizeof text, "%s, %02d %s %d %02d:%02d:%02d GMT", days[parts.tm_wday], parts.tm_mday,
-                                  months[parts.tm_mon], parts.tm_year + 1900, parts.tm_hour, parts.tm_min, parts.tm_sec);
-  return {text, static_cast<std::size_t>(size)};
+  using namespace std::chrono;
+  const sys_seconds moment{seconds(unix_seconds)};
+  const auto day = floor<days>(moment);
+  const year_month_day date(day);
+  const hh_mm_ss time(moment - day);
+  // Each read of a key has a date. gmtime_r() takes a lock that all threads share, and snprintf() is slow.
+  std::string text = "Day, 00 Mon 0000 00:00:00 GMT";
+  const auto put_name = [&](std::size_t at, std::string_view names, std::size_t index) { names.copy(&text[at], 3, 3 * index); };
+  const auto put_number = [&](std::size_t last, std::int64_t number) {
+    for (; number > 0 && text[last] == '0'; number /= 10) text[last--] = static_cast<char>('0' + number % 10);
+  };
+  put_name(0, "SunMonTueWedThuFriSat", weekday(day).c_encoding());
+  put_number(6, static_cast<unsigned>(date.day()));
+  put_name(8, "JanFebMarAprMayJunJulAugSepOctNovDec", static_cast<unsigned>(date.month()) - 1);
+  put_number(15, static_cast<int>(date.year()));
+  put_number(18, time.hours().count());
+  put_number(21, time.minutes().count());
+  put_number(24, time.seconds().count());
+  return text;
 }
 
 }  // namespace kahuna::web

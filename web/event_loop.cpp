@@ -37,13 +37,17 @@ struct event_loop::planned {
   moment at;
 };
 
-event_loop::event_loop(std::size_t workers, event_log& events)
-    : events_(events),
+event_loop::event_loop(event_loop& first, event_log& events)
+    : first_(first),
+      events_(events),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)),
       bell_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       alarm_(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK)) {
   KAHUNA_CHECK(epoll_ >= 0 && bell_ >= 0 && alarm_ >= 0, errno);
   KAHUNA_CHECK(watch(bell_, EPOLLIN, bell_number) && watch(alarm_, EPOLLIN, alarm_number), errno);
+}
+
+event_loop::event_loop(std::size_t workers, event_log& events) : event_loop(*this, events) {
   for (std::size_t i = 0; i < workers; ++i)
     workers_.emplace_back([this] {
       take_role(thread_role::http_worker);
@@ -53,17 +57,22 @@ event_loop::event_loop(std::size_t workers, event_log& events)
 }
 
 event_loop::~event_loop() {
+  stop();
+  for (const auto descriptor : {alarm_, bell_, epoll_}) ::close(descriptor);
+}
+
+void event_loop::stop() {
   {
     const std::lock_guard guard(mutex_);
     is_ending_ = true;
   }
   for (auto* queue : {&usual_, &probes_}) queue->wanted.notify_all();
-  for (auto& worker : workers_) worker.join();
+  for (auto& worker : std::exchange(workers_, {})) worker.join();
+  is_stopped_ = true;
   // On this thread, to which their captured objects belong.
   std::exchange(posted_, {}).clear();
   for (auto* queue : {&usual_, &probes_}) std::exchange(queue->jobs, {}).clear();
   plan_.reset();
-  for (const auto descriptor : {alarm_, bell_, epoll_}) ::close(descriptor);
 }
 
 bool event_loop::watch(int descriptor, std::uint32_t events, std::uint64_t number) {
@@ -115,6 +124,7 @@ void event_loop::wake_by(task wakes) {
 }
 
 void event_loop::post(task what) {
+  if (is_stopped_) return;
   const std::lock_guard guard(mutex_);
   posted_.push_back(std::move(what));
   if (posted_.size() != 1) return;
@@ -180,7 +190,8 @@ void event_loop::serve_jobs(job_queue& queue) {
     guard.unlock();
     // The job's captured objects belong to the server's thread, and are destroyed there, even after an exception.
     run_safely(next.run);
-    post([next = std::move(next)] { next.done(); });
+    auto& loop = *next.of;
+    loop.post([next = std::move(next)] { next.done(); });
     guard.lock();
   }
 }

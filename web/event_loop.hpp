@@ -28,9 +28,14 @@ class event_loop final : public executor {
 
   // `events` must outlive the loop. It logs exceptions, which end only their task.
   event_loop(std::size_t workers, event_log& events);
-  ~event_loop() override;  // waits for running jobs, and drops everything else
+  // Uses the workers of `first`, which must be stopped before this loop.
+  event_loop(event_loop& first, event_log& events);
+  ~event_loop() override;
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
+
+  // Waits for running jobs, and drops everything else, also what is posted later. Requires that turn() is not called any more.
+  void stop();
 
   int descriptor() const { return epoll_; }
   // Waits up to `timeout`, then handles all events and due timers.
@@ -57,6 +62,7 @@ class event_loop final : public executor {
   struct job {
     task run;
     task done;
+    event_loop* of;
   };
 
   struct job_queue {
@@ -65,8 +71,8 @@ class event_loop final : public executor {
   };
   static constexpr std::size_t probe_workers = 2;
 
-  void run_on_worker(task run, task done) override { enqueue(usual_, {std::move(run), std::move(done)}); }
-  void run_for_probe(task run, task done) override { enqueue(probes_, {std::move(run), std::move(done)}); }
+  void run_on_worker(task run, task done) override { first_.enqueue(first_.usual_, {std::move(run), std::move(done), this}); }
+  void run_for_probe(task run, task done) override { first_.enqueue(first_.probes_, {std::move(run), std::move(done), this}); }
   void enqueue(job_queue& queue, job next);
   // Logs an exception.
   void run_safely(const task& what);
@@ -74,10 +80,12 @@ class event_loop final : public executor {
   void set_alarm();
   void serve_jobs(job_queue& queue);
 
+  event_loop& first_;  // has the workers
   event_log& events_;
   int epoll_;
-  int bell_;   // readable when something was posted
-  int alarm_;  // readable when the first timer is due
+  int bell_;                 // readable when something was posted
+  int alarm_;                // readable when the first timer is due
+  bool is_stopped_ = false;  // no other thread runs by then
   handler handles_;
   std::shared_ptr<plan> plan_ = std::make_shared<plan>();  // shared, since timers may outlive the loop
   std::uint64_t next_timer_ = 0;

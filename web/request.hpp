@@ -28,7 +28,7 @@ class fields {
   fields() = default;
   fields(std::initializer_list<field> all) : all_(all) {}
 
-  void add(std::string name, std::string value) { all_.push_back({std::move(name), std::move(value)}); }
+  void add(std::string name, std::string value);
   // Constant lines of an answer, each with its CR LF, sent unchanged. They replace earlier ones; find() does not see them.
   void set_lines(std::string_view constant) { lines_ = constant; }
   std::string_view lines() const { return lines_; }

@@ -48,13 +48,20 @@ std::string address_of(int socket) {
 
 }  // namespace
 
-server::server(event_loop& loop, event_log& events, server_options options)
-    : loop_(loop), events_(events), options_(std::move(options)), taker_(options_.kept_free), next_number_(first_connection) {
+server::server(event_loop& loop, event_log& events, server_options options, server_group& group, std::size_t index)
+    : loop_(loop),
+      events_(events),
+      options_(std::move(options)),
+      group_(group),
+      is_first_(index == 0),
+      places_(options_.connections_max / group.servers.size()),
+      taker_(options_.kept_free),
+      next_number_(first_connection) {
+  group.servers[index] = this;
   loop_.handle_by([this](std::uint64_t number, std::uint32_t happened) { handle(number, happened); });
 }
 
 server::~server() {
-  for (const auto& listener : listening_) ::close(listener.socket);
   loop_.handle_by(nullptr);
   is_here_.reset();
   for (const auto& [number, one] : connections_) one->close();
@@ -63,8 +70,8 @@ server::~server() {
 
 void server::listen(std::vector<messages::listener> listening, const conversation_maker& converse) {
   for (auto& listener : listening) {
-    detect_vanished_callers(listener.socket);
-    if (!loop_.watch(listener.socket, EPOLLIN, listening_.size()))
+    if (is_first_) detect_vanished_callers(listener.socket);
+    if (is_first_ && !loop_.watch(listener.socket, EPOLLIN, listening_.size()))
       events_.write(severity::error, "the http port is not served", {{"address", listener.address}});
     listening_.push_back(std::move(listener));
     protocols_.push_back(converse);
@@ -73,41 +80,58 @@ void server::listen(std::vector<messages::listener> listening, const conversatio
 
 void server::handle(std::uint64_t number, std::uint32_t events) {
   if (number < first_connection) {
-    if (number < listening_.size()) take_connections(listening_[number], protocols_[number]);
+    if (number < listening_.size()) take_connections(number);
     return;
   }
   if (const auto found = connections_.find(number); found != connections_.end()) found->second->handle(events);
 }
 
-void server::take_connections(const messages::listener& from, const conversation_maker& converse) {
+void server::take_connections(std::size_t port) {
   for (int i = 0; i < taken_in_a_row; ++i) {
-    const auto [socket, was_closed] = taker_.take(from.socket);
-    if (was_closed) continue;
-    if (socket < 0) return;
-    if (connections_.size() >= options_.connections_max && !make_place()) {
-      ::close(socket);
-      continue;
-    }
-    const int on = 1;
-    ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    caller who;
-    who.address = address_of(socket);
-    who.is_trusted = options_.certificates == nullptr || options_.is_plain_allowed;
-    who.is_private = from.is_loopback;
-    const auto speaks = options_.certificates == nullptr                ? speech::plain
-                        : options_.is_plain_allowed || from.is_loopback ? speech::either
-                                                                        : speech::tls;
-    const auto number = next_number_++;
-    connection_keeper& keeper = *this;
-    auto& made = connections_[number];
-    made = std::make_unique<connection>(keeper, number, socket, speaks, std::move(who), converse);
-    if (!loop_.watch(socket, made->events(), number)) {
-      made->close();
-      continue;
-    }
-    if (look_ == nullptr) look_ = loop_.after(look_interval, [this] { look_at_times(); });
-    made->handle(EPOLLIN);  // the request has usually arrived already
+    const auto taken = taker_.take(listening_[port].socket);
+    if (taken.was_closed) continue;
+    if (taken.socket < 0) return;
+    auto& chosen = choose_server();
+    ++chosen.dealt_;
+    if (&chosen == this)
+      adopt(taken.socket, port);
+    else
+      chosen.post([&chosen, socket = taken.socket, port] { chosen.adopt(socket, port); });
   }
+}
+
+// Servers with equal numbers take turns, so that a full port closes the idle connections of all of them.
+server& server::choose_server() {
+  const auto& all = group_.servers;
+  const auto first = chosen_ = (chosen_ + 1) % all.size();
+  for (std::size_t i = 1; i < all.size(); ++i)
+    if (const auto next = (first + i) % all.size(); all[next]->dealt_ < all[chosen_]->dealt_) chosen_ = next;
+  return *all[chosen_];
+}
+
+void server::adopt(int socket, std::size_t port) {
+  if (is_draining_ || (connections_.size() >= places_ && !make_place())) {
+    --dealt_;
+    ::close(socket);
+    return;
+  }
+  const auto& from = listening_[port];
+  const int on = 1;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  caller who;
+  who.address = address_of(socket);
+  who.is_trusted = options_.certificates == nullptr || options_.is_plain_allowed;
+  who.is_private = from.is_loopback;
+  const auto speaks = options_.certificates == nullptr                ? speech::plain
+                      : options_.is_plain_allowed || from.is_loopback ? speech::either
+                                                                      : speech::tls;
+  const auto number = next_number_++;
+  connection_keeper& keeper = *this;
+  auto& made = connections_[number];
+  made = std::make_unique<connection>(keeper, number, socket, speaks, std::move(who), protocols_[port]);
+  if (!loop_.watch(socket, made->events(), number)) return made->close();
+  if (look_ == nullptr) look_ = loop_.after(look_interval, [this] { look_at_times(); });
+  made->handle(EPOLLIN);  // the request has usually arrived already
 }
 
 // Closes the connection that waited longest for its caller. A caller whose request has arrived is not waited for, although many
@@ -129,7 +153,7 @@ bool server::make_place() {
     return true;
   }
   const auto buried = std::erase_if(connections_, [](const auto& entry) { return entry.second->is_over(); });
-  return buried != 0 || connections_.size() <= options_.connections_max;
+  return buried != 0 || connections_.size() <= places_;
 }
 
 void server::note_eviction() {
@@ -155,7 +179,8 @@ void server::look_at_times() {
 
 void server::drain() {
   if (std::exchange(is_draining_, true)) return;
-  for (auto& listener : listening_) ::close(std::exchange(listener.socket, -1));
+  if (is_first_)
+    for (const auto& listener : listening_) ::close(listener.socket);
   listening_.clear();
   for (const auto& one : doors_) one->drain();
   look_at_times();
@@ -190,9 +215,7 @@ admission server::admit(const request& head, bool is_over_tls) {
   return admitted;
 }
 
-bool server::has_place() const {
-  return connections_.size() - waiting_.size() < options_.connections_max - options_.connections_max / 8;
-}
+bool server::has_place() const { return connections_.size() - waiting_.size() < places_ - places_ / 8; }
 
 void server::report(const served_call& call) {
   if (options_.served) options_.served(call);
@@ -211,8 +234,7 @@ door* server::find_for_rpc(const request& head) {
 }
 
 bool server::hold_body_bytes(std::ptrdiff_t bytes) {
-  held_bytes_ += static_cast<std::size_t>(bytes);
-  return held_bytes_ <= options_.held_bytes_max;
+  return (group_.held_bytes += static_cast<std::size_t>(bytes)) <= options_.held_bytes_max;
 }
 
 std::string_view server::date() {
@@ -238,6 +260,7 @@ void server::post(std::function<void()> what) {
 }
 
 void server::bury(std::uint64_t number) {
+  --dealt_;
   if (is_here_ != nullptr) post([this, number] { connections_.erase(number); });
 }
 

@@ -2,8 +2,12 @@
 //
 // New callers always get a connection: if no place is free, the connection that waited longest for its caller is closed.
 // Requests being served never take the last eighth of all places.
+//
+// With several threads, each has a server with an equal share of the places. The first one accepts all connections, and gives
+// each to the server that has the fewest.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -45,17 +49,28 @@ struct server_options {
   std::function<std::string()> why_closed{};
 };
 
+class server;
+
+// The servers of one port. All of them must be drained before the first is destroyed.
+struct server_group {
+  explicit server_group(std::size_t threads) : servers(threads) {}
+
+  std::vector<server*> servers;  // complete before the first one listens
+  std::atomic<std::size_t> held_bytes{0};
+};
+
 // Belongs to the loop's thread. Must be destroyed before the loop.
 class server final : private connection_keeper {
  public:
-  server(event_loop& loop, event_log& events, server_options options);
+  server(event_loop& loop, event_log& events, server_options options, server_group& group, std::size_t index);
   server(const server&) = delete;
   server& operator=(const server&) = delete;
   ~server() override;
 
   // Requests are offered to the doors in the order of these calls.
   void add(std::unique_ptr<door> next) { doors_.push_back(std::move(next)); }
-  // With `converse`, these sockets have its protocol instead of HTTP.
+  // With `converse`, these sockets have its protocol instead of HTTP. Call it for all servers of the group, and for the first
+  // one last.
   void listen(std::vector<messages::listener> listening, const conversation_maker& converse = {});
 
   // Takes no new connections, and closes others after their answers.
@@ -64,7 +79,9 @@ class server final : private connection_keeper {
 
  private:
   void handle(std::uint64_t number, std::uint32_t events);
-  void take_connections(const messages::listener& from, const conversation_maker& converse);
+  void take_connections(std::size_t port);
+  server& choose_server();
+  void adopt(int socket, std::size_t port);
   bool make_place();
   void note_eviction();
   void look_at_times();
@@ -92,6 +109,11 @@ class server final : private connection_keeper {
   event_loop& loop_;
   event_log& events_;
   const server_options options_;
+  server_group& group_;
+  const bool is_first_;
+  const std::size_t places_;
+  std::atomic<std::size_t> dealt_{0};  // its open connections, and those that are on their way to it
+  std::size_t chosen_ = 0;             // the server that got the last connection
   messages::connection_taker taker_;
   std::vector<std::unique_ptr<door>> doors_;
   std::vector<messages::listener> listening_;
@@ -99,7 +121,6 @@ class server final : private connection_keeper {
   std::unordered_map<std::uint64_t, std::unique_ptr<connection>> connections_;
   waiting_list waiting_;
   std::uint64_t next_number_;
-  std::size_t held_bytes_ = 0;
   std::shared_ptr<const security::web_context> web_context_;  // from the newest certificates used
   bool is_draining_ = false;
   bool was_closed_ = false;  // at the last look

@@ -1,6 +1,7 @@
 #include "web/web_system.hpp"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <unistd.h>
 
 #include <caf/all.hpp>
@@ -13,21 +14,11 @@
 
 #include "core/base/check.hpp"
 #include "core/base/thread_role.hpp"
+#include "messages/connection/broker_system.hpp"
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
 
 namespace kahuna::web {
-
-struct web_system_config : caf::actor_system_config {
-  web_system_config() {
-    load<caf::io::middleman>();
-    set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-threads", 1);
-    set("scheduler.max-throughput", 300);
-    set("middleman.workers", 0);
-    set("middleman.max-consecutive-reads", 1);
-  }
-};
 
 // Lets CAF's loop watch the whole server as one readable descriptor.
 class loop_driver final : public caf::io::network::event_handler {
@@ -74,15 +65,15 @@ class posted_turn final : public caf::ref_counted, public caf::resumable {
   event_loop& loop_;
 };
 
-struct web_system::implementation {
-  implementation(std::size_t workers, event_log& log)
-      : events(log),
-        loop(std::make_unique<event_loop>(workers, log)),
-        actors(std::make_unique<caf::actor_system>(config)),
-        network(dynamic_cast<caf::io::network::default_multiplexer&>(actors->middleman().backend())),
+struct web_system::server_thread {
+  server_thread(std::unique_ptr<event_loop> own_loop, const std::shared_ptr<const messages::hosting_node>& host)
+      : loop(std::move(own_loop)),
+        actors(std::make_unique<messages::broker_system>(host)),
+        network(dynamic_cast<caf::io::network::default_multiplexer&>(actors->system.middleman().backend())),
         driver(std::make_unique<loop_driver>(network, *loop)) {
     run_there([this] {
       take_role(thread_role::http);
+      ::pthread_setname_np(::pthread_self(), "http");
       messages::turn_off_logger_of_this_thread();
       driver->begin();
       loop->wake_by([turn = caf::make_counted<posted_turn>(network, *loop)] { turn->come(); });
@@ -99,56 +90,71 @@ struct web_system::implementation {
     done.get_future().wait();
   }
 
-  event_log& events;
-  web_system_config config;
   std::unique_ptr<event_loop> loop;
-  std::unique_ptr<caf::actor_system> actors;
+  std::unique_ptr<messages::broker_system> actors;
   caf::io::network::default_multiplexer& network;
   std::unique_ptr<loop_driver> driver;
   std::unique_ptr<server> serving;  // only on the network thread
 };
 
-web_system::web_system(std::size_t workers, event_log& events)
-    : implementation_(std::make_unique<implementation>(workers, events)) {}
+web_system::web_system(std::size_t workers, event_log& events, std::size_t threads,
+                       const std::shared_ptr<const messages::hosting_node>& host)
+    : events_(events), group_(threads) {
+  threads_.push_back(std::make_unique<server_thread>(std::make_unique<event_loop>(workers, events), host));
+  while (threads_.size() < threads)
+    threads_.push_back(std::make_unique<server_thread>(std::make_unique<event_loop>(*threads_.front()->loop, events), host));
+}
 
+// The threads post to each other, so each step is done for all of them before the next.
 web_system::~web_system() {
-  auto& all = *implementation_;
-  if (all.serving != nullptr) {
-    all.run_there([&] { all.serving->drain(); });
+  if (threads_.front()->serving != nullptr) {
+    for (const auto& one : threads_) one->run_there([&] { one->serving->drain(); });
     const auto deadline = std::chrono::steady_clock::now() + drain_time_max;
     for (bool is_busy = true; is_busy && std::chrono::steady_clock::now() < deadline;) {
-      all.run_there([&] { is_busy = all.serving->is_busy(); });
+      is_busy = false;
+      for (const auto& one : threads_) one->run_there([&] { is_busy |= one->serving->is_busy(); });
       if (is_busy) std::this_thread::sleep_for(std::chrono::milliseconds(5));
     }
-    all.run_there([&] { all.serving.reset(); });
+    for (const auto& one : threads_) one->run_there([&] { one->serving.reset(); });
   }
-  std::promise<void> removed;
-  all.run_there([&] {
-    all.loop->wake_by(nullptr);
-    all.driver->end([&] { removed.set_value(); });
-  });
-  removed.get_future().wait();
-  // Its threads use the loop, so they end first.
-  all.actors.reset();
+  for (const auto& one : threads_) {
+    std::promise<void> removed;
+    one->run_there([&] {
+      one->loop->wake_by(nullptr);
+      one->driver->end([&] { removed.set_value(); });
+    });
+    removed.get_future().wait();
+  }
+  // Their threads use the loops, so they end first.
+  for (const auto& one : threads_) one->actors.reset();
+  for (const auto& one : threads_) one->loop->stop();
 }
 
-caf::actor_system& web_system::actors() { return *implementation_->actors; }
-executor& web_system::thread() { return *implementation_->loop; }
+caf::actor_system& web_system::actors(std::size_t index) { return threads_.at(index)->actors->system; }
+executor& web_system::thread(std::size_t index) { return *threads_.at(index)->loop; }
 
-void web_system::serve(std::vector<messages::listener> listening, server_options options,
-                       std::vector<std::unique_ptr<door>> doors) {
-  auto& all = *implementation_;
-  KAHUNA_CHECK(all.serving == nullptr);
-  all.run_there([&] {
-    all.serving = std::make_unique<server>(*all.loop, all.events, std::move(options));
-    for (auto& one : doors) all.serving->add(std::move(one));
-    all.serving->listen(std::move(listening));
-  });
+void web_system::serve(const std::vector<messages::listener>& listening, const server_options& options, doors only) {
+  std::vector<doors> each;
+  each.push_back(std::move(only));
+  serve(listening, options, std::move(each));
 }
 
-void web_system::serve_also(std::vector<messages::listener> listening, conversation_maker converse) {
-  auto& all = *implementation_;
-  all.run_there([&] { all.serving->listen(std::move(listening), std::exchange(converse, {})); });
+void web_system::serve(const std::vector<messages::listener>& listening, const server_options& options,
+                       std::vector<doors> each) {
+  KAHUNA_CHECK(threads_.front()->serving == nullptr && each.size() == threads_.size());
+  for (std::size_t i = 0; i < threads_.size(); ++i) {
+    auto& one = *threads_[i];
+    one.run_there([&] {
+      one.serving = std::make_unique<server>(*one.loop, events_, options, group_, i);
+      for (auto& next : each[i]) one.serving->add(std::move(next));
+    });
+  }
+  serve_also(listening, std::vector<conversation_maker>(threads_.size()));
+}
+
+void web_system::serve_also(const std::vector<messages::listener>& listening, std::vector<conversation_maker> each) {
+  for (auto i = threads_.size(); i-- != 0;)
+    threads_[i]->run_there([&] { threads_[i]->serving->listen(listening, std::exchange(each.at(i), {})); });
 }
 
 }  // namespace kahuna::web

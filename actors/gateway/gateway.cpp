@@ -9,7 +9,6 @@
 #include "core/replica/system_records.hpp"
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/certificate_rules.hpp"
-#include "messages/connection/connection_reset.hpp"
 
 namespace kahuna::actors {
 
@@ -21,7 +20,7 @@ void take_leaders(gateway_pointer self, const leaders_changed& news) {
   auto& state = self->state;
   state.routes.take(news);
   const messages::leaders body{news.partitions};
-  for (const auto& [handle, connection] : state.connections->all())
+  for (const auto& [number, connection] : state.connections->all())
     if (connection->is_client()) state.connections->send(*connection, messages::frame_kind::leaders, body);
 }
 
@@ -36,8 +35,8 @@ void take_map(gateway_pointer self, const map_changed& news) {
   std::vector<std::uint64_t> former;
   std::vector<std::uint64_t> outdated;
   std::vector<std::uint64_t> posing;
-  for (const auto& [handle, connection] : connections.all()) {
-    if (connection->is_client() && is_for_clients && connection->stream.unsent_bytes() <= state.settings.connection_unread_bytes_max) send_map(self, *connection);
+  for (const auto& [number, connection] : connections.all()) {
+    if (connection->is_client() && is_for_clients && connection->unread_bytes <= state.settings.connection_unread_bytes_max) send_map(self, *connection);
     // Also one that is on its way in.
     const bool is_nodes = connection->is_node() || connection->peer == messages::frame_sender::judged_node;
     const auto node = connection->hello.node;
@@ -115,10 +114,7 @@ void on_tick(gateway_pointer self) {
 
 // Connections that still have unread answers are cut off.
 void leave(gateway_pointer self) {
-  for (const auto& [handle, connection] : self->state.connections->all()) {
-    connection->stream.say_farewell();
-    if (connection->unread_bytes != 0) messages::cut_off(*self, handle);
-  }
+  self->state.connections->leave();
   if (self->state.handshaker) self->send(self->state.handshaker, stop{});
   self->quit();
 }
@@ -141,6 +137,12 @@ void take_transferred(gateway_pointer self, const caf::io::data_transferred_msg&
   if (connection == nullptr) return;
   connections.transferred(*connection, message.written);
   if (self->state.is_stopping && connections.unread_bytes() == 0) leave(self);
+}
+
+void take_inbox(gateway_pointer self) {
+  const auto now = now_of(*self);
+  for (auto& frame : self->state.settings.inbox->take()) take_passed(self, frame, now);
+  if (self->state.is_stopping && self->state.connections->unread_bytes() == 0) leave(self);
 }
 
 }  // namespace
@@ -169,12 +171,15 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   for (const int socket : state.settings.listening)
     self->add_doorman(make_doorman(self->parent(), socket, state.settings.descriptors_kept_free,
                                    [self] { self->state.connections->tell_too_many("no open files are left", now_of(*self)); }));
+  // The multiplexer looks at its sockets before it runs what was posted.
+  state.settings.inbox->open([&network = self->backend(), gateway = caf::actor(self)] { network.post([gateway] { caf::anon_send(gateway, inbox_filled{}); }); });
 
   return {
       // What comes with every operation first: CAF tries them one after the other.
       [=](caf::io::new_data_msg& message) { take_data(self, message); },
       [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },
+      [=](const inbox_filled&) { take_inbox(self); },
       [=](manager_requests& asked) { take_manager_requests(self, asked); },
       [=](const caf::io::new_connection_msg& message) { self->state.connections->open(message.handle, self->state.is_stopping, now_of(*self)); },
       [=](const caf::io::connection_closed_msg& message) {

@@ -15,6 +15,7 @@
 //
 // Its parts, each on the same thread:
 //   gateway_connections  connections, and what they may take of the node
+//   gateway_passing      those whose far end is a connection thread, or a client of the http port
 //   gateway_frames       what each kind of frame does; which peer may send it is in messages/frame_table.hpp
 //   gateway_requests     what is under way: the requesters, and the deadlines; core/api/request_route.hpp finds the way
 //   gateway_waiting      those of them that wait for a change or a lock, when whoever asked goes or loses the right to it
@@ -47,6 +48,8 @@
 
 namespace kahuna::actors {
 
+struct inbox_filled {};
+
 struct gateway_state {
   static inline const char* name = "gateway";
 
@@ -71,3 +74,5 @@ struct gateway_state {
 caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, cluster_handle cluster);
 
 }  // namespace kahuna::actors
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::inbox_filled)

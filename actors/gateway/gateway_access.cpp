@@ -45,7 +45,7 @@ audit_event event_of(gateway_pointer self, const gateway_connection& connection,
   } else {
     event.user = named_by_login(self->state, connection);
   }
-  event.address = connection.acts_from.empty() ? self->remote_addr(connection.stream.handle()) : connection.acts_from;
+  event.address = connection.acts_from.empty() ? connection.remote_address : connection.acts_from;
   event.what = std::move(what);
   event.detail = std::move(detail);
   return event;
@@ -143,9 +143,9 @@ void take_login(gateway_pointer self, gateway_connection& connection, const mess
   auto& state = self->state;
   auto& access = *state.access;
   const auto now = now_of(*self);
-  const auto [found, is_new] = access.logins.try_emplace(
-      connection.number, gateway_access::login_under_way{messages::accepted_login(self->remote_addr(connection.stream.handle()),
-                                                                                  connection.channel->tls()->binding())});
+  const auto [found, is_new] =
+      access.logins.try_emplace(connection.number, gateway_access::login_under_way{messages::accepted_login(
+                                                       connection.remote_address, connection.channel->tls()->binding())});
   auto& login = found->second;
   if (is_new) login.is_sure = access.is_compared;
   if (login.refusal) return;
@@ -344,7 +344,7 @@ void take_access_changed(gateway_pointer self, const access_changed& news) {
       answer_reads_of_disabled(self);
       state.outbox->drain();
       // A user's own change of password ends its connections, which must get the answer first.
-      for (const auto& [handle, connection] : state.connections->all())
+      for (const auto& [number, connection] : state.connections->all())
         if (connection->access_requests != 0 && !why_not(*connection).empty()) connection->is_leaving = true;
       state.connections->close_those(
           [&](const gateway_connection& connection) { return connection.is_leaving ? std::string() : why_not(connection); },

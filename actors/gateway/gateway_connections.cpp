@@ -1,6 +1,7 @@
 #include "actors/gateway/gateway_connections.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 #include <vector>
 
@@ -28,13 +29,13 @@ std::string_view plain_address(std::string_view address) {
 }  // namespace
 
 gateway_connection* gateway_connections::find(std::uint64_t number) {
-  const auto found = by_number_.find(number);
-  return found == by_number_.end() ? nullptr : found->second;
+  const auto found = connections_.find(number);
+  return found == connections_.end() ? nullptr : found->second.get();
 }
 
 gateway_connection* gateway_connections::find(caf::io::connection_handle handle) {
-  const auto found = connections_.find(handle);
-  return found == connections_.end() ? nullptr : found->second.get();
+  const auto found = by_handle_.find(handle.id());
+  return found == by_handle_.end() ? nullptr : found->second;
 }
 
 // --- beginning ----------------------------------------------------------------------------------------------------
@@ -55,35 +56,40 @@ bool gateway_connections::is_members_address(const std::string& full) const {
 }
 
 void gateway_connections::open(caf::io::connection_handle handle, bool is_stopping, instant now) {
+  auto address = owner_.remote_addr(handle);
+  const auto sockets = std::accumulate(thread_sockets_.begin(), thread_sockets_.end(), by_handle_.size());
   // Handshakes take time: many new clients must not keep members out.
-  const bool is_urgent = settings_.certificates != nullptr && is_members_address(owner_.remote_addr(handle));
-  if (is_stopping || connections_.size() >= settings_.connections_max ||
-      (handshaking_ >= settings_.handshakes_max && !is_urgent)) {
-    tell_too_many(owner_.remote_addr(handle), now);
+  const bool is_urgent = settings_.certificates != nullptr && is_members_address(address);
+  if (is_stopping || sockets >= settings_.connections_max || (handshaking_ >= settings_.handshakes_max && !is_urgent)) {
+    tell_too_many(address, now);
     // A TLS client can't read a clear-text refusal, and would conclude that this node has no certificates. Cut off, it retries.
     if (settings_.certificates != nullptr) return messages::cut_off(owner_, handle);
     messages::broker_stream stream(owner_, handle, messages::handshake_frame_bytes_max);
-    stream.append(messages::frame_kind::refusal,
-                  messages::refusal{{errc::unavailable, "this node takes no more connections now, and has " +
-                                                            std::to_string(connections_.size()) +
-                                                            "; close some, or raise its limit of open files"},
-                                    false});
+    stream.append(
+        messages::frame_kind::refusal,
+        messages::refusal{{errc::unavailable, "this node takes no more connections now, and has " + std::to_string(sockets) +
+                                                  "; close some, or raise its limit of open files"},
+                          false});
     stream.flush();
     messages::cut_off(owner_, handle);
     return;
   }
-  auto connection = std::make_unique<gateway_connection>(next_number_++, owner_, handle, now);
-  connection->read_at = now;
-  connection->stream.start();
-  if (settings_.certificates != nullptr) {
-    connection->judged_by = settings_.certificates->current();
-    auto channel = std::make_unique<accepted_channel>(connection->number, connection->judged_by, is_urgent, ask_handshaker_);
-    connection->channel = channel.get();
-    connection->stream.protect(std::move(channel));
-  }
-  by_number_.emplace(connection->number, connection.get());
-  connections_.emplace(handle, std::move(connection));
+  auto& connection = add(settings_.inbox->draw_number(), handle, std::move(address), now);
+  by_handle_.emplace(handle.id(), &connection);
+  connection.stream.start();
+  if (settings_.certificates == nullptr) return;
+  connection.judged_by = settings_.certificates->current();
+  connection.channel = std::make_shared<accepted_channel>(connection.number, connection.judged_by, is_urgent, ask_handshaker_);
+  connection.stream.protect(connection.channel);
+}
+
+gateway_connection& gateway_connections::add(std::uint64_t number, caf::io::connection_handle handle, std::string address,
+                                             instant now) {
+  auto& connection = *(connections_[number] = std::make_unique<gateway_connection>(number, owner_, handle, now));
+  connection.remote_address = std::move(address);
+  connection.read_at = now;
   ++handshaking_;
+  return connection;
 }
 
 void gateway_connections::let_in(gateway_connection& connection) {
@@ -95,14 +101,13 @@ void gateway_connections::let_in(gateway_connection& connection) {
     if (owner != nullptr) connection.user = owner->kind == security::owner_kind::user ? owner->name : security::text_of(*owner);
     // Where there are logins, only a member may say that it passes requests on.
     connection.is_relay = owner != nullptr ? !connection.acts_from.empty() : connection.hello.zone == messages::relay_mark;
-    connection.address =
-        plain_address(connection.acts_from.empty() ? owner_.remote_addr(connection.stream.handle()) : connection.acts_from);
+    connection.address = plain_address(connection.acts_from.empty() ? connection.remote_address : connection.acts_from);
   } else {
     connection.peer = messages::frame_sender::node;
     connection.node = connection.hello.node;
     // The map may have a host name, and a member may connect from another address.
     if (connection.owner() != nullptr && nodes_addresses_.size() < nodes_addresses_max)
-      nodes_addresses_.emplace(plain_address(owner_.remote_addr(connection.stream.handle())));
+      nodes_addresses_.emplace(plain_address(connection.remote_address));
   }
   note_plain(connection);
   count_connection(connection, +1);
@@ -135,19 +140,17 @@ void gateway_connections::transferred(gateway_connection& connection, std::size_
   count_unread(connection, connection.stream.unsent_bytes());
 }
 
-void gateway_connections::settle_received(gateway_connection& connection, std::size_t received_bytes, bool had_frames,
-                                          instant now) {
-  connection.stream.adapt_reads();
+void gateway_connections::settle_received(gateway_connection& connection, const messages::receive_progress& read, instant now) {
   // Whole frames may come between a large one's parts.
-  const auto large = connection.stream.large_frame_coming();
-  const bool is_another = std::exchange(connection.large_frame, large) != large || (had_frames && large == 0);
-  if (!connection.stream.has_partial_frame()) {
+  const auto large = read.large_frame;
+  const bool is_another = std::exchange(connection.large_frame, large) != large || (read.had_frames && large == 0);
+  if (!read.has_partial_frame) {
     connection.frame_began_at = instant{};
     return count_unfinished(connection, 0);
   }
   if (is_another || connection.frame_began_at == instant{}) connection.frame_began_at = now;
-  count_unfinished(connection, std::max((had_frames ? 0 : connection.unfinished_bytes) + received_bytes,
-                                        connection.stream.large_frame_bytes()));
+  count_unfinished(connection,
+                   std::max((read.had_frames ? 0 : connection.unfinished_bytes) + read.bytes, read.large_frame_bytes));
   if (unfinished_bytes_ > settings_.unfinished_frames_max * messages::frame_bytes_max(settings_.value_bytes_max) &&
       (connection.is_client() || unfinished_bytes_ > messages::node_frame_bytes_max(settings_.value_bytes_max)))
     close_fullest(&gateway_connection::unfinished_bytes, "too much is half received", now);
@@ -170,7 +173,7 @@ void gateway_connections::close_fullest(std::size_t gateway_connection::* bytes,
 
 void gateway_connections::close_overdue(instant now) {
   std::vector<std::pair<std::uint64_t, std::string_view>> overdue;
-  for (const auto& [handle, connection] : connections_) {
+  for (const auto& [number, connection] : connections_) {
     if (std::exchange(connection->has_read, false) || connection->unread_bytes < stalled_bytes_min || !connection->is_client())
       connection->read_at = now;
     if (connection->is_handshaking() && now > connection->opened_at + settings_.handshake_timeout)
@@ -189,8 +192,8 @@ void gateway_connections::close_overdue(instant now) {
 
 void gateway_connections::note_plain(const gateway_connection& connection) {
   if (settings_.certificates == nullptr || connection.is_secured() || plain_addresses_.size() == plain_addresses_max) return;
-  const auto address = owner_.remote_addr(connection.stream.handle());
-  plain_addresses_.insert((connection.is_node() ? "node at " : "client at ") + std::string(plain_address(address)));
+  plain_addresses_.insert((connection.is_node() ? "node at " : "client at ") +
+                          std::string(plain_address(connection.remote_address)));
 }
 
 void gateway_connections::log_plain_peers(instant now) {
@@ -198,7 +201,7 @@ void gateway_connections::log_plain_peers(instant now) {
   if (plain_told_at_ == instant{}) plain_told_at_ = now;
   if (now < plain_told_at_ + plain_telling_interval) return;
   plain_told_at_ = now;
-  for (const auto& [handle, connection] : connections_)
+  for (const auto& [number, connection] : connections_)
     if (!connection->is_handshaking()) note_plain(*connection);
   std::string names;
   std::size_t named = 0;
@@ -215,7 +218,7 @@ void gateway_connections::log_plain_peers(instant now) {
 void gateway_connections::close_those(const std::function<std::string(const gateway_connection&)>& why_not,
                                       std::string_view reason, instant now) {
   std::vector<std::pair<std::uint64_t, std::string>> found;
-  for (const auto& [handle, connection] : connections_)
+  for (const auto& [number, connection] : connections_)
     if (auto why = why_not(*connection); !why.empty()) found.emplace_back(connection->number, std::move(why));
   for (const auto& [number, why] : found)
     if (auto* connection = find(number)) close(*connection, reason, why, now);
@@ -227,7 +230,7 @@ void gateway_connections::close_distrusted(instant now) {
   const auto wall = std::chrono::system_clock::now();
   std::vector<std::pair<std::uint64_t, std::string>> distrusted;
   std::size_t judged = 0;
-  for (const auto& [handle, connection] : connections_) {
+  for (const auto& [number, connection] : connections_) {
     const auto* tls = connection->channel != nullptr ? connection->channel->tls() : nullptr;
     const auto* shown = tls != nullptr ? tls->peer() : nullptr;
     if (shown == nullptr) continue;
@@ -258,12 +261,16 @@ void gateway_connections::forget(gateway_connection& connection) {
   count_connection(connection, -1);
   count_unread(connection, 0);
   count_unfinished(connection, 0);
-  const auto handle = connection.stream.handle();
-  by_number_.erase(connection.number);
-  connections_.erase(handle);
+  if (connection.far.thread) --thread_sockets_[*connection.far.thread];
+  by_handle_.erase(connection.stream.handle().id());
+  connections_.erase(connections_.find(connection.number));
 }
 
 void gateway_connections::end(gateway_connection& connection) {
+  if (connection.far.actor) {
+    pass(connection, {connection.number, messages::stream_ended{}});
+    send_passed();
+  }
   const auto handle = connection.stream.handle();
   forget(connection);
   messages::cut_off(owner_, handle);
@@ -277,7 +284,7 @@ void gateway_connections::drop(gateway_connection& connection, std::string_view 
 
 void gateway_connections::close(gateway_connection& connection, std::string_view reason, const std::string& detail,
                                 instant now) {
-  log_.write(severity::warn, "connection closed", reason, owner_.remote_addr(connection.stream.handle()) + ' ' + detail, now);
+  log_.write(severity::warn, "connection closed", reason, connection.remote_address + ' ' + detail, now);
   drop(connection, reason);
 }
 

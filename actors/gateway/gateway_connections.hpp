@@ -3,6 +3,7 @@
 // Part of the gateway's broker, on its thread. A connection that exceeds a limit is closed, counted, and logged (rate limited).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -12,8 +13,8 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include <absl/container/flat_hash_map.h>
 #include <caf/io/all.hpp>
@@ -37,6 +38,14 @@ struct transfer_order {
   bool is_noted = false;
 };
 
+// The end of a connection on another thread (messages/connection/passed_frames.hpp).
+struct far_end {
+  caf::actor actor;                   // none: the gateway has the socket
+  std::optional<std::size_t> thread;  // which connection thread it is; nullopt: a client of the http port
+  std::size_t unacknowledged_bytes = 0;
+  std::size_t unsent_bytes = 0;  // as last reported
+};
+
 struct gateway_connection {
   gateway_connection(std::uint64_t connection_number, caf::io::abstract_broker& owner, caf::io::connection_handle handle,
                      instant now)
@@ -44,7 +53,12 @@ struct gateway_connection {
 
   std::uint64_t number;
   messages::broker_stream stream;
-  accepted_channel* channel = nullptr;  // nullptr: this node has no certificates
+  far_end far;
+  std::string remote_address;
+  // nullptr: this node has no certificates, or the connection is in memory. Once a connection thread has the socket, the
+  // gateway only reads the results of the handshake, which never change.
+  std::shared_ptr<accepted_channel> channel;
+  bool is_of_this_member = false;  // in memory, with the rights of the node's certificate
   messages::frame_sender peer = messages::frame_sender::newcomer;
   messages::hello hello;     // the peer's claims
   bool is_welcomed = false;  // a node not let in yet must introduce itself
@@ -82,8 +96,14 @@ struct gateway_connection {
   // The last order for each partition.
   std::map<partition_id, transfer_order> transfers;
 
-  // Whether the connection is encrypted. If not, this node has no certificates, or is being secured.
-  bool is_secured() const { return channel != nullptr && channel->tls() != nullptr; }
+  bool has_socket() const { return !far.actor || far.thread; }
+  std::size_t unsent_bytes() const {
+    return stream.unsent_bytes() + far.unsent_bytes + far.unacknowledged_bytes -
+           std::min(far.unacknowledged_bytes, messages::passed_window_bytes);
+  }
+
+  // Whether the connection is encrypted, or as safe. If not, this node has no certificates, or is being secured.
+  bool is_secured() const { return is_of_this_member || (channel != nullptr && channel->tls() != nullptr); }
   // The peer's proven identity, and the proof; nullptr: it speaks clear text, or has neither shown a certificate nor logged in.
   const peer_identity* login() const {
     if (logged_in) return &*logged_in;
@@ -103,11 +123,11 @@ struct gateway_connection {
 
 class gateway_connections {
  public:
-  using connection_map = std::map<caf::io::connection_handle, std::unique_ptr<gateway_connection>>;
+  using connection_map = absl::flat_hash_map<std::uint64_t, std::unique_ptr<gateway_connection>>;  // by number
 
   // All outlive this.
   gateway_connections(caf::io::abstract_broker& owner, const gateway_settings& settings, rate_limited_log& log)
-      : owner_(owner), settings_(settings), log_(log) {}
+      : owner_(owner), settings_(settings), log_(log), thread_sockets_(settings.connection_threads.size()) {}
 
   // `ask` passes a step of a handshake to the handshaker; needed with certificates.
   void greet_by(std::function<void(greeting)> ask) { ask_handshaker_ = std::move(ask); }
@@ -131,13 +151,13 @@ class gateway_connections {
   void send(gateway_connection& connection, messages::frame_kind kind, const Body& body) {
     connection.stream.append(kind, body);
     connection.stream.flush();
-    count_unread(connection, connection.stream.unsent_bytes());
+    count_unread(connection, connection.unsent_bytes());
   }
   void transferred(gateway_connection& connection, std::size_t bytes);
   std::size_t unread_bytes() const { return unread_bytes_; }
 
   // All complete frames are handled. May close connections.
-  void settle_received(gateway_connection& connection, std::size_t received_bytes, bool had_frames, instant now);
+  void settle_received(gateway_connection& connection, const messages::receive_progress& read, instant now);
 
   // Each of these ends the connection. Its waiting requests are dropped; answers to the others find no connection.
   void forget(gateway_connection& connection);                         // its connection is already closed
@@ -156,7 +176,24 @@ class gateway_connections {
   // Closes connections until the unread bytes of all are within twice their limit.
   void close_unread(instant now);
 
+  // --- gateway_passing.cpp
+
+  // A client of the http port takes no descriptor, so it is never one too many.
+  void open(std::uint64_t number, const messages::stream_opened& opened, instant now);
+  // Gives a client's socket to the connection thread that has the fewest, if that is possible now. See
+  // broker_stream::release_socket().
+  void hand_to_thread(gateway_connection& connection);
+  // May take the replies. Those for other threads leave with the next send_passed(), in one message for each.
+  void send_replies(gateway_connection& connection, messages::client_replies& batch);
+  void send_passed();
+  void transferred(gateway_connection& connection, const messages::send_progress& progress);
+  // The gateway ends, and all connections with it.
+  void leave();
+
  private:
+  gateway_connection& add(std::uint64_t number, caf::io::connection_handle handle, std::string address, instant now);
+  void divert(gateway_connection& connection, caf::actor to);
+  void pass(gateway_connection& connection, messages::passed_frame frame);
   bool is_members_address(const std::string& address) const;
   void note_plain(const gateway_connection& connection);
   void count_unread(gateway_connection& connection, std::size_t bytes);
@@ -170,8 +207,9 @@ class gateway_connections {
   std::function<void(greeting)> ask_handshaker_;
   std::function<void(const gateway_connection&)> ended_;
   connection_map connections_;
-  absl::flat_hash_map<std::uint64_t, gateway_connection*> by_number_;
-  std::uint64_t next_number_ = 1;
+  absl::flat_hash_map<std::int64_t, gateway_connection*> by_handle_;  // those whose sockets the gateway has
+  std::vector<std::size_t> thread_sockets_;                           // how many each connection thread has
+  absl::flat_hash_map<const void*, std::pair<caf::actor, messages::passed_frames>> to_pass_;  // by the actor at the far end
   std::set<std::string, std::less<>> nodes_addresses_;  // of nodes let in by their certificates
   std::set<std::string> plain_addresses_;               // with clear text, since the last log entry
   instant plain_told_at_{};

@@ -59,7 +59,7 @@ namespace {
 void close_earlier(gateway_pointer self, const gateway_connection& newest) {
   auto& connections = *self->state.connections;
   std::vector<std::uint64_t> earlier;
-  for (const auto& [handle, connection] : connections.all())
+  for (const auto& [number, connection] : connections.all())
     if (connection->is_node() && connection->node == newest.node && connection->number != newest.number)
       earlier.push_back(connection->number);
   constexpr auto reason = "a newer connection took its place";
@@ -226,7 +226,7 @@ std::optional<error> why_invalid(gateway_pointer self, const gateway_connection&
   return rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt;
 }
 
-complaint take(gateway_pointer self, gateway_connection& connection, messages::client_requests& body) {
+void take_requests(gateway_pointer self, gateway_connection& connection, messages::client_requests& body, instant now) {
   auto& state = self->state;
   const auto& settings = state.settings;
   observe(self, body.observed);
@@ -235,7 +235,6 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
     answer_client(self, connection.number, request.sequence, request.attempt, std::move(why));
   };
   const auto* rights = rights_of(state, connection);
-  const auto now = now_of(*self);
   for (auto& request : body.requests) {
     if (state.is_stopping) {
       refuse(request, {errc::unavailable, "this node is stopping; ask another"});
@@ -269,6 +268,10 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::c
             lost_at_ms_of(state, *rights));
     }
   }
+}
+
+complaint take(gateway_pointer self, gateway_connection& connection, messages::client_requests& body) {
+  take_requests(self, connection, body, connection.heard_at);
   return std::nullopt;
 }
 
@@ -390,7 +393,7 @@ complaint take_frame(gateway_pointer self, gateway_connection& connection, frame
   switch (kind) {
     case frame_kind::login:
     case frame_kind::proof:
-      if (!connection.is_secured()) return "a password login without TLS";
+      if (connection.channel == nullptr || !connection.is_secured()) return "a password login without TLS";
       take_login(self, connection, {kind, body});
       return std::nullopt;
     case frame_kind::act_for:
@@ -451,6 +454,13 @@ complaint take_frame(gateway_pointer self, gateway_connection& connection, frame
   return not_allowed(connection.peer, kind);
 }
 
+void close_failed(gateway_pointer self, gateway_connection& connection, const error& wrong, instant now) {
+  const bool is_refused = wrong.code == errc::unauthenticated;
+  // After a failed handshake no hello follows.
+  if (is_refused && !connection.is_secured()) note_refusal(self, connection, {{wrong, true}});
+  self->state.connections->close(connection, is_refused ? "no TLS with it" : "malformed input", wrong.message, now);
+}
+
 void take_frames(gateway_pointer self, gateway_connection* connection, std::size_t received_bytes, instant now) {
   auto& connections = *self->state.connections;
   const auto number = connection->number;
@@ -464,13 +474,11 @@ void take_frames(gateway_pointer self, gateway_connection* connection, std::size
     if (wrong) return connections.close(*connection, "malformed input", *wrong, now);
   }
   if (connection->stream.has_ended()) return connections.end(*connection);
-  if (const auto& wrong = connection->stream.failure()) {
-    const bool is_refused = wrong->code == errc::unauthenticated;
-    // After a failed handshake no hello follows.
-    if (is_refused && !connection->is_secured()) note_refusal(self, *connection, {{*wrong, true}});
-    return connections.close(*connection, is_refused ? "no TLS with it" : "malformed input", wrong->message, now);
-  }
-  connections.settle_received(*connection, received_bytes, had_frames, now);
+  if (const auto& wrong = connection->stream.failure()) return close_failed(self, *connection, *wrong, now);
+  // The far end passes only whole frames, and reports on the others.
+  if (connection->far.actor) return;
+  connection->stream.adapt_reads();
+  connections.settle_received(*connection, connection->stream.progress(received_bytes, had_frames), now);
 }
 
 void take_bytes(gateway_pointer self, gateway_connection& connection, caf::io::new_data_msg& message) {
@@ -507,6 +515,29 @@ void take_data(gateway_pointer self, caf::io::new_data_msg& message) {
   const bool may_have_more = connection->is_node() && message.buf.size() >= messages::read_bytes_max;
   take_bytes(self, *connection, message);
   if (may_have_more) take_arrived(self, message.handle);
+  if (auto* open = self->state.connections->find(message.handle)) self->state.connections->hand_to_thread(*open);
+}
+
+void take_passed(gateway_pointer self, messages::passed_frame& frame, instant now) {
+  auto& connections = *self->state.connections;
+  if (const auto* opened = std::get_if<messages::stream_opened>(&frame.what))
+    return connections.open(frame.connection, *opened, now);
+  auto* connection = connections.find(frame.connection);
+  if (connection == nullptr) return;
+  if (const auto* sent = std::get_if<messages::send_progress>(&frame.what)) return connections.transferred(*connection, *sent);
+  connection->heard_at = now;
+  if (auto* asked = std::get_if<messages::client_requests>(&frame.what)) {
+    if (connection->is_client() && !connection->is_leaving) take_requests(self, *connection, *asked, now);
+  } else if (const auto* encoded = std::get_if<messages::encoded_frames>(&frame.what)) {
+    connection->stream.feed(encoded->bytes.data(), encoded->bytes.size());
+    take_frames(self, connection, 0, now);
+  } else if (const auto* read = std::get_if<messages::receive_progress>(&frame.what)) {
+    connections.settle_received(*connection, *read, now);
+  } else if (const auto& failure = std::get<messages::stream_ended>(frame.what).failure) {
+    close_failed(self, *connection, *failure, now);
+  } else {
+    connections.forget(*connection);
+  }
 }
 
 void take_handshake_result(gateway_pointer self, greeting& done) {

@@ -107,7 +107,7 @@ void count_load(gateway_state& state, const gateway_connection& connection, inst
 void tick_load(gateway_pointer self) {
   auto& state = self->state;
   const auto now = now_of(*self);
-  for (const auto& [handle, connection] : state.connections->all()) {
+  for (const auto& [number, connection] : state.connections->all()) {
     count_load(state, *connection, now);
     connection->load = {};
   }

@@ -174,7 +174,7 @@ void take_from_client(gateway_pointer self, gateway_connection& connection, mess
   // An inspection asks every member.
   const auto nodes = link != nullptr && !reply.is_of_change() ? state.settings.map.members.size() : 1;
   if (reply.token != nullptr && (connection.cluster_requests >= nodes * state.settings.connection_cluster_requests_max ||
-                                 connection.stream.unsent_bytes() > state.settings.connection_unread_bytes_max))
+                                 connection.unread_bytes > state.settings.connection_unread_bytes_max))
     return;
   auto event = judge_order(self, connection, order);
   if (!event) return;

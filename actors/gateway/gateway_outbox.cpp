@@ -102,20 +102,24 @@ void gateway_outbox::drain() {
   for (auto& [peer, replies] : std::exchange(to_return_, {}))
     if (const auto link = wiring.links.find(peer); link != wiring.links.end())
       self_->send(link->second, forward_replies{std::move(replies)});
-  for (const auto number : std::exchange(connections_with_replies_, {})) {
+  // Before time has begun here, now() is the last stamp from before the restart, and a client would date its next writes by
+  // that.
+  const auto now = connections_with_replies_.empty() ? timestamp{} : state.settings.clock->told_to_nodes();
+  for (const auto number : connections_with_replies_) {
     auto* connection = state.connections->find(number);
     if (connection == nullptr) continue;
-    auto replies = std::exchange(connection->replies, {});
+    auto& replies = connection->replies;
     // The next batch is probably as long.
-    connection->replies.replies.reserve(std::min(replies.replies.size(), replies_reserved_max));
+    const auto expected = std::min(replies.replies.size(), replies_reserved_max);
     connection->reply_bytes = 0;
-    // Before time has begun here, now() is the last stamp from before the restart, and a client would date its next writes by
-    // that.
-    replies.now = state.settings.clock->told_to_nodes();
-    messages::send_in_batches(replies, &messages::client_replies::replies, [&](const messages::client_replies& batch) {
-      state.connections->send(*connection, messages::frame_kind::client_replies, batch);
-    });
+    replies.now = now;
+    messages::send_in_batches(replies, &messages::client_replies::replies,
+                              [&](messages::client_replies& batch) { state.connections->send_replies(*connection, batch); });
+    if (replies.replies.capacity() > 2 * expected) replies.replies.shrink_to_fit();
+    replies.replies.reserve(expected);
   }
+  connections_with_replies_.clear();
+  state.connections->send_passed();
   state.connections->close_unread(now_of(*self_));
 }
 

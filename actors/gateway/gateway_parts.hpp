@@ -17,6 +17,7 @@ namespace kahuna::actors {
 // --- gateway_frames.cpp
 
 void take_data(gateway_pointer self, caf::io::new_data_msg& message);
+void take_passed(gateway_pointer self, messages::passed_frame& frame, instant now);
 // A step of a handshake is done.
 void take_handshake_result(gateway_pointer self, greeting& done);
 // The node's report on the members is on disk.

@@ -18,12 +18,15 @@
 #include "core/base/time.hpp"
 #include "core/routing/partition_map.hpp"
 #include "messages/codec/shared_format_level.hpp"
+#include "messages/connection/gateway_inbox.hpp"
 #include "messages/security/certificate_files.hpp"
 
 namespace kahuna::actors {
 
 struct gateway_settings {
   std::vector<int> listening;  // listening sockets, owned by the actor
+  std::shared_ptr<messages::gateway_inbox> inbox = std::make_shared<messages::gateway_inbox>();
+  std::vector<caf::actor> connection_threads;  // the gateway stops them
   node_id self;
   std::uint64_t incarnation = 0;
   std::shared_ptr<shared_acquaintances> acquaintances = std::make_shared<shared_acquaintances>();

@@ -228,6 +228,7 @@ std::uint64_t client_core::floor_of(partition_id partition) const {
 messages::client_requests client_core::make_batch(slot_state& slot, std::size_t& taken, instant now) {
   messages::client_requests batch;
   batch.observed = observed_;
+  batch.requests.reserve(std::min(slot.outbox.size() - taken, options_.batch_requests_max));
   std::size_t bytes = 0;
   for (; taken < slot.outbox.size() && batch.requests.size() < options_.batch_requests_max && bytes < options_.batch_bytes_max;
        ++taken) {
@@ -354,6 +355,7 @@ std::optional<node_slot> client_core::system_slot() const {
 
 // A connection to every member; to one that an endpoint leads to already, no second one.
 void client_core::learn_members(instant now) {
+  if (!options_.dials_members) return;
   for (const auto& member : map_->members) {
     const bool is_known = std::any_of(slots_.begin(), slots_.end(), [&](const slot_state& slot) {
       return !slot.is_left && !slot.is_scout && (slot.node == member.id || slot.address == member.address);
@@ -451,6 +453,7 @@ void client_core::replies_came(node_slot slot, messages::client_replies replies,
   observed_ = std::max(observed_, replies.now);
   time_.hear(replies.now, now);
   slots_.at(slot).silent_since = {};
+  if (ready_.answers.empty()) ready_.answers.reserve(replies.replies.size());
   for (auto& reply : replies.replies) take_reply(slot, std::move(reply), now);
 }
 

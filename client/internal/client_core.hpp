@@ -48,6 +48,7 @@ struct client_core_options {
   std::size_t pending_requests_max = 131'072;  // and as many more that wait for a change or a lock
   bool are_nodes_certified = false;  // each has shown a certificate of the name that its welcome gives it
   bool is_pinned = false;            // never follows its endpoints to another cluster
+  bool dials_members = true;         // otherwise the endpoints forward its requests
 };
 
 // What is owed, in no particular order.

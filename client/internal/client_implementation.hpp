@@ -16,26 +16,9 @@
 #include "client/internal/answers.hpp"
 #include "client/internal/transaction_attempts.hpp"
 #include "client/process_mark.hpp"
+#include "messages/connection/broker_system.hpp"
 
 namespace kahuna::client {
-
-// A client's own actor system. The client is one broker on the network thread, so the scheduler is almost idle.
-struct client_system_config : caf::actor_system_config {
-  client_system_config() {
-    load<caf::io::middleman>();
-    set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-threads", 1);
-    set("scheduler.max-throughput", 300);
-    set("middleman.workers", 0);
-    set("middleman.max-consecutive-reads",
-        1);  // 1: unread bytes are reported again, while asking for them would cost a system call each time
-  }
-};
-
-struct client_system {
-  client_system_config config;
-  caf::actor_system system{config};
-};
 
 struct client::implementation : std::enable_shared_from_this<implementation> {
   struct lane {
@@ -113,7 +96,7 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
 
   const process_mark made_in{};
   client_options options;
-  std::unique_ptr<client_system> own_system;  // nullptr: uses the program's
+  std::unique_ptr<messages::broker_system> own_system;  // nullptr: uses the program's
   std::vector<lane> lanes;
   std::atomic<std::size_t> next_lane{0};
   std::atomic<bool> is_ending{false};

@@ -57,7 +57,7 @@ result<std::shared_ptr<client::implementation>> client::implementation::start(cl
   security::wipe(options.password);
   auto begun = std::make_shared<implementation>();
   if (options.system == nullptr) {
-    begun->own_system = std::make_unique<client_system>();
+    begun->own_system = std::make_unique<messages::broker_system>();
     begun->own_system->system.middleman().backend().post(messages::turn_off_logger_of_this_thread);
   }
   auto& system = options.system != nullptr ? *options.system : begun->own_system->system;

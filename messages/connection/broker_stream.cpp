@@ -1,9 +1,12 @@
 #include "messages/connection/broker_stream.hpp"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <utility>
+
+#include "messages/connection/connection_reset.hpp"
 
 namespace kahuna::messages {
 
@@ -19,6 +22,16 @@ constexpr std::size_t pieces_at_once_max = 64;
 broker_stream::broker_stream(caf::io::abstract_broker& owner, caf::io::connection_handle connection,
                              std::uint32_t frame_bytes_max)
     : framed_stream(frame_bytes_max), owner_(&owner), connection_(connection) {}
+
+broker_stream::broker_stream(caf::io::abstract_broker& owner, caf::io::connection_handle connection, framed_stream begun)
+    : framed_stream(std::move(begun)), owner_(&owner), connection_(connection) {}
+
+// CAF closes its own descriptor with the scribe. Its close() would also shut the connection down.
+int broker_stream::release_socket() {
+  const int socket = ::fcntl(static_cast<int>(connection_.id()), F_DUPFD_CLOEXEC, 0);
+  if (socket >= 0) owner_->take(connection_)->halt();
+  return socket;
+}
 
 void broker_stream::start() {
   owner_->ack_writes(connection_, true);
@@ -44,6 +57,7 @@ void broker_stream::adapt_reads() {
 
 void broker_stream::flush() {
   if (is_held_) return;
+  if (diverted_) return diverted_(take_collected());
   write_outgoing([this](std::string_view bytes) {
     queue(with_caf_ == 0 ? give_to_kernel(bytes) : bytes);
     send_queued();
@@ -99,6 +113,11 @@ void broker_stream::say_farewell() {
   if (with_caf_ != 0 || !owner_->valid(connection_)) return;
   const auto& bytes = farewell();
   if (!bytes.empty()) give_to_kernel({bytes.data(), bytes.size()});
+}
+
+void broker_stream::leave() {
+  say_farewell();
+  if (unsent_bytes() != 0) cut_off(*owner_, connection_);
 }
 
 void broker_stream::transferred(std::size_t bytes) {

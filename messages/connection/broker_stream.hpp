@@ -11,8 +11,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include <caf/io/all.hpp>
 
@@ -25,6 +28,14 @@ class broker_stream : public framed_stream {
  public:
   // `owner` must outlive this.
   broker_stream(caf::io::abstract_broker& owner, caf::io::connection_handle connection, std::uint32_t frame_bytes_max);
+  // Continues a stream that another broker has begun.
+  broker_stream(caf::io::abstract_broker& owner, caf::io::connection_handle connection, framed_stream begun);
+
+  // Takes the socket from the broker, and returns it; -1: no descriptor is free, so nothing has changed. Requires that nothing
+  // is unsent. Call it only while the socket's own new_data_msg is handled: at other times CAF may be about to read it.
+  int release_socket();
+  // For a stream without a socket: flush() gives the frames to `to`.
+  void divert(std::function<void(std::vector<char>)> to) { diverted_ = std::move(to); }
 
   caf::io::connection_handle handle() const { return connection_; }
 
@@ -41,6 +52,8 @@ class broker_stream : public framed_stream {
   void flush();
   // Tells the other side, if possible at once, that the connection is about to be closed. Send nothing afterwards.
   void say_farewell();
+  // The same before the broker ends. A connection with unsent bytes is cut off, because CAF would wait for its reader.
+  void leave();
   // Takes a data_transferred_msg of the connection.
   void transferred(std::size_t bytes);
 
@@ -62,6 +75,7 @@ class broker_stream : public framed_stream {
 
   caf::io::abstract_broker* owner_;
   caf::io::connection_handle connection_;
+  std::function<void(std::vector<char>)> diverted_;
   std::size_t with_caf_ = 0;
   std::deque<std::string> queued_;  // pieces that follow the bytes with CAF
   std::size_t queued_bytes_ = 0;

@@ -35,6 +35,14 @@ void make_room(std::string& buffer, std::size_t more, std::size_t frame_bytes) {
 
 }  // namespace
 
+std::vector<char> bytes_of(const frame& whole) {
+  std::vector<char> bytes(frame_header_bytes + 1 + whole.body.size());
+  for (std::size_t i = 0; i < frame_header_bytes; ++i) bytes[i] = static_cast<char>((1 + whole.body.size()) >> (8 * i));
+  bytes[frame_header_bytes] = static_cast<char>(whole.kind);
+  whole.body.copy(bytes.data() + frame_header_bytes + 1, whole.body.size());
+  return bytes;
+}
+
 void frame_reader::feed(const char* bytes, std::size_t count) {
   if (failure_) return;
   drop_taken();

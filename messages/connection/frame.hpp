@@ -37,6 +37,9 @@ struct frame {
   std::string_view body;  // good until the reader is fed or asked again
 };
 
+// Returns the frame as it is sent.
+std::vector<char> bytes_of(const frame& whole);
+
 // Cuts received bytes into frames, and puts those together that come in parts. A length is checked before a byte of its frame is waited
 // for, and memory grows only with bytes that were received; after a large frame it is given back.
 class frame_reader {

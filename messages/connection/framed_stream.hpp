@@ -28,12 +28,21 @@ inline constexpr format_level format_level_of_farewells = 4;
 // Older programs do not know frames in parts.
 inline constexpr format_level format_level_of_parts = 5;
 
+// The state of a stream after a read, for the limits on half received frames.
+struct receive_progress {
+  std::size_t bytes = 0;  // of the read
+  bool had_frames = false;
+  bool has_partial_frame = false;
+  std::uint64_t large_frame = 0;  // these two as of frame_reader
+  std::size_t large_frame_bytes = 0;
+};
+
 class framed_stream {
  public:
   explicit framed_stream(std::uint32_t frame_bytes_max) : reader_(frame_bytes_max) {}
 
   // From here on all bytes pass the channel, in both directions.
-  void protect(std::unique_ptr<byte_channel> channel) { channel_ = std::move(channel); }
+  void protect(std::shared_ptr<byte_channel> channel) { channel_ = std::move(channel); }
   bool is_protected() const { return channel_ != nullptr; }
 
   // --- in
@@ -46,8 +55,9 @@ class framed_stream {
   std::optional<frame> next() { return reader_.next(); }
   void set_bound(std::uint32_t frame_bytes_max) { reader_.set_bound(frame_bytes_max); }
   bool is_large_missing() const { return reader_.is_large_missing(); }
-  std::uint64_t large_frame_coming() const { return reader_.large_frame(); }
-  std::size_t large_frame_bytes() const { return reader_.large_frame_bytes(); }
+  receive_progress progress(std::size_t bytes, bool had_frames) const {
+    return {bytes, had_frames, has_partial_frame(), reader_.large_frame(), reader_.large_frame_bytes()};
+  }
 
   // The reason to close the connection once all frames are read.
   const std::optional<error>& failure() const { return failure_ ? failure_ : reader_.failure(); }
@@ -128,7 +138,7 @@ class framed_stream {
   static constexpr std::size_t sealed_piece_bytes = 128 << 10;
 
   frame_reader reader_;
-  std::unique_ptr<byte_channel> channel_;
+  std::shared_ptr<byte_channel> channel_;
   std::optional<error> failure_;  // of the channel
   format_level level_ = format_level_first;
   std::vector<char> collected_;

@@ -57,6 +57,7 @@ void outbound_connection::drop_connection() {
     stream_->say_farewell();
     cut_off(*owner_, stream_->handle());
   }
+  if (passed_number_ != 0) pass({std::exchange(passed_number_, 0), stream_ended{}});
   race_ = address_race();
 }
 
@@ -64,6 +65,7 @@ void outbound_connection::drop_connection() {
 
 void outbound_connection::dial() {
   ++attempt_;
+  if (settings_.gateway != nullptr) return open_in_memory();
   phase_ = phase::resolving;
   const auto target = parse_endpoint(address());
   // It says nothing of the other side: a partition map may hold such an address, and must not end whoever reads it.
@@ -169,7 +171,7 @@ void outbound_connection::greet() {
   is_probe_ = said.is_probe;
   is_let_in_ = false;
   welcomed_.reset();
-  if (settings_.act_for && tls_ != nullptr) append_login_frame(*stream_, frame_kind::act_for, *settings_.act_for);
+  if (settings_.act_for && (tls_ != nullptr || passed_number_ != 0)) append_login_frame(*stream_, frame_kind::act_for, *settings_.act_for);
   send(frame_kind::hello, said);
   flush();
 }
@@ -186,7 +188,6 @@ bool outbound_connection::take(caf::io::new_data_msg& message) {
     return true;
   }
   if (!is_connected_by(message.handle)) return false;
-  const auto attempt = attempt_;
   heard_at_ = now();
   if (phase_ == phase::greeting && tls_ == nullptr && !stream_->has_partial_frame() &&
       security::is_tls_alert({message.buf.data(), message.buf.size()})) {
@@ -196,14 +197,17 @@ bool outbound_connection::take(caf::io::new_data_msg& message) {
   }
   stream_->take(message);
   if (phase_ == phase::securing && tls_->is_established() && !is_successor_) settings_.login ? begin_login() : greet();
+  take_frames();
+  return true;
+}
+
+void outbound_connection::take_frames() {
+  const auto attempt = attempt_;
   while (const auto received = stream_->next()) {
     const auto wrong = take_frame(*received);
     // The handler may have ended the connection.
-    if (attempt != attempt_ || !has_connection()) return true;
-    if (wrong) {
-      lose({errc::unavailable, address() + ": " + *wrong}, false);
-      return true;
-    }
+    if (attempt != attempt_ || !has_connection()) return;
+    if (wrong) return lose({errc::unavailable, address() + ": " + *wrong}, false);
   }
   if (stream_->has_ended() && phase_ != phase::securing)
     take_end();
@@ -211,7 +215,6 @@ bool outbound_connection::take(caf::io::new_data_msg& message) {
     take_failure(*wrong);
   else
     stream_->adapt_reads();
-  return true;
 }
 
 void outbound_connection::take_failure(const error& wrong) {

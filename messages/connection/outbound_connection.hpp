@@ -24,6 +24,7 @@
 #include "core/routing/addressing.hpp"
 #include "messages/connection/address_race.hpp"
 #include "messages/connection/broker_stream.hpp"
+#include "messages/connection/gateway_inbox.hpp"
 #include "messages/connection/login_exchange.hpp"
 #include "messages/connection/name_lookup.hpp"
 #include "messages/connection/renewal_queue.hpp"
@@ -45,6 +46,7 @@ struct dial_check {
 
 struct outbound_settings {
   std::string address;  // HOST:PORT
+  std::shared_ptr<gateway_inbox> gateway{};  // of the node at that address, if it is reached in memory
   std::vector<std::string> other_addresses{};  // tried in turn with it, where nobody is reached there
   // Who is to answer; no_node: anybody. A node takes one connection from another node at a time, and closes the earlier one: so where it is not
   // sure who answers, that is asked by a hello that is only a probe, and then dialed again.
@@ -93,6 +95,8 @@ struct outbound_events {
   // Why the connection is to be closed, or nothing. Only frames that the other side may send come here (messages/frame_table.hpp), and no
   // pongs.
   std::function<std::optional<std::string>(frame_kind, std::string_view body)> frame_came{};
+  // Takes the place of frame_came for the replies that are passed in memory.
+  std::function<void(client_replies)> replies_came{};
   // What the other side's clock shows, and how long it took to hear that. Where this is wanted, the first ping goes out at once.
   std::function<void(timestamp, duration round_trip)> clock_heard{};
   // Also after a failed attempt to connect.
@@ -130,6 +134,8 @@ class outbound_connection {
     stream_->append(kind, body);
   }
   void flush() { stream_->flush(); }
+  // Sends and flushes. Requires is_open().
+  void send_requests(client_requests batch);
 
   // Whether the other side puts frames together that come in parts. Requires is_open().
   bool knows_parts() const { return level() >= format_level_of_parts; }
@@ -145,6 +151,7 @@ class outbound_connection {
   bool take(const dial_check& check);
   bool take_noted(const dial_check& attempt);
   bool take(caf::io::new_data_msg& message);
+  bool take(passed_frame& frame);
   bool take(const caf::io::connection_closed_msg& message);
   bool take(const caf::io::data_transferred_msg& message);
 
@@ -175,6 +182,11 @@ class outbound_connection {
   void end_renewal();
   void drop_successor();
 
+  // --- outbound_in_memory.cpp
+  void open_in_memory();
+  void pass(passed_frame frame);
+
+  void take_frames();
   std::optional<std::string> take_frame(const frame& received);
   void take_failure(const error& wrong);
   void take_end();
@@ -221,6 +233,8 @@ class outbound_connection {
   instant renew_from_{};          // no other attempt before
   std::uint64_t last_ping_ = 0;   // that goes over this connection
   bool is_plain_next_ = false;                  // the other side did not understand TLS
+  std::uint64_t passed_number_ = 0;  // the gateway's number of the connection in memory; 0: there is none
+  std::size_t unacknowledged_bytes_ = 0;
   instant heard_at_{};
   instant ticked_at_{};
   bool was_held_up_ = false;  // as of the last tick

@@ -37,6 +37,8 @@ struct node_door_sources {
 class node_door final : public web::door {
  public:
   node_door(web::executor& thread, node_door_sources sources);
+  // For a further thread of the same port.
+  node_door(web::executor& thread, const node_door& first) : thread_(thread), answers_(first.answers_) {}
 
   std::string_view name() const override { return "node"; }
   bool serves_while_closed() const override { return true; }

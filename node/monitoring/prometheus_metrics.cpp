@@ -392,6 +392,7 @@ void prometheus_metrics::mailbox_seen(std::string_view actor, std::size_t waitin
 }
 
 void prometheus_metrics::http_answered(std::string_view door, int status) {
+  const std::lock_guard guard(http_mutex_);
   auto*& count = http_counts_[{door, status}];
   if (count == nullptr) count = &http_requests_->Add({{"door", std::string(door)}, {"status", std::to_string(status)}});
   count->Increment();

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <memory>
 #include <optional>
 #include <string>
@@ -117,6 +118,7 @@ class prometheus_metrics final : public actors::node_metrics {
   prometheus::Family<prometheus::Counter>* connections_closed_;
   std::map<std::string, prometheus::Histogram*, std::less<>> mailboxes_;
   prometheus::Family<prometheus::Counter>* http_requests_;
+  std::mutex http_mutex_;
   std::map<std::pair<std::string_view, int>, prometheus::Counter*> http_counts_;  // by door and status
   std::function<security_reading()> read_security_ = [] { return security_reading{}; };
 };

@@ -84,6 +84,7 @@ class Cluster:
             "data-dir": f"{self._folder}/n{number + 1}",
             "initial-cluster": members,
             "partitions": "4",
+            "partition-threads": os.environ.get("KAHUNA_TEST_THREADS", "2" if number == 1 else "0"),
             # A busy machine may pause a leader, and ephemeral keys and locks end with an election.
             "election-timeout": os.environ.get("TEST_ELECTION_TIMEOUT_MS", "1000"),
             "log-level": "error",

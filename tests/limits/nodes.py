@@ -143,6 +143,8 @@ class Cluster:
         members = ",".join(f"{name}={address}" for name, address in advertised.items())
         try:
             environment = {"LD_PRELOAD": simulate_cores(cores, self.folder)} if cores else {}
+            if threads := os.environ.get("KAHUNA_TEST_THREADS"):
+                environment["KAHUNA_PARTITION_THREADS"] = threads
             if planted_bug:
                 environment["KAHUNA_PLANTED_BUG"] = planted_bug
             if is_secured:

@@ -97,7 +97,9 @@ class memory_backend final : public web::original::backend {
     }));
   }
 
-  web::original::open_transactions& transactions() override { return *transactions_; }
+  void with_transactions(web::original::shared_transactions::use use, web::original::step_done done) override {
+    use(*transactions_, done);
+  }
   const std::string& user_name() const override { return user; }
   std::atomic<std::size_t>& calls_with_items() override { return item_calls; }
 

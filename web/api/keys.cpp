@@ -144,7 +144,9 @@ void serve_put(const call_pointer& call) {
     session = *named;
   }
   if (call->is_refused()) return;
-  set.value = call->with().take_body();
+  auto body = call->with().take_body();
+  body.shrink_to_fit();  // the partition may keep these very bytes, and counts only their length
+  set.value = std::move(body);
   if (!session) return call->ask(std::move(set), [call](const kv::set_response& answer) { answer_write(*call, answer); });
   const auto partition = call->partition_of(set.key);
   kv::attach_request attach{std::move(set), *session};

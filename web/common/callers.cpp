@@ -36,8 +36,10 @@ bool is_password(const access::verifier& known, std::string_view password) {
 
 }  // namespace
 
-callers::callers(std::function<known_users()> users, executor& thread, audit* audited)
-    : users_(std::move(users)), thread_(thread), audited_(audited), mark_key_(security::random_bytes(32)) {}
+password_checks::password_checks() : mark_key(security::random_bytes(32)) {}
+
+callers::callers(std::function<known_users()> users, executor& thread, audit* audited, std::shared_ptr<password_checks> checks)
+    : users_(std::move(users)), thread_(thread), audited_(audited), checks_(std::move(checks)) {}
 
 instant callers::now() const { return instant(std::chrono::duration_cast<duration>(thread_.now().time_since_epoch())); }
 
@@ -71,7 +73,7 @@ void callers::identify(const request& asked, found then) {
 }
 
 std::string callers::mark_of(const std::string& user, std::string_view password) const {
-  std::string said = mark_key_ + user + '\0';
+  std::string said = checks_->mark_key + user + '\0';
   said += password;
   std::string mark(SHA256_DIGEST_LENGTH, '\0');
   SHA256(reinterpret_cast<const unsigned char*>(said.data()), said.size(), reinterpret_cast<unsigned char*>(mark.data()));
@@ -88,6 +90,20 @@ error callers::refuse_login(const std::string& user, const std::string& address)
   return why;
 }
 
+bool callers::is_known(const std::string& mark, std::uint64_t since_ms) const {
+  const std::lock_guard guard(checks_->mutex);
+  const auto before = checks_->known.find(mark);
+  return before != checks_->known.end() && before->second.since_ms == since_ms && thread_.now() < before->second.until;
+}
+
+std::optional<error> callers::begin_check(const std::string& user, const std::string& address) {
+  const std::lock_guard guard(checks_->mutex);
+  if (!checks_->limits.is_heard(user, address, now())) return refuse_login(user, address);
+  if (checks_->under_way >= checks_max) return error{errc::overloaded, "this node is checking other passwords; retry"};
+  ++checks_->under_way;
+  return std::nullopt;
+}
+
 void callers::check_password(const caller& from, std::string user, security::secret_bytes password, found then) {
   if (!from.is_private)
     return then(unauthenticated(
@@ -97,14 +113,11 @@ void callers::check_password(const caller& from, std::string user, security::sec
   const bool is_user = known != nullptr && !known->is_disabled && known->login;
   const auto since_ms = is_user ? known->login_since_ms : 0;
   const auto mark = mark_of(user, password.view());
-  if (const auto before = known_.find(mark);
-      before != known_.end() && before->second.since_ms == since_ms && thread_.now() < before->second.until)
+  if (is_known(mark, since_ms))
     return then(messages::act_for{std::move(user), messages::shown_by::password, since_ms, {}, from.address});
   if (!users.is_compared && !is_user)
     return then(error{errc::unavailable, "this node does not know the cluster's users yet; retry, or ask another node"});
-  if (!limits_.is_heard(user, from.address, now())) return then(refuse_login(user, from.address));
-  if (checks_ >= checks_max) return then(error{errc::overloaded, "this node is checking other passwords; retry"});
-  ++checks_;
+  if (auto why = begin_check(user, from.address)) return then(std::move(*why));
   // Neither the answer nor its time shows whether the user exists.
   auto verifier = is_user ? *known->login : security::decoy_verifier(users.record->salt_key, user);
   const auto secret = std::make_shared<security::secret_bytes>(std::move(password));
@@ -114,21 +127,25 @@ void callers::check_password(const caller& from, std::string user, security::sec
                  if (!life.expired()) took_password(user, address, mark, since_ms, is_right && is_user, then);
                },
                executor::lane::usual,
-               [this, life = std::weak_ptr(life_)] {
-                 if (!life.expired()) --checks_;
+               [checks = checks_] {
+                 const std::lock_guard guard(checks->mutex);
+                 --checks->under_way;
                });
 }
 
 void callers::took_password(const std::string& user, const std::string& address, const std::string& mark,
                             std::uint64_t since_ms, bool is_right, const found& then) {
-  --checks_;
+  std::unique_lock lock(checks_->mutex);
+  --checks_->under_way;
   if (!is_right) {
-    limits_.failed(user, access::find_user(*users_().record, user) != nullptr, now());
+    checks_->limits.failed(user, access::find_user(*users_().record, user) != nullptr, now());
+    lock.unlock();
     return then(refuse_login(user, address));
   }
-  limits_.succeeded(user, address, now());
-  if (known_.size() >= passwords_known_max) known_.clear();
-  known_[mark] = {since_ms, thread_.now() + known_time};
+  checks_->limits.succeeded(user, address, now());
+  if (checks_->known.size() >= passwords_known_max) checks_->known.clear();
+  checks_->known[mark] = {since_ms, thread_.now() + known_time};
+  lock.unlock();
   then(messages::act_for{user, messages::shown_by::password, since_ms, {}, address});
 }
 

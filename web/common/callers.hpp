@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 
@@ -31,6 +32,22 @@ struct known_users {
   bool is_compared = true;  // with those of other nodes; if not, a missing user may be new
 };
 
+// What the threads of a port share, so that more threads allow no more guesses.
+struct password_checks {
+  struct known_password {
+    std::uint64_t since_ms = 0;
+    executor::clock::time_point until{};
+  };
+
+  password_checks();
+
+  const std::string mark_key;  // random, so that stored marks of passwords are useless outside this process
+  std::mutex mutex;            // guards the members below
+  access::login_limits limits;
+  std::map<std::string, known_password> known;
+  std::size_t under_way = 0;
+};
+
 class callers {
  public:
   static constexpr std::size_t checks_max = 2;  // passwords checked at a time
@@ -38,7 +55,7 @@ class callers {
   static constexpr std::chrono::hours token_time{12};
 
   // `users`: returns the newest users that this node knows. `thread` and `audited` must outlive this.
-  callers(std::function<known_users()> users, executor& thread, audit* audited);
+  callers(std::function<known_users()> users, executor& thread, audit* audited, std::shared_ptr<password_checks> checks);
 
   using found = std::function<void(result<messages::act_for>)>;
   // `then` runs once, now or after a password check. Errors: unauthenticated, permission_denied, overloaded, unavailable.
@@ -50,11 +67,9 @@ class callers {
   void log_in(const request& asked, std::string body, made then);
 
  private:
-  struct known_password {
-    std::uint64_t since_ms = 0;
-    executor::clock::time_point until{};
-  };
-
+  bool is_known(const std::string& mark, std::uint64_t since_ms) const;
+  // Returns why the password is not checked now.
+  std::optional<error> begin_check(const std::string& user, const std::string& address);
   void took_password(const std::string& user, const std::string& address, const std::string& mark, std::uint64_t since_ms,
                      bool is_right, const found& then);
   error refuse_login(const std::string& user, const std::string& address) const;
@@ -63,11 +78,8 @@ class callers {
 
   const std::function<known_users()> users_;
   executor& thread_;
-  audit* const audited_;        // nullptr: there is no audit log
-  const std::string mark_key_;  // random, so that stored marks of passwords are useless outside this process
-  access::login_limits limits_;
-  std::map<std::string, known_password> known_;
-  std::size_t checks_ = 0;
+  audit* const audited_;  // nullptr: there is no audit log
+  const std::shared_ptr<password_checks> checks_;
   std::shared_ptr<int> life_ = std::make_shared<int>();
 };
 

@@ -44,13 +44,13 @@ class lasting_requests {
   bool has_ended_ = false;
 };
 
-// What the calls of a port share. It may outlive the front.
+// What the calls of a thread share. It may outlive the front.
 struct call_context {
   executor& thread;
   std::shared_ptr<memory_budget> memory;  // nullptr: there is no bound
-  std::shared_ptr<memory_budget> watch_memory = share_of_reserve(memory, 8);
+  std::shared_ptr<memory_budget> watch_memory;
+  std::shared_ptr<std::atomic<std::size_t>> calls_with_items;  // of all threads; see original::backend
   lasting_requests lasting{};
-  std::atomic<std::size_t> calls_with_items{0};  // see original::backend
 };
 
 class cluster_call {

@@ -2,7 +2,7 @@
 // checks, one client for each user, one list of lasting calls, and one budget of memory. So a limit that is stated for a node
 // holds for the node.
 //
-// Shared by the doors, only on the server's thread.
+// Each thread of the server has one, which its doors share. The clients and the lasting calls are the thread's own.
 #pragma once
 
 #include <cstddef>
@@ -49,6 +49,11 @@ struct front_settings {
   std::uint32_t value_bytes_max = 1 << 20;
   std::shared_ptr<memory_budget> memory{};  // the same as the server's; nullptr: there is no bound
   audit* audited = nullptr;                 // hears of wrong passwords
+
+  // The fronts of all threads are made from copies of these settings, so they share the following.
+  std::size_t threads = 1;
+  std::shared_ptr<password_checks> passwords = std::make_shared<password_checks>();
+  std::shared_ptr<std::atomic<std::size_t>> calls_with_items = std::make_shared<std::atomic<std::size_t>>(0);
 };
 
 class front {

@@ -15,7 +15,7 @@
 #include "client/transaction.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
-#include "web/original/open_transactions.hpp"
+#include "web/original/shared_transactions.hpp"
 
 namespace kahuna::web::original {
 
@@ -40,7 +40,7 @@ class backend {
   virtual void begin(client::transaction_options options, std::function<void(result<step_sender>)> done) = 0;
 
   // Those of the node, of which the caller may use its user's.
-  virtual open_transactions& transactions() = 0;
+  virtual void with_transactions(shared_transactions::use use, step_done done) = 0;
   virtual const std::string& user_name() const = 0;
   // Counts the calls of the port that are serving several keys.
   virtual std::atomic<std::size_t>& calls_with_items() = 0;

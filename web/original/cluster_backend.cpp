@@ -25,7 +25,7 @@ struct held_transaction {
 }  // namespace
 
 cluster_backend::cluster_backend(std::shared_ptr<common::principal> by, std::shared_ptr<common::call_context> context,
-                                 std::shared_ptr<open_transactions> transactions, milliseconds timeout,
+                                 shared_transactions transactions, milliseconds timeout,
                                  std::shared_ptr<const caller_state> caller)
     : cluster_call(std::move(by), std::move(context)),
       transactions_(std::move(transactions)),
@@ -89,7 +89,7 @@ key_batches cluster_backend::list(client::list_query what) {
 void cluster_backend::begin(client::transaction_options options, std::function<void(result<step_sender>)> done) {
   const auto then = here<result<step_sender>>(
       [self = shared_from_this(), done = std::move(done)](result<step_sender> begun) { done(std::move(begun)); });
-  cluster().submit_begin(options, [then, by = by_, &thread = thread()](result<client::transaction> begun) {
+  cluster().submit_begin(options, [then, by = by_, &thread = transactions_.owner()](result<client::transaction> begun) {
     if (!begun) return then(begun.error());
     const auto held = std::make_shared<held_transaction>(held_transaction{by, std::move(*begun)});
     then(step_sender([held, &thread](kv::transaction_step step, step_done answered) {

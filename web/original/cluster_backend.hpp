@@ -22,16 +22,18 @@ class cluster_backend final : public backend,
   };
 
   cluster_backend(std::shared_ptr<common::principal> by, std::shared_ptr<common::call_context> context,
-                  std::shared_ptr<open_transactions> transactions, std::chrono::milliseconds timeout,
+                  shared_transactions transactions, std::chrono::milliseconds timeout,
                   std::shared_ptr<const caller_state> caller);
 
   void submit(kv::operation op, std::function<void(kv::operation_response)> done) override;
   void run_script(kv::script_step script, std::function<void(result<kv::script_response>)> done) override;
   key_batches list(client::list_query what) override;
   void begin(client::transaction_options options, std::function<void(result<step_sender>)> done) override;
-  open_transactions& transactions() override { return *transactions_; }
+  void with_transactions(shared_transactions::use use, step_done done) override {
+    transactions_.run(thread(), std::move(use), std::move(done));
+  }
   const std::string& user_name() const override { return user(); }
-  std::atomic<std::size_t>& calls_with_items() override { return context().calls_with_items; }
+  std::atomic<std::size_t>& calls_with_items() override { return *context().calls_with_items; }
   void work(std::function<void()> job, std::function<void()> then) override;
   std::int64_t elapsed_ms() const override;
   std::optional<error> count_answer(std::size_t bytes) override { return meter()->add(bytes); }
@@ -45,7 +47,7 @@ class cluster_backend final : public backend,
   // Schedules `again` if the failure will pass, and the call has time for that.
   bool repeat_later(const error& failure, std::function<void()> again);
 
-  const std::shared_ptr<open_transactions> transactions_;
+  const shared_transactions transactions_;
   const executor::clock::time_point begun_;
   const executor::clock::time_point deadline_;
   const std::shared_ptr<const caller_state> caller_;

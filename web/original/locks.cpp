@@ -19,7 +19,7 @@ namespace {
 constexpr std::int64_t first_expiry_ms = kv::session_ttl_ms_default;
 
 std::uint64_t draw_session() {
-  static std::random_device device;
+  thread_local std::random_device device;
   return std::max<std::uint64_t>(1, std::uint64_t{device()} << 32 | device());
 }
 

@@ -1,5 +1,5 @@
 // The transactions that a node keeps open for the original's clients, which name them by an id and send all their calls to that
-// node. Owned by the door, only on the server's thread.
+// node. Only on one thread of the server; the others use shared_transactions.hpp.
 //
 // Invariants:
 //   - A transaction is found only by the user that began it.

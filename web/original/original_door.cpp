@@ -64,7 +64,7 @@ milliseconds timeout_of(const request& asked) {
 // Returns what makes a backend for each call of this exchange, with a timeout.
 template <class Exchange>
 auto backends_for(const std::shared_ptr<Exchange>& call, std::shared_ptr<common::call_context> context,
-                  std::shared_ptr<open_transactions> transactions) {
+                  shared_transactions transactions) {
   const auto caller = std::make_shared<cluster_backend::caller_state>();
   if constexpr (std::is_same_v<Exchange, rpc_exchange>) caller->rpc = call;
   call->when_left([caller] { caller->has_left = true; });
@@ -78,8 +78,11 @@ auto backends_for(const std::shared_ptr<Exchange>& call, std::shared_ptr<common:
 
 original_door::original_door(std::shared_ptr<common::front> front)
     : front_(std::move(front)),
-      transactions_(std::make_shared<open_transactions>(front_->context()->thread, front_->context()->memory)),
-      end_transactions_(std::make_shared<common::lasting_requests::ender>([all = transactions_] { all->close(); })) {
+      transactions_(front_->context()->thread,
+                    std::make_shared<open_transactions>(front_->context()->thread, front_->context()->memory)),
+      end_transactions_(std::make_shared<common::lasting_requests::ender>([all = transactions_] {
+        all.run(all.owner(), [](open_transactions& open, const step_done&) { open.close(); }, {});
+      })) {
   front_->context()->lasting.add(end_transactions_);
 }
 

@@ -19,6 +19,9 @@ namespace kahuna::web::original {
 class original_door final : public door {
  public:
   explicit original_door(std::shared_ptr<common::front> front);
+  // For a further thread of the same port.
+  original_door(std::shared_ptr<common::front> front, const original_door& first)
+      : front_(std::move(front)), transactions_(first.transactions_) {}
 
   std::string_view name() const override { return "original"; }
   bool takes(const request& head) const override;
@@ -32,7 +35,7 @@ class original_door final : public door {
   void identify(const request& asked, call_record& record, common::logins::found then);
 
   const std::shared_ptr<common::front> front_;
-  const std::shared_ptr<open_transactions> transactions_;
+  const shared_transactions transactions_;
   std::shared_ptr<common::lasting_requests::ender> end_transactions_;
 };
 

@@ -38,7 +38,7 @@ text as_text(std::string_view bytes) {
 }
 
 stamp draw_stamp() {
-  static std::random_device device;
+  thread_local std::random_device device;
   // Clients hold the node in 32 bits with a sign, and the counter in 32 without.
   return {device() >> 1, static_cast<std::int64_t>(cli::unix_now_ms()), device()};
 }

@@ -16,24 +16,37 @@ plain_answer outcome_only(key_outcome type) {
   return answer;
 }
 
-void take_step(const backend_pointer& cluster, const stamp& id, kv::transaction_step step, key_outcome success,
-               answered<plain_answer> done) {
-  submit_step(cluster, id, std::move(step), {}, [success, done = std::move(done)](const kv::operation_response& response) {
+step_done answering_with(key_outcome success, answered<plain_answer> done) {
+  return [success, done = std::move(done)](const kv::operation_response& response) {
     const auto* failure = std::get_if<error>(&response);
     done(failure != nullptr ? refused<plain_answer>(*failure) : outcome_only(success));
-  });
+  };
+}
+
+void take_step(const backend_pointer& cluster, const stamp& id, kv::transaction_step step, key_outcome success,
+               answered<plain_answer> done) {
+  submit_step(cluster, id, std::move(step), {}, answering_with(success, std::move(done)));
+}
+
+// Its receiver looks only at whether it is an error.
+kv::operation_response response_for(const std::optional<error>& failure) {
+  return failure ? kv::operation_response(*failure) : kv::rollback_response{};
 }
 
 void grant(const backend_pointer& cluster, const stamp& id, key_outcome success, const answered<plain_answer>& done) {
-  const auto why = cluster->transactions().why_not_open({cluster->user_name(), id});
-  done(why ? refused<plain_answer>(*why) : outcome_only(success));
+  cluster->with_transactions([name = transaction_name{cluster->user_name(), id}](
+                                 open_transactions& all, const step_done& then) { then(response_for(all.why_not_open(name))); },
+                             answering_with(success, done));
 }
 
 }  // namespace
 
 void submit_step(const backend_pointer& cluster, const stamp& id, kv::transaction_step step, operation_id operation,
                  step_done done) {
-  cluster->transactions().submit({cluster->user_name(), id}, std::move(step), operation, std::move(done));
+  cluster->with_transactions(
+      [name = transaction_name{cluster->user_name(), id}, step = std::move(step), operation](
+          open_transactions& all, const step_done& then) mutable { all.submit(name, std::move(step), operation, then); },
+      std::move(done));
 }
 
 // As in the original, a timeout that is too long is shortened.
@@ -50,8 +63,13 @@ void serve_start(const backend_pointer& cluster, start_request asked, answered<s
     start_answer answer;
     answer.type = key_outcome::set;
     answer.transaction = draw_stamp();
-    const auto why = cluster->transactions().add({cluster->user_name(), answer.transaction}, std::move(*begun), timeout, as_of);
-    done(why ? refused<start_answer>(*why) : std::move(answer));
+    cluster->with_transactions(
+        [name = transaction_name{cluster->user_name(), answer.transaction}, send = std::move(*begun), timeout, as_of](
+            open_transactions& all, const step_done& then) { then(response_for(all.add(name, send, timeout, as_of))); },
+        [answer, done](const kv::operation_response& added) {
+          const auto* failure = std::get_if<error>(&added);
+          done(failure != nullptr ? refused<start_answer>(*failure) : answer);
+        });
   });
 }
 

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "web/common/front.hpp"
 #include "web/conversation.hpp"
@@ -14,6 +15,7 @@ struct port_settings {
   std::string version{};  // Kahuna's
 };
 
-conversation_maker make_port(std::shared_ptr<common::front> front, port_settings settings);
+// Returns a maker for the thread of each front.
+std::vector<conversation_maker> make_port(const std::vector<std::shared_ptr<common::front>>& fronts, port_settings settings);
 
 }  // namespace kahuna::web::redis

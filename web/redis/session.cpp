@@ -23,14 +23,19 @@ std::string code_of(errc code) {
 
 reply reply_to(const error& why) { return failure(code_of(why.code) + ' ' + why.message); }
 
-conversation_maker make_port(std::shared_ptr<common::front> front, port_settings settings) {
-  return [shared = std::make_shared<port>(port{std::move(front), std::move(settings)})](conversation_carrier& carrier) {
-    return std::make_shared<session>(*shared, carrier);
-  };
+std::vector<conversation_maker> make_port(const std::vector<std::shared_ptr<common::front>>& fronts, port_settings settings) {
+  const auto shared = std::make_shared<port>();
+  shared->settings = std::move(settings);
+  std::vector<conversation_maker> makers;
+  makers.reserve(fronts.size());
+  for (const auto& front : fronts)
+    makers.emplace_back(
+        [shared, front](conversation_carrier& carrier) { return std::make_shared<session>(*shared, *front, carrier); });
+  return makers;
 }
 
-session::session(port& shared, conversation_carrier& carrier)
-    : cluster_call(nullptr, shared.front->context()), port_(shared), carrier_(&carrier), number_(++shared.connections) {}
+session::session(port& shared, common::front& front, conversation_carrier& carrier)
+    : cluster_call(nullptr, front.context()), port_(shared), front_(front), carrier_(&carrier), number_(++shared.connections) {}
 
 const session::own_command* session::find_own(const shared_bytes& name) {
   static constexpr own_command all[] = {

@@ -37,10 +37,9 @@ using namespace kahuna::redis;
 
 // What the connections of the port share.
 struct port {
-  std::shared_ptr<common::front> front;
   port_settings settings;
   script_cache scripts{};
-  std::int64_t connections = 0;  // so far
+  std::atomic<std::int64_t> connections{0};  // so far
 };
 
 // Requires that the error has applied nothing.
@@ -48,7 +47,7 @@ reply reply_to(const error& why);
 
 class session final : public conversation, public std::enable_shared_from_this<session>, private common::cluster_call {
  public:
-  session(port& shared, conversation_carrier& carrier);
+  session(port& shared, common::front& front, conversation_carrier& carrier);
 
   bool wants_bytes() const override;
   void receive(std::string_view bytes) override;
@@ -107,13 +106,13 @@ class session final : public conversation, public std::enable_shared_from_this<s
 
   // --- session
   static const own_command* find_own(const shared_bytes& name);
-  kv::limits bounds() const { return {port_.front->settings().value_bytes_max}; }
+  kv::limits bounds() const { return {front_.settings().value_bytes_max}; }
   const std::vector<shared_bytes>& words() const { return command_.words; }
   // Returns the key of a script or cursor. It is in the database, so that the rights on the database cover it.
   std::string own_key(const std::string& name) const;
   void store_own(kv::set_request request, const std::function<void()>& then);
   void load_own(kv::get_request request, const std::function<void(const result<kv::get_response>&)>& then);
-  bool is_cluster_upgraded() const { return port_.front->settings().level() >= kv::format_level_of_redis; }
+  bool is_cluster_upgraded() const { return front_.settings().level() >= kv::format_level_of_redis; }
   read_command* peek();
   void serve_next();
   void dispatch();
@@ -174,7 +173,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_keys();
   void serve_flushdb();
 
-  port& port_;  // valid as long as `carrier_` is
+  port& port_;
+  common::front& front_;  // valid as long as `carrier_` is
   conversation_carrier* carrier_;
   const std::int64_t number_;
   command_reader reader_;

@@ -37,11 +37,11 @@ void session::identify() {
     fail(by.error());
     end({});
   });
-  login_ ? port_.front->act_for(*login_, record_, std::move(then)) : port_.front->identify(asked, record_, std::move(then));
+  login_ ? front_.act_for(*login_, record_, std::move(then)) : front_.identify(asked, record_, std::move(then));
 }
 
 void session::log_in(const std::string& user, const shared_bytes& password, std::function<void()> then) {
-  if (port_.front->settings().certs.empty()) {
+  if (front_.settings().certs.empty()) {
     if (user == "default") return then();
     return answer(failure("WRONGPASS this node is open and checks no logins; leave out the user, or secure the cluster"));
   }
@@ -53,17 +53,17 @@ void session::log_in(const std::string& user, const shared_bytes& password, std:
     }
     if (by.error().code == errc::unauthenticated) return answer(failure("WRONGPASS " + by.error().message));
     // A pool opens many connections at once, and the node checks few passwords at a time.
-    if (!is_retryable(by.error().code) || thread().now() - begun_at_ >= port_.front->settings().cluster.timeout)
+    if (!is_retryable(by.error().code) || thread().now() - begun_at_ >= front_.settings().cluster.timeout)
       return fail(by.error());
     login_pause_ = thread().after(login_pause, std::bind(await<bool>([=, this](bool) { log_in(user, password, then); }), true));
   });
-  port_.front->identify(carrier_->known_caller(), user, security::secret_bytes::copy_of(password.view()), record_,
-                        std::move(checked));
+  front_.identify(carrier_->known_caller(), user, security::secret_bytes::copy_of(password.view()), record_,
+                  std::move(checked));
 }
 
 void session::serve_auth() {
   if (words().size() > 3) return answer(failure(syntax_error));
-  if (words().size() == 2 && port_.front->settings().certs.empty())
+  if (words().size() == 2 && front_.settings().certs.empty())
     return answer(
         failure("ERR AUTH <password> called without any password configured for the default user; this node is open, so leave "
                 "out the password"));

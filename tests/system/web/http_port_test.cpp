@@ -82,7 +82,7 @@ struct https_port {
     kahuna::web::server_options options;
     options.certificates = files;
     options.is_plain_allowed = is_plain_allowed;
-    server.serve(std::move(*listening), std::move(options), std::move(doors));
+    server.serve(*listening, options, std::move(doors));
   }
 
   const int port = free_port();

@@ -125,7 +125,7 @@ struct fixture {
     options.answered = [this](std::string_view, int) { ++answered; };
     std::vector<std::unique_ptr<web::door>> doors;
     doors.push_back(std::make_unique<trial_door>(system.thread(), seen));
-    system.serve(std::move(*listening), std::move(options), std::move(doors));
+    system.serve(*listening, options, std::move(doors));
   }
 
   tcp_socket connect() const {

@@ -27,3 +27,8 @@ CAF_TEST(a line end in a value begins no other field) {
   const auto head = answer_head(200, {{"X-Key", "a\r\nSet-Cookie: b"}}, {}, "");
   CAF_CHECK_NOT_EQUAL(head.find("X-Key: a  Set-Cookie: b\r\n"), std::string::npos);
 }
+
+CAF_TEST(dates keep their zeros and know leap days) {
+  CAF_CHECK_EQUAL(http_date(0), "Thu, 01 Jan 1970 00:00:00 GMT");
+  CAF_CHECK_EQUAL(http_date(951'868'799), "Tue, 29 Feb 2000 23:59:59 GMT");
+}

@@ -1,0 +1,136 @@
+"""Checks a node with the threads of a machine with 16 cores: they share the work, and the node's limits and state stay one."""
+
+from __future__ import annotations
+
+import hashlib
+import socket
+import subprocess
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, suppress
+from pathlib import Path
+
+import messages as m
+from callers import CALLERS, Http, OriginalRest, Redis, succeeds
+from nodes import MIB, PATIENCE_SECONDS, Cluster, Node, wait_for
+from wire import connect, http_request, read_http
+
+THREADS = 8
+
+
+def wakeups(node: Node, name: str) -> list[int]:
+    """How often each thread of this name has run."""
+    return [int((task / "schedstat").read_text().split()[2]) for task in sorted(Path(f"/proc/{node.process.pid}/task").iterdir())
+            if (task / "comm").read_text().strip() == name]
+
+
+def sockets_to(port: int) -> int:
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+    return sum(row[2] == f"0100007F:{port:04X}" and row[3] == "01" for row in rows)
+
+
+class Threads(unittest.TestCase):
+    """Connections that follow each other get different threads."""
+
+    def start(self, count: int = 1, threads: int = THREADS, **further: object) -> Cluster:
+        # The memory is for ThreadSanitizer.
+        cluster = Cluster(count, ["--partitions", "2", "--partition-threads", str(threads), "--election-timeout", "3s"],
+                          memory=4096 * MIB, **further)
+        self.addCleanup(cluster.end)
+        return cluster
+
+    def test_the_http_port_has_no_socket_to_its_node(self) -> None:
+        for threads in (0, THREADS):
+            cluster = self.start(threads=threads, is_secured=True)
+            succeeds(Http(cluster, "ann", cluster.add_user("ann")).set("k"))
+            self.assertEqual(sockets_to(cluster.nodes[0].port), 0)
+
+    def test_each_connection_thread_serves_clients_with_tls(self) -> None:
+        cluster = self.start(is_secured=True)
+        before = wakeups(cluster.nodes[0], "connections")
+        subprocess.run([*cluster.command("kahuna-bench"), "--workload", "mixed", "--key-space", "1000", "--duration", "2",
+                        "--concurrency", str(THREADS), "--connections", str(THREADS)], check=True, capture_output=True)
+        self.assertEqual([now - then > 20 for now, then in zip(wakeups(cluster.nodes[0], "connections"), before)], [True] * THREADS)
+
+    def test_each_http_thread_gets_a_connection(self) -> None:
+        node = self.start().nodes[0]
+        with ExitStack() as stack:
+            for _ in range(2 * THREADS):
+                connection = stack.enter_context(connect(node.http_port))
+                connection.sendall(http_request("PUT", "/v1/keys/k", b"v"))
+                self.assertEqual(read_http(connection).status, 200)
+        self.assertEqual(node.metric('kahuna_connections{role="client"}'), THREADS)
+
+    def test_wrong_passwords_count_for_the_node(self) -> None:
+        cluster = self.start(is_secured=True)
+        for user, failures in (("ann", 9), ("bob", 10)):
+            secret = cluster.add_user(user)
+            for _ in range(failures):
+                self.assertFalse(Http(cluster).log_in(user, "wrong").is_ok)
+            self.assertEqual(Http(cluster).log_in(user, secret).is_ok, failures < 10)
+
+    def test_a_revoked_right_ends_on_all_threads(self) -> None:
+        cluster = self.start(is_secured=True)
+        ann = Http(cluster, "ann", cluster.add_user("ann"))
+        for _ in range(2 * THREADS):
+            succeeds(ann.set("k"))
+        cluster.run("-e", "revoke write on all keys from ann")
+        for _ in range(2 * THREADS):
+            self.assertIn("permission_denied", ann.set("k").text)
+
+    def test_transactions_of_the_original_continue_on_other_threads(self) -> None:
+        cluster = self.start()
+
+        def transact(key: str) -> None:
+            ask = OriginalRest(cluster).begin()
+            succeeds(ask(m.original_set(key, b"v")))
+            for _ in range(THREADS):
+                self.assertIn('"value":"dg=="', succeeds(ask(m.original_get(key))).text)
+            succeeds(ask(m.original_rollback()))
+
+        with ThreadPoolExecutor(THREADS) as pool:
+            list(pool.map(transact, (f"k{number}" for number in range(32))))
+
+    def test_a_script_that_one_connection_has_run_is_known_to_all(self) -> None:
+        cluster = self.start(has_redis=True)
+        for command in [("EVAL", "return 7"), *[("EVALSHA", hashlib.sha1(b"return 7").hexdigest())] * THREADS]:
+            with closing(Redis(cluster)) as caller:
+                succeeds(caller.ask(*command, "0"))
+
+    def test_many_logins_take_a_bounded_number_of_connections_of_other_nodes(self) -> None:
+        cluster = self.start(2, is_secured=True)
+        head = Http(cluster, "ann", cluster.add_user("ann")).head
+        cluster.run("cluster", "transfer-leader", "0", "n2")
+        # Each address is a login of its own.
+        for number in range(600):
+            source = (f"127.0.{1 + number // 200}.{1 + number % 200}", 0)
+            with socket.create_connection(("127.0.0.1", cluster.nodes[0].http_port), PATIENCE_SECONDS, source) as connection:
+                connection.sendall(http_request("PUT", f"/v1/keys/k{number}?timeout=60s", b"v", head))
+                self.assertEqual(read_http(connection).status, 200)
+        self.assertLessEqual(sockets_to(cluster.nodes[1].port), 512 + 1)
+
+    def test_a_node_stops_while_all_interfaces_are_busy(self) -> None:
+        cluster = self.start(has_redis=True)
+        node, has_ended = cluster.nodes[0], threading.Event()
+
+        def keep_busy(kind) -> None:
+            while not has_ended.is_set():
+                with suppress(Exception), closing(kind(cluster)) as caller:
+                    caller.set("k")
+                    if hasattr(caller, "begin"):
+                        caller.begin()(m.original_get("other"))
+
+        with ThreadPoolExecutor(2 * len(CALLERS)) as pool:
+            try:
+                pool.map(keep_busy, [*CALLERS] * 2)
+                wait_for("some load", lambda: node.metric("kahuna_operations_total") > 500)
+                node.process.terminate()
+                self.assertEqual(node.process.wait(PATIENCE_SECONDS), 0)
+            finally:
+                has_ended.set()
+        self.assertNotIn("the stop took too long", node.log.read_text())
+
+
+if __name__ == "__main__":
+    unittest.main()
