@@ -550,7 +550,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
   core_options.is_pinned = options.is_pinned;
   core_options.are_nodes_certified = state.certificates != nullptr;
   if (const auto* host = messages::host_of(self->system())) {
-    core_options.dials_members = host->dialing.use_count() <= messages::hosting_node::dialing_clients_max;
+    core_options.dials_members = host->dialing.use_count() <= host->dialing_clients_max;
     if (core_options.dials_members) state.dialing = host->dialing;
   }
   state.core = std::make_unique<client_core>(std::move(core_options), prng(state.seed), now_of(self));

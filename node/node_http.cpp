@@ -46,6 +46,8 @@ bool is_of_member(const actors::shared_addresses& places, const std::string& nam
   });
 }
 
+long dialing_clients_max() { return static_cast<long>(std::min<std::size_t>(messages::open_files_max() / 32, 512)); }
+
 // The address by which the http port's clients know their own node.
 std::string own_endpoint(const config::node_options& options) {
   auto own = options.listen;
@@ -119,7 +121,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
   settings.audited = &secured.auditor();
   http = std::make_unique<web::web_system>(
       http_workers, *events, settings.threads,
-      std::make_shared<messages::hosting_node>(messages::hosting_node{own_endpoint(options), inbox}));
+      std::make_shared<messages::hosting_node>(messages::hosting_node{own_endpoint(options), inbox, dialing_clients_max()}));
   std::vector<std::shared_ptr<web::common::front>> fronts;
   for (std::size_t i = 0; i < settings.threads; ++i) {
     settings.cluster.system = &http->actors(i);

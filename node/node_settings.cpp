@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/replica/logs/epoch.hpp"
+#include "messages/connection/open_files.hpp"
 
 namespace kahuna::node {
 
@@ -17,7 +18,9 @@ std::uint32_t partition_threads_of(const config::node_options& options, std::uin
 }
 
 std::uint32_t connection_threads_of(const config::node_options& options, std::uint32_t cores) {
-  return std::min(options.partition_threads.value_or(threads_for(cores)), 8u);
+  // A thread of each kind takes 11 open files, of the eighth that a node has for its own use.
+  const auto affordable = static_cast<std::uint32_t>(messages::open_files_max() / 128);
+  return std::min({options.partition_threads.value_or(threads_for(cores)), affordable, 8u});
 }
 
 disk_pace_options disk_pace_of(const config::node_options& options) {

@@ -157,13 +157,14 @@ bool server::make_place() {
 }
 
 void server::note_eviction() {
-  ++evictions_;
+  const std::lock_guard guard(group_.mutex);
+  ++group_.evictions;
   const auto now = connection::clock::now();
-  if (eviction_noted_ && now - *eviction_noted_ < std::chrono::minutes(1)) return;
-  eviction_noted_ = now;
+  if (group_.eviction_noted && now - *group_.eviction_noted < std::chrono::minutes(1)) return;
+  group_.eviction_noted = now;
   events_.write(severity::warn, "http port full",
                 {{"connections", std::to_string(options_.connections_max)},
-                 {"closed", std::to_string(evictions_)},
+                 {"closed", std::to_string(group_.evictions)},
                  {"reason", "idle connections are closed to make room for new ones; raise the limit on open files"}});
 }
 

@@ -13,6 +13,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -57,6 +58,9 @@ struct server_group {
 
   std::vector<server*> servers;  // complete before the first one listens
   std::atomic<std::size_t> held_bytes{0};
+  std::mutex mutex;  // guards the members below
+  std::optional<connection::clock::time_point> eviction_noted;
+  std::uint64_t evictions = 0;
 };
 
 // Belongs to the loop's thread. Must be destroyed before the loop.
@@ -128,8 +132,6 @@ class server final : private connection_keeper {
   std::int64_t date_second_ = 0;
   std::string date_;
   connection::clock::time_point failure_noted_{};
-  std::optional<connection::clock::time_point> eviction_noted_;
-  std::uint64_t evictions_ = 0;
   std::shared_ptr<bool> is_here_ = std::make_shared<bool>(true);  // expires with this, for posted tasks
 };
 

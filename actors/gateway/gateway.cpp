@@ -1,5 +1,7 @@
 #include "actors/gateway/gateway.hpp"
 
+#include <pthread.h>
+
 #include <utility>
 
 #include "actors/fatal.hpp"
@@ -150,6 +152,7 @@ void take_inbox(gateway_pointer self) {
 caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, cluster_handle cluster) {
   die_on_exceptions(self);
   messages::turn_off_logger_of_this_thread();
+  ::pthread_setname_np(::pthread_self(), "network");
   auto& state = self->state;
   const auto now = now_of(*self);
   state.routes = gateway_routes(settings.map.partitions);

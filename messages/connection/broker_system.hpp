@@ -14,11 +14,10 @@ class gateway_inbox;
 
 // The node in whose process clients run. They reach it in memory.
 struct hosting_node {
-  // The other nodes take a limited number of connections. Further clients let this node forward their requests.
-  static constexpr long dialing_clients_max = 512;
-
   std::string address;
   std::shared_ptr<gateway_inbox> gateway;
+  // Connections to the other nodes take open files at both ends. Further clients let this node forward their requests.
+  long dialing_clients_max = 0;
   std::shared_ptr<const char> dialing = std::make_shared<char>();  // each client that dials the other nodes holds a copy
 };
 

@@ -35,7 +35,7 @@ class Threads(unittest.TestCase):
 
     def start(self, count: int = 1, threads: int = THREADS, **further: object) -> Cluster:
         # The memory is for ThreadSanitizer.
-        cluster = Cluster(count, ["--partitions", "2", "--partition-threads", str(threads), "--election-timeout", "3s"],
+        cluster = Cluster(count, ["--partitions", "2", "--partition-threads", str(threads), "--election-timeout", "1s"],
                           memory=4096 * MIB, **further)
         self.addCleanup(cluster.end)
         return cluster
@@ -98,17 +98,18 @@ class Threads(unittest.TestCase):
             with closing(Redis(cluster)) as caller:
                 succeeds(caller.ask(*command, "0"))
 
-    def test_many_logins_take_a_bounded_number_of_connections_of_other_nodes(self) -> None:
-        cluster = self.start(2, is_secured=True)
+    def test_threads_and_logins_stay_within_few_open_files(self) -> None:
+        cluster = self.start(2, is_secured=True, open_files=256)
+        self.assertEqual(len(wakeups(cluster.nodes[0], "http")), 2)
         head = Http(cluster, "ann", cluster.add_user("ann")).head
         cluster.run("cluster", "transfer-leader", "0", "n2")
         # Each address is a login of its own.
-        for number in range(600):
-            source = (f"127.0.{1 + number // 200}.{1 + number % 200}", 0)
+        for number in range(1, 250):
+            source = (f"127.0.1.{number}", 0)
             with socket.create_connection(("127.0.0.1", cluster.nodes[0].http_port), PATIENCE_SECONDS, source) as connection:
                 connection.sendall(http_request("PUT", f"/v1/keys/k{number}?timeout=60s", b"v", head))
                 self.assertEqual(read_http(connection).status, 200)
-        self.assertLessEqual(sockets_to(cluster.nodes[1].port), 512 + 1)
+        self.assertLessEqual(sockets_to(cluster.nodes[1].port), 256 // 32 + 1)
 
     def test_a_node_stops_while_all_interfaces_are_busy(self) -> None:
         cluster = self.start(has_redis=True)
