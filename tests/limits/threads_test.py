@@ -12,7 +12,7 @@ from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 import messages as m
-from callers import CALLERS, Http, OriginalRest, Redis, succeeds
+from callers import CALLERS, Http, Native, OriginalRest, Redis, succeeds
 from nodes import MIB, PATIENCE_SECONDS, Cluster, Node, wait_for
 from wire import connect, http_request, read_http
 
@@ -122,14 +122,16 @@ class Threads(unittest.TestCase):
                     if hasattr(caller, "begin"):
                         caller.begin()(m.original_get("other"))
 
-        with ThreadPoolExecutor(2 * len(CALLERS)) as pool:
+        load = [*cluster.command("kahuna-bench"), "--workload", "set", "--rate", "100", "--connections", str(THREADS), "--duration", "60"]
+        with ThreadPoolExecutor(2 * len(CALLERS)) as pool, subprocess.Popen(load, stderr=subprocess.DEVNULL) as native:
             try:
-                pool.map(keep_busy, [*CALLERS] * 2)
+                pool.map(keep_busy, [kind for kind in CALLERS if kind is not Native] * 2)
                 wait_for("some load", lambda: node.metric("kahuna_operations_total") > 500)
                 node.process.terminate()
                 self.assertEqual(node.process.wait(PATIENCE_SECONDS), 0)
             finally:
                 has_ended.set()
+                native.kill()
         self.assertNotIn("the stop took too long", node.log.read_text())
 
 
