@@ -1,4 +1,4 @@
-"""Compares Kahuna with etcd, with a bare replicated log, or with another build, in turns on one machine: what scripts/compare runs."""
+"""Compares Kahuna with other stores, a bare replicated log or another build, in turns on one machine: what scripts/compare runs."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import argparse
 import json
 import os
 import re
-import shutil
 import statistics
 import sys
 from contextlib import ExitStack
@@ -14,6 +13,7 @@ from functools import partial
 from typing import Sequence, Tuple
 
 import figures
+import other_stores
 import redis_protocol
 import stored_data
 from clusters import (
@@ -42,7 +42,7 @@ ONE_PARTITION = ("--partitions", "1")
 Report = Tuple[str, object]  # the table, and the single results for --json
 
 
-def start(stack: ExitStack, cluster: Etcd | Kahuna) -> None:
+def start(stack: ExitStack, cluster: Etcd | Kahuna | other_stores.Store) -> None:
     """Leaves the cluster filled and suspended, until the stack ends it."""
     stack.enter_context(cluster)
     cluster.fill(KEYS)
@@ -74,6 +74,12 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
     if has_sets and network.is_loopback:
         floor = stack.enter_context(Floor(options.build))
         floor.suspend()
+    others: dict[str, other_stores.Store] = {}
+    if network.is_loopback and any(figure.is_for_all_stores for figure in chosen):
+        for kind in other_stores.installed():
+            others[kind.version()] = kind(options.build)
+            start(stack, others[kind.version()])
+    other_rows = []
 
     found: dict[str, Results] = {}  # by system, then by figure
     rows: dict[str, list[list[str]]] = {"kahuna": [], "kahuna1": []}
@@ -82,6 +88,8 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
         # Kahuna is in the middle, so that its turn is next to those that it is compared with.
         contenders = {"etcd": Contender(etcd, partial(etcd.load, figure.etcd, *size))} if etcd and figure.etcd else {}
         contenders["kahuna"] = bench(kahuna, figure, options.seconds)
+        if figure.is_for_all_stores and figure.etcd:
+            contenders.update({name: Contender(store, partial(store.load, figure.etcd, *size)) for name, store in reversed(others.items())})
         if figure.baseline:
             contenders["baseline"] = bench(kahuna, figures.ALL[figure.baseline], options.seconds)
         if floor and figure.is_set:
@@ -91,6 +99,8 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
         results = take_turns(figure.name, contenders, options.rounds)
         for system, turns in results.items():
             found.setdefault(system, {})[figure.name] = turns
+        other_rows += [[figure.name, name, rate_cell(results[name]), ratio_cell(results["kahuna"], results[name])]
+                       for name in others if name in results]
         theirs = results.get("etcd", [])
         for system, remark in (("kahuna", ""), ("kahuna1", ", one partition")):
             if mine := results.get(system):
@@ -100,7 +110,10 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
                     f"{ratio_cell(mine, results['baseline'])} of {figure.baseline}" if figure.baseline else "",
                 ])
     heads = ["figure", "Kahuna /s (p50, p99 ms)", "etcd /s (p50, p99 ms)", "times etcd", "p99 of etcd's", "of the floor", "of another load"]
-    return table(heads, rows["kahuna"] + rows["kahuna1"]), found
+    printed = table(heads, rows["kahuna"] + rows["kahuna1"])
+    if other_rows:
+        printed += "\n\n" + table(["figure", "other store", "its rate (p50, p99 ms)", "Kahuna's, times that"], other_rows)
+    return printed, found
 
 
 def against(options: argparse.Namespace, network: Network, chosen: Sequence[Figure]) -> Report:
@@ -221,7 +234,7 @@ def parse_options() -> argparse.Namespace:
         parser.error("--interleave compares the rates of two builds on loopback; give it with --against or --secured, and without --delay")
     if options.delay and (options.footprint or options.backup):
         parser.error("--delay is for rates; leave it out with --footprint and --backup")
-    if options.only == ["redis"] and (options.delay or not shutil.which(redis_protocol.SERVER)):
+    if options.only == ["redis"] and (options.delay or not other_stores.Valkey.version()):
         parser.error("--only redis compares with a server on loopback; set VALKEY to valkey-server or redis-server, and give no --delay")
     if options.against or options.only not in (["http"], ["etcd"], ["redis"]):
         for prefix in options.only:
@@ -260,7 +273,7 @@ def main() -> None:
     except UnknownWorkload as refused:
         sys.exit(str(refused))
     print(printed)
-    peer = options.against or (redis_protocol.server_version() if options.only == ["redis"] else etcd_version())
+    peer = options.against or (other_stores.Valkey.version() if options.only == ["redis"] else etcd_version())
     print(f"\nCompared with {peer}, {network.describe()}.")
     turns = "interleaved rounds" if options.interleave else "turns"
     print(f"Each figure is the median of {options.rounds} {turns} of {options.seconds} s. A ratio also has its lowest and highest value.")

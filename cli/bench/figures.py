@@ -18,6 +18,11 @@ class Figure(NamedTuple):
         """These are also measured on the floor, and with one partition, since etcd and the floor have one log each."""
         return self.name.startswith("set")
 
+    @property
+    def is_for_all_stores(self) -> bool:
+        """These are also measured on ZooKeeper and Valkey, whose loads take the options of etcdload."""
+        return self.name.startswith(("set", "get")) and self.clients == self.connections
+
 
 def _all() -> Iterator[Figure]:
     for name, etcd in (("set", "--op put"), ("get", "--op get")):

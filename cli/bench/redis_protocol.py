@@ -2,43 +2,13 @@
 
 from __future__ import annotations
 
-import os
-import socket
 from contextlib import ExitStack
 from functools import partial
 from typing import Sequence
 
-from clusters import HTTP_CLIENTS, Cluster, Kahuna, Result, must, peer_load, require_free_ports, run
+from clusters import HTTP_CLIENTS, Kahuna, Result, must, peer_load, require_free_ports, run
+from other_stores import Valkey
 from turns import Contender, Results, rate_cell, ratio_cell, table, take_turns
-
-SERVER = os.environ.get("VALKEY", "valkey-server")
-
-
-def server_version() -> str:
-    """Such as "Valkey 9.1.0"."""
-    name, _, version = run([SERVER, "--version"]).stdout.split()[:3]
-    return f"{name} {version[2:]}"
-
-
-class Valkey(Cluster):
-    ports = (23880, 23881, 23882)
-
-    def start(self) -> None:
-        require_free_ports(self.ports)
-        for i, port in enumerate(self.ports):
-            os.makedirs(folder := f"{self.directory}/n{i}", exist_ok=True)
-            self.spawn(i + 1, [SERVER, "--bind", "127.0.0.1", "--port", port, "--dir", folder, "--appendonly", "yes",
-                               "--appendfsync", "always", "--save", "", "--repl-timeout", 1200, "--repl-diskless-sync-delay", 0,
-                               *(["--replicaof", "127.0.0.1", self.ports[0]] if i else [])])
-        self.endpoints = f"127.0.0.1:{self.ports[0]}"
-
-    def is_serving(self) -> bool:
-        try:
-            with socket.create_connection(("127.0.0.1", self.ports[0]), 5) as connection:
-                connection.sendall(b"INFO replication\r\n")
-                return connection.recv(65536).count(b"state=online") == 2
-        except OSError:
-            return False
 
 
 class KahunaRedis(Kahuna):
@@ -46,7 +16,7 @@ class KahunaRedis(Kahuna):
 
     def arguments_of(self, node: str) -> Sequence[object]:
         require_free_ports([self.ports[node]])
-        return ["--redis", f"127.0.0.1:{self.ports[node]}"]
+        return [*self.arguments, "--redis", f"127.0.0.1:{self.ports[node]}"]
 
 
 def compare(build: str, keys: int, rounds: int, seconds: int, stack: ExitStack) -> tuple[str, dict[str, Results]]:
@@ -61,7 +31,7 @@ def compare(build: str, keys: int, rounds: int, seconds: int, stack: ExitStack) 
     found, rows = {}, []
     for name, told in (("SET", "--op put"), ("GET", "--op get")):
         found[name] = results = take_turns(name, {
-            "valkey": Contender(valkey, partial(load, valkey.endpoints, f"{told} --wait 1")),
+            "valkey": Contender(valkey, partial(valkey.load, f"{told} --keys {keys}", HTTP_CLIENTS, HTTP_CLIENTS, seconds)),
             "kahuna": Contender(kahuna, partial(load, nodes[0], told)),
             "all nodes": Contender(kahuna, partial(load, ",".join(nodes), told)),
             "pipeline": Contender(kahuna, partial(load, nodes[0], told, 1)),

@@ -14,6 +14,7 @@ import time
 
 from age import HISTORIES, age
 from clusters import Kahuna, run
+from cores import cores
 from tables import heading, row
 
 
@@ -109,7 +110,7 @@ def starts(options):
         shutil.rmtree(directory, ignore_errors=True)
 
 
-PARTS = {"partitions": partitions, "nodes": nodes, "keys": keys, "values": values, "starts": starts, "age": age}
+PARTS = {"partitions": partitions, "nodes": nodes, "cores": cores, "keys": keys, "values": values, "starts": starts, "age": age}
 
 
 def main():
