@@ -178,6 +178,8 @@ CAF_TEST(ephemeral keys outlast every change that takes a replica from its leade
   nodes.start(fourth);
   CAF_REQUIRE_EQUAL(nodes.status_of_started(stays, replace), "replaced");
   CAF_CHECK_EQUAL(kept(), 100);
+  // Otherwise the next node might be told to join through the replaced one.
+  CAF_REQUIRE(eventually(milliseconds(10'000), [&] { return !nodes.is_running(leader); }));
   nodes.grow(stays);
   CAF_CHECK_EQUAL(kept(), 100);
   const auto lowered = nodes.run_cli(stays, {"--timeout", "20s", "-e", "cluster set replication-factor 1"});
