@@ -76,9 +76,9 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
         floor.suspend()
     others: dict[str, other_stores.Store] = {}
     if network.is_loopback and any(figure.is_for_all_stores for figure in chosen):
-        for kind in other_stores.installed():
-            others[kind.version()] = kind(options.build)
-            start(stack, others[kind.version()])
+        for name, kind in other_stores.installed().items():
+            others[name] = kind(options.build)
+            start(stack, others[name])
     other_rows = []
 
     found: dict[str, Results] = {}  # by system, then by figure

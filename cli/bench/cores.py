@@ -17,6 +17,7 @@ from pathlib import Path
 from clusters import WARMUP_S, must, report_of, run
 from redis_protocol import KahunaRedis
 from tables import heading, row
+from turns import spread
 
 KEYS = 10_000
 ROUNDS = 3
@@ -89,4 +90,4 @@ def cores(options: argparse.Namespace) -> None:
                     medians = map(statistics.median, zip(*(one[interface] for one in rounds)))
                     ratios = [one[interface][0] / one["native"][0] for one in rounds]
                     row(machine, operation, interface, *(f"{value:.1f}" for value in medians),
-                        f"{statistics.median(ratios):.2f} ({min(ratios):.2f} … {max(ratios):.2f})")
+                        f"{statistics.median(ratios):.2f} ({spread(ratios)})")

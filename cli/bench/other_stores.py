@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import glob
 import os
 import shutil
 import socket
@@ -82,7 +81,7 @@ class ZooKeeper(Store):
                 f"tickTime=2000\ninitLimit=30\nsyncLimit=3600\nmaxSessionTimeout=36000000\ndataDir={folder}\nclientPort={port}\n"
                 f"clientPortAddress=127.0.0.1\nmaxClientCnxns=0\nforceSync=yes\nadmin.enableServer=false\n{members}")
             self.spawn(i, ["java", "-Xms768m", "-Xmx768m", "-XX:+UseParallelGC", "-XX:+AlwaysPreTouch", "-XX:-UsePerfData",
-                           "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", f"-Djava.library.path={':'.join(glob.glob('/usr/lib/*/jni'))}",
+                           "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
                            "-cp", path, "org.apache.zookeeper.server.quorum.QuorumPeerMain", folder / "zoo.cfg"])
 
     def is_serving(self) -> bool:
@@ -102,6 +101,7 @@ class ZooKeeper(Store):
         return f"ZooKeeper {jars[0].stem.partition('-')[2]}" if jars and shutil.which("java") else ""
 
 
-def installed() -> list[type[Store]]:
+def installed() -> dict[str, type[Store]]:
+    """By their names with their versions."""
     stores: list[type[Store]] = [ZooKeeper, Valkey]
-    return [store for store in stores if store.version()]
+    return {name: store for store in stores if (name := store.version())}
