@@ -198,6 +198,8 @@ export class Core {
         // A promoted standby may have the write's effect, but does not remember its request.
         if (effect && isUnknown && waits === 0 && cluster) headers['Kahuna-Cluster'] = cluster;
         const url = node.url + queryOf(request.path, typeof request.query === 'function' ? request.query() : request.query);
+        // A retry may name the former cluster, and a node of the present one rightly refuses it.
+        const isSuspect = node.isLearned && String(this.#nodes.cluster).startsWith(headers['Kahuna-Cluster'] ?? '');
         isSent = true;
         const received = await this.#exchange({ method, url, headers, body: request.body }, {
           patience: triedAt + patience - now(),
@@ -226,7 +228,7 @@ export class Core {
         const isOwn = isNodeError(answer);
         why = isOwn ? errorOf(answer, status) : foreignError(node.url, status);
         isUnknown ||= !isOwn || why.applied !== 'no';
-        if (node.isLearned && (isOwn ? status === 421 : !isPassing(why))) {
+        if (isOwn ? isSuspect && status === 421 : node.isLearned && !isPassing(why)) {
           this.#nodes.drop(node);
           why = new Unavailable(why.message);
         } else if (isOwn && status === 421 && isUnknown) {

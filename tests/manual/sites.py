@@ -26,7 +26,9 @@ def sites() -> Iterator[None]:
                  echo 'hosts: files' >nsswitch; mount --bind nsswitch /etc/nsswitch.conf""")
         try:
             yield
-        except BaseException:
+        except BaseException as failure:
+            # A long output may be cut short, so the reason also comes before the logs.
+            print(repr(failure))
             print(bash("tail -n 12 *.log"))
             raise
 

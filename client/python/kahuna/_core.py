@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import ssl
+from typing import NamedTuple
 
 from . import errors
 from ._arguments import check_seconds, milliseconds
@@ -24,6 +25,12 @@ BODY_MAX = 64 << 20  # a node reads that much of a request that it refuses, so t
 TRANSIENT = (errors.Unavailable, errors.Overloaded, errors.RequestTimeout)
 
 
+class Login(NamedTuple):
+    token: str
+    since: float
+    cluster: str | None  # that has issued the token
+
+
 class Core:
     """What all calls of a client share."""
 
@@ -31,8 +38,7 @@ class Core:
         self.transport = transport
         self.options = options
         self.nodes = Nodes(options)
-        self.token: str | None = None
-        self.token_since = 0.0
+        self.login: Login | None = None
         self._locals = {os.getpid(): Local(transport)}
 
     @property
@@ -115,8 +121,9 @@ class Tries:
         self._node = core.nodes.choose()
         self._why: errors.KahunaError | None = None  # the last try has failed
         self._is_sent = False  # of the present try
-        self._token: str | None = None  # that it was sent with
-        self._logged_in_at: set[str | None] = set()  # clusters; a request that waits may outlast a move
+        self._login: Login | None = None  # that it was sent with
+        self._answered_by: str | None = None  # the cluster of the last answer
+        self._began = now()
 
     async def run(self, deadline: float, seconds: float) -> Reply:
         pauses = Pauses(self._core.transport, self._stop)
@@ -124,7 +131,7 @@ class Tries:
             while not self._stop.is_set and (left := deadline - now()) > 0:
                 if isinstance(self._why, errors.Overloaded) and left < REFUSAL_MAX:
                     break  # the try would get no answer, which looks like an outage
-                self._node, self._is_sent, self._token = self._nodes.choose(), False, None
+                self._node, self._is_sent, self._login = self._nodes.choose(), False, None
                 try:
                     reply = await self._try(self._patience(left), deadline)
                     self.is_answered = True
@@ -161,9 +168,9 @@ class Tries:
         is_foreign = isinstance(refused, Foreign)
         if is_foreign or refused.applied == "unknown":
             self._doubt()
-        if isinstance(refused, errors.Unauthenticated) and self._token and self._nodes.cluster not in self._logged_in_at:
-            if self._core.token == self._token:
-                self._core.token = None
+        if isinstance(refused, errors.Unauthenticated) and self._may_login_help():
+            if self._core.login is self._login:
+                self._core.login = None
         elif is_foreign and self._nodes.is_learned(self._node):
             self._nodes.drop(self._node)
         elif self._is_final(refused):
@@ -174,6 +181,10 @@ class Tries:
                 del refused  # as in run()
         elif not isinstance(refused, errors.RequestTimeout):
             self._nodes.pass_over(self._node)
+
+    def _may_login_help(self) -> bool:
+        """An older token than this request may have expired. After a move, some connections still lead to the former cluster."""
+        return self._login is not None and (self._login.since <= self._began or self._login.cluster != self._answered_by)
 
     def _take_break(self, broken: OSError) -> None:
         node = self._node
@@ -238,7 +249,8 @@ class Tries:
         response = await self._response(connection, request, head, patience, deadline)
         is_open = not response.is_complete
         try:
-            self._nodes.heard(node, response.head.get("kahuna-cluster"))
+            self._answered_by = response.head.get("kahuna-cluster")
+            self._nodes.heard(node, self._answered_by)
             if is_suspect and response.status == 421 and (request.method == "HEAD" or parse(response.body).get("applied") == "no"):
                 raise Stranger
             if response.status == 421 and "Kahuna-Cluster" in head and "kahuna-cluster" in response.head:
@@ -308,24 +320,23 @@ class Tries:
         core, options = self._core, self._core.options
         if options.user is None or options.password is None:
             return {}
-        token = core.token
-        if token is None or now() - core.token_since > TOKEN_RENEWED_AFTER:
-            token = await self._log_in(options.password, token, patience, deadline)
-        self._token = token
-        return {"Authorization": f"Bearer {token}"}
+        login = core.login
+        if login is None or now() - login.since > TOKEN_RENEWED_AFTER:
+            login = await self._log_in(options.password, login, patience, deadline)
+        self._login = login
+        return {"Authorization": f"Bearer {login.token}"}
 
-    async def _log_in(self, password: Password, outdated: str | None, patience: float, deadline: float) -> str:
+    async def _log_in(self, password: Password, outdated: Login | None, patience: float, deadline: float) -> Login:
         """Checking a password is slow, so calls share one login."""
         core, gate, until = self._core, self._home.gate("login"), now() + patience
         if not await gate.enter(lambda: until, self._stop):
             raise TimeoutError("no answer to the login in time")
         try:
-            token = core.token
-            if token is None or token == outdated:
+            login = core.login
+            if login is None or login is outdated:
                 token = await self._ask_token(password.text(), patience, deadline)
-                core.token, core.token_since = token, now()
-            self._logged_in_at.add(self._nodes.cluster)
-            return token
+                core.login = login = Login(token, now(), self._answered_by)
+            return login
         finally:
             gate.leave()
 

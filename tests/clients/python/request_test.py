@@ -174,6 +174,19 @@ class Addresses(Case):
         self.assertEqual(raised.exception.applied, "unknown")
         db.set(self.key(), "still reached")
 
+    def test_a_token_is_refused_for_good_only_by_the_cluster_that_has_just_issued_it(self):
+        """After a move, open connections still lead to the former cluster, and new ones to the present one."""
+        refused = b'{"status":"error","code":"unauthenticated","applied":"no","message":"the token is invalid"}'
+        clusters = ["former", "present", "present", "former", "present", "present"]
+
+        def answer(request):
+            status, body = (200, b'{"token":"%d"}' % len(clusters)) if request.target == "/v1/login" else (401, refused)
+            return Answer(status, body, head={"Kahuna-Cluster": clusters.pop(0)})
+
+        self.proxy.rule = answer
+        self.assertRaises(kahuna.Unauthenticated, self.proxied(user="ann", password="password").get, self.key())
+        self.assertEqual(clusters, [])
+
 
 class Arguments(Case):
     def test_names_that_proxies_would_rewrite(self):

@@ -5,7 +5,7 @@ import http.client
 import json
 import socket
 import threading
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
 from cluster import free_ports
@@ -42,6 +42,7 @@ class Answer:
     status: int
     body: bytes = b"<html><body>This is a proxy.</body></html>"
     is_passed_on: bool = False
+    head: dict = field(default_factory=dict)
 
 
 def refusal(status, code):
@@ -158,7 +159,7 @@ class Proxy:
         if action in (HOLD, HOLD_ANSWER, LOSE_ANSWER):
             return False
         if isinstance(action, Answer):
-            status, head, body = action.status, {}, action.body
+            status, head, body = action.status, dict(action.head), action.body
         elif isinstance(action, Edit):
             head, body = action.head(head), action.body(body)
         client.sendall(encode_head(status, {**head, "Content-Length": len(body)}) + (b"" if request.method == "HEAD" else body))

@@ -54,6 +54,27 @@ export async function otherClusterGetsNothing(f) {
   assert.equal(await f.connect(other).get(f.key('a')), null);
 }
 
+export async function retryForTheFormerClusterKeepsLearnedAddresses(f) {
+  const present = `http://${(await f.node()).http}`;
+  const [given, learned] = [await f.proxy(), await f.proxy(present)];
+  advertise(given, [learned.url]);
+  const db = f.connect(given.url, { discover: true, timeout: 60_000 });
+  await db.get(f.key('a'));
+  const held = new Promise(resolve => given.on(/doubt/, resolve));
+  const write = db.set(f.key('doubt'), '1');
+  await held;
+  given.target = present;
+  await eventually(async () => {
+    await db.get(f.key('a'));
+    return given.calls.filter(call => call.url === '/v1/nodes').length > 1;
+  });
+  given.on(/^/, call => call.cut());
+  await db.set(f.key('a'), '1');
+  given.stop();
+  await assert.rejects(write, { applied: 'unknown', message: /now leads to another cluster/ });
+  assert.equal(await db.add(f.key('a')), 2);
+}
+
 export async function learnedAddressOutlastsAnOutage(f) {
   const [given, learned] = [await f.proxy(), await f.proxy(addresses[1])];
   advertise(given, [learned.url]);
