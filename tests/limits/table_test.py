@@ -1,7 +1,7 @@
-"""Goes through the tables of size, nesting and rate in docs/reference/limits.md, on each interface that a row names.
+"""Goes through the tables of size, nesting and rate in the manual, on each interface that a row names.
 
 Just below a limit the request must succeed. Above it, the refusal must come within a second of the end of sending, and must
-contain one of the texts that the row gives. Tests are named after their rows, so `-k note_of_a_lock` runs one row.
+contain one of the row's texts in REFUSALS. Tests are named after their rows, so `-k note_of_a_lock` runs one row.
 """
 
 from __future__ import annotations
@@ -29,6 +29,111 @@ REFUSAL_SECONDS = 1.0
 LARGE = b"x" * (MIB - 2 * KIB)
 numbers = itertools.count(1)
 
+# The refusal for each row must contain one of these texts.
+REFUSALS = {
+    # Keys, locks and sessions
+    "Name of a key": ["at most 4096", "etcdserver: request is too large"],
+    "Prefix of a list": ["at most 4096"],
+    "Value": ["at most 1048576", "longer than 1048576 bytes"],
+    "Value to compare with": ["at most 1048576"],
+    "Expiry": ["3155760000000"],
+    "`limit` of a list": ["4294967295"],
+    "Timeout of a request": ["60s"],
+    "Subjects of a watch": ["at most 16"],
+    "Name of a lock": ["at most 4096"],
+    "Note of a lock": ["at most 1024"],
+    "Holders of a lock": ["1024"],
+    "Delay of a lock": ["0 to 600000"],
+    "Wait for a lock in one request": ["at most 50s"],
+    "TTL of a session": ["1000 to 600000", "1s to 10m"],
+    "Keys and locks of a session": ["10000 keys and locks"],
+    "Names of a session's keys and locks": ["a MiB of their names"],
+    "Name of a user or role": ["64"],
+    "Line of the shell": ["longer than 67108864 bytes"],
+    # Transactions
+    "Timeout of a transaction": ["600000", "1ms to 10m"],
+    "Keys and buckets of a transaction": ["at most 10000 keys"],
+    "Names of a transaction's keys": ["at most 1048576 bytes together"],
+    "Reads of a transaction": ["at most 67108864 bytes"],
+    "Writes of a transaction": ["at most 2097152 bytes"],
+    "Operations in one request": ["10,000 at most"],
+    # Scripts
+    "Text of a script": ["65536"],
+    "Parameters of a script": ["256"],
+    "Keys and buckets of a script": ["256"],
+    "Steps of a script": ["steps"],
+    "Memory of a script": ["memory"],
+    "Elements of an array in a script": ["elements"],
+    "Result of a script": ["result"],
+    # Results
+    "List in one answer": ["64 MiB"],
+    "Sorted range of etcd": ["64 MiB"],
+    "History in one answer": ["64 MiB"],
+    "Result of `/v1/command`": ["64 MiB"],
+    "Results of one transaction request": ["64 MiB"],
+    "Values of a call for many keys": ["64 MiB"],
+    # The protocols of etcd and the original
+    "Request of etcd": ["etcdserver: request is too large"],
+    "Operations of a `Txn`": ["etcdserver: too many operations in txn request"],
+    "Comparisons and operations of a `Txn` with its inner ones":
+        ["etcdserver: too many operations in txn request", "more than 16,384 items"],
+    "Answer to a `Txn`, `Put` or `DeleteRange`": ["other calls 4 MiB"],
+    "Keys that a `Txn` or `DeleteRange` examines": ["etcdserver: request is too large", "the answer is too large"],
+    "Bytes that a `Txn` examines": ["etcdserver: request is too large", "the answer is too large"],
+    "Changes of one request": ["etcdserver: request is too large"],
+    "Values that `ignore_value` writes again": ["etcdserver: request is too large"],
+    "TTL of a lease": ["etcdserver: too large lease TTL"],
+    "Watches of a stream": ["etcdserver: too many requests"],
+    "Messages in the body of a stream": ["more than 8,192 messages"],
+    "Items of a call for many keys": ["20,000 at most"],
+    "Answer in a stream of calls": ["type 100"],
+    "Name of a sequence": ["1 to 1024 bytes"],
+    "Idempotency key of a sequence": ["at most 1024 bytes"],
+    "Values of one reservation": ["1 to 2147483647"],
+    # The Redis port
+    "Arguments of a command": ["at most 20001 arguments"],
+    "Bytes of a command": ["longer than 2097152 bytes"],
+    "Command before the login": ["longer than 16384 bytes"],
+    "Commands in `MULTI`": ["at most 10000 commands"],
+    "Bytes in `MULTI`": ["2097152 bytes"],
+    "Watched keys": ["at most 10000 keys"],
+    "Names of watched keys": ["1 MiB of names"],
+    "Reply to a command or `EXEC`": ["at most 2097152 bytes"],
+    "Reply to `KEYS`": ["64 MiB"],
+    "Pattern": ["at most 256 bytes"],
+    "Hash": ["at most 1048576"],
+    "Fields of a hash": ["at most 10000 fields"],
+    "Text of a Lua script": ["at most 16384"],
+    "Keys of a Lua script": ["at most 256 keys"],
+    "Steps of a Lua script": ["more than 1000000 steps"],
+    "Memory of a Lua script": ["16 MiB of memory"],
+    "String in a Lua script": ["longer than a value may be"],
+    "Result of a Lua script": ["more than 1048576 bytes"],
+    "Elements of a Lua script's result": ["more than 100000 elements"],
+    "Results of `unpack`": ["at most 8000"],
+    # The http port
+    "Head of a request": ["longer than 16384 bytes"],
+    "Fields of a head": ["more than 100 header fields"],
+    "Body of a transaction or command": ["longer than 6640984 bytes"],
+    "Body of a request of etcd": ["longer than 2446680 bytes"],
+    "Body of a request of the original": ["longer than 3844784 bytes"],
+    "Body of a login": ["longer than 16384 bytes", "etcdserver: request is too large"],
+    "Head of a gRPC call": ["RST_STREAM ENHANCE_YOUR_CALM"],
+    "gRPC message": ["etcdserver: request is too large"],
+    "Open calls of a connection": ["RST_STREAM REFUSED_STREAM", "GOAWAY PROTOCOL_ERROR"],
+    # Nesting
+    "Lists and objects in JSON": ["more than 1000 lists or objects are nested"],
+    "Blocks and expressions in a script": ["256"],
+    "Tables in a Lua script's result": ["more than 256 levels"],
+    "`Txn` within `Txn`": ["etcdserver: too many operations in txn request"],
+    "Messages within messages": ["more than 300 messages are nested", "etcdserver: too many operations in txn request"],
+    # Rate
+    "Requests of a user": ["has exceeded its limit of", "etcdserver: too many requests"],
+    "Bytes of a user": ["has exceeded its limit of", "etcdserver: too many requests"],
+    "Wrong passwords for a user": ["too many logins", "no user has this name and password", "etcdserver: authentication failed"],
+    "Cancelled calls of a connection": ["GOAWAY"],
+}
+
 
 @dataclass
 class Row:
@@ -39,23 +144,24 @@ class Row:
     refusals: list[str]
 
 
-def read_rows() -> list[Row]:
-    rows, section, heading = [], "", ""
-    for line in (SOURCE / "docs/reference/limits.md").read_text().splitlines():
+def read_rows(page: str, sections: dict[str, str]) -> list[Row]:
+    """`sections` maps the headings whose tables are read to the sections of this test."""
+    rows, section, heading = [], None, ""
+    for line in (SOURCE / page).read_text().splitlines():
         if line.startswith("## "):
-            section = line[3:]
+            section = sections.get(line[3:])
         if not line.startswith("|"):
             heading = ""
         elif not heading:
             heading = line
-        elif section in SECTIONS and "| Limit |" in heading and not line.startswith("| ---"):
-            item, limit, interfaces, refusal = (cell.strip() for cell in line.strip("|").split("|"))
+        elif section and "| Limit |" in heading and not line.startswith("| ---"):
+            item, limit, interfaces = (cell.strip() for cell in line.strip("|").split("|"))
             callers = []
             for name in interfaces.split(", "):
                 named = [caller for caller in CALLERS if name in ("all", caller.name, *caller.name.split())]
                 assert named, f"the row '{item}' names the unknown interface '{name}'"
                 callers += named
-            rows.append(Row(section, item, limit, callers, re.findall(r"`([^`]+)`", refusal)))
+            rows.append(Row(section, item, limit, callers, REFUSALS.get(item, [])))
     return rows
 
 
@@ -719,6 +825,7 @@ def cancellations(trial: Trial, caller: Caller) -> None:
 class Page(unittest.TestCase):
     def test_rows_and_cases_agree(self) -> None:
         self.assertCountEqual([row.item for row in ROWS], CASES)
+        self.assertCountEqual(REFUSALS, CASES)
         for row in ROWS:
             self.assertRegex(row.limit, rf"(?<![\d,.]){re.escape(CASES[row.item].limit)}(?![\d,]\d)", row.item)
             self.assertTrue(row.refusals, row.item)
@@ -734,7 +841,8 @@ def add_tests() -> None:
         globals()[section] = type(section, (Trial,), tests)
 
 
-ROWS = read_rows()
+ROWS = [*read_rows("docs/reference/limits.md", {section: section for section in SECTIONS}),
+        *read_rows("docs/migrate/original_kahuna.md", {"Limits": "Size"})]
 add_tests()
 
 if __name__ == "__main__":
