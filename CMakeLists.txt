@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(kahuna VERSION 0.1.0 LANGUAGES CXX)
+project(kahuna VERSION 0.2.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -9,7 +9,11 @@ if(PROJECT_IS_TOP_LEVEL)
   option(BUILD_TESTING "Build the tests and examples" ON)
   set(KAHUNA_UNITY OFF CACHE STRING
     "Compile in few pieces, which is quicker for everything and slower after a change: OFF, ON for the libraries, ALL for the tests too")
-  set(KAHUNA_PROGRAM_VERSION "${PROJECT_VERSION}" CACHE STRING "What the programs call their version; packages give theirs")
+  set(KAHUNA_PROGRAM_VERSION "" CACHE STRING "What the programs call their version, if not the project's; packages give theirs")
+  # The build directories of version 0.1.0 have that version in their cache.
+  if(NOT KAHUNA_PROGRAM_VERSION OR KAHUNA_PROGRAM_VERSION STREQUAL "0.1.0")
+    set(KAHUNA_PROGRAM_VERSION ${PROJECT_VERSION})
+  endif()
   set(KAHUNA_SANITIZE OFF CACHE STRING "ON for AddressSanitizer and UndefinedBehaviorSanitizer, THREAD for ThreadSanitizer")
   option(KAHUNA_FUZZ "Build the fuzz targets, and everything with libFuzzer's coverage; needs clang and KAHUNA_SANITIZE" OFF)
 endif()

@@ -94,6 +94,9 @@ foreach(folder fuzz unit scenario sim actor system clients manual limits redis)
   add_subdirectory(${folder})
 endforeach()
 
+add_test(NAME version COMMAND ${PROJECT_SOURCE_DIR}/scripts/version)
+set_tests_properties(version PROPERTIES LABELS unit)
+
 # scripts/test unpacks promtool there.
 add_test(NAME monitoring_rules
   COMMAND ${PROJECT_SOURCE_DIR}/tests/package/check_monitoring.py ${PROJECT_SOURCE_DIR}/build/prometheus/usr/bin/promtool)
