@@ -8,10 +8,12 @@
 #   --keep   keeps the parts that have passed on an earlier source, for example after you have corrected one test
 #   --anew   forgets all results
 #
+# Several calls can run different parts at the same time.
 # The results and logs are in build/everything. The exit status is 1 if a part has failed, and 77 if a part could not run here.
 source "$(dirname "${BASH_SOURCE[0]}")/../scripts/common.sh"
 
 all_parts=(release upgrade asan tsan clang browser package debian13)
+declare -A shared_builds=([release]=dev [upgrade]=dev [browser]=dev [clang]=asan)
 folder=build/everything
 parts=()
 keeps=
@@ -30,8 +32,6 @@ done
 ((${#parts[@]})) || parts=("${all_parts[@]}")
 
 mkdir -p "$folder"
-exec {lock}>"$folder/lock"
-flock --nonblock "$lock" || die 2 "another run uses $folder; wait for it, or stop it"
 [[ ! $is_anew ]] || rm -f "$folder"/*.{result,log,seconds}
 
 # Prints the commit, and a digest of the uncommitted changes if there are any.
@@ -53,7 +53,10 @@ read_result() {
 
 # The time of a part includes its interrupted attempts, whose builds it continues.
 run_part() {
-  local part=$1 began=$SECONDS status=0 present
+  local part=$1 status=0 began present lock
+  exec {lock}>"$folder/${shared_builds[$part]:-$part}.lock"
+  flock --nonblock "$lock" || { say "$part waits for another run that uses its build"; flock "$lock"; }
+  began=$SECONDS
   read_result "$part"
   present=$(present_source)
   [[ $result == passed && ($keeps || $source == "$present") ]] && return
@@ -74,7 +77,7 @@ run_part() {
   [[ $result == passed ]] || tail -n 15 "$folder/$part.log" >&2
 }
 
-for part in "${parts[@]}"; do run_part "$part"; done
+for part in "${parts[@]}"; do (run_part "$part"); done
 
 status=0
 printf '%-9s %-12s %7s  %s\n' part result minutes source
