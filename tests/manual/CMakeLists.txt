@@ -1,4 +1,4 @@
-# The links of all pages, and the examples of the README, docs/start and docs/guides (README.md).
+# The links of all pages, and the examples of those that pages.py lists (README.md).
 find_package(Python3 3.9 COMPONENTS Interpreter)
 if(NOT Python3_FOUND)
   return()
@@ -6,9 +6,11 @@ endif()
 set(in_python ${Python3_EXECUTABLE} -B)
 
 add_test(NAME manual_links COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/links.py ${PROJECT_SOURCE_DIR})
-set_tests_properties(manual_links PROPERTIES LABELS unit TIMEOUT 60)
+add_test(NAME manual_chart COMMAND ${in_python} ${PROJECT_SOURCE_DIR}/cli/bench/chart.py --check)
+set_tests_properties(manual_links manual_chart PROPERTIES LABELS unit TIMEOUT 60)
 
-file(GLOB pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/start/*.md ${PROJECT_SOURCE_DIR}/docs/guides/*.md)
+file(GLOB pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/start/*.md ${PROJECT_SOURCE_DIR}/docs/guides/*.md
+  ${PROJECT_SOURCE_DIR}/docs/reference/errors.md)
 set(programs ${CMAKE_CURRENT_BINARY_DIR}/manual_programs.cpp)
 add_custom_command(OUTPUT ${programs}
   COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/unite_programs.py ${PROJECT_SOURCE_DIR} ${programs}
@@ -27,7 +29,7 @@ add_test(NAME manual
 set_tests_properties(manual PROPERTIES LABELS long TIMEOUT 900 COST 120 PROCESSORS 2)
 
 # Recipes of docs/operate. Each script names its interpreter, because only Debian's finds python3-yaml.
-foreach(name addresses backup_trial kubernetes operators)
+foreach(name addresses backup_trial compose kubernetes operators)
   add_custom_target(manual_${name})
   add_dependencies(manual_${name} kahuna-node kahuna-cli)
   add_test(NAME manual_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${PROJECT_BINARY_DIR}/bin)

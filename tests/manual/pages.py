@@ -6,4 +6,5 @@ from pathlib import Path
 
 
 def tested_pages(source: Path) -> list[Path]:
-    return [source / "README.md", *sorted(source.glob("docs/start/*.md")), *sorted(source.glob("docs/guides/*.md"))]
+    patterns = "README.md", "docs/start/*.md", "docs/guides/*.md", "docs/reference/errors.md"
+    return [page for pattern in patterns for page in sorted(source.glob(pattern))]

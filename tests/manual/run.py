@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the examples of the README, docs/start and docs/guides as a reader would, and compares their output.
+"""Runs the examples of the pages of pages.py as a reader would, and compares their output.
 
 Each page gets a new cluster, and a folder that looks like a checkout. README.md in this folder describes the code blocks.
 """

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Tests the packages in a separate Debian 12: installed, run by the unit's command, upgraded under load, removed and purged; the library fetched by
-# its git URL, and found installed; the units under systemd; the container; config/monitoring/.
+# its git URL, and found installed; the units under systemd; the archive; the container; config/monitoring/.
 # `scripts/test package` runs it, as root.
 #
 #   tests/package/run.sh [DIRECTORY]
 #
-#   DIRECTORY   existing packages; by default scripts/package builds them
+#   DIRECTORY   existing packages and their archive; by default scripts/package builds them
 #
 # The root directory stays in build/package-test between runs. Everything in it runs in a separate network without any connections.
 
@@ -43,11 +43,11 @@ prepare() {
   ((EUID == 0)) || die "$status_skipped" "this installs packages into a root directory of its own: run it as root"
   install_packages mmdebstrap git iproute2 socat python3 buildah procps systemd-container
   local built=${1:-build/package} package names=()
-  [[ -n ${1:-} ]] || scripts/package >&2
+  [[ -n ${1:-} ]] || scripts/package --archive >&2
   mkdir -p "$work"
   rm -rf --one-file-system "$work/packages" "$root"
   mkdir "$work/packages"
-  cp "$built"/kahuna-server_*.deb "$built"/kahuna-client_*.deb "$built"/libkahuna-dev_*.deb "$work/packages"
+  cp "$built"/kahuna-server_*.deb "$built"/kahuna-client_*.deb "$built"/libkahuna-dev_*.deb "$built"/*.tar.gz{,.sha256} "$work/packages"
 
   # The base has all dependencies of the packages, so that installing them needs no network, and those for building the library.
   for package in "$work"/packages/*.deb; do
@@ -246,6 +246,9 @@ case ${1:-} in
     unshare --mount --net --pid --fork --kill-child --mount-proc bash "$top/tests/package/run.sh" --inside
     # shellcheck source=/dev/null
     source "$work/counts"
+    for system in shell bookworm trixie; do
+      check "the archive works in the root '$system'" tests/package/archive.sh "$work"/packages/*.tar.gz "$system" "$root"
+    done
     source tests/package/services.sh
     check_services
     check "the Containerfile makes an image" build_container

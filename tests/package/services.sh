@@ -19,7 +19,7 @@ halt() {
   wait "$machine" || true
 }
 in_machine() {
-  nsenter --target "$init" --all --root --wd /usr/bin/env -i -C /root PATH=/usr/sbin:/usr/bin HOME=/root LC_ALL=C.UTF-8 "$@"
+  nsenter --target "$init" --all --root --wd /usr/bin/env -i -C /root PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LC_ALL=C.UTF-8 "$@"
 }
 # explain UNIT: shows why it has failed, and fails.
 explain() {
@@ -65,6 +65,14 @@ END
 # These are the manual's own commands.
 give_backups_a_certificate() { grep -F /etc/kahuna/backup-certs docs/operate/backup.md | in_machine sh -e; }
 
+# The manual's commands replace the packages by the archive.
+archive_serves() {
+  cp "$work"/packages/*.tar.gz "$root/root" && in_machine systemctl disable --now kahuna-node &&
+    in_machine dpkg --remove kahuna-server kahuna-client && in_machine userdel kahuna &&
+    sed -n '\|^mkdir -p /opt/kahuna|,/daemon-reload/p' docs/operate/installing.md | in_machine sh -e &&
+    in_machine chown -R kahuna: /etc/kahuna/certs && in_machine systemctl enable --now kahuna-node && serves --certs certs/admin
+}
+
 check_services() {
   if ! boot >"$work/output" 2>&1; then
     halt
@@ -77,5 +85,7 @@ check_services() {
   check "the node's unit serves with certificates" secure_the_node
   check "the backups get a certificate" give_backups_a_certificate
   check "the timer backs up a secured cluster" timer_backs_up secured --certs certs/admin
+  check "the archive's unit takes over the node" archive_serves
+  check "the archive's timer backs it up" timer_backs_up archived --certs certs/admin
   halt
 }

@@ -1,0 +1,79 @@
+#!/usr/bin/python3
+"""Runs the services of config/compose.yaml without containers. Each has a network namespace, in which alone their names resolve."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+import yaml
+
+from recipes import SOURCE, bash, blocks_under, isolate, use_programs, wait_until
+from sites import Background, sites
+
+FILE = SOURCE / "config/compose.yaml"
+
+
+class Service:
+    def __init__(self, name: str, number: int, settings: dict) -> None:
+        self._name, self._settings = name, settings
+        network = "nsenter", f"--net=/run/netns/{name}"
+        self.enter = "unshare", "--mount", "sh", "-c", 'mount --bind names /etc/hosts && exec "$@"', "sh", *network
+        address = f"10.78.0.{number}"
+        bash(f"""ip netns add {name}; ip link add name {name} up master services type veth peer name eth0 netns {name}
+                 echo {address} {name} >>names""")
+        bash(f"ip link set lo up; ip address add {address}/24 dev eth0; ip link set eth0 up", *self.enter)
+        for host, outer, inner in (port.split(":") for port in settings["ports"]):
+            assert host == "127.0.0.1"
+            Background(f"port-{outer}", f"socat TCP-LISTEN:{outer},bind={host},fork,reuseaddr TCP:{address}:{inner}")
+
+    def start(self) -> None:
+        ((volume, mount),) = (one.split(":") for one in self._settings["volumes"])
+        config = (SOURCE / "debian/kahuna-node.conf").read_text()
+        assert f"data-dir = {mount}\n" in config
+        Path(f"{self._name}.conf").write_text(config.replace(mount, volume))
+        entry = re.search(r"^ENTRYPOINT (.*)", (SOURCE / "Containerfile").read_text(), re.M)[1]
+        command = json.loads(entry.replace("/etc/kahuna/kahuna-node", self._name))
+        self.node = Background(self._name, shlex.join(self.inside(*command)))
+
+    def inside(self, *command: str) -> list[str]:
+        return [*self.enter, "env", *(f"{name}={value}" for name, value in self._settings["environment"].items()), *command]
+
+    def is_healthy(self) -> bool:
+        return subprocess.run(self.inside(*self._settings["healthcheck"]["test"][1:]), capture_output=True).returncode == 0
+
+
+def main() -> None:
+    if shutil.which("docker-compose"):
+        print(bash(f"docker-compose -f {FILE} config --quiet && docker-compose version"))
+    bash("""mount -t tmpfs run /run
+            ip link add name services address 02:00:00:00:00:01 up type bridge; ip address add 10.78.0.1/24 dev services""")
+    described = yaml.safe_load(FILE.read_text())["services"]
+    first, second, third = services = [Service(name, number, described[name]) for number, name in enumerate(described, 2)]
+    for service in services:
+        service.start()
+    wait_until("all are healthy", lambda: all(service.is_healthy() for service in services))
+
+    commands = blocks_under("installing.md", "Compose")[1].text
+    assert bash(commands.replace("docker compose -f config/compose.yaml exec n1", shlex.join(first.inside()))).endswith("hello")
+    assert bash("curl -sf http://n2:4871/v1/keys/greeting", *first.enter) == "hello"
+
+    first.node.kill()
+    assert bash("kahuna-cli -c 127.0.0.1:4870,127.0.0.1:4872 --timeout 60s --raw get greeting").strip() == "hello"
+    wait_until("two are healthy", lambda: [service.is_healthy() for service in services] == [False, True, True])
+    second.node.kill()
+    wait_until("a node without a quorum is unhealthy", lambda: not third.is_healthy())
+    first.start()
+    wait_until("the restarted node is healthy", first.is_healthy)
+    assert bash("curl -sf http://127.0.0.1:4871/v1/keys/greeting") == "hello"
+
+
+if __name__ == "__main__":
+    use_programs()
+    isolate()
+    with sites():
+        main()
