@@ -64,6 +64,7 @@ for program in kahuna-node kahuna-cli; do
   printf '#!/bin/bash\nexec %s "$@"\n' "$(printf '%q ' "${enter[@]}" "$settings exec $program \"\$@\"" sh)" >"$home/outside/$program"
   chmod +x "$home/outside/$program"
 done
+python3 -B tests/manual/run.py --source "$home/a b:c" --bin "$home/outside" docs/start/tutorial.md
 
 say "forming a secured cluster by host names"
 echo '127.0.0.11 p1.example' >"$home/hosts"
@@ -72,8 +73,8 @@ for file in {"$root","$packaged"}/etc/{hosts,resolv.conf}; do
   [[ -e $file ]] || touch "$file"
   mount --bind "$home/${file##*/}" "$file"
 done
-dnsmasq --conf-file=/dev/null --pid-file --no-resolv --no-hosts --local=/example/ --host-record={a1.example\,127.0.0.12,a2.example\,127.0.0.13} \
-  --host-record=a3.example,127.0.0.14
+dnsmasq --conf-file=/dev/null --pid-file --no-resolv --no-hosts --local=/example/ \
+  --host-record=a1.example,127.0.0.12 --host-record=a2.example,127.0.0.13 --host-record=a3.example,127.0.0.14
 as_user 'kahuna-cli certs node p1=p1.example a1=a1.example a2=a2.example a3=a3.example; kahuna-cli certs user admin' >/dev/null
 declare -A pids
 # start_node ROOT PROGRAM NAME OPTION…
