@@ -88,10 +88,13 @@ configure() {
 
 # build DIRECTORY [TARGET…]: compiler's words go to standard error.
 build() {
-  local directory=$1
+  local directory=$1 what=${*:2}
   shift
-  say "building ${*:-everything} in $directory"
-  cmake --build "$directory" -j "$(nproc)" ${1:+--target "$@"} >&2 || die 1 "the build failed"
+  (($# <= 3)) || what="$# targets"
+  say "building ${what:-everything} in $directory"
+  # Compilers are faster with transparent huge pages, which many systems give only on request.
+  GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1} \
+    cmake --build "$directory" -j "$(nproc)" ${1:+--target "$@"} >&2 || die 1 "the build failed"
 }
 
 # build_peers DIRECTORY NAME…: builds these programs of cli/bench/peers.
