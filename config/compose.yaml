@@ -11,7 +11,7 @@ x-environment: &environment
 x-node: &node
   image: kahuna
   pull_policy: never                # the image is built from the Containerfile; a registry's image of that name is somebody else's
-  restart: unless-stopped
+  restart: on-failure
   mem_limit: 1g                     # the node derives its memory budget from it
   ulimits: { nofile: 65536 }
   healthcheck:

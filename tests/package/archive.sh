@@ -57,6 +57,8 @@ prints "kahuna-cli $(scripts/version)" 'cd a*/bin; ./kahuna-cli --version'
 say "starting three nodes with one command"
 prints 'nodes        3 of 3 alive' kahuna-run
 prints 'r0 blue' 'kahuna-run --secure --data-dir "secured data"'
+prints 'give a lower --port' '! kahuna-run --port 65000 --redis --data-dir other'
+prints 'needs a value' '! kahuna-run --data-dir --secure'
 
 say "following the tutorial, with Python and jq from outside"
 mkdir "$home/outside"
