@@ -1,4 +1,4 @@
-"""Lets loads take turns, and sums up their results (docs/operate/performance.md, "How the systems are compared").
+"""Lets loads take turns, and sums up their results (docs/internals/profiling.md, "How the systems are compared").
 
 All clusters stay up, but only the one whose turn it is runs. The others are suspended, so a compaction goes on in the next turn of its
 own cluster, and in no other. A load is never suspended, since the pause would count as latency: each turn starts a new one.
