@@ -3,6 +3,10 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
+// RocksDB 8 has moved the class Cache here.
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <map>
 
