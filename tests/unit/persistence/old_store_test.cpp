@@ -1,12 +1,7 @@
 // Reads of current keys in a store that is mostly history, or whose history was removed.
 #define CAF_SUITE old_store
-#include <rocksdb/cache.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
-// RocksDB 8 has moved the class Cache here.
-#if __has_include(<rocksdb/advanced_cache.h>)
-#include <rocksdb/advanced_cache.h>
-#endif
 
 #include <map>
 
@@ -18,6 +13,7 @@
 #include "persistence/memory_store.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 #include "tests/support/process.hpp"
+#include "tests/support/rocksdb_cache.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
