@@ -473,7 +473,11 @@ std::string note_on_addition(const client::cluster_overview& overview) {
   const std::size_t factor = overview.replication_factor;
   if (factor == 0 || members <= factor) return {};
   const auto survived = (factor - 1) / 2;
-  auto text = "each partition keeps " + counted(factor, "replica") + ", so " + (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
+  std::string text;
+  if (members == factor + 1 && overview.partitions.size() > 1 && overview.leaders.choice != routing::leader_choice::spread)
+    text = "with more nodes than replicas, the partitions cannot share one log, so transactions over several buckets cost more; "
+           "keep the keys of a transaction in one bucket to avoid that; ";
+  text += "each partition keeps " + counted(factor, "replica") + ", so " + (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
   const auto next = 2 * survived + 3;
   if (next > routing::replication_factor_max) return text;
   return text + "; so that " + decimal(survived + 1) + " may fail, " + (members < next ? "grow to " + decimal(next) + " nodes and " : "") +

@@ -115,6 +115,22 @@ CAF_TEST(an addition says when it does not let more nodes fail) {
   CAF_CHECK_EQUAL(note(10, 9), "each partition keeps 9 replicas, so still only 4 nodes may fail");
 }
 
+CAF_TEST(an addition says when it ends the shared log) {
+  const auto says_so = [](std::size_t members, std::size_t partitions, routing::leader_choice choice = {}) {
+    client::cluster_overview overview;
+    overview.members.resize(members);
+    overview.partitions.resize(partitions);
+    overview.replication_factor = 3;
+    overview.leaders.choice = choice;
+    return note_on_addition(overview).find("transactions over several buckets cost more") != std::string::npos;
+  };
+  CAF_CHECK(says_so(4, 16));
+  CAF_CHECK(!says_so(3, 16));
+  CAF_CHECK(!says_so(5, 16));
+  CAF_CHECK(!says_so(4, 1));
+  CAF_CHECK(!says_so(4, 16, routing::leader_choice::spread));
+}
+
 CAF_TEST(a change says when it lets no node fail) {
   const auto note = [](std::size_t members, std::uint32_t factor) {
     client::cluster_overview overview;
