@@ -424,7 +424,7 @@ inline constexpr std::array<growth, 4> growths_of<cluster_reply>{{{1, 0}, {2, 1}
 template <>
 inline constexpr std::array<growth, 3> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}}};
 template <>
-inline constexpr std::array<growth, 6> growths_of<routing::membership_command>{{{1, 4}, {2, 5}, {3, 6}, {5, 8}, {6, 9}, {7, 10}}};
+inline constexpr std::array<growth, 6> growths_of<routing::membership_command>{{{1, 4}, {2, 5}, {3, 6}, {5, 8}, {6, 9}, {7, 11}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<routing::join_cluster>{{{1, 0}, {5, 1}}};
 }  // namespace kahuna::messages

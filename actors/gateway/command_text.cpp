@@ -55,6 +55,7 @@ command_text words_of(const routing::membership_command& command) {
                         [](const move_member& c) { return line("move", c.name + " to " + c.address); },
                         [](const set_history&) { return line("history", "set"); },
                         [](const set_leaders&) { return line("leaders", "set"); },
+                        [](const set_leader_zone& c) { return line("leader-zone", c.zone.empty() ? "off" : c.zone); },
                         [](const drain_member& c) { return line("drain", c.name); },
                         [](const set_replication_factor& c) { return line("replication-factor", std::to_string(c.factor)); },
                         [](const change_move& c) { return line("cluster move", c.to.has_begun() ? c.to.text() : "cancel"); },

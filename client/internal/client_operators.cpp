@@ -212,7 +212,7 @@ struct client::member_change : std::enable_shared_from_this<client::member_chang
   bool is_done(const cluster_overview& overview) const {
     if (std::holds_alternative<routing::move_member>(what) || std::holds_alternative<routing::set_history>(what) ||
         std::holds_alternative<routing::set_leaders>(what) || std::holds_alternative<routing::drain_member>(what) ||
-        std::holds_alternative<routing::change_move>(what))
+        std::holds_alternative<routing::change_move>(what) || std::holds_alternative<routing::set_leader_zone>(what))
       return true;
     if (overview.steps_left != 0) return false;
     if (const auto* add = std::get_if<routing::add_member>(&what)) return is_here(overview, add->name);

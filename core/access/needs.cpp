@@ -128,6 +128,7 @@ needs needs_of(const routing::membership_command& command) {
                         [](const routing::move_member&) { return needs{operating}; },
                         [](const routing::set_history&) { return needs{operating}; },
                         [](const routing::set_leaders&) { return needs{operating}; },
+                        [](const routing::set_leader_zone&) { return needs{operating}; },
                         [](const routing::drain_member&) { return needs{operating}; },
                         [](const routing::set_replication_factor&) { return needs{operating}; },
                         [](const routing::change_move&) { return needs{need{right::admin}}; },

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "core/base/fields.hpp"
 #include "core/base/format_level.hpp"
@@ -21,8 +22,15 @@ struct leader_setting {
 
   leader_choice choice = leader_choice::automatic;
   bool is_one_too_busy = false;  // leading everything was too much for one node: `automatic` spreads
+  std::string zone{};            // whose members lead if they can; "": none is preferred
 
-  KAHUNA_FIELDS(leader_setting, choice, is_one_too_busy)
+  friend bool operator==(const leader_setting&, const leader_setting&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & choice & is_one_too_busy;
+    if (class_version >= 1) archive & zone;
+  }
 };
 
 // A node that hands over its leaderships, so that it can be stopped. Ends with the node's next start.

@@ -102,7 +102,16 @@ struct change_move {
   KAHUNA_FIELDS(change_move, from, to)
 };
 
+// Names the zone whose members are preferred as leaders. Refused if no member is in that zone.
+struct set_leader_zone {
+  static constexpr format_level level_min = 7;
+
+  std::string zone{};  // "": no zone is preferred
+
+  KAHUNA_FIELDS(set_leader_zone, zone)
+};
+
 using membership_command = std::variant<add_member, remove_member, replace_member, join_cluster, move_member, set_history,
-                                        set_leaders, drain_member, set_replication_factor, change_move>;
+                                        set_leaders, drain_member, set_replication_factor, change_move, set_leader_zone>;
 
 }  // namespace kahuna::routing

@@ -28,6 +28,7 @@ struct write_result;
 
 BOOST_CLASS_VERSION(kahuna::raft::configuration, 1)
 BOOST_CLASS_VERSION(kahuna::routing::member, 1)
+BOOST_CLASS_VERSION(kahuna::routing::leader_setting, 1)
 BOOST_CLASS_VERSION(kahuna::routing::partition_map, 5)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::add_request, 1)
@@ -70,6 +71,8 @@ inline constexpr std::array<growth, 0> growths_of{};
 
 template <>
 inline constexpr std::array<growth, 5> growths_of<routing::partition_map>{{{1, 1}, {2, 2}, {3, 3}, {5, 4}, {7, 5}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<routing::leader_setting>{{{5, 0}, {7, 1}}};
 
 // Conditions on delete and extend. Who sends a request asks kv::level_of() first.
 template <>

@@ -172,6 +172,13 @@ bool take_leader_choice(argument_reader& in, command_draft& draft) {
   return in.fail_expecting("auto, spread or gather");
 }
 
+bool take_leader_zone(argument_reader& in, command_draft& draft) {
+  constexpr std::string_view what = "the name of a zone, or off";
+  auto& zone = command_in<operator_command>(draft).leader_zone.emplace();
+  if (in.here().kind == token_kind::quoted) return in.take_text(what, zone);
+  return in.skip("off") || in.take_raw(what, zone);
+}
+
 argument_taker subject(std::string_view what) {
   return [what](argument_reader& in, command_draft& draft) {
     auto& order = std::get<access_order>(draft.what);

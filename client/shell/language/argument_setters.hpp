@@ -126,6 +126,7 @@ bool take_mode(argument_reader& in, command_draft& draft);
 bool take_history_age(argument_reader& in, command_draft& draft);
 bool take_history_revisions(argument_reader& in, command_draft& draft);
 bool take_leader_choice(argument_reader& in, command_draft& draft);
+bool take_leader_zone(argument_reader& in, command_draft& draft);
 
 // Takes the user or role of an order. `what`: "the name of a user".
 argument_taker subject(std::string_view what);

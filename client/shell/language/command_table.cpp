@@ -249,6 +249,8 @@ std::vector<command_row> make_table() {
        "set how many revisions of each key are kept; off keeps all", "cluster set history-max-revisions 100"},
       {"cluster set leaders", group::operators, blank(inspection::set, "cluster set"), {{"auto|spread|gather", take_leader_choice}}, {},
        "spread the leaders over all nodes, or gather them on one; auto gathers them unless that node is too busy", "cluster set leaders spread"},
+      {"cluster set leader-zone", group::operators, blank(inspection::set, "cluster set"), {{"ZONE", take_leader_zone}}, {},
+       "prefer the nodes of one zone as leaders; off prefers no zone", "cluster set leader-zone east"},
       {"cluster set replication-factor", group::operators, blank(inspection::set, "cluster set"),
        {{"N", number(&operator_command::replication_factor, "a number of replicas", 1, routing::replication_factor_max)}}, {},
        "give each partition N replicas; with 3 one node may fail, and with 5 two", "cluster set replication-factor 5"},

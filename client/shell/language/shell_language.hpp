@@ -48,6 +48,7 @@ struct operator_command {
   bool is_once = false;                // of top: it is not refreshed at a terminal
   std::uint32_t replication_factor = 0;  // of set; 0: it is not to change
   bool is_anyway = false;  // of promote: without the follower
+  std::optional<std::string> leader_zone{};  // of set; "": no zone is to be preferred
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };

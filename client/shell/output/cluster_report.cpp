@@ -376,6 +376,7 @@ std::string settings_table(const routing::history_setting& history, const routin
   std::vector<std::vector<cell>> rows{{{"history-max-age"}, shown(history.age_ms_max, time_of)},
                                       {{"history-max-revisions"}, shown(history.revisions_max, decimal)},
                                       {{"leaders"}, {std::string(word_of(leaders.choice))}}};
+  if (!leaders.zone.empty()) rows.push_back({{"leader-zone"}, {leaders.zone}});
   if (replication_factor != 0) rows.push_back({{"replication-factor"}, {decimal(replication_factor)}});
   return table(rows, is_coloured);
 }
@@ -446,6 +447,7 @@ void put_settings(json::value& object, const routing::history_setting& history, 
   if (history.age_ms_max) object["history_max_age_ms"] = *history.age_ms_max;
   if (history.revisions_max) object["history_max_revisions"] = *history.revisions_max;
   if (leaders.choice != routing::leader_choice::automatic) object["leaders"] = word_of(leaders.choice);
+  if (!leaders.zone.empty()) object["leader_zone"] = leaders.zone;
 }
 
 void put_partition(json::value& object, const client::partition_overview& partition) {

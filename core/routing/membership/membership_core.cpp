@@ -582,6 +582,15 @@ result<evaluated> membership_core::evaluate(const set_leaders& command) const {
   return evaluated(std::move(later), no_node);
 }
 
+result<evaluated> membership_core::evaluate(const set_leader_zone& command) const {
+  if (auto older = find_older(set_leader_zone::level_min, "a zone for leaders can't be set yet: ")) return *older;
+  if (!command.zone.empty() && std::ranges::find(map_->members, command.zone, &member::zone) == map_->members.end())
+    return wrong("no member is in that zone; name a zone that \"cluster\" shows, or start a node with --zone");
+  auto later = *map_;
+  later.leaders.zone = command.zone;
+  return evaluated(std::move(later), no_node);
+}
+
 result<evaluated> membership_core::evaluate(const change_move& command) const {
   if (auto older = find_older(planned_move::level_min, "the cluster can't move yet: ")) return *older;
   if (command.to != planned_move{} && !parse_endpoint(command.to.to)) return wrong("the standby has no address; give it as HOST:PORT");

@@ -167,6 +167,7 @@ class membership_core {
   result<std::pair<partition_map, node_id>> evaluate(const move_member& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const set_history& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const set_leaders& command) const;
+  result<std::pair<partition_map, node_id>> evaluate(const set_leader_zone& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const drain_member& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const set_replication_factor& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const change_move& command) const;

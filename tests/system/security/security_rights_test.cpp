@@ -126,6 +126,7 @@ member-leaders             no     no     no     no       yes      yes   no  no
 member-drain               no     no     no     no       yes      yes   no  no
 member-factor              no     no     no     no       yes      yes   no  no
 member-change_move         no     no     no     no       no       yes   no  no
+member-leader_zone         no     no     no     no       yes      yes   no  no
 
 access-add_user            no     no     no     no       no       yes   no  no
 access-remove_user         no     no     no     no       no       yes   no  no
@@ -351,7 +352,8 @@ std::vector<std::pair<std::string, routing::membership_command>> membership_comm
           {"member-leaders", routing::set_leaders{}},
           {"member-drain", routing::drain_member{"n9"}},
           {"member-factor", routing::set_replication_factor{}},
-          {"member-change_move", routing::change_move{}}};
+          {"member-change_move", routing::change_move{}},
+          {"member-leader_zone", routing::set_leader_zone{}}};
 }
 
 std::vector<std::pair<std::string, rights::access_command>> access_commands() {

@@ -255,7 +255,8 @@ CAF_TEST(everything that travels comes back) {
   for (const auto& what : std::vector<routing::membership_command>{routing::add_member{"n4", "h:4"}, routing::remove_member{"n2"},
                                                                    routing::replace_member{"n2", "n4", "h:4"}, routing::join_cluster{"n4", 4870, 300, true, node_id{4}},
                                                                    routing::set_history{{5, 0}}, routing::set_leaders{routing::leader_choice::gather},
-                                                                   routing::drain_member{"n2"}, routing::set_replication_factor{5}})
+                                                                   routing::drain_member{"n2"}, routing::set_replication_factor{5},
+                                                                   routing::set_leader_zone{"z"}})
     check_round_trip(membership_request{7, what});
   check_round_trip(membership_reply{7, error{errc::unavailable, "no"}, node_id{4}, changed_map()});
   check_round_trip(map_news{2, changed_map(), 7});
@@ -481,6 +482,7 @@ CAF_TEST(ranges and remarks and locks of buckets are written from format level 7
   check(kv::get_by_bucket_request{.bucket = "b", .before = "k", .is_reversed = true}, "02", "016b01");
   check(kv::scan_by_prefix_request{.prefix = "p", .before = "k", .is_reversed = true}, "02", "016b01");
   check(kv::script_response{.remarks = {{"m", 2, 3}}}, "01", "0100016d0203");
+  check(routing::leader_setting{.zone = "z"}, "01", "017a");
   check(kv::participant_read{.key = "b/", .is_bucket = true}, "01", "01");
   check(kv::read_answer{{}, 5, kv::lock_demand::exclusive, true}, "01", "01");
   const auto level_of_step = [](kv::transaction_step step) { return kv::level_of(kv::transaction_request{{}, 1, 0, std::move(step)}); };
@@ -509,6 +511,7 @@ CAF_TEST(grown classes end in what is new) {
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::drain_member{"n2"}}, 5)), "0009" "07" "00" "026e32");
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_replication_factor{5}}, 6)), "0009" "08" "00" "05");
   CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::change_move{{}, {"h:1", true}}}, 7)), "0009" "09" "00" "000000000000" "00" "03683a31" "01" "000000");
+  CAF_CHECK_EQUAL(hex(encode(membership_request{9, routing::set_leader_zone{"z"}}, 7)), "0009" "0a" "00" "017a");
   CAF_CHECK_EQUAL(hex(encode(relayed_order{node_id{2}, merge_files{}, "a", true}, 7)), "00" "02" "0200" "0161" "01");
   CAF_CHECK_EQUAL(hex(encode(introduction{known}, 5)), "00" + known_bytes);
   const auto check_of_level_5 = [](const auto& grown, const std::string& added) {

@@ -195,6 +195,9 @@ CAF_TEST(what the cluster keeps of history is shown) {
   CAF_CHECK_EQUAL(formatted(settings_answer{{}, true, {routing::leader_choice::spread}}, json_style),
                   R"({"op":"cluster","status":"set","leaders":"spread","elapsed_ms":12.0})"
                   "\n");
+  const settings_answer with_zone{{}, false, {.zone = "east"}};
+  CAF_CHECK(formatted(with_zone).ends_with("leader-zone            east\n4 settings 12ms\n"));
+  CAF_CHECK(formatted(with_zone, json_style).find(R"("leader_zone":"east")") != std::string::npos);
   CAF_CHECK_EQUAL(formatted(drain_answer{"n2"}), "n2 leads nothing until its next start 12ms\n");
   CAF_CHECK_EQUAL(formatted(drain_answer{"n2"}, json_style),
                   R"({"op":"cluster","status":"drained","node":"n2","elapsed_ms":12.0})"

@@ -64,6 +64,9 @@ CAF_TEST(operators commands) {
   CAF_CHECK(placed.what == inspection::set);
   CAF_CHECK(placed.leaders == routing::leader_choice::spread);
   CAF_CHECK(asked("cluster set leaders auto").leaders == routing::leader_choice::automatic);
+  for (const std::string zone : {"eu-West-1a", "1a", "off-site"}) CAF_CHECK(asked("cluster set leader-zone " + zone).leader_zone == zone);
+  CAF_CHECK(asked("cluster set leader-zone off").leader_zone == "");
+  CAF_CHECK(asked("cluster set leader-zone 'off'").leader_zone == "off");
   const auto drained = asked("cluster drain n2 wait 10m");
   CAF_CHECK(drained.what == inspection::drain);
   CAF_CHECK_EQUAL(drained.node, "n2");
@@ -115,9 +118,10 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster replace n2 n4=m\xfcnchen:4870", 23, "m\\xfcnchen:4870 is no HOST:PORT, e.g. 127.0.0.1:4870");
   check_wrong("cluster add n/4=h:1", 13, "a node's name is 1 to 64 letters, digits, '-', '_' or '.', not n/4");
   check_wrong("cluster add n4=h:1 n5=h:2", 20, "expected end of line, found n5");
-  check_wrong("cluster set history 3", 13, "expected history-max-age, history-max-revisions, leaders, replication-factor, mode or end of line, found history");
+  check_wrong("cluster set history 3", 13, "expected history-max-age, history-max-revisions, leaders, leader-zone, replication-factor, mode or end of line, found history");
   check_wrong("cluster set mode restoring", 18, "expected read-only or open, found restoring");
   check_wrong("cluster set leaders even", 21, "expected auto, spread or gather, found even");
+  check_wrong("cluster set leader-zone", 24, "expected the name of a zone, or off, found end of line");
   check_wrong("cluster drain", 14, "expected the name of a node, found end of line");
   check_wrong("cluster set history-max-age", 28, "expected a time such as 30d, or off, found end of line");
   check_wrong("cluster set history-max-age 7", 29,

@@ -150,6 +150,7 @@ const std::vector<row<routing::membership_command>> membership_rows{
     {routing::drain_member{"n2"}, "operate", "operator admin"},
     {routing::set_replication_factor{5}, "operate", "operator admin"},
     {routing::change_move{}, "admin", "officer admin"},
+    {routing::set_leader_zone{"east"}, "operate", "operator admin"},
 };
 
 // Asked by the user reader.

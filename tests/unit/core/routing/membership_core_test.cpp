@@ -112,6 +112,12 @@ class world {
     pass(milliseconds(50));
   }
 
+  void put_in_zone(node_id node, const std::string& zone) {
+    core_->step(zone_told{node, zone}, now);
+    drain();
+    pass(milliseconds(500));
+  }
+
   void wish_for_one_log() {
     core_->step(log_wish{true}, now);
     drain();
@@ -864,6 +870,20 @@ CAF_TEST(where leaders are placed is in the map) {
   CAF_CHECK((w.stored->leaders == leader_setting{leader_choice::spread, false}));
   w.load(true);
   CAF_CHECK((w.stored->leaders == leader_setting{leader_choice::spread, true}));
+}
+
+CAF_TEST(only the zone of a member can be preferred for leaders) {
+  world w(3, 4);
+  w.pass(milliseconds(500));
+  w.put_in_zone(node_id{2}, "east");
+  CAF_CHECK(w.refusal(set_leader_zone{"east"}).starts_with("a zone for leaders can't be set yet"));
+  for (const auto node : w.up) w.speaks[node] = 7;
+  w.pass(milliseconds(500));
+  CAF_CHECK(w.refusal(set_leader_zone{"west"}).starts_with("no member is in that zone"));
+  for (const std::string zone : {"east", ""}) {
+    CAF_CHECK_EQUAL(w.refusal(set_leader_zone{zone}), "");
+    CAF_CHECK_EQUAL(w.stored->leaders.zone, zone);
+  }
 }
 
 CAF_TEST(a move is either decided or cancelled) {
