@@ -358,6 +358,7 @@ struct node_condition {
   bool is_ready = false;                   // it has caught up with all that it holds
   std::uint32_t busy_percent = 0;          // of a core, used by its busiest thread
   bool may_share_logs = false;             // its setting --logs
+  routing::leader_report led{};
 
   friend bool operator==(const node_condition&, const node_condition&) = default;
 
@@ -366,6 +367,7 @@ struct node_condition {
     archive& node& troubles& level& disk_room& free_bytes& merged& history_since_ms& address& disk& sync_us;
     if (class_version >= 1) archive& openness& certificate_until_ms;
     if (class_version >= 2) archive& program_version& http_address& start& is_ready& busy_percent& may_share_logs;
+    if (class_version >= 3) archive& led;
   }
 };
 
@@ -407,7 +409,7 @@ BOOST_CLASS_VERSION(kahuna::messages::client_request, 1)
 BOOST_CLASS_VERSION(kahuna::messages::replica_report, 2)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 1)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 3)
-BOOST_CLASS_VERSION(kahuna::messages::node_condition, 2)
+BOOST_CLASS_VERSION(kahuna::messages::node_condition, 3)
 BOOST_CLASS_VERSION(kahuna::routing::join_cluster, 1)
 
 namespace kahuna::messages {
@@ -422,7 +424,7 @@ inline constexpr std::array<growth, 2> growths_of<cluster_request>{{{1, 0}, {6, 
 template <>
 inline constexpr std::array<growth, 4> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}, {6, 3}}};
 template <>
-inline constexpr std::array<growth, 3> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}}};
+inline constexpr std::array<growth, 4> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}, {7, 3}}};
 template <>
 inline constexpr std::array<growth, 6> growths_of<routing::membership_command>{{{1, 4}, {2, 5}, {3, 6}, {5, 8}, {6, 9}, {7, 11}}};
 template <>

@@ -28,6 +28,8 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
   cluster_settings.may_share_logs = options.shares_log;
   cluster_settings.start_number = random_number() | 1;
   cluster_settings.threads = threads;
+  leader_meter = std::make_shared<replica::leader_meter>(member.newest.partitions);
+  cluster_settings.meter = leader_meter;
   cluster_settings.damages = damages;
   http_places->take_map(member.newest);
   cluster_settings.http = http_places;
@@ -64,6 +66,7 @@ void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   actors::gateway_settings settings;
   settings.listening = std::move(listening);
   settings.inbox = inbox;
+  settings.meter = leader_meter;
   while (connection_systems.size() < connection_threads) {
     auto& thread = *connection_systems.emplace_back(std::make_unique<messages::broker_system>());
     settings.connection_threads.push_back(actors::spawn_connection_thread(thread.system, inbox));

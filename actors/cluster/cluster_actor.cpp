@@ -187,6 +187,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         current.members->step(routing::member_told{node, heard.condition.start, heard.condition.is_ready});
         current.settings.http->heard(node, heard.condition.http_address);
         current.pace->note(heard.condition);
+        if (current.settings.meter) current.settings.meter->take(node, heard.condition.led, current.leaders->all());
         if (current.peers.take_condition(std::move(heard.condition)).disk_room != room) current.disk->tell_partitions();
       },
       [=](const zone_heard& heard) {

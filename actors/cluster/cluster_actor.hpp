@@ -25,6 +25,7 @@
 #include "actors/interfaces.hpp"
 #include "actors/node_metrics.hpp"
 #include "core/base/event_log.hpp"
+#include "core/replica/leaders/leader_meter.hpp"
 #include "core/routing/membership/membership_core.hpp"
 #include "core/routing/partition_map.hpp"
 #include "messages/codec/shared_format_level.hpp"
@@ -62,6 +63,7 @@ struct cluster_settings {
   std::shared_ptr<const shared_damage_report> damages = std::make_shared<shared_damage_report>();  // a node with damage has not caught up
   std::function<std::uint64_t()> started_at_ms{};  // when this node was started, by the cluster's time; Unix time
   std::chrono::milliseconds quiet_before_placing{5000};  // leaders stay this long after a member or the map has changed
+  std::shared_ptr<replica::leader_meter> meter{};        // shared with the gateway; nullptr: requests are not counted
 };
 
 struct cluster_state {

@@ -23,6 +23,27 @@ bool is_time_for(const cluster_state& state, std::chrono::milliseconds interval)
          0;
 }
 
+// Below this level, some nodes may not report their requests.
+bool are_requests_known(const cluster_state& state) {
+  return state.settings.meter && state.members->map().level >= routing::leader_report::level_min;
+}
+
+std::uint64_t spanning_percent(const cluster_state& state) {
+  if (!are_requests_known(state)) return 0;
+  auto requests = state.settings.meter->report().requests;
+  auto spanning = state.settings.meter->report().spanning;
+  for (const auto& [node, condition] : state.peers.conditions()) {
+    requests += condition.led.requests;
+    spanning += condition.led.spanning;
+  }
+  return requests == 0 ? 0 : 100 * spanning / requests;
+}
+
+bool has_reported_ready(const cluster_state& state, node_id node) {
+  const auto told = state.peers.conditions().find(node);
+  return told != state.peers.conditions().end() && told->second.is_ready;
+}
+
 }  // namespace
 
 cluster_leaders::cluster_leaders(cluster_pointer self) : self_(self), table_(self->state.settings.map.partitions) {}
@@ -92,8 +113,11 @@ void cluster_leaders::place_leaders() {
   const auto active = routing::active_members(map);
   if (is_leaving_ || !std::all_of(active.begin(), active.end(), is_reached)) return;
   if (now_of(*self_) - restless_at_ < quiet || state.disk->is_any_full()) return;
-  const auto chosen = replica::choose_handover(map, state.settings.self, all(), spread_turn_++, state.pace->in_trouble());
-  if (chosen) hand_over(*chosen, raft::handover_kind::optional);
+  const auto hot = are_requests_known(state) ? state.settings.meter->hot() : replica::hot_partitions{};
+  const auto chosen = replica::choose_handover(map, state.settings.self, all(), spread_turn_++, state.pace->in_trouble(), hot);
+  // A node that returns to the preferred zone may get every leadership at once, so it catches up first.
+  if (chosen && (map.leaders.zone.empty() || has_reported_ready(state, chosen->to)))
+    hand_over(*chosen, raft::handover_kind::optional);
 }
 
 void cluster_leaders::place_logs() {
@@ -127,13 +151,14 @@ void cluster_leaders::watch_load() {
   const auto& map = state.members->map();
   if (state.settings.threads) busy_percent_ = state.settings.threads->busiest_percent();
   const auto& leaders = all();
+  if (state.settings.meter) state.settings.meter->look(state.settings.self, leaders, now_of(*self_));
   std::map<node_id, bool> may_share_logs{{state.settings.self, state.settings.may_share_logs}};
   for (const auto& [node, condition] : state.peers.conditions()) may_share_logs[node] = condition.may_share_logs;
   if (const auto wanted = replica::is_one_log_wanted(map, may_share_logs)) state.members->step(routing::log_wish{*wanted});
   if (leaders.empty() || leaders.front().leader != state.settings.self || !replica::depends_on_load(map)) return;
   std::map<node_id, std::uint32_t> busy{{state.settings.self, busy_percent_}};
   for (const auto& [node, condition] : state.peers.conditions()) busy[node] = condition.busy_percent;
-  const auto is_one_too_busy = load_.look(busy, map.leaders.is_one_too_busy, now_of(*self_));
+  const auto is_one_too_busy = load_.look(busy, map.leaders.is_one_too_busy, now_of(*self_), spanning_percent(state));
   if (!is_one_too_busy) return;
   state.settings.events->write(severity::info,
                                *is_one_too_busy ? "leaders spread: one node is too busy" : "leaders gather on one node", {});

@@ -54,6 +54,7 @@ messages::node_condition cluster_condition::own() const {
   condition.start = settings.start_number;
   condition.is_ready = state.readiness->is_caught_up();
   condition.busy_percent = state.leaders->busy_percent();
+  if (settings.meter) condition.led = settings.meter->report();
   condition.may_share_logs = settings.may_share_logs;
   condition.http_address = settings.http->url(settings.self);
   return condition;

@@ -235,6 +235,8 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   if (!way_found) return answer(self, token, way_found.error());
   const auto [partition, next] = *way_found;
   entry->partition = partition;
+  if (state.settings.meter && state.routes.leaders()[partition.value].leader == state.settings.self)
+    state.settings.meter->count(state.settings.map, partition, request.op);
   if (next == state.settings.self) {
     return state.outbox->to_partition(partition,
                                       {identity, token, request.term, std::move(request.op), false, deadline, lost_at_ms});

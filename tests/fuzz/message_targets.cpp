@@ -61,7 +61,9 @@ ping sample_ping() { return {300}; }
 pong sample_pong() { return {300, timestamp{5}}; }
 cluster_request sample_cluster_request() { return {300, partition_id{5}}; }
 node_condition sample_node_condition() {
-  return {node_id{2}, {"the disk is full"}, 2, routing::disk_room::full, 300 << 20, {false, 2, 900 << 20, 80 << 20}, 1'700'000'000'000};
+  node_condition condition{node_id{2}, {"the disk is full"}, 2, routing::disk_room::full, 300 << 20, {false, 2, 900 << 20, 80 << 20}, 1'700'000'000'000};
+  condition.led = {300, 5, {{partition_id{5}, 900, true}}};
+  return condition;
 }
 transfer_leader sample_transfer_leader() { return {partition_id{5}, node_id{2}}; }
 login sample_login() { return {"ann", std::string(24, 'n')}; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 
 #include "core/routing/addressing.hpp"
 #include "core/routing/membership/placement.hpp"
@@ -30,6 +31,13 @@ bool is_one_machine(const routing::partition_map& map, const std::set<node_id>& 
   return hosts.size() == 1;
 }
 
+std::set<node_id> members_of_leader_zone(const routing::partition_map& map) {
+  if (map.leaders.zone.empty()) return {};
+  auto nodes = routing::active_members(map);
+  std::erase_if(nodes, [&](node_id node) { return routing::find_member(map, node)->zone != map.leaders.zone; });
+  return nodes;
+}
+
 enum class leader_aim : std::uint8_t { spread, gather, by_load };
 
 leader_aim aim_of(const routing::partition_map& map) {
@@ -40,7 +48,8 @@ leader_aim aim_of(const routing::partition_map& map) {
     return held.is_settled() && std::equal(held.voters.begin(), held.voters.end(), active.begin(), active.end());
   });
   if (active.size() < 2 || !is_held_by_all) return leader_aim::spread;
-  return map.leaders.choice == leader_choice::gather || is_one_machine(map, active) ? leader_aim::gather : leader_aim::by_load;
+  const bool has_one_machine = is_one_machine(map, active) || is_one_machine(map, members_of_leader_zone(map));
+  return map.leaders.choice == leader_choice::gather || has_one_machine ? leader_aim::gather : leader_aim::by_load;
 }
 
 std::map<node_id, int> count_led(const std::set<node_id>& nodes, const std::vector<routing::partition_leader>& leaders) {
@@ -60,9 +69,16 @@ bool is_gathering(const routing::partition_map& map) {
   return aim == leader_aim::gather || (aim == leader_aim::by_load && !map.leaders.is_one_too_busy);
 }
 
+std::set<node_id> preferred_leaders(const routing::partition_map& map, const std::map<node_id, disk_verdict>& disks) {
+  auto nodes = members_of_leader_zone(map);
+  std::erase_if(nodes, [&](node_id node) { return is_drained(map, node) || !is_well(disks, node); });
+  return nodes;
+}
+
 node_id find_gathering_node(const routing::partition_map& map, const std::vector<routing::partition_leader>& leaders,
                             const std::map<node_id, disk_verdict>& disks) {
-  const auto active = routing::active_members(map);
+  const auto preferred = preferred_leaders(map, disks);
+  const auto active = preferred.empty() ? routing::active_members(map) : preferred;
   if (std::any_of(leaders.begin(), leaders.end(), [](const auto& entry) { return entry.leader == no_node; })) return no_node;
   const auto is_able = [&](node_id node) { return active.contains(node) && !is_drained(map, node) && is_well(disks, node); };
   if (!leaders.empty() && is_able(leaders.front().leader)) return leaders.front().leader;
@@ -95,6 +111,8 @@ std::vector<chosen_handover> choose_successors(const routing::partition_map& map
   const auto active = routing::active_members(map);
   const auto gathering = is_gathering(map) ? find_gathering_node(map, leaders, disks) : no_node;
   auto led = count_led(active, leaders);
+  const auto preferred = preferred_leaders(map, disks);
+  const auto rank = [&](node_id node) { return std::tuple(node != gathering, !preferred.contains(node), led[node]); };
   const auto is_able = [&](node_id node) {
     const auto disk = disks.find(node);
     return node != self && active.contains(node) && connected.contains(node) && !is_drained(map, node) &&
@@ -106,7 +124,7 @@ std::vector<chosen_handover> choose_successors(const routing::partition_map& map
     node_id best = no_node;
     for (const auto node : map.placements.at(entry.partition.value).voters) {
       if (!is_able(node)) continue;
-      if (best == no_node || node == gathering || (best != gathering && led[node] < led[best])) best = node;
+      if (best == no_node || rank(node) < rank(best)) best = node;
     }
     if (best == no_node) continue;
     ++led[best];

@@ -21,8 +21,11 @@ bool is_gathering(const routing::partition_map& map);
 // Whether that depends on the nodes' load (leader_load.hpp).
 bool depends_on_load(const routing::partition_map& map);
 
-// Returns the leader of partition 0, or, if that is drained or its disk is not well, the other node that leads most. no_node:
-// there is none, or a leader is missing.
+// Returns the active members of the preferred zone, without those that are drained or whose disks are not well.
+std::set<node_id> preferred_leaders(const routing::partition_map& map, const std::map<node_id, disk_verdict>& disks);
+
+// Returns the leader of partition 0, or, if that is drained, its disk is not well or others are preferred, the other node that
+// leads most. no_node: there is none, or a leader is missing.
 node_id find_gathering_node(const routing::partition_map& map, const std::vector<routing::partition_leader>& leaders,
                             const std::map<node_id, disk_verdict>& disks);
 
@@ -32,7 +35,7 @@ std::optional<chosen_handover> choose_gathering(const routing::partition_map& ma
                                                 const std::map<node_id, disk_verdict>& disks);
 
 // Returns a successor for each partition that `self` leads: the node that leads everything, else the one that leads least.
-// Leaves out partitions that no `connected` node could lead.
+// Preferred leaders come first. Leaves out partitions that no `connected` node could lead.
 std::vector<chosen_handover> choose_successors(const routing::partition_map& map, node_id self,
                                                const std::vector<routing::partition_leader>& leaders,
                                                const std::set<node_id>& connected,

@@ -19,6 +19,9 @@ struct chosen_handover {
   friend bool operator==(const chosen_handover&, const chosen_handover&) = default;
 };
 
+// The cost of each hot partition (leader_meter.hpp).
+using hot_partitions = std::map<partition_id, std::uint64_t>;
+
 // One of the partitions that `self` leads, to a replica whose node leads less; nothing where leaders are even to within one, as far as
 // the replicas' places allow, where the next handover is another node's, or where a partition has no leader: then something else is
 // going on. `leaders` are by partition.
@@ -30,8 +33,14 @@ struct chosen_handover {
 //
 // `disks`: of nodes whose disks are not well. One that hangs is made the leader of nothing, and a slow one leads about a third of what the
 // others lead.
+//
+// Each partition is moved by only one of three rules, and no rule depends on a later one, so they do not undo each other:
+//
+// 1. A partition that a preferred leader holds moves to such a node, and then only among such nodes.
+// 2. A `hot` partition moves if the receiver's hot partitions then cost a fifth less than the giver's did.
+// 3. The other partitions even out the numbers of leaderships, as described above.
 std::optional<chosen_handover> choose_handover(const routing::partition_map& map, node_id self,
                                                const std::vector<routing::partition_leader>& leaders, std::uint64_t turn,
-                                               const std::map<node_id, disk_verdict>& disks = {});
+                                               const std::map<node_id, disk_verdict>& disks = {}, const hot_partitions& hot = {});
 
 }  // namespace kahuna::replica

@@ -239,6 +239,7 @@ node_condition sample_condition() {
   node_condition condition{node_id{2}, {"the disk is full"}, 3};
   condition.openness = openness::secured;
   condition.certificate_until_ms = 300;
+  condition.led = {300, 5, {{partition_id{2}, 9, true}}};
   return condition;
 }
 
@@ -483,6 +484,7 @@ CAF_TEST(ranges and remarks and locks of buckets are written from format level 7
   check(kv::scan_by_prefix_request{.prefix = "p", .before = "k", .is_reversed = true}, "02", "016b01");
   check(kv::script_response{.remarks = {{"m", 2, 3}}}, "01", "0100016d0203");
   check(routing::leader_setting{.zone = "z"}, "01", "017a");
+  check(sample_condition(), "03", "00" "ac02" "05" "01" "00020901");
   check(kv::participant_read{.key = "b/", .is_bucket = true}, "01", "01");
   check(kv::read_answer{{}, 5, kv::lock_demand::exclusive, true}, "01", "01");
   const auto level_of_step = [](kv::transaction_step step) { return kv::level_of(kv::transaction_request{{}, 1, 0, std::move(step)}); };

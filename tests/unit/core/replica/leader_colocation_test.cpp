@@ -137,3 +137,52 @@ CAF_TEST(one node is too busy after ten seconds and calm after ten minutes) {
 CAF_TEST(under a steady load leaders stop moving) {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) CAF_CHECK_EQUAL(kahuna::testing::run_steady_load(seed), "");
 }
+
+CAF_TEST(leaders do not spread while many transactions span partitions) {
+  // Returns the seconds at which the answer changes in an hour of heavy load.
+  const auto changes = [](bool is_spread, std::uint64_t percent_min, std::uint64_t percent_max) {
+    prng dice(3);
+    leader_load load;
+    std::vector<int> seconds;
+    for (int second = 0; second < 3600; ++second) {
+      const auto percent = dice.between(percent_min, percent_max);
+      const auto changed = load.look({{n1, 100}}, is_spread, instant(std::chrono::seconds(second)), percent);
+      if (changed) seconds.push_back(second);
+      is_spread = changed.value_or(is_spread);
+    }
+    return seconds;
+  };
+  CAF_CHECK(changes(false, 0, 9) == std::vector{10});
+  CAF_CHECK(changes(false, 10, 10).empty());
+  CAF_CHECK(changes(true, 14, 14).empty());
+  CAF_CHECK(changes(true, 15, 100) == std::vector{30});
+  for (std::uint64_t percent = 0; percent < 20; ++percent)
+    for (const bool is_spread : {false, true}) CAF_CHECK(changes(is_spread, percent, percent + 5).size() <= 1);
+}
+
+CAF_TEST(leaders gather in the preferred zone while it has an able node) {
+  auto map = three_machines(4);
+  map.leaders.zone = map.members[2].zone = "east";
+  CAF_CHECK(!depends_on_load(map));
+  auto leaders = led_by({n1, n1, n2, n1});
+  gather(map, leaders);
+  CAF_CHECK(all_led_by(leaders, n3));
+  gather(map, leaders, {{n3, disk_verdict::slow}});
+  CAF_CHECK(all_led_by(leaders, n1));
+  map.members[1].zone = "east";
+  CAF_CHECK(depends_on_load(map));
+  map.drained = {{n2, 7}};
+  gather(map, leaders);
+  CAF_CHECK(all_led_by(leaders, n3));
+}
+
+CAF_TEST(a drained node hands over to the preferred zone unless that is down) {
+  auto map = three_machines(2);
+  map.leaders.zone = map.members[2].zone = "east";
+  map.drained = {{n1, 7}};
+  for (const auto choice : {leader_choice::gather, leader_choice::spread}) {
+    map.leaders.choice = choice;
+    CAF_CHECK(choose_successors(map, n1, led_by({n1, n3}), {n2, n3}, {}).at(0).to == n3);
+    CAF_CHECK(choose_successors(map, n1, led_by({n1, n2}), {n2}, {}).at(0).to == n2);
+  }
+}

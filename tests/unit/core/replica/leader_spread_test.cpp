@@ -26,12 +26,12 @@ std::map<node_id, int> led(const std::vector<routing::partition_leader>& leaders
 
 // Everybody hands over what it is to, until nobody does.
 void spread_all(const routing::partition_map& map, std::vector<routing::partition_leader>& leaders, prng& dice,
-                const std::map<node_id, disk_verdict>& disks = {}) {
+                const std::map<node_id, disk_verdict>& disks = {}, const hot_partitions& hot = {}) {
   int moves = 0;
   for (bool has_moved = true; has_moved;) {
     has_moved = false;
     for (const auto& member : map.members) {
-      const auto chosen = choose_handover(map, member.id, leaders, dice.next(), disks);
+      const auto chosen = choose_handover(map, member.id, leaders, dice.next(), disks, hot);
       if (!chosen) continue;
       has_moved = true;
       CAF_REQUIRE(++moves < 500);
@@ -145,4 +145,25 @@ CAF_TEST(what shares a log is not spread) {
   CAF_CHECK(choose_handover(map, node_id{1}, leaders, 0).has_value());
   map.sharing = 1;
   CAF_CHECK(!choose_handover(map, node_id{1}, leaders, 0));
+}
+
+CAF_TEST(leaders come to rest with any zones and loads and disks) {
+  prng dice(17);
+  for (int round = 0; round < 300; ++round) {
+    auto map = cluster_of(static_cast<int>(dice.between(3, 9)), static_cast<std::uint32_t>(dice.between(1, 24)));
+    if (dice.chance(1, 2)) map.leaders.zone = "z0";
+    std::map<node_id, disk_verdict> disks;
+    for (auto& member : map.members) {
+      member.zone = "z" + std::to_string(dice.below(3));
+      if (dice.chance(1, 6)) disks[member.id] = disk_verdict::slow;
+    }
+    auto leaders = any_leaders(map, dice);
+    hot_partitions hot;
+    for (const auto& entry : leaders)
+      if (dice.chance(1, 3)) hot[entry.partition] = dice.between(1000, 20'000);
+    spread_all(map, leaders, dice, disks, hot);
+    const auto is_preferred = [&](node_id node) { return routing::find_member(map, node)->zone == map.leaders.zone && !disks.contains(node); };
+    for (const auto& entry : leaders)
+      CAF_CHECK(is_preferred(entry.leader) == std::ranges::any_of(map.placements[entry.partition.value].voters, is_preferred));
+  }
 }

@@ -1,0 +1,110 @@
+// Leaders of real nodes move to the preferred zone, and away from each other if their partitions are hot.
+#define CAF_SUITE system_leader_placement
+#include <future>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "caf/test/unit_test.hpp"
+#include "core/routing/hash_slices.hpp"
+#include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/loads/register_load.hpp"
+
+using namespace kahuna;
+using namespace kahuna::testing;
+
+namespace {
+
+constexpr std::uint32_t placed_partitions = 9;
+constexpr milliseconds placing_patience(60'000);
+
+cluster_options placing_options() {
+  return {.node_arguments = {"--partitions", std::to_string(placed_partitions), "--election-timeout", "1500"}};
+}
+
+// Waits until exactly these nodes lead, as node 1 sees it.
+bool comes_to_be_led_by(const cluster& nodes, const std::set<std::string>& wanted) {
+  return eventually(placing_patience, [&] {
+    std::set<std::string> leaders;
+    if (const auto seen = nodes.view(1))
+      for (const auto& partition : seen->partitions) leaders.insert(partition.leader);
+    return leaders == wanted;
+  });
+}
+
+std::string bucket_in_partition(std::uint32_t partition) {
+  for (int i = 0;; ++i)
+    if (auto name = "b" + std::to_string(i);
+        routing::partition_of_bucket(routing::hash_slices{placed_partitions}, name).value == partition)
+      return name;
+}
+
+void write_burst(client::client& writer, const std::vector<std::uint32_t>& partitions) {
+  std::vector<std::future<void>> answers;
+  for (const auto partition : partitions) {
+    const auto bucket = bucket_in_partition(partition);
+    for (int i = 0; i < 300; ++i) {
+      const auto done = std::make_shared<std::promise<void>>();
+      answers.push_back(done->get_future());
+      writer.submit(set_of(bucket + "/" + std::to_string(i), "v"),
+                    [done](const kv::operation_response&) { done->set_value(); });
+    }
+  }
+  for (const auto& answer : answers) answer.wait();
+}
+
+}  // namespace
+
+CAF_TEST(hot partitions get different leaders and keep them) {
+  const environment_setting soon("KAHUNA_PLACING_PAUSE_MS", "1000");
+  cluster nodes(placing_options());
+  nodes.start_all_and_wait();
+  nodes.spread_leaders();
+  nodes.settled_terms();
+  const auto before = nodes.view(1).value();
+  std::vector<std::uint32_t> hot;
+  for (const auto& partition : before.partitions)
+    if (partition.leader == "n1") hot.push_back(partition.id);
+  CAF_REQUIRE_EQUAL(hot.size(), 3u);
+
+  auto writer = connect_or_fail(nodes.endpoints(), milliseconds(10'000));
+  const auto is_separated = [&] {
+    write_burst(writer, hot);
+    const auto seen = nodes.view(1);
+    if (!seen || !seen->has_leader_everywhere()) return false;
+    std::set<std::string> leaders;
+    for (const auto partition : hot) leaders.insert(seen->partitions.at(partition).leader);
+    auto led = seen->led();
+    return leaders.size() == 3 && led["n1"] == 3 && led["n2"] == 3;
+  };
+  CAF_REQUIRE(eventually(placing_patience, is_separated));
+  const auto terms = nodes.settled_terms();
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  while (std::chrono::steady_clock::now() < until) write_burst(writer, hot);
+  CAF_CHECK(nodes.settled_terms() == terms);
+}
+
+CAF_TEST(leaders are in the preferred zone while it is up) {
+  const environment_setting soon("KAHUNA_PLACING_PAUSE_MS", "1000");
+  cluster nodes(placing_options());
+  for (const int node : {1, 2, 3}) nodes.set_arguments(node, {"--zone", node == 3 ? "east" : "west"});
+  nodes.start_all_and_wait();
+  const auto prefer = [&](const std::string& zone) { return nodes.run_cli(1, {"cluster", "set", "leader-zone", zone}); };
+  CAF_REQUIRE(eventually(placing_patience, [&] { return prefer("east").status == 0; }));
+  CAF_CHECK(prefer("north").error.find("no member is in that zone") != std::string::npos);
+  CAF_REQUIRE(comes_to_be_led_by(nodes, {"n3"}));
+
+  nodes.kill(3);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--timeout", "20s", "-e", "set a 1"}).status, 0);
+  nodes.start_all_and_wait();
+  CAF_REQUIRE(comes_to_be_led_by(nodes, {"n3"}));
+
+  CAF_REQUIRE_EQUAL(prefer("west").status, 0);
+  nodes.spread_leaders();
+  CAF_REQUIRE(comes_to_be_led_by(nodes, {"n1", "n2"}));
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"-e", "cluster drain n2 wait 20s"}).status, 0);
+  CAF_REQUIRE(comes_to_be_led_by(nodes, {"n1"}));
+  CAF_REQUIRE_EQUAL(prefer("off").status, 0);
+  CAF_CHECK(comes_to_be_led_by(nodes, {"n1", "n3"}));
+}
