@@ -5,6 +5,8 @@ Nothing here waits for ever: a system that does not serve ends the program.
 
 from __future__ import annotations
 
+import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -16,7 +18,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Dict, Sequence, TypeVar
+from typing import Any, Dict, Iterator, Sequence, TypeVar
 
 from network import Network
 
@@ -25,6 +27,7 @@ Started = TypeVar("Started", bound="Cluster")
 
 WARMUP_S = 1
 HTTP_CLIENTS = 64
+SETTLED_S, SETTLING_MAX_S = 7, 180
 
 
 class UnknownWorkload(Exception):
@@ -51,6 +54,22 @@ def exit_on_signals() -> None:
     """SIGTERM and SIGHUP then end the clusters too."""
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit("ended"))
+
+
+@contextlib.contextmanager
+def signals_deferred() -> Iterator[None]:
+    """An interrupt takes effect only after the context, provided that no other thread runs."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGINT, signal.SIGTERM, signal.SIGHUP))
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+
+
+def require_programs(build: str, *programs: str) -> None:
+    for program in programs:
+        if not os.access(f"{build}/{program}", os.X_OK):
+            sys.exit(f"there is no program {build}/{program}; name the folder of a build that has it")
 
 
 def require_free_ports(ports: Sequence[int], advice: str = "stop the program that uses it") -> None:
@@ -109,8 +128,9 @@ class Cluster:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.stop()
-        shutil.rmtree(self.directory, ignore_errors=True)
+        with signals_deferred():
+            self.stop()
+            shutil.rmtree(self.directory, ignore_errors=True)
 
     def stop(self) -> None:
         self._signal(signal.SIGTERM)
@@ -148,6 +168,10 @@ class Cluster:
             if time.monotonic() > deadline:
                 sys.exit(f"{type(self).__name__} did not serve within 30 s; the end of its output:\n{self.last_output()}")
             time.sleep(0.1)
+
+    def require_running(self) -> None:
+        if any(process.poll() is not None for process in self.processes):
+            sys.exit(f"a node has ended; the end of the cluster's output:\n{self.last_output()}")
 
     def suspend(self) -> None:
         """Stops the nodes with all their background work, and writes out what the kernel would write for them later."""
@@ -240,6 +264,34 @@ class Kahuna(Cluster):
 
 class KahunaHttp(Kahuna):
     http = True
+
+    def partitions(self) -> Any:
+        with contextlib.closing(http.client.HTTPConnection(self.http_address(1), timeout=20)) as connection:
+            connection.request("GET", "/v1/cluster")
+            return json.load(connection.getresponse())["partitions"]
+
+    def spread_leaders(self) -> None:
+        """Retries, since a cluster that has just formed may refuse the setting."""
+        deadline = time.monotonic() + SETTLING_MAX_S
+        while (done := self.ask("kahuna-cli", "cluster", "set", "leaders", "spread")).returncode != 0 and time.monotonic() < deadline:
+            self.require_running()
+            time.sleep(0.5)
+        must(done)
+
+
+def wait_until_settled(clusters: Sequence[KahunaHttp]) -> None:
+    """Waits until every partition has kept its leader and its log for SETTLED_S."""
+    began = changed = time.monotonic()
+    known = None
+    while time.monotonic() - changed < SETTLED_S:
+        if time.monotonic() - began > SETTLING_MAX_S:
+            sys.exit(f"the leaders still move after {SETTLING_MAX_S} s; repeat the command on a quiet machine")
+        time.sleep(0.5)
+        for cluster in clusters:
+            cluster.require_running()
+        layout = [(partition["leader"], partition.get("log")) for cluster in clusters for partition in cluster.partitions()]
+        if layout != known or not all(leader for leader, _ in layout):
+            known, changed = layout, time.monotonic()
 
 
 class KahunaBefore(Kahuna):

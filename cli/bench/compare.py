@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import re
 import statistics
 import sys
 from contextlib import ExitStack
@@ -34,6 +33,7 @@ from clusters import (
 from figures import Figure
 from interleaved import interleave
 from network import DelayedNetwork, Network
+from option_types import delay_s, positive
 from turns import Contender, Results, median, rate_cell, ratio_cell, ratios, spread, table, take_turns
 
 KEYS = 100_000
@@ -187,21 +187,6 @@ def over_etcds_protocol(options: argparse.Namespace, network: Network, stack: Ex
         }, options.rounds)
         rows.append([name, rate_cell(results["kahuna"]), rate_cell(results["etcd"]), ratio_cell(results["kahuna"], results["etcd"])])
     return table(["figure, 64 clients", "Kahuna /s (p50, p99 ms)", "etcd /s (p50, p99 ms)", "times etcd"], rows), found
-
-
-def positive(text: str) -> int:
-    if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"'{text}' is no whole number above 0")
-    return int(text)
-
-
-def delay_s(text: str) -> float:
-    match = re.fullmatch(r"(\d+(?:\.\d+)?)(ms|us)", text)
-    seconds = float(match[1]) / (1e3 if match[2] == "ms" else 1e6) if match else 0
-    # With more, a round trip would come close to the election timeout.
-    if not 100e-6 <= seconds <= 50e-3:
-        raise argparse.ArgumentTypeError(f"'{text}' is no time from 100us to 50ms; write it with its unit, as in 1ms")
-    return seconds
 
 
 def parse_options() -> argparse.Namespace:

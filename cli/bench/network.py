@@ -59,7 +59,7 @@ class DelayedNetwork(Network):
         self._line = subprocess.Popen(command, stdin=subprocess.PIPE, pass_fds=[*devices.values()], start_new_session=True)
         for device in devices.values():
             os.close(device)
-        self._round_trip_s = statistics.median(self._time_round_trip() for _ in range(21))
+        self.round_trip_s = statistics.median(self._time_round_trip() for _ in range(21))
 
     def host(self, node: int) -> str:
         return f"10.78.0.{node}"
@@ -68,7 +68,7 @@ class DelayedNetwork(Network):
         return ["nsenter", f"--net=/proc/{os.getpid()}/fd/{self._namespaces[node]}"]
 
     def describe(self) -> str:
-        return f"with a delay of {self._delay_s * 1000:g} ms each way (an idle round trip took {self._round_trip_s * 1000:.2f} ms)"
+        return f"with a delay of {self._delay_s * 1000:g} ms each way (an idle round trip took {self.round_trip_s * 1000:.2f} ms)"
 
     def _enter_new_host(self, number: int) -> int:
         """Returns the file descriptor of the host's only device."""

@@ -2,19 +2,24 @@
 
 Partitions, nodes, keys; large values and what they do to small operations beside them; how long a node with many keys takes to start; what
 an idle partition costs. Every part prints a table of its own. Each figure is one run: compare within a table, on a quiet machine.
+The parts out and trips take several rounds; scale_out.py and round_trips.py describe them.
 """
 import argparse
-import os
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
 
 from age import HISTORIES, age
-from clusters import Kahuna, run
+from clusters import Kahuna, exit_on_signals, run
 from cores import cores
+from option_types import delay_s, positive
+from quotas import cpu_seconds
+from round_trips import trips
+from scale_out import add_options, out
 from tables import heading, row
 
 
@@ -39,12 +44,6 @@ def partitions(options):
             time.sleep(10)
             idle = (cpu_seconds(pid) - idle) * 10
             row(count, *rates(cluster, options.seconds, SET, GET, TRANSFER), f"{idle:.1f}", f"{resident:.0f}")
-
-
-def cpu_seconds(pid):
-    with open(f"/proc/{pid}/stat") as stat:
-        fields = stat.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def nodes(options):
@@ -96,6 +95,7 @@ def starts(options):
         answered = run([f"{options.build}/bin/kahuna-cli", "-c", "127.0.0.1:4970", "--get", "key-00000001"]).returncode == 0
         return process, ready, time.monotonic() - began if answered else float("nan")
 
+    process = None
     try:
         process, *_ = start()
         for how in (signal.SIGTERM, signal.SIGKILL):
@@ -107,27 +107,46 @@ def starts(options):
         process.send_signal(signal.SIGTERM)
         process.wait()
     finally:
+        if process:
+            process.kill()
+            process.wait()
         shutil.rmtree(directory, ignore_errors=True)
 
 
-PARTS = {"partitions": partitions, "nodes": nodes, "cores": cores, "keys": keys, "values": values, "starts": starts, "age": age}
+PARTS = {"partitions": partitions, "nodes": nodes, "cores": cores, "keys": keys, "values": values, "starts": starts, "age": age,
+         "out": out, "trips": trips}
+ONLY_BY_NAME = ("age", "out", "trips")
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--build", required=True, help="folder of the binaries")
-    parser.add_argument("--seconds", type=int, default=5, help="duration of each measurement")
+    parser.add_argument("--seconds", type=positive, default=5, help="duration of each measurement")
     parser.add_argument("--keys-max", type=int, default=1_000_000, help="the largest key space; 10000000 takes ten minutes")
     parser.add_argument("--keys-max-start", type=int, default=1_000_000, help="keys of the node whose start is measured")
     parser.add_argument("--writes", type=int, default=10_000_000, help="writes of each of the two runs of the part age")
     parser.add_argument("--history", action="append", choices=HISTORIES, help="make only this run of the part age")
-    parser.add_argument("parts", nargs="*", metavar="PART", help="one of " + ", ".join(PARTS) + "; default: all but age")
+    parser.add_argument("--rounds", type=positive, default=5, help="rounds of the parts out and trips (default: %(default)s)")
+    parser.add_argument("--delay", type=delay_s, metavar="TIME",
+                        help="delay in each direction for the part trips, which counts a transfer's round trips (default: 1ms)")
+    add_options(parser)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"one of {', '.join(PARTS)}; default: all but {', '.join(ONLY_BY_NAME)}")
     options = parser.parse_args()
-    for part in options.parts or [name for name in PARTS if name != "age"]:
+    parts = options.parts or [name for name in PARTS if name not in ONLY_BY_NAME]
+    for part in parts:
         if part not in PARTS:
             parser.error(f"there is no part '{part}'; choose from " + ", ".join(PARTS))
+    for name, part in (("delay", "trips"), ("against", "out"), ("json", "out")):
+        if getattr(options, name) and part not in parts:
+            parser.error(f"--{name} applies only to the part {part}")
+    options.delay = options.delay or delay_s("1ms")
+    exit_on_signals()
+    for part in parts:
         PARTS[part](options)
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -7,7 +7,8 @@ set(in_python ${Python3_EXECUTABLE} -B)
 
 add_test(NAME manual_links COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/links.py ${PROJECT_SOURCE_DIR})
 add_test(NAME manual_chart COMMAND ${in_python} ${PROJECT_SOURCE_DIR}/cli/bench/chart.py --check)
-set_tests_properties(manual_links manual_chart PROPERTIES LABELS unit TIMEOUT 60)
+add_test(NAME manual_scale_out COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/scale_out_test.py)
+set_tests_properties(manual_links manual_chart manual_scale_out PROPERTIES LABELS unit TIMEOUT 60)
 
 file(GLOB pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/start/*.md ${PROJECT_SOURCE_DIR}/docs/guides/*.md
   ${PROJECT_SOURCE_DIR}/docs/reference/errors.md)
