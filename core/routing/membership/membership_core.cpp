@@ -585,7 +585,7 @@ result<evaluated> membership_core::evaluate(const set_leaders& command) const {
 result<evaluated> membership_core::evaluate(const set_leader_zone& command) const {
   if (auto older = find_older(set_leader_zone::level_min, "a zone for leaders can't be set yet: ")) return *older;
   if (!command.zone.empty() && std::ranges::find(map_->members, command.zone, &member::zone) == map_->members.end())
-    return wrong("no member is in that zone; name a zone that \"cluster\" shows, or start a node with --zone");
+    return wrong("no member is in that zone; give the name that a node has in its option --zone");
   auto later = *map_;
   later.leaders.zone = command.zone;
   return evaluated(std::move(later), no_node);
