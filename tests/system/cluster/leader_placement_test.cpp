@@ -9,6 +9,7 @@
 #include "caf/test/unit_test.hpp"
 #include "core/routing/hash_slices.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/environment_setting.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna;
