@@ -478,6 +478,7 @@ using partition_handle = caf::typed_actor<
     caf::reacts_to<requesters_gone>,    // but for those that waited for them
     caf::reacts_to<raft_events>,        // applies what is committed, follows changes of leadership
     caf::reacts_to<reads_judged>,       // answers them, or asks its raft_peer
+    caf::reacts_to<manager_answers>,    // takes its leader's read points
     caf::reacts_to<carried_operations>, // takes each as client_operations
     caf::reacts_to<snapshot_work>,      // reads its state for others, or takes another's
     caf::reacts_to<prepare_flush>, caf::reacts_to<data_flushed>,

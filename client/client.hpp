@@ -67,6 +67,8 @@ struct client_options {
   std::shared_ptr<memory_budget> relay_budget{};
   // The client stays with the cluster that it has met first, even if that is gone and the endpoints lead to another one.
   bool is_pinned = false;
+  // The zone in which this program runs, as the nodes' --zone names it. Reads then go to a replica in that zone.
+  std::string zone{};
 };
 
 struct access_report;

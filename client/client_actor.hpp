@@ -43,6 +43,7 @@ struct client_actor_options {
   std::optional<messages::act_for> act_for{};
   bool is_relay = false;  // it has a client_options::relay_budget
   bool is_pinned = false;
+  std::string zone{};
 };
 
 // Answered once a node has said welcome; with an error once all that answer refuse, or where none did within `patience`.

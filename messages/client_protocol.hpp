@@ -191,11 +191,14 @@ struct client_request {
   kv::operation op;
   // Only from clients: the node derives the request's identity from it. Sent to nodes of format level 5 or newer.
   std::optional<request_origin> origin{};
+  // A follower answers this read itself, or refuses it with not_leader. Otherwise it would forward the read to the leader.
+  bool is_for_follower = false;
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive& sequence& issued_at& floor& attempt& budget_ms& term& op;
     if (class_version >= 1) archive& origin;
+    if (class_version >= 2) archive& is_for_follower;
   }
 };
 
@@ -405,7 +408,7 @@ struct cluster_reply {
 BOOST_CLASS_VERSION(kahuna::messages::hello, 1)
 BOOST_CLASS_VERSION(kahuna::messages::welcome, 1)
 BOOST_CLASS_VERSION(kahuna::messages::map_news, 1)
-BOOST_CLASS_VERSION(kahuna::messages::client_request, 1)
+BOOST_CLASS_VERSION(kahuna::messages::client_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::replica_report, 2)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 1)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 3)
@@ -416,7 +419,7 @@ namespace kahuna::messages {
 template <>
 inline constexpr std::array<growth, 2> growths_of<welcome>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<client_request>{{{1, 0}, {5, 1}}};
+inline constexpr std::array<growth, 3> growths_of<client_request>{{{1, 0}, {5, 1}, {7, 2}}};
 template <>
 inline constexpr std::array<growth, 3> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}}};
 template <>

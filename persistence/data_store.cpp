@@ -108,7 +108,8 @@ void data_store::store_versions(std::span<const kv::removal> removals, std::span
 void data_store::put(const kv::transaction_changes& changes) {
   const auto put = [&](char kind, const auto& entry) {
     auto key = transaction_key(kind, entry.id);
-    auto record = sealed(key, entry);
+    // The entry shows that the cluster has its level, also if this node has not heard of it.
+    auto record = encode_record(key, entry, std::max(level_->get(), entry.level()));
     unwritten_.put(family::transaction, key, std::move(record));
   };
   for (const auto& prepared : changes.prepared) put(prepared_kind, prepared);

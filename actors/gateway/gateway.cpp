@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/fatal.hpp"
@@ -26,12 +27,14 @@ void take_leaders(gateway_pointer self, const leaders_changed& news) {
     if (connection->is_client()) state.connections->send(*connection, messages::frame_kind::leaders, body);
 }
 
-// Clients hear of members that come and go, and of a move; where replicas are they are told with what they ask of the cluster. A node that was a member and
+// Clients hear of members that come and go, of a move, of the level, and of the replicas' places once these have settled. A node that was a member and
 // is none any more is told so when it dials again.
 void take_map(gateway_pointer self, const map_changed& news) {
   auto& state = self->state;
   auto& connections = *state.connections;
-  const bool is_for_clients = state.settings.map.members != news.map.members || state.settings.map.move != news.map.move;
+  const bool is_for_clients = state.settings.map.members != news.map.members || state.settings.map.move != news.map.move ||
+                              state.settings.map.level != news.map.level ||
+                              (state.settings.map.placements != news.map.placements && std::ranges::all_of(news.map.placements, &routing::placement::is_settled));
   state.settings.map = news.map;
   state.settings.acquaintances->take_map(news.map);
   std::vector<std::uint64_t> former;

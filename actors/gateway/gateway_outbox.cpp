@@ -45,7 +45,7 @@ void gateway_outbox::drop_waiting(partition_id partition, std::uint64_t token) {
   want_drain();
 }
 
-void gateway_outbox::to_manager(const transaction_manager_handle& manager, kv::partition_reply reply) {
+void gateway_outbox::to_manager(const caf::actor& manager, kv::partition_reply reply) {
   to_managers_[manager].push_back(std::move(reply));
   want_drain();
 }

@@ -237,9 +237,12 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   entry->partition = partition;
   if (state.settings.meter && state.routes.leaders()[partition.value].leader == state.settings.self)
     state.settings.meter->count(state.settings.map, partition, request.op);
-  if (next == state.settings.self) {
-    return state.outbox->to_partition(partition,
-                                      {identity, token, request.term, std::move(request.op), false, deadline, lost_at_ms});
+  const bool is_read_here = std::exchange(request.is_for_follower, false) && kv::is_follower_read(request.op) &&
+                            state.routes.wiring().partitions.contains(partition);
+  if (next == state.settings.self || is_read_here) {
+    kv::partition_request own{identity, token, request.term, std::move(request.op), false, deadline, lost_at_ms};
+    own.is_for_follower = is_read_here;
+    return state.outbox->to_partition(partition, std::move(own));
   }
   entry->forwarded_to = next;
   request.budget_ms = budget_ms;
@@ -263,7 +266,7 @@ std::optional<error> refusal_now(const gateway_state& state, const kv::operation
 
 void take_manager_requests(gateway_pointer self, manager_requests& asked) {
   auto& state = self->state;
-  const auto manager = caf::actor_cast<transaction_manager_handle>(self->current_sender());
+  const auto manager = caf::actor_cast<caf::actor>(self->current_sender());
   for (auto& request : asked.requests) {
     if (auto why = refusal_now(state, request.op, "this node")) {
       state.outbox->to_manager(manager, {request.token, std::move(*why)});

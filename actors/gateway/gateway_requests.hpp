@@ -40,8 +40,8 @@ struct peer_node {  // its gateway forwarded the request
   node_id node;
   std::uint64_t token = 0;  // that gateway's
 };
-struct local_manager {  // a transaction manager of this node
-  transaction_manager_handle actor;
+struct local_manager {  // a transaction manager of this node, or a follower that asks for a read point
+  caf::actor actor;
   std::uint64_t token = 0;  // the manager's
 };
 struct no_requester {};  // the gateway itself, which ignores the answer

@@ -96,6 +96,7 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
     self->send(state.confirmer,
                reads_to_confirm{{{log, state.driver->role().term}, std::exchange(outputs.raft.reads, {})}, partition_handle(self)});
   if (!outputs.raft.is_empty()) self->send(state.raft_peer, std::move(outputs.raft));
+  if (!outputs.questions.empty()) self->send(state.gateway, manager_requests{std::move(outputs.questions)});
   for (auto& [partition, news] : outputs.managers) {
     self->send(partition == log ? state.transaction_manager : state.homes.at(partition).manager, manager_update{std::move(news)});
   }
@@ -170,6 +171,13 @@ replica::carried_partition carried_of(const partition_settings& settings) {
   return carried;
 }
 
+raft::replica_state raft_state_of(const partition_state& state) {
+  return state.settings.raft.replica_states->read([&](const raft::replica_states& all) {
+    const auto* own = all.find(partition_of(state));
+    return own != nullptr ? *own : raft::replica_state{};
+  });
+}
+
 replica::driver_settings driver_settings_of(self_pointer self, const partition_settings& settings) {
   replica::driver_settings driver;
   driver.log = settings.raft.partition;
@@ -187,6 +195,9 @@ replica::driver_settings driver_settings_of(self_pointer self, const partition_s
   if (settings.time != nullptr) driver.budget = settings.time;
   driver.applied_bytes_max = applied_bytes_max;
   driver.pressure = settings.pressure;
+  driver.outcome_delay = settings.raft.options.heartbeat_interval / 10;
+  driver.self = settings.raft.self;
+  driver.raft_state = [self] { return raft_state_of(self->state); };
   return driver;
 }
 
@@ -221,19 +232,12 @@ void take_operations(self_pointer self, client_operations& operations) {
 
 // --- logs
 
-// An older partition map may name former voters. Those of partitions that share a log are the same, and stay so.
-bool has_voters_of_log(const partition_state& state, const raft::configuration& members) {
-  return state.settings.raft.replica_states->read([&](const raft::replica_states& all) {
-    const auto* own = all.find(partition_of(state));
-    return own != nullptr && own->members.voters == members.voters;
-  });
-}
-
 void change_log(self_pointer self, const replica::log_move& move) {
   auto& state = self->state;
   const auto now = now_of(*self);
   if (move.members.voters.empty()) return honour(self, state.driver->begin_to_leave({move.version, move.shared_term}, now));
-  if (!has_voters_of_log(state, move.members)) return;
+  // An older partition map may name former voters. Those of partitions that share a log are the same, and stay so.
+  if (raft_state_of(state).members.voters != move.members.voters) return;
   honour(self, state.driver->begin_to_return(move.partition, move.members, state.settings.clock->now(), now));
 }
 
@@ -312,6 +316,10 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
           asked.reads = std::move(judged.reads.reads);
           self->send(current.raft_peer, std::move(asked));
         }
+        settle(self);
+      },
+      [=](const manager_answers& answers) {
+        self->state.driver->take_read_points(answers.replies, now_of(*self));
         settle(self);
       },
       [=](const pause_ended&) {

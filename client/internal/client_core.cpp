@@ -116,6 +116,19 @@ std::optional<node_slot> client_core::choose_slot(const pending_request& request
   return std::nullopt;
 }
 
+std::optional<node_slot> client_core::choose_follower(const pending_request& request) {
+  if (request.attempts != 0 || map_->level < kv::format_level_of_follower_reads) return std::nullopt;
+  const bool is_read = kv::is_follower_read(request.op);
+  replicas_.note_request(*request.partition, is_read);
+  const auto leader = leaders_[request.partition->value].leader;
+  if (!is_read || leader == no_node) return std::nullopt;
+  const client_place place{options_.zone, options_.is_hosted ? slots_.front().node : no_node};
+  const auto node = replicas_.choose(*map_, *request.partition, leader, place, requests_.size() - long_requests_ == 1);
+  for (node_slot slot = 0; node != leader && slot < slots_.size(); ++slot)
+    if (slots_[slot].node == node && slots_[slot].is_open && slots_[slot].silent_since == instant{}) return slot;
+  return std::nullopt;
+}
+
 // A node that is reached and does not know all of the request: then the whole cluster does not take it yet.
 const client_core::slot_state* client_core::find_too_old(const pending_request& request) const {
   const auto level = request.level();
@@ -149,7 +162,9 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
     if (is_leader_needed)
       request.last_error = error{errc::unavailable, "no leader of partition " + std::to_string(request.partition->value) + " is known"};
   }
-  const auto slot = map_ && !is_leader_needed ? choose_slot(request) : std::nullopt;
+  auto slot = map_ ? choose_follower(request) : std::nullopt;
+  request.is_at_follower = slot.has_value();
+  if (!slot && map_ && !is_leader_needed) slot = choose_slot(request);
   if (!slot && !request.may_be_applied)
     if (const auto* old = find_too_old(request)) return answer(sequence, kv::unknown_to("node " + old->address));
   if (!slot)
@@ -175,7 +190,9 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
   const bool is_led_there = slots_[*slot].node == leaders_[request.partition->value].leader;
   const auto left_until = is_led_there ? request.waits_until : std::min(request.waits_until, now + options_.attempt_timeout);
   // A page may still be on its way: asking for it again at the same pace would only add to the load.
-  const auto attempt_time = options_.attempt_timeout * (is_page(request.op) ? 1 << std::min(request.silent_attempts, 5u) : 1);
+  auto attempt_time = options_.attempt_timeout * (is_page(request.op) ? 1 << std::min(request.silent_attempts, 5u) : 1);
+  // A silent follower must leave time for the leader.
+  if (request.is_at_follower) attempt_time = std::min(attempt_time, (request.deadline - now) / 2);
   request.attempt_ends = std::min(request.deadline, std::max(now, left_until) + attempt_time);
   ++request.attempts;
   slots_[*slot].outbox.push_back(sequence);
@@ -198,7 +215,7 @@ void client_core::wait(std::uint64_t sequence, instant now, duration at_least) {
 // before an election ended would pause although its leader is known, and most of a failover's time past the election was such pauses.
 void client_core::retry(std::uint64_t sequence, instant now) {
   auto& request = requests_.at(sequence);
-  if (!request.partition || leaders_[request.partition->value].term <= request.sent_in) return wait(sequence, now);
+  if (!request.is_at_follower && (!request.partition || leaders_[request.partition->value].term <= request.sent_in)) return wait(sequence, now);
   leave_slot(sequence, request);
   waiting_.insert(sequence);
   dispatch(sequence, now);
@@ -236,7 +253,7 @@ messages::client_requests client_core::make_batch(slot_state& slot, std::size_t&
     const auto& request = requests_.at(sequence);
     bytes += kv::payload_bytes(request.op);
     batch.requests.push_back({sequence, request.issued_at, floor_of(*request.partition), request.attempts,
-                              milliseconds_of(request.attempt_ends - now), request.term, request.op});
+                              milliseconds_of(request.attempt_ends - now), request.term, request.op, std::nullopt, request.is_at_follower});
     if (const auto& origin = request.origin)
       batch.requests.back().origin = {origin->client, origin->number, origin->floor, origin->tries};
   }
@@ -473,6 +490,10 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
     // A later attempt may be judged otherwise than this one was: its answer is the one that holds.
     if (kv::is_refusal(reply.response) && !is_current) return;
     return answer(reply.sequence, std::move(reply.response));
+  }
+  if (is_current && request.is_at_follower && (failure->code == errc::not_leader || failure->code == errc::data_corrupted)) {
+    replicas_.note_refusal();
+    return retry(reply.sequence, now);
   }
   const bool is_write = leaves_traces(request.op);
   switch (failure->code) {

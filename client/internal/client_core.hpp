@@ -26,6 +26,7 @@
 #include <string>
 #include <vector>
 
+#include "client/internal/replica_choice.hpp"
 #include "client/submit_options.hpp"
 #include "core/base/clocks/deadline_wheel.hpp"
 #include "core/base/prng.hpp"
@@ -49,6 +50,8 @@ struct client_core_options {
   bool are_nodes_certified = false;  // each has shown a certificate of the name that its welcome gives it
   bool is_pinned = false;            // never follows its endpoints to another cluster
   bool dials_members = true;         // otherwise the endpoints forward its requests
+  std::string zone{};
+  bool is_hosted = false;  // it runs within the node of its first endpoint
 };
 
 // What is owed, in no particular order.
@@ -152,6 +155,7 @@ class client_core {
     std::uint32_t attempts = 0;
     std::uint32_t silent_attempts = 0;  // of them those that were not answered in time
     bool may_be_applied = false;
+    bool is_at_follower = false;  // by choice, which only the first attempt of a read can be
     std::optional<request_origin> origin{};
 
     // That a node must speak.
@@ -161,6 +165,7 @@ class client_core {
 
   void dispatch(std::uint64_t sequence, instant now);
   std::optional<node_slot> choose_slot(const pending_request& request) const;
+  std::optional<node_slot> choose_follower(const pending_request& request);
   const slot_state* find_too_old(const pending_request& request) const;
   void wait(std::uint64_t sequence, instant now, duration at_least = {});
   void retry(std::uint64_t sequence, instant now);
@@ -210,6 +215,7 @@ class client_core {
   time_estimate time_;
   std::optional<error> last_failure_;
   mutable std::uint32_t next_slot_ = 0;
+  replica_choice replicas_;
   client_ready ready_;
 };
 

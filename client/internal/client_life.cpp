@@ -66,7 +66,8 @@ result<std::shared_ptr<client::implementation>> client::implementation::start(cl
     auto listener = i == 0 ? options.connection_changed : std::function<void(bool)>();
     begun->lanes.emplace_back().actor =
         spawn_client(system, {options.endpoints, options.timeout, std::move(listener), options.certs, options.user,
-                              std::string(secret.view()), options.act_for, options.relay_budget != nullptr, options.is_pinned});
+                              std::string(secret.view()), options.act_for, options.relay_budget != nullptr, options.is_pinned,
+                              options.zone});
   }
   begun->options = std::move(options);
   return begun;

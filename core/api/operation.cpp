@@ -144,6 +144,12 @@ std::size_t bytes_of(const std::vector<intended_write>& writes) {
   return bytes;
 }
 
+std::size_t bytes_of(const participant_reserve& r) {
+  std::size_t bytes = 0;
+  for (const auto& wanted : r.keys) bytes += sizeof wanted + wanted.key.size();
+  return bytes;
+}
+
 std::size_t bytes_of(const participant_request& r) {
   return std::visit(
       [](const auto& body) -> std::size_t {
@@ -154,8 +160,14 @@ std::size_t bytes_of(const participant_request& r) {
           return bytes_of(body.list);
         else if constexpr (std::is_same_v<body_type, participant_validate>)
           return bytes_of(body.seen);
-        else if constexpr (std::is_same_v<body_type, participant_prepare> || std::is_same_v<body_type, participant_commit>)
+        else if constexpr (std::is_same_v<body_type, participant_prepare>)
           return bytes_of(body.seen) + bytes_of(body.writes);
+        else if constexpr (std::is_same_v<body_type, participant_commit>)
+          return bytes_of(body.seen) + bytes_of(body.writes) + bytes_of(body.reserved_writes);
+        else if constexpr (std::is_same_v<body_type, participant_resolve>)
+          return bytes_of(body.reserved_writes);
+        else if constexpr (std::is_same_v<body_type, participant_reserve>)
+          return bytes_of(body);
         else
           return 0;
       },
@@ -207,6 +219,12 @@ std::size_t payload_bytes(const operation_response& response) {
   const auto* answer = std::get_if<participant_response>(&response);
   if (answer == nullptr) return 0;
   if (const auto* list = std::get_if<list_answer>(answer)) return bytes_of(list->page);
+  if (const auto* status = std::get_if<transaction_status>(answer)) return bytes_of(status->reserved_writes);
+  if (const auto* verdict = std::get_if<vote>(answer)) {
+    std::size_t bytes = 0;
+    for (const auto& newest : verdict->reserved) bytes += newest ? bytes_of(*newest) : 0;
+    return bytes;
+  }
   const auto* read = std::get_if<read_answer>(answer);
   return read != nullptr && read->newest ? bytes_of(*read->newest) : 0;
 }
@@ -271,6 +289,7 @@ bool adds_data(const std::vector<intended_write>& writes) {
 bool adds_data(const operation& op) {
   if (const auto* asked = std::get_if<participant_request>(&op)) {
     if (const auto* prepare = std::get_if<participant_prepare>(&asked->body)) return adds_data(prepare->writes);
+    if (std::holds_alternative<participant_reserve>(asked->body)) return true;
     const auto* commit = std::get_if<participant_commit>(&asked->body);
     return commit != nullptr && adds_data(commit->writes);
   }
@@ -370,6 +389,17 @@ request_subject subject_in(const Request& request) {
 bool is_repeatable_read(const operation& op) {
   return is_one_of<get_request, exists_request, get_by_bucket_request, scan_by_prefix_request, changes_request, holders_request,
                    locks_request, sessions_request, etcd_read_request, etcd_watch_request>(op);
+}
+
+bool is_follower_read(const operation& op) {
+  const auto is_persistent = [](const auto* read) { return read->space == durability::persistent; };
+  const auto is_first_page = [&](const auto* list) { return is_persistent(list) && list->view.visible == timestamp{}; };
+  if (const auto* get = std::get_if<get_request>(&op)) return is_persistent(get) && !is_of_history(*get);
+  if (const auto* exists = std::get_if<exists_request>(&op)) return is_persistent(exists) && !is_of_history(*exists);
+  if (const auto* bucket = std::get_if<get_by_bucket_request>(&op)) return is_first_page(bucket) && bucket->as_of == timestamp{};
+  if (const auto* scan = std::get_if<scan_by_prefix_request>(&op)) return is_first_page(scan);
+  const auto* read = std::get_if<etcd_read_request>(&op);
+  return read != nullptr && read->method == etcd_method::range && read->after.empty();
 }
 
 request_subject subject_of(const operation& op) {

@@ -94,6 +94,9 @@ std::uint32_t wait_ms_of(const operation& op);
 // Whether it only reads, so that its answer may be dropped, and the request refused as if it had not been evaluated.
 bool is_repeatable_read(const operation& op);
 
+// Whether a follower may answer it: it reads the present state of replicated keys, and continues no list.
+bool is_follower_read(const operation& op);
+
 // The key, bucket or prefix that a request names first; empty: it names none. A view into the request.
 struct request_subject {
   std::string_view name{};

@@ -1,8 +1,9 @@
 // The messages between the partitions of a transaction.
 //
-//   anchor → participants        participant_request: read (and lock), list, validate, prepare, resolve
+//   anchor → participants        participant_request: read (and lock), list, validate, prepare, reserve, resolve
 //   anchor → itself              the same, and commit, lookup, forget
 //   participant → anchor         transaction_query: what is its state?
+//   follower → leader            read_point_request
 //
 // The anchor is the partition of the first key that a transaction names. Its transaction manager coordinates, and the entry
 // that its Raft group commits is the commit point (docs/internals/transactions.md). Every request and answer may be lost or doubled: each
@@ -20,6 +21,9 @@
 #include "core/base/variant_class.hpp"
 
 namespace kahuna::kv {
+
+inline constexpr format_level format_level_of_reservations = 7;
+inline constexpr format_level format_level_of_follower_reads = 7;
 
 // The newest version of a key when the transaction read it, live or not.
 struct observed_key {
@@ -128,6 +132,14 @@ struct participant_prepare {
   KAHUNA_FIELDS(participant_prepare, seen, writes)
 };
 
+// Locks, reads and promises persistent keys in one step, before the transaction's writes are known. The answer is a vote with the
+// keys' versions, or a no if a key is locked. The anchor logs no promise, because its commit validates. Repeated: an error.
+struct participant_reserve {
+  std::vector<wanted_lock> keys;
+
+  KAHUNA_FIELDS(participant_reserve, keys)
+};
+
 // The anchor's own part, and the decision: one entry that validates, writes, and records. Accepted only in the term that
 // coordinated the transaction: a coordinator ends with its leadership. Repeated: recognized by its identity.
 struct participant_commit {
@@ -136,15 +148,29 @@ struct participant_commit {
   timestamp prepared;                      // the highest stamp of the other participants' votes; 0: there are none
   std::uint64_t valid_until_ms = 0;        // the lowest of the other participants' votes; 0: none
   std::vector<partition_id> participants;  // the other participants, which must learn the decision
+  std::vector<intended_write> reserved_writes{};  // to the keys that they have reserved
 
-  KAHUNA_FIELDS(participant_commit, seen, writes, prepared, valid_until_ms, participants)
+  friend bool operator==(const participant_commit&, const participant_commit&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & seen & writes & prepared & valid_until_ms & participants;
+    if (class_version >= 1) archive & reserved_writes;
+  }
 };
 
 // The outcome: writes or drops what is prepared, and releases the locks. Repeated: does nothing.
 struct participant_resolve {
   timestamp committed;  // the commit timestamp; 0: aborted
+  std::vector<intended_write> reserved_writes{};  // to the keys that the receiver has reserved
 
-  KAHUNA_FIELDS(participant_resolve, committed)
+  friend bool operator==(const participant_resolve&, const participant_resolve&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & committed;
+    if (class_version >= 1) archive & reserved_writes;
+  }
 };
 
 // Asks the anchor whether the commit with this request's identity, or the transaction itself, is recorded; sent by its own
@@ -157,7 +183,7 @@ struct participant_lookup {
   void serialize(Archive&, unsigned) {}
 };
 
-// All participants know of the commit: its record is no longer needed.
+// All participants know of the commit: its record is no longer needed. Only a refusal is answered.
 struct participant_forget {
   friend bool operator==(const participant_forget&, const participant_forget&) = default;
 
@@ -184,11 +210,20 @@ struct participant_stop_waiting {
   void serialize(Archive&, unsigned) {}
 };
 
+// Asks the leader for a read_point. It belongs to no transaction.
+struct read_point_request {
+  node_id follower;
+  partition_id log;  // that carries the partition there
+  term_id term;      // the newest one of that log that the follower knew after its reads had arrived
+
+  KAHUNA_FIELDS(read_point_request, follower, log, term)
+};
+
 // The order is on the wire: append only.
 class participant_body
     : public std::variant<participant_read, participant_list, participant_validate, participant_prepare, participant_commit,
                           participant_resolve, participant_lookup, participant_forget, transaction_query,
-                          participant_stop_waiting> {
+                          participant_stop_waiting, participant_reserve, read_point_request> {
   KAHUNA_VARIANT(participant_body)
 };
 
@@ -206,6 +241,10 @@ struct participant_request {
   participant_body body;
 
   format_level level() const {
+    if (std::holds_alternative<read_point_request>(body)) return format_level_of_follower_reads;
+    const auto* outcome = std::get_if<participant_resolve>(&body);
+    if (std::holds_alternative<participant_reserve>(body) || (outcome != nullptr && !outcome->reserved_writes.empty()))
+      return format_level_of_reservations;
     const auto* page = std::get_if<participant_list>(&body);
     return page != nullptr ? page->list.level() : format_level_first;
   }
@@ -235,13 +274,14 @@ struct list_answer {
   KAHUNA_FIELDS(list_answer, page, seen)
 };
 
-// The answer to validate and prepare.
+// The answer to validate, prepare and reserve.
 struct vote {
   bool is_yes = false;
   std::string why;                   // reason of a no, for people
   timestamp prepared;                // lower bound of the transaction's commit timestamp
   std::uint64_t valid_until_ms = 0;  // the commit must come before this Unix time; 0: no bound
   bool is_lock_lost = false;         // reason of a no: a required lock is no longer held
+  std::vector<std::optional<kv::version>> reserved{};  // the newest versions of reserved keys, judged at `prepared`
 
   friend bool operator==(const vote&, const vote&) = default;
 
@@ -249,6 +289,7 @@ struct vote {
   void serialize(Archive& archive, unsigned class_version) {
     archive& is_yes& why& prepared& valid_until_ms;
     if (class_version >= 1) archive& is_lock_lost;
+    if (class_version >= 2) archive& reserved;
   }
 };
 
@@ -263,6 +304,7 @@ struct transaction_status {
   bool is_repeated = false;  // to a commit: an earlier request had committed it already
   bool is_lock_lost = false;  // reason of an abort; as in a vote
   shared_bytes receipt{};     // of the earlier request, if it had one
+  std::vector<intended_write> reserved_writes{};  // to a query: as in participant_commit
 
   friend bool operator==(const transaction_status&, const transaction_status&) = default;
 
@@ -271,11 +313,24 @@ struct transaction_status {
     archive& state& committed& why& is_repeated;
     if (class_version >= 1) archive& is_lock_lost;
     if (class_version >= 2) archive& receipt;
+    if (class_version >= 3) archive& reserved_writes;
   }
 };
 
+// The state and the time by which a confirmed leader would have evaluated a read (core/replica/logs/follower_reads.hpp).
+struct read_point {
+  log_index applied;  // of the partition
+  timestamp stamp;
+  std::uint64_t applied_proposals = 0;  // of this leadership
+  std::uint64_t proposals = 0;          // likewise, with those that are under way
+  term_id log_term{};                   // these two name the last entry that the leader has applied of the log
+  log_index log_applied{};
+
+  KAHUNA_FIELDS(read_point, applied, stamp, applied_proposals, proposals, log_term, log_applied)
+};
+
 // The order is on the wire: append only.
-class participant_response : public std::variant<read_answer, list_answer, vote, transaction_status> {
+class participant_response : public std::variant<read_answer, list_answer, vote, transaction_status, read_point> {
   KAHUNA_VARIANT(participant_response)
 };
 

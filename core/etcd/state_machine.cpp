@@ -104,20 +104,27 @@ void state_machine::forget_slices() {
 
 // --- serving ------------------------------------------------------------------------------------------------------
 
-void state_machine::begin(instant now) {
+std::optional<error> state_machine::load_applied() {
   const auto newest = change_log(store_).newest();
-  if (!newest) return host_.fail(newest.error());
-  revision_ = applied_revision_ = *newest ? (*newest)->next() - 1 : 1;
+  if (!newest) return newest.error();
+  applied_revision_ = *newest ? (*newest)->next() - 1 : 1;
+  applied_compacted_ = {};
+  const auto floor = store_.latest(floor_name);
+  if (!floor) return floor.error();
+  if (!*floor) return std::nullopt;
+  const auto said = protobuf::decode<compaction>((*floor)->value.view());
+  if (!said) return damaged(floor_name);
+  applied_compacted_ = *said;
+  return std::nullopt;
+}
+
+void state_machine::begin(instant now) {
+  if (auto damage = load_applied()) return host_.fail(std::move(*damage));
+  revision_ = applied_revision_;
+  compacted_ = applied_compacted_;
+  counts_ = {};
   counts_.reach(applied_revision_);
   if (KAHUNA_PLANTED("etcd.revision_given_again") && revision_ > 2) --revision_;
-
-  const auto floor = store_.latest(floor_name);
-  if (!floor) return host_.fail(floor.error());
-  if (*floor) {
-    const auto said = protobuf::decode<compaction>((*floor)->value.view());
-    if (!said) return host_.fail(damaged(floor_name));
-    compacted_ = applied_compacted_ = *said;
-  }
 
   // Clients could not renew leases while there was no leader, so each lease gets its whole time.
   silence_.begin(now);
@@ -142,6 +149,7 @@ void state_machine::end(const error& why) {
   refuse_watches(why);
   revision_ = applied_revision_ = 1;
   compacted_ = applied_compacted_ = {};
+  loaded_at_ = {};
   ahead_.clear();
   writer_of_.clear();
   under_way_.clear();
@@ -420,6 +428,21 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
   auto told = response(std::move(*answer), applied_revision_);
   told.next = std::move(next);
   host_.answer_when_certain(rests_on, request.origin, std::move(told), now);
+}
+
+std::optional<kv::operation_response> state_machine::read_as_follower(const kv::etcd_read_request& asked, node_id leader) {
+  if (const auto applied = host_.view().applied_index; applied != loaded_at_) {
+    if (auto damage = load_applied()) return std::move(*damage);
+    counts_ = {};
+    loaded_at_ = applied;
+  }
+  std::string next;
+  auto answer = answer_range(asked, next);
+  if (!answer) return answer.error();
+  if (!next.empty()) return std::nullopt;
+  auto told = response(std::move(*answer), applied_revision_);
+  told.member = leader;
+  return told;
 }
 
 result<std::string> state_machine::answer_range(const kv::etcd_read_request& asked, std::string& next) {

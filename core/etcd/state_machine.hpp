@@ -48,6 +48,9 @@ class state_machine {
   // Requires an operation on etcd's key space.
   void evaluate(const kv::partition_request& request, instant now);
 
+  // Evaluates a range on the applied state of a replica that does not lead. nullopt: it has more than one page.
+  std::optional<kv::operation_response> read_as_follower(const kv::etcd_read_request& asked, node_id leader);
+
   // --- the slices that host::continue_later() has asked for
   // False: the slice is for a request.
   bool go_on_ending_lease();
@@ -149,6 +152,7 @@ class state_machine {
   bool continues_later(const kv::partition_request& request);
   // Errors: those that etcd's clients know, data_corrupted.
   result<written> apply_write(const kv::etcd_write_request& asked, timestamp stamp, instant now);
+  std::optional<error> load_applied();
   result<std::string> answer_range(const kv::etcd_read_request& asked, std::string& next);
   kv::etcd_response response(shared_bytes message, std::int64_t revision) const;
   bool answer_events(std::uint64_t origin, const kv::etcd_watch_request& asked, std::int64_t from);
@@ -233,6 +237,7 @@ class state_machine {
   std::int64_t applied_revision_ = 1;
   compaction compacted_{};
   compaction applied_compacted_{};
+  log_index loaded_at_{};  // the applied index at which a follower has read the applied revision and compaction from its store
 
   std::deque<under_way> under_way_;  // by rising proposal
   log_entry open_log_;               // of the open batch

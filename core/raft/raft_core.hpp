@@ -271,6 +271,7 @@ class raft_core {
   void take_append_request(node_id peer, const append_request& request);
   void take_append_response(node_id peer, const append_response& response);
   bool take_leader(node_id peer, term_id term);
+  void take_known_committed(log_position at);
   bool append_all(const append_request& request);
   void advance_commit();
   void on_leader_tick(bool was_held_up);

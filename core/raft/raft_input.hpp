@@ -108,6 +108,11 @@ struct epoch_ended {
 // Makes a follower of a log whose epoch has ended campaign at once, as if its leader had handed over.
 struct take_over {};
 
+// The leader has applied this entry. A follower that has the entry need not wait for the next heartbeat to learn that it is committed.
+struct known_committed {
+  log_position at;
+};
+
 // What ready::handover asked for is done: no reads are answered by the lease, and no proposals come. Or it will not be done.
 struct handover_prepared {
   term_id term;
@@ -136,7 +141,7 @@ struct read {
 };
 
 using raft_input = std::variant<tick, receive, propose, persisted, applied, flushed, read, snapshot_opened, snapshot_read,
-                                snapshot_stored, snapshot_installed, connection_lost, transfer_leadership, epoch_ended, take_over, handover_prepared, change_configuration, storage_state>;
+                                snapshot_stored, snapshot_installed, connection_lost, transfer_leadership, epoch_ended, take_over, handover_prepared, change_configuration, storage_state, known_committed>;
 
 // --- outputs ------------------------------------------------------------------------------------------------------
 

@@ -74,6 +74,12 @@ void raft_core::take_append_request(node_id peer, const append_request& request)
   send_when_durable(peer, append_response{state_.term, request.round, true, match, {}, {}, {}}, match);
 }
 
+// Logs that agree in one entry agree in all earlier ones.
+void raft_core::take_known_committed(log_position at) {
+  if (role() == role_kind::follower && at.index > commit_index_ && at.index <= log_.last_index() && log_.term_at(at.index) == at.term)
+    commit_index_ = at.index;
+}
+
 // Entries that are there already stay: the message may be old, and what follows them newer [Ongaro14 §3.5, figure 3.1].
 // False where a committed entry would go: no leader sends that, and a forged message must not take the replica down.
 bool raft_core::append_all(const append_request& request) {

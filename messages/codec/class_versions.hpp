@@ -22,6 +22,8 @@ namespace kahuna::access {
 struct user;
 }
 namespace kahuna::kv {
+struct prepared_transaction;
+struct transaction_record;
 struct write_batch;
 struct write_result;
 }
@@ -44,8 +46,12 @@ BOOST_CLASS_VERSION(kahuna::kv::version, 1)
 BOOST_CLASS_VERSION(kahuna::kv::listed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::observed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
-BOOST_CLASS_VERSION(kahuna::kv::vote, 1)
-BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 2)
+BOOST_CLASS_VERSION(kahuna::kv::vote, 2)
+BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 3)
+BOOST_CLASS_VERSION(kahuna::kv::participant_commit, 1)
+BOOST_CLASS_VERSION(kahuna::kv::participant_resolve, 1)
+BOOST_CLASS_VERSION(kahuna::kv::prepared_transaction, 1)
+BOOST_CLASS_VERSION(kahuna::kv::transaction_record, 1)
 BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_by_bucket_request, 2)
 BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 2)
@@ -103,9 +109,22 @@ inline constexpr std::array<growth, 3> growths_of<kv::write_batch>{{{1, 0}, {4, 
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::observed_key>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::vote>{{{1, 0}, {5, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::vote>{{{1, 0}, {5, 1}, {7, 2}}};
 template <>
-inline constexpr std::array<growth, 3> growths_of<kv::transaction_status>{{{1, 0}, {5, 1}, {6, 2}}};
+inline constexpr std::array<growth, 4> growths_of<kv::transaction_status>{{{1, 0}, {5, 1}, {6, 2}, {7, 3}}};
+// Reservations, and reads at followers.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::participant_commit>{{{1, 0}, {7, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::participant_resolve>{{{1, 0}, {7, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::prepared_transaction>{{{1, 0}, {7, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::transaction_record>{{{1, 0}, {7, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::participant_body>{{{1, 10}, {7, 12}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::participant_response>{{{1, 4}, {7, 5}}};
 // Keys that stay in their session.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::intended_write>{{{1, 0}, {5, 1}}};

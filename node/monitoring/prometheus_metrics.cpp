@@ -167,6 +167,8 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
   each("kahuna_cache_hits_total", "Newest versions found in the cache.", MetricType::Counter, [](const figures& f) { return f.cache_hits; });
   each("kahuna_cache_misses_total", "Newest versions read from the store.", MetricType::Counter, [](const figures& f) { return f.cache_misses; });
   each("kahuna_cache_bytes", "Bytes of newest versions in the cache.", MetricType::Gauge, [](const figures& f) { return f.cache_bytes; });
+  each("kahuna_follower_reads_total", "Reads that this node answered as a follower.", MetricType::Counter,
+       [](const figures& f) { return f.follower_reads; });
   each("kahuna_versions_collected_total", "Old versions that were taken away.", MetricType::Counter,
        [](const figures& f) { return f.versions_collected; });
   each("kahuna_takes_data", "0 where the disks of most nodes that hold the partition are full.", MetricType::Gauge,

@@ -51,27 +51,43 @@ backup::file_head head_of(const stopped_node& node) {
   return head;
 }
 
+std::optional<error> write_promised(const std::vector<kv::intended_write>& writes, const std::string& transaction,
+                                    partition_id anchor, backup::file_writer& file) {
+  for (const auto& write : writes) {
+    if (write.space != kv::durability::persistent) continue;
+    const auto& v = write.version;
+    const backup::key_record line{v.is_tombstone ? backup::key_event::deleted : backup::key_event::set,
+                                  write.key,
+                                  v.value,
+                                  v.revision,
+                                  v.expires_at_ms,
+                                  v.modified,
+                                  v.is_of_session,
+                                  transaction,
+                                  anchor.value};
+    if (auto failure = file.put(line)) return failure;
+  }
+  return std::nullopt;
+}
+
 // Written before the keys, because transactions may replace some of them.
 std::optional<error> write_transactions(const stopped_node& node, backup::file_writer& file) {
   for (const auto& partition : node.partitions()) {
-    for (const auto& record : partition.transactions.records)
-      if (auto failure = file.put(backup::decision_record{text_of(record.id), record.committed, partition.id.value}))
+    for (const auto& record : partition.transactions.records) {
+      const auto name = text_of(record.id);
+      if (auto failure = file.put(backup::decision_record{name, record.committed, partition.id.value})) return failure;
+      if (auto failure = write_promised(record.reserved_writes, backup::decided_mark + name, partition.id, file))
         return failure;
-    for (const auto& promise : partition.transactions.prepared)
-      for (const auto& write : promise.writes) {
-        if (write.space != kv::durability::persistent) continue;
-        const auto& v = write.version;
-        backup::key_record line{v.is_tombstone ? backup::key_event::deleted : backup::key_event::set,
-                                write.key,
-                                v.value,
-                                v.revision,
-                                v.expires_at_ms,
-                                v.modified,
-                                v.is_of_session,
-                                text_of(promise.id),
-                                promise.anchor.value};
-        if (auto failure = file.put(line)) return failure;
-      }
+    }
+    for (auto promise : partition.transactions.prepared) {
+      if (promise.is_reservation)
+        for (auto& write : promise.writes) {
+          write.version.revision = 0;
+          write.version.modified = promise.prepared;
+        }
+      const auto name = (promise.is_reservation ? backup::reserved_mark : "") + text_of(promise.id);
+      if (auto failure = write_promised(promise.writes, name, promise.anchor, file)) return failure;
+    }
   }
   return std::nullopt;
 }

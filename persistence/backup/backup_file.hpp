@@ -118,6 +118,11 @@ struct decision_record {
   friend bool operator==(const decision_record&, const decision_record&) = default;
 };
 
+// These begin key_record::promised for a transaction that has reserved its keys. The participant's line only names the key,
+// and has the time of the reservation. The anchor's line has the write.
+inline constexpr const char* reserved_mark = "reserved:";
+inline constexpr const char* decided_mark = "decided:";
+
 using file_line = std::variant<key_record, access::access_record, decision_record, kv::etcd_record>;
 
 key_record record_of(kv::listed_key item);

@@ -62,6 +62,7 @@ std::optional<std::size_t> rescued_state::etcd_source() const {
 std::optional<error> rescued_state::take_promises() {
   std::map<std::string, timestamp> committed;
   std::vector<key_record> promises;
+  std::map<std::pair<std::string, std::string>, key_record> reserved_writes;  // by transaction and key
   for (std::size_t file = 0; file < files_.size(); ++file) {
     for (;;) {
       auto line = files_[file].reader->next();
@@ -79,6 +80,10 @@ std::optional<error> rescued_state::take_promises() {
       if (std::holds_alternative<kv::etcd_record>(**line)) continue;
       auto& key = std::get<key_record>(**line);
       const bool is_ours = is_from(file, key.key);
+      if (key.promised.starts_with(decided_mark)) {
+        reserved_writes[{key.promised, key.key}] = key;
+        continue;
+      }
       if (!key.promised.empty()) {
         if (is_ours) promises.push_back(std::move(key));
         continue;
@@ -91,10 +96,17 @@ std::optional<error> rescued_state::take_promises() {
     }
   }
   for (auto& promise : promises) {
-    const auto decision = committed.find(promise.promised);
+    const bool is_reserved = promise.promised.starts_with(reserved_mark);
+    const auto decision = committed.find(promise.promised.substr(is_reserved ? std::string_view(reserved_mark).size() : 0));
     if (decision == committed.end()) {
       undecided_.push_back(std::move(promise.key));
       continue;
+    }
+    if (is_reserved) {
+      // A reservation that is later than the commit comes from a late copy of its request.
+      const auto write = reserved_writes.find({decided_mark + decision->first, promise.key});
+      if (write == reserved_writes.end() || decision->second < promise.modified) continue;
+      promise = write->second;
     }
     promise.modified = decision->second;
     auto key = promise.key;

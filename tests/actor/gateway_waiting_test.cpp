@@ -59,6 +59,7 @@ partition_handle::behavior_type silent_partition(partition_handle::pointer self,
           [=](const requesters_gone& gone) { heard->take(gone); },
           [](const raft_events&) {},
           [](const reads_judged&) {},
+          [](const manager_answers&) {},
           [=](const carried_operations& carried) {
             for (const auto& operations : carried.by_partition) heard->take(operations);
           },

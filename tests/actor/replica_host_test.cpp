@@ -31,7 +31,7 @@ raft_peer_handle::behavior_type idle_raft_peer(raft_peer_handle::pointer) {
 enum class raft_peer_end : std::uint8_t { with_its_partition, later };
 partition_handle::behavior_type idle_partition(partition_handle::pointer self, raft_peer_handle raft_peer, raft_peer_end end) {
   if (end == raft_peer_end::with_its_partition) self->link_to(raft_peer);
-  return {[](const client_operations&) {}, [](const pause_ended&) {}, [](const requesters_gone&) {},      [](const raft_events&) {},      [](const reads_judged&) {}, [](const carried_operations&) {}, [](const snapshot_work&) {},
+  return {[](const client_operations&) {}, [](const pause_ended&) {}, [](const requesters_gone&) {},      [](const raft_events&) {},      [](const reads_judged&) {}, [](const manager_answers&) {}, [](const carried_operations&) {}, [](const snapshot_work&) {},
           [](const prepare_flush&) {},     [](const data_flushed&) {},
           [](const joint_commit_asked&) {}, [](const move_step&) {}, [](const shared_log_told&) {},
           [](const partition_given_up&) {}, [](const log_move_ordered&) {}, [](const group_ordered&) {}, [](const group_reported&) {},

@@ -68,8 +68,17 @@ struct prepared_transaction {
   std::vector<std::string> read_keys;
   std::vector<std::string> read_buckets;
   std::vector<intended_write> writes;
+  bool is_reservation = false;  // `writes` only name the keys that it may write; the versions come with the outcome
 
-  KAHUNA_FIELDS(prepared_transaction, id, term, anchor, prepared, valid_until_ms, deadline_ms, read_keys, read_buckets, writes)
+  format_level level() const { return is_reservation ? format_level_of_reservations : format_level_first; }
+
+  friend bool operator==(const prepared_transaction&, const prepared_transaction&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive& id& term& anchor& prepared& valid_until_ms& deadline_ms& read_keys& read_buckets& writes;
+    if (class_version >= 1) archive& is_reservation;
+  }
 };
 
 // The decision of a transaction that committed, kept by its anchor until every other participant has heard of it.
@@ -78,8 +87,17 @@ struct transaction_record {
   term_id term;  // of the anchor's leadership that coordinated it
   timestamp committed;
   std::vector<partition_id> participants;
+  std::vector<intended_write> reserved_writes{};  // to the keys that they have reserved
 
-  KAHUNA_FIELDS(transaction_record, id, term, committed, participants)
+  format_level level() const { return reserved_writes.empty() ? format_level_first : format_level_of_reservations; }
+
+  friend bool operator==(const transaction_record&, const transaction_record&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive& id& term& committed& participants;
+    if (class_version >= 1) archive& reserved_writes;
+  }
 };
 
 // What an entry changes of transactions, in this order. Taking away what is not there is no error.

@@ -18,10 +18,11 @@ void time_budget::spend(instant began, instant ended) {
 
 void admission_queue::take(host& log, partition_id partition, std::span<partition_request> requests,
                            const std::shared_ptr<const memory_claim>& held, instant now) {
-  // A replica that does not lead refuses everything at once.
+  // A replica that does not lead refuses everything at once, except reads that have their leader's read point.
   const auto term = log.leading_term(partition);
   costs_.clear();
-  for (const auto& request : requests) costs_.push_back(term != term_id{} ? cost_of(request.op) : request_cost{});
+  for (const auto& request : requests)
+    costs_.push_back(term != term_id{} || request.read_index != log_index{} ? cost_of(request.op) : request_cost{});
   for (std::size_t at = 0; at < requests.size();) {
     auto end = at;
     const bool is_serving = log.is_serving(partition);
@@ -91,7 +92,7 @@ void admission_queue::enqueue(host& log, waiting one) {
 // What a manager has asked ends with its leadership, and has no deadline here.
 bool admission_queue::refuse_if_stale(host& log, const waiting& one, instant now) {
   const auto& request = one.request;
-  const bool is_over = log.leading_term(one.partition) != one.term;
+  const bool is_over = log.leading_term(one.partition) != one.term || (one.term == term_id{} && !log.is_serving(one.partition));
   if (is_from_manager(request.origin)) return is_over;
   if (is_over)
     log.refuse(request.origin,

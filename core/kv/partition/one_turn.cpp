@@ -70,6 +70,13 @@ bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
   working_set keys;
   parts all;
   if (whole.has_ended() || !find_parts(anchor, whole, keys, all)) return false;
+  if (std::ranges::any_of(all, [](const auto& part) { return part.second == nullptr; })) {
+    // A required lock is validated by its token, which a reservation does not know.
+    const auto is_lock = [](const auto& named) { return is_lock_key(named.first.second); };
+    request.may_reserve =
+        whole.may_write() && std::ranges::none_of(keys.keys, is_lock) && anchor.store_.level() >= format_level_of_reservations;
+    return false;
+  }
   all.emplace(anchor.id_, &anchor);
   work_ += work_of_key * keys.keys.size();
   // The manager knows what each mode and a full disk refuse.
@@ -128,9 +135,8 @@ bool one_turn::find_parts(const partition_core& anchor, const whole_transaction&
   if (!slices || whole.reads_beyond_keys() || whole.wanted().size() > one_turn_keys_max) return false;
   for (const auto& [name, lock] : whole.wanted()) {
     const auto partition = routing::partition_of_key(*slices, name.second);
-    auto* core = find_(partition);
-    if (name.first != durability::persistent || core == nullptr) return false;
-    all.emplace(partition, core);
+    if (name.first != durability::persistent) return false;
+    all.emplace(partition, find_(partition));
     keys.keys.emplace_hint(keys.keys.end(), name, working_key{.partition = partition, .lock = lock});
   }
   return true;

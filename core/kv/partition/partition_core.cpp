@@ -143,8 +143,8 @@ bool partition_core::has_ready() const {
          claim_.bytes() != large_bytes();
 }
 
-partition_ready partition_core::take_ready() {
-  close_batch();
+partition_ready partition_core::take_ready(bool keeps_open_batch) {
+  if (!keeps_open_batch) close_batch();
   if (!unconfirmed_.empty()) {
     // One read confirms the leadership for everything that was evaluated before it was asked.
     const auto read_id = next_read_id_++;
@@ -438,6 +438,7 @@ partition_core::figures partition_core::look() const {
   figures f;
   f.cache_hits = persistent_.cache_hits();
   f.cache_misses = persistent_.cache_misses();
+  f.follower_reads = follower_reads_;
   f.versions_collected = versions_collected_;
   f.ephemeral_evictions = ephemeral_.store().evictions();
   f.ephemeral_keys = ephemeral_.store().keys();
@@ -455,7 +456,7 @@ partition_core::figures partition_core::look() const {
   f.sessions_lost = session_manager_.ended_by_silence();
   f.waiting_claims = session_manager_.waiting_claims();
   f.collected_below_ms = store_.collected_below_ms();
-  f.etcd_revision = etcd_->revision();
+  f.etcd_revision = has_begun_serving_ ? etcd_->revision() : 0;
   f.etcd_leases = etcd_->leases();
   f.mode = has_begun_serving_ ? mode_.mode : applied_mode_.mode;
   f.backups = mode_.backups;

@@ -6,7 +6,7 @@
 // Invariants:
 //   1. A reply leaves only when everything that it was computed from is committed and applied, and only while it was
 //      certain that no other leader had acknowledged anything unknown here: by the commit of an entry of this term that was
-//      proposed after it was evaluated, by the lease, or by a confirmed read.
+//      proposed after it was evaluated, by the lease, or by a confirmed read. A follower relies on its leader for that.
 //   2. What is written is judged by what proposals under way have written before it (core/kv/mvcc/persistent_space.hpp).
 //   3. Nothing is evaluated in a term before the leader's no-op of that term is applied: until then entries of older
 //      terms, which are in no overlay, may be unapplied.
@@ -88,7 +88,9 @@ class partition_core final : private etcd::host {
   bool is_storing_ahead() const { return ahead_.batch != nullptr; }
 
   // Moves out everything owed so far.
-  partition_ready take_ready();
+  partition_ready take_ready(bool keeps_open_batch = false);
+  // Since when the open batch has had nothing but outcomes of transactions; nullopt: it has more, or a request may wait for it.
+  std::optional<instant> deferred_since() const { return open_batch_ && is_serving() && participant_.waiting_requests() == 0 ? deferred_since_ : std::nullopt; }
   // False: take_ready() would return nothing and change nothing. Most partitions of a shared log are idle in most turns.
   bool has_ready() const;
 
@@ -101,6 +103,10 @@ class partition_core final : private etcd::host {
   // client's identity.
   bool can_commit(const partition_request& part, timestamp stamp, instant now);
   void commit(const partition_request& part, instant now);
+
+  // Answers a follower's read_point_request. `applied`: the last applied entry of the log. `is_confirmed`: a majority has confirmed
+  // this leadership since the follower's reads arrived.
+  void name_read_point(std::uint64_t origin, raft::log_position applied, bool is_confirmed, timestamp stamp, instant now);
 
   // Takes the ephemeral keys away: this leadership ends, and everything that it has proposed is applied. nullptr: there are none.
   std::unique_ptr<ephemeral_state> hand_on_ephemeral_keys();
@@ -135,7 +141,7 @@ class partition_core final : private etcd::host {
   timestamp settled_stamp() const;
   // Whether a transaction holds something here, has promised something, or is recorded.
   bool holds_transactions() const {
-    return !participant_.is_idle() || !transactions_.prepared().empty() || !transactions_.records().empty();
+    return !participant_.is_idle() || !transactions_.prepared().empty() || transactions_.records().size() > participant_.finished_records();
   }
   // What took this replica out of service: a damaged record. It answers nothing but this any more.
   const std::optional<error>& fault() const { return fault_; }
@@ -242,6 +248,11 @@ class partition_core final : private etcd::host {
   void make_room(std::size_t bytes) override;
   void close_batch() override;
 
+  // --- partition_follower_reads.cpp. nullopt: only the leader can answer.
+  std::optional<operation_response> read_as_follower(const partition_request& request);
+  template <class Request>
+  std::optional<operation_response> read_keys_as_follower(const Request& request, std::uint64_t now_ms);
+
   // --- partition_modes.cpp
   result<mode_record> read_mode() const;
   // Refuses all other clients while one restores a backup.
@@ -299,6 +310,7 @@ class partition_core final : private etcd::host {
   timestamp next_stamp(timestamp above) override;
   void note_expiry(std::uint64_t expired_ms) override;
   open_proposal open_entry(std::size_t bytes) override;
+  open_proposal open_deferred_entry(std::size_t bytes) override;
   void answer_when_certain(proposal_number rests_on, std::uint64_t origin, operation_response response, instant now) override;
   void answer_when_applied(proposal_number proposal, std::uint64_t origin, operation_response response,
                            bool is_write = false) override;
@@ -359,6 +371,7 @@ class partition_core final : private etcd::host {
   history_sweep history_;
   proposal_number sweep_under_way_ = 0;  // what the last sweep found, until it is applied
   std::uint64_t versions_collected_ = 0;
+  std::uint64_t follower_reads_ = 0;
 
   std::deque<std::pair<partition_request, std::size_t>> waiting_for_no_op_;  // or for the end of a handover, or of long work
   absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, std::pair<proposal_number, write_result>> window_overlay_;
@@ -372,6 +385,7 @@ class partition_core final : private etcd::host {
   std::uint32_t entries_since_checkpoint_ = 0;
   std::shared_ptr<write_batch> open_batch_;
   std::size_t open_batch_bytes_ = 0;
+  std::optional<instant> deferred_since_;
   // Where in it those keys are of which only the newest version stays.
   std::unordered_map<std::string, std::size_t> open_without_history_;
 

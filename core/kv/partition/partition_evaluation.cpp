@@ -54,7 +54,10 @@ void partition_core::take_request(partition_request request, instant now) {
   // Before allow_for_paused_clock() changes it. A manager's request has the digest of its client's.
   if (!request.is_internal && request.digest == 0) request.digest = digest_of(request.op);
   if (fault_) return reply_now(request.origin, *fault_);
-  if (!is_leader()) return reply_now(request.origin, not_leader(id_));
+  if (!is_leader()) {
+    auto answer = read_as_follower(request);
+    return reply_now(request.origin, answer ? std::move(*answer) : not_leader(id_));
+  }
   if (auto refusal = admit(request)) return reply_now(request.origin, std::move(*refusal));
   if (!is_serving()) return wait_until_serving(std::move(request));
   stamp_ = clock_.last();
@@ -409,6 +412,7 @@ void partition_core::open_batch() {
     proposals_.emplace_back();
   }
   open_batch_->stamp = clock_.last();
+  deferred_since_.reset();
 }
 
 void partition_core::make_room(std::size_t bytes) {
@@ -418,6 +422,7 @@ void partition_core::make_room(std::size_t bytes) {
 void partition_core::close_batch() {
   if (!open_batch_) return;
   etcd_->finish_batch(*open_batch_);
+  participant_.finish_batch(*open_batch_);
   open_batch_->unserved_ms = unserved_ms(open_batch_->stamp);
   proposals_.back().batch = open_batch_;
   proposals_.back().bytes = open_batch_bytes_;

@@ -12,6 +12,7 @@ struct partition_figures {
   std::uint64_t cache_hits = 0;
   std::uint64_t cache_misses = 0;
   std::uint64_t versions_collected = 0;
+  std::uint64_t follower_reads = 0;
   std::uint64_t ephemeral_evictions = 0;
   std::size_t ephemeral_keys = 0;
   std::size_t ephemeral_bytes = 0;

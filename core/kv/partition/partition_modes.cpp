@@ -22,6 +22,7 @@ bool changes_persistent_keys(const operation& op) {
   const auto* asked = std::get_if<participant_request>(&op);
   if (asked == nullptr) return is_write(op) && space_of(op) != durability::ephemeral;
   if (const auto* prepare = std::get_if<participant_prepare>(&asked->body)) return has_persistent(prepare->writes);
+  if (std::holds_alternative<participant_reserve>(asked->body)) return true;
   const auto* commit = std::get_if<participant_commit>(&asked->body);
   return commit != nullptr && has_persistent(commit->writes);
 }

@@ -122,6 +122,7 @@ void participant::end(const error& why) {
   promises_under_way_.clear();
   resolutions_under_way_.clear();
   commits_under_way_.clear();
+  finished_records_.clear();
   entries_under_way_.clear();
 }
 
@@ -432,6 +433,7 @@ void participant::ask_about(const txn::transaction_id& id, transaction_query wha
 
 void participant::sweep(std::uint64_t now_ms, instant now) {
   watched_buckets_.forget_overdue(now_ms);
+  if (!finished_records_.empty()) host_.open_entry(0);
   const auto is_given_up = [&](const parked_request& parked) {
     return parked.request.deadline != instant{} && parked.request.deadline <= now;
   };

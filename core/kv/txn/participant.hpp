@@ -73,6 +73,9 @@ class participant {
   bool can_commit(const participant_request& asked, timestamp stamp, instant now);
   // The entry of this proposal is applied.
   void take_applied(proposal_number proposal);
+  // Decisions that all participants know are removed by the next entry that is written anyway, or by the next sweep.
+  void finish_batch(write_batch& batch);
+  std::size_t finished_records() const { return finished_records_.size(); }
 
   // --- other requests
   // Returns false if a transaction blocks the request, which then waits here. A write that passes holds its key as `holder`
@@ -166,6 +169,11 @@ class participant {
   void evaluate(const partition_request& request, const participant_request& asked, const participant_stop_waiting& body,
                 instant now);
   void evaluate(const partition_request& request, const participant_request& asked, const transaction_query& body, instant now);
+  void evaluate(const partition_request& request, const participant_request& asked, const participant_reserve& body,
+                instant now);
+  void evaluate(const partition_request& request, const participant_request& asked, const read_point_request& body,
+                instant now);
+  void propose_promise(const partition_request& request, prepared_transaction promise, vote verdict);
   // Returns in words what has changed since it was read; nullopt: nothing.
   result<std::optional<std::string>> find_change(const observation& seen, timestamp stamp, vote& out,
                                                  proposal_number& rests_on);
@@ -217,6 +225,7 @@ class participant {
   std::map<txn::transaction_id, promise_under_way> promises_under_way_;
   std::map<txn::transaction_id, proposal_number> resolutions_under_way_;
   std::set<txn::transaction_id> commits_under_way_;
+  std::vector<txn::transaction_id> finished_records_;
 
   std::map<txn::transaction_id, parked_request> waiting_for_lock_;                  // by name in the lock table
   std::map<txn::transaction_id, std::vector<parked_request>> waiting_for_outcome_;  // by transaction

@@ -26,10 +26,6 @@ observed_key observed(durability space, const std::string& key, const std::optio
   return {space, key, true, newest->revision, newest->is_tombstone, newest->modified, newest->is_live(now_ms)};
 }
 
-void lower(std::uint64_t& bound, std::uint64_t to) {
-  if (to != 0 && (bound == 0 || to < bound)) bound = to;
-}
-
 std::vector<intended_write> of_space(const std::vector<intended_write>& writes, durability space) {
   std::vector<intended_write> some;
   for (const auto& write : writes)
@@ -78,7 +74,7 @@ result<std::optional<std::string>> participant::find_change(const observation& s
                            (!was.is_live && KAHUNA_PLANTED("transaction.absence_not_validated"));
     if (observed(was.space, was.key, current->newest, now_ms) != was && !is_exempt)
       return std::optional<std::string>("key " + was.key + " was changed by another");
-    if (was.is_live) lower(out.valid_until_ms, current->newest->expires_at_ms);
+    if (was.is_live) lower_expiry(out.valid_until_ms, current->newest->expires_at_ms);
     if (was.space == durability::persistent) host_.note_expiry(passed_expiry_ms(current->newest, now_ms));
     rests_on = std::max(rests_on, current->rests_on);
   }
@@ -88,7 +84,7 @@ result<std::optional<std::string>> participant::find_change(const observation& s
       return std::optional<std::string>("bucket " + was.bucket + " was changed by another");
     if (was.valid_until_ms != 0 && was.valid_until_ms <= now_ms)
       return std::optional<std::string>("a key of bucket " + was.bucket + " has expired");
-    lower(out.valid_until_ms, was.valid_until_ms);
+    lower_expiry(out.valid_until_ms, was.valid_until_ms);
   }
   return std::optional<std::string>();
 }
@@ -273,9 +269,13 @@ void participant::evaluate(const partition_request& request, const participant_r
   if (auto ephemeral = of_space(body.writes, durability::ephemeral); !ephemeral.empty())
     promised_ephemeral_writes_[id] = std::move(ephemeral);
   known_transactions_.insert_or_assign(id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now, {}});
-  locks_.promise(id);
+  propose_promise(request, std::move(promise), std::move(verdict));
+}
 
-  if (verdict.valid_until_ms != 0) lower(earliest_promise_expiry_ms_, verdict.valid_until_ms);
+void participant::propose_promise(const partition_request& request, prepared_transaction promise, vote verdict) {
+  const auto id = promise.id;
+  locks_.promise(id);
+  if (verdict.valid_until_ms != 0) earliest_promise_expiry_ms_ = std::min(earliest_promise_expiry_ms_, verdict.valid_until_ms);
 
   host_.make_room(bytes_of(promise.writes));
   const auto entry = host_.open_entry(bytes_of(promise.writes) + payload_bytes(request.op));
@@ -330,12 +330,12 @@ void participant::evaluate(const partition_request& request, const participant_r
     return host_.reply_now(request.origin, participant_response(std::move(status)));
   }
 
-  host_.make_room(bytes_of(body.writes));
-  const auto entry = host_.open_entry(64 + 16 * body.participants.size());
+  host_.make_room(bytes_of(body.writes) + bytes_of(body.reserved_writes));
+  const auto entry = host_.open_entry(64 + 16 * body.participants.size() + bytes_of(body.reserved_writes));
   // Only the anchor's part has the client's identity.
   if (request.sequence != 0) host_.remember(request, {request.sequence, true, no_revision, stamp});
   write(body.writes, stamp);
-  if (!body.participants.empty()) entry.batch->transactions.decided.push_back({id, asked.term, stamp, body.participants});
+  if (!body.participants.empty()) entry.batch->transactions.decided.push_back({id, asked.term, stamp, body.participants, body.reserved_writes});
   commits_under_way_.insert(id);
   ending commit{id, stamp, of_space(body.writes, durability::ephemeral)};
   // Whoever waits for its locks may go on at once, on what this entry writes: their answers wait for it too. Ephemeral keys are
@@ -371,15 +371,19 @@ void participant::evaluate(const partition_request& request, const participant_r
     return host_.reply_now(request.origin, error{errc::unavailable, "the promise is not applied yet; retry"});
 
   ending resolved{id, body.committed, {}};
-  const bool is_committed = body.committed != timestamp{};
+  const bool is_reservation = is_prepared && prepared->second.is_reservation;
+  // A late copy of the request may have reserved the keys again, after the commit was applied here.
+  const bool is_late_copy = is_reservation && body.committed < prepared->second.prepared && !KAHUNA_PLANTED("transaction.reservation_applied_twice");
+  const bool is_committed = body.committed != timestamp{} && !is_late_copy;
+  const auto& writes = is_prepared && !is_reservation ? prepared->second.writes : body.reserved_writes;
   if (is_committed) {
     static_cast<void>(host_.next_stamp(body.committed));
-    host_.make_room(bytes_of(prepared->second.writes));
+    host_.make_room(bytes_of(writes));
     if (const auto ephemeral = promised_ephemeral_writes_.find(id); ephemeral != promised_ephemeral_writes_.end())
       resolved.ephemeral_writes = ephemeral->second;
   }
-  const auto entry = host_.open_entry(64);
-  if (is_committed) write(prepared->second.writes, body.committed);
+  const auto entry = host_.open_deferred_entry(64);
+  if (is_committed) write(writes, body.committed);
   entry.batch->transactions.resolved.push_back(id);
   resolutions_under_way_[id] = entry.number;
   KAHUNA_FAULT_POINT("transaction.resolution_proposed");
@@ -390,7 +394,7 @@ void participant::evaluate(const partition_request& request, const participant_r
 void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_lookup&,
                            instant now) {
   if (const auto found = replicated_.records().find(asked.id); found != replicated_.records().end() && found->second.term == asked.term)
-    return host_.answer_when_certain(0, request.origin, transaction_status{transaction_state::committed, found->second.committed, {}}, now);
+    return host_.answer_when_certain(0, request.origin, transaction_status{transaction_state::committed, found->second.committed, {}, false, false, {}, found->second.reserved_writes}, now);
   if (commits_under_way_.contains(asked.id)) return host_.answer_when_certain(0, request.origin, transaction_status{}, now);
   if (KAHUNA_PLANTED("transaction.abort_told_without_a_leaders_certainty"))
     return host_.reply_now(request.origin, participant_response(aborted("nothing is known of it")));
@@ -405,11 +409,12 @@ void participant::evaluate(const partition_request& request, const participant_r
   host_.answer_when_certain(0, request.origin, aborted("nothing is known of it: it is over, or its coordinator is gone"), now);
 }
 
-void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_forget&,
+void participant::evaluate(const partition_request&, const participant_request& asked, const participant_forget&,
                            instant) {
-  if (replicated_.records().contains(asked.id)) host_.open_entry(32).batch->transactions.forgotten.push_back(asked.id);
-  host_.reply_now(request.origin, participant_response(transaction_status{transaction_state::committed, {}, {}}));
+  if (replicated_.records().contains(asked.id)) finished_records_.push_back(asked.id);
 }
+
+void participant::finish_batch(write_batch& batch) { batch.transactions.forgotten = std::exchange(finished_records_, {}); }
 
 void participant::evaluate(const partition_request& request, const participant_request& asked,
                            const participant_stop_waiting&, instant) {
@@ -425,6 +430,10 @@ void participant::evaluate(const partition_request& request, const participant_r
 
 void participant::evaluate(const partition_request&, const participant_request&, const transaction_query&, instant) {
   KAHUNA_CHECK(false, "questions are the manager's");
+}
+
+void participant::evaluate(const partition_request& request, const participant_request&, const read_point_request&, instant) {
+  host_.reply_now(request.origin, error{errc::not_leader, "this node does not serve the partition in the follower's term"});
 }
 
 void participant::evaluate(const partition_request& request, instant now) {

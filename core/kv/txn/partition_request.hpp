@@ -33,6 +33,11 @@ struct partition_request : request_identity {
   // Of a whole transaction, set by the partition.
   std::int64_t clock_lag_ms = 0;  // see paused_clock.hpp
   std::uint32_t waits = 0;        // how often it was tried in one turn, and met another transaction
+  bool may_reserve = false;       // only the logs of its keys have kept it from running in one turn
+  // Of a read that a follower may answer. The last two are set from the leader's read_point.
+  bool is_for_follower = false;
+  log_index read_index{};
+  timestamp read_stamp{};
 };
 
 // Whether a repetition of the request is to get the answer that is kept of it. Clients of level 4 count only writes among what
@@ -45,10 +50,22 @@ inline bool has_kept_answer(const partition_request& request) {
 inline constexpr std::uint64_t manager_origin = std::uint64_t{1} << 63;
 constexpr bool is_from_manager(std::uint64_t origin) { return (origin & manager_origin) != 0; }
 
+// Both are Unix times, of which 0 means never.
+constexpr void lower_expiry(std::uint64_t& bound, std::uint64_t to) {
+  if (to != 0 && (bound == 0 || to < bound)) bound = to;
+}
+
 // A transaction's commits at several partitions, which are one log entry or none. The anchor's comes first, and is answered;
 // `pending`: they can't be one entry, and nothing was done.
 struct joint_commit {
   std::vector<partition_request> parts;
+};
+
+// A request to the leader of a partition, which may be on another node.
+struct remote_request {
+  std::uint64_t token = 0;  // comes back with the answer
+  operation op;
+  std::uint32_t budget_ms = 0;
 };
 
 struct partition_reply {

@@ -3,9 +3,11 @@
 //   nothing written          validate at every partition that was read, in one round; holds and records nothing
 //   all at the anchor        one entry at the anchor
 //   all in one log           one entry with the parts of all
+//   keys are reserved        one entry at the anchor, which also has the writes of the others
 //   otherwise                promises of all others at once, each replicated; then one entry at the anchor, which checks and writes its
 //                            own part and records the decision: the commit point. The client is answered; the others are told afterwards.
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -57,6 +59,7 @@ std::set<partition_id> transaction_manager_core::participants_of(const transacti
 }
 
 void transaction_manager_core::start_commit(transaction& t) {
+  if (t.reservation) return send_commit(t);
   const auto all = participants_of(t);
   // What was refused is told if what it was judged by proves to be so, as where nothing was to be written.
   const bool has_writes = !t.refusal && t.has_writes();
@@ -118,8 +121,7 @@ void transaction_manager_core::ask_for_votes(transaction& t) {
 void transaction_manager_core::took_vote(transaction& t, const call& asked, const vote& verdict) {
   if (!verdict.is_yes) return abort_for(t, verdict.why, verdict.is_lock_lost);
   t.voted = std::max(t.voted, verdict.prepared);
-  if (verdict.valid_until_ms != 0 && (t.valid_until_ms == 0 || verdict.valid_until_ms < t.valid_until_ms))
-    t.valid_until_ms = verdict.valid_until_ms;
+  lower_expiry(t.valid_until_ms, verdict.valid_until_ms);
   t.awaited.erase(asked.partition);
   if (!t.awaited.empty() && !(t.in == phase::preparing && KAHUNA_PLANTED("transaction.one_vote_is_enough"))) return;
   if (t.in == phase::validating) {
@@ -141,9 +143,10 @@ void transaction_manager_core::send_commit(transaction& t) {
   c.what = purpose::commit;
   c.id = t.header.id;
   c.partition = options_.self;
-  c.op = about(t, options_.self,
-               participant_commit{observed_at(t, options_.self), t.written_at(options_.self), t.voted, t.valid_until_ms,
-                                  {others.begin(), others.end()}});
+  participant_commit commit{observed_at(t, options_.self), t.written_at(options_.self), t.voted, t.valid_until_ms, {others.begin(), others.end()}};
+  if (t.reservation && !KAHUNA_PLANTED("transaction.reserved_writes_not_logged"))
+    for (const auto partition : others) std::ranges::move(t.written_at(partition), std::back_inserter(commit.reserved_writes));
+  c.op = about(t, options_.self, std::move(commit));
   c.identity = t.commit_identity;
   c.ends = std::max(t.deadline, now_ + release_patience);
   send(std::move(c));
@@ -186,13 +189,14 @@ void transaction_manager_core::finish_committed(transaction& t, timestamp commit
   ++(is_given_up ? aborted_ : committed_);
   KAHUNA_FAULT_POINT("transaction.decided");
   answer(t, t.outcome ? with_commit_stamp(std::move(*t.outcome), committed) : commit_response{committed});
-  if (!to_tell.empty()) telling_[t.header.id] = {*term_, to_tell.size()};
-  for (const auto partition : to_tell) resolve(t.header.id, *term_, partition, committed, telling_patience);
+  if (!to_tell.empty()) telling_[t.holder()] = {*term_, to_tell.size()};
+  for (const auto partition : to_tell)
+    resolve(t.holder(), *term_, partition, committed, telling_patience, t.reservation ? t.written_at(partition) : std::vector<intended_write>());
   // Where it only locked there is nothing to be told but that it is over. The anchor's own locks went with the commit's entry.
   for (const auto partition : t.touched)
     if (std::find(to_tell.begin(), to_tell.end(), partition) == to_tell.end() &&
         (partition != options_.self || t.in != phase::committing))
-      resolve(t.header.id, *term_, partition, timestamp{}, release_patience);
+      resolve(t.holder(), *term_, partition, timestamp{}, release_patience);
   forget_transaction(t, {transaction_state::committed, committed, {}, now_ + finished_kept});
 }
 
@@ -217,8 +221,12 @@ void transaction_manager_core::abort(transaction& t, const std::string& why, boo
   } else if (!t.answer && !(is_asked_for && std::holds_alternative<rollback_step>(t.step))) {
     answer(t, error{errc::aborted, "the transaction was aborted: " + why});
   }
-  for (const auto partition : t.touched) resolve(t.header.id, *term_, partition, timestamp{}, release_patience);
+  release(t);
   forget_transaction(t, {transaction_state::aborted, {}, why, std::max(t.deadline, now_ + finished_kept), std::move(told)});
+}
+
+void transaction_manager_core::release(const transaction& t) {
+  for (const auto partition : t.touched) resolve(t.holder(), *term_, partition, timestamp{}, release_patience);
 }
 
 // By what a participant says of a commit.
@@ -230,6 +238,7 @@ void transaction_manager_core::forget_transaction(const transaction& t, finished
   const auto id = t.header.id;
   for (const auto token : t.calls) calls_.erase(token);
   kept_bytes_ -= t.kept_bytes();
+  if (t.reservation) reservations_.erase(*t.reservation);
   outcome.last_step = t.commit_identity.digest;
   // A whole transaction without writes is run again if it is repeated.
   if (!t.outcome || !t.commit_identity.receipt.empty()) {

@@ -22,8 +22,7 @@ constexpr duration question_patience = std::chrono::seconds(5);
 // A commit that is refused for load is given up before its client's attempt ends: the client learns that nothing was applied.
 constexpr std::uint32_t overloaded_commits_max = 3;
 constexpr std::size_t finished_max = 100'000;
-// A transaction that an older one waits for has so long to end; less where its client does nothing.
-constexpr duration grace = std::chrono::milliseconds(500);
+// Replaces the grace where the transaction's client does nothing.
 constexpr duration idle_grace = std::chrono::milliseconds(100);
 // That it waits for an older one is said again while it does so; after so long without a word the older one has gone.
 constexpr duration stuck_for = std::chrono::milliseconds(400);
@@ -74,7 +73,7 @@ void transaction_manager_core::begin_leadership(const manager_news::leadership& 
   for (const auto& record : change.records) {
     telling_[record.id] = {record.term, record.participants.size()};
     for (const auto partition : record.participants)
-      resolve(record.id, record.term, partition, record.committed, telling_patience);
+      resolve(record.id, record.term, partition, record.committed, telling_patience, writes_at(partition, record.reserved_writes));
   }
 }
 
@@ -100,6 +99,7 @@ void transaction_manager_core::end_leadership() {
   }
   // Locks elsewhere are let go in one try; whoever misses it asks.
   calls_.clear();
+  reservations_.clear();
   finished_.clear();
   finished_until_.clear();
   term_.reset();
@@ -108,7 +108,7 @@ void transaction_manager_core::end_leadership() {
 // --- asking -------------------------------------------------------------------------------------------------------
 
 participant_request transaction_manager_core::about(const transaction& t, partition_id partition, participant_body body) const {
-  return {partition, t.header.id, *term_, options_.self, t.deadline_ms, std::move(body)};
+  return {partition, t.holder(), *term_, options_.self, t.deadline_ms, std::move(body)};
 }
 
 void transaction_manager_core::send(call c) {
@@ -118,7 +118,7 @@ void transaction_manager_core::send(call c) {
 }
 
 void transaction_manager_core::keep(std::uint64_t token, call c) {
-  const bool outlives_it = c.what == purpose::resolve || c.what == purpose::forget || c.what == purpose::lookup || c.what == purpose::question;
+  const bool outlives_it = c.what == purpose::resolve || c.what == purpose::lookup || c.what == purpose::question;
   if (const auto owner = transactions_.find(c.id); owner != transactions_.end() && !outlives_it) owner->second.calls.insert(token);
   calls_.emplace(token, std::move(c));
 }
@@ -153,12 +153,12 @@ bool transaction_manager_core::repeat_later(std::uint64_t token, const call& c, 
 }
 
 void transaction_manager_core::resolve(const txn::transaction_id& id, term_id term, partition_id partition, timestamp committed,
-                                       duration patience) {
+                                       duration patience, std::vector<intended_write> reserved_writes) {
   call c;
   c.what = purpose::resolve;
   c.id = id;
   c.partition = partition;
-  c.op = participant_request{partition, id, term, options_.self, 0, participant_resolve{committed}};
+  c.op = participant_request{partition, id, term, options_.self, 0, participant_resolve{committed, std::move(reserved_writes)}};
   c.ends = now_ + patience;
   send(std::move(c));
 }
@@ -198,25 +198,19 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
       if (told == telling_.end()) return;
       if (--told->second.missing != 0 && !KAHUNA_PLANTED("transaction.record_forgotten_early")) return;
       KAHUNA_FAULT_POINT("transaction.all_told");
-      call forget;
-      forget.what = purpose::forget;
-      forget.id = asked.id;
-      forget.partition = options_.self;
+      // If this is lost, the record stays until the next leader tells of it.
+      auto& forget = ready_.own.emplace_back();
+      forget.origin = manager_origin | next_token_++;
       forget.op = participant_request{options_.self, asked.id, told->second.term, options_.self, 0, participant_forget{}};
-      forget.ends = now_ + question_patience;
       telling_.erase(told);
-      return send(std::move(forget));
-    }
-    case purpose::forget:
-      // Given up, the record stays until the next leader tells of it.
-      if (failure != nullptr) (void)repeat_later(token, asked, *failure);
       return;
+    }
     case purpose::question: {
       questions_under_way_.erase(asked.id);
       if (status == nullptr || status->state == transaction_state::pending) return;  // whoever waits has it asked again
       const auto& question = std::get<participant_request>(asked.op);
       const auto outcome = status->state == transaction_state::committed ? status->committed : timestamp{};
-      return resolve(asked.id, question.term, options_.self, outcome, question_patience);
+      return resolve(asked.id, question.term, options_.self, outcome, question_patience, writes_at(options_.self, status->reserved_writes));
     }
     case purpose::lookup:
       if (status == nullptr) return reply(asked.asked_by, std::move(response));
@@ -230,6 +224,7 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
 
   if (owner == transactions_.end() || asked.what == purpose::hurry) return;
   auto& t = owner->second;
+  if (asked.what == purpose::reserve) return took_reservation(t, asked, std::get_if<vote>(said));
   if (asked.what == purpose::commit) {
     if (status != nullptr) return took_decision(t, *status);
     // Refused before anything was proposed: it can be tried again. Anything else may have been proposed.
@@ -285,6 +280,7 @@ void transaction_manager_core::reply(std::uint64_t origin, operation_response re
 void transaction_manager_core::take_query(const partition_request& request) {
   const auto& asked = std::get<participant_request>(request.op);
   const auto& query = std::get<transaction_query>(asked.body);
+  if (hear_of_reservation(asked.id)) return reply(request.origin, participant_response(transaction_status{}));
   const auto found = transactions_.find(asked.id);
   if (found != transactions_.end() && asked.term == *term_) {
     hear_of(found->second, query);
@@ -332,6 +328,7 @@ void transaction_manager_core::hurry(transaction& t, partition_id partition) {
 
 // On the partition's behalf. One that is anchored here is asked like any other, but without a way.
 void transaction_manager_core::take_question(const manager_news::question& question) {
+  if (hear_of_reservation(question.id)) return;
   if (question.anchor == options_.self && question.term == *term_)
     if (const auto found = transactions_.find(question.id); found != transactions_.end()) return hear_of(found->second, question.what);
   if (KAHUNA_PLANTED("transaction.resolved_without_asking"))
@@ -384,6 +381,7 @@ void transaction_manager_core::check_invariants() const {
   std::size_t kept = 0;
   for (const auto& [id, t] : transactions_) kept += t.kept_bytes();
   KAHUNA_CHECK(kept == kept_bytes_, kept, describe());
+  for (const auto& [id, of] : reservations_) KAHUNA_CHECK(transactions_.at(of).reservation == id, id, describe());
   KAHUNA_CHECK(term_ || (transactions_.empty() && calls_.empty() && telling_.empty()), describe());
   for (const auto& [id, t] : transactions_) {
     KAHUNA_CHECK(t.in != phase::committing || t.awaited.empty(), id, describe());

@@ -69,12 +69,6 @@ using manager_input = std::variant<manager_news, remote_answers, manager_tick, m
 
 // --- outputs
 
-struct remote_request {
-  std::uint64_t token = 0;  // comes back with the answer
-  operation op;
-  std::uint32_t budget_ms = 0;
-};
-
 struct manager_ready {
   std::vector<partition_request> own;    // of the partition that hosts this; origins have manager_origin set
   std::vector<joint_commit> joint;       // likewise, with other partitions of its log
@@ -102,6 +96,8 @@ class transaction_manager_core {
  private:
   // A decision is told until it is confirmed: the participant's group may be without a quorum for long.
   static constexpr duration telling_patience = std::chrono::hours(24 * 365);
+  // A transaction that others wait for has so long to end.
+  static constexpr duration grace = std::chrono::milliseconds(500);
   // What became of a transaction is known here for so long at least.
   static constexpr duration finished_kept = std::chrono::seconds(10);
 
@@ -140,6 +136,7 @@ class transaction_manager_core {
     bool is_runnable = false;  // it is in running_
     std::optional<operation_response> outcome;
     std::size_t whole_bytes = 0;  // of either
+    std::int64_t clock_lag_ms = 0;
 
     std::map<key_name, working_bucket> buckets;
     std::set<partition_id> touched;  // that may hold something of it
@@ -158,10 +155,14 @@ class transaction_manager_core {
     timestamp voted;                 // the highest stamp of the votes
     std::uint64_t valid_until_ms = 0;
     bool is_joint = false;  // its commit was asked of all partitions at once
+
+    // While it reserves its keys, partitions know it by another id. No late message can then affect a later attempt under locks.
+    std::optional<txn::transaction_id> reservation;
+    const txn::transaction_id& holder() const { return reservation ? *reservation : header.id; }
   };
 
   // Something asked of a partition and not answered yet; repeated until it is.
-  enum class purpose : std::uint8_t { read, list, history, vote, commit, resolve, forget, lookup, question, hurry };
+  enum class purpose : std::uint8_t { read, list, history, reserve, vote, commit, resolve, lookup, question, hurry };
   struct call {
     purpose what = purpose::read;
     txn::transaction_id id;
@@ -207,6 +208,7 @@ class transaction_manager_core {
   void on_tick();
 
   void begin_step(transaction& t, partition_request& request);
+  void read_keys(transaction& t);
   bool line_up(transaction& t);
   static void line_up_buckets(transaction& t);
   void ask_next(transaction& t, std::size_t line);
@@ -252,12 +254,22 @@ class transaction_manager_core {
   void lay_over(const transaction& t, const get_by_bucket_request& request, list_response& page) const;
 
   // --- transaction_whole.cpp. False: the transaction is over.
-  bool begin_whole(transaction& t, std::int64_t clock_lag_ms);
+  bool begin_whole(transaction& t);
   bool count_whole(transaction& t);
   void run_whole(transaction& t, std::uint64_t& steps);
   void take_read_of_whole(transaction& t, operation_response response);
   void continue_scripts();
   void commit_whole(transaction& t);
+
+  // --- transaction_reservations.cpp
+  void begin_reserving(transaction& t);
+  bool ask_to_reserve(transaction& t, bool is_at_anchor);
+  // `verdict`: nullptr if the request has failed.
+  void took_reservation(transaction& t, const call& asked, const vote* verdict);
+  // Returns whether the reservation is still in use.
+  bool hear_of_reservation(const txn::transaction_id& id);
+  void give_up_reserving(transaction& t);
+  std::vector<intended_write> writes_at(partition_id partition, const std::vector<intended_write>& all) const;
 
   void start_commit(transaction& t);
   void ask_for_votes(transaction& t);
@@ -282,7 +294,9 @@ class transaction_manager_core {
   void send(call c);
   void keep(std::uint64_t token, call c);
   void hand_out(std::uint64_t token, const call& c);
-  void resolve(const txn::transaction_id& id, term_id term, partition_id partition, timestamp committed, duration patience);
+  void resolve(const txn::transaction_id& id, term_id term, partition_id partition, timestamp committed, duration patience,
+               std::vector<intended_write> reserved_writes = {});
+  void release(const transaction& t);
   bool repeat_later(std::uint64_t token, const call& c, const error& why);
   void look_up(const txn::transaction_id& id, term_id term, std::uint64_t origin,
                std::optional<request_identity> commit, std::string why = {}, std::optional<operation_response> told = {});
@@ -294,6 +308,7 @@ class transaction_manager_core {
   instant now_;
 
   std::map<txn::transaction_id, transaction> transactions_;
+  std::map<txn::transaction_id, txn::transaction_id> reservations_;  // the transaction of each
   std::deque<txn::transaction_id> running_;  // scripts that wait for a turn; some may be over
   absl::node_hash_map<txn::transaction_id, finished, id_hash> finished_;  // in an order that differs between processes
   std::deque<std::pair<instant, txn::transaction_id>> finished_until_;
@@ -305,6 +320,7 @@ class transaction_manager_core {
   };
   std::map<txn::transaction_id, to_be_told> telling_;
   std::set<txn::transaction_id> questions_under_way_;
+  instant locks_until_{};       // no keys are reserved before: a reservation has blocked others for too long
   instant apart_until_{};       // no joint commit is tried before: partitions have logs of their own
   std::size_t kept_bytes_ = 0;  // of all transactions
   memory_claim claim_{options_.budget};  // kept_bytes_ at the last take_ready()

@@ -141,7 +141,12 @@ void transaction_manager_core::begin_step(transaction& t, partition_request& req
   t.commit_identity = request;
   if (const auto* last = std::get_if<commit_with_receipt>(&t.step)) t.commit_identity.receipt = last->receipt;
   KAHUNA_FAULT_POINT("transaction.step_begun");
-  if (request.is_whole && !begin_whole(t, request.clock_lag_ms)) return;
+  t.clock_lag_ms = request.clock_lag_ms;
+  if (request.is_whole && !begin_whole(t)) return;
+  request.may_reserve && now_ >= locks_until_ ? begin_reserving(t) : read_keys(t);
+}
+
+void transaction_manager_core::read_keys(transaction& t) {
   if (!line_up(t)) return;
   if (t.missing == 0) return run(t);
   for (std::size_t line = 0; line < t.lines.size(); ++line) ask_next(t, line);
@@ -359,7 +364,8 @@ void transaction_manager_core::run(transaction& t) {
     if constexpr (requires { request.value.size(); }) value_bytes += request.value.size();
   });
   if (value_bytes != 0 && options_.budget != nullptr && !may_keep(t, value_bytes)) return;
-  const auto step = std::move(t.step);
+  // A script that has reserved its keys may have to begin again.
+  const auto step = t.reservation ? transaction_step() : std::move(t.step);
   if (auto steps = script_steps_at_once; t.whole) return run_whole(t, steps);
   std::visit([&](const auto& s) { run_step(t, s); }, step);
 }
@@ -534,8 +540,7 @@ void transaction_manager_core::took_list(transaction& t, const call& asked, list
   for (const auto& item : found.page.items)
     if (item.modified > bucket.seen) return abort(t, "bucket " + request.bucket + " was changed by another");
   for (const auto& item : found.page.items)
-    if (item.expires_at_ms != 0 && (bucket.valid_until_ms == 0 || item.expires_at_ms < bucket.valid_until_ms))
-      bucket.valid_until_ms = item.expires_at_ms;
+    lower_expiry(bucket.valid_until_ms, item.expires_at_ms);
   lay_over(t, request, found.page);
   operation_response response = std::move(found.page);
   const auto bytes = payload_bytes(response);

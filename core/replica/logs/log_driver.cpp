@@ -125,6 +125,7 @@ std::optional<moving_partition> log_driver::release(partition_id partition) {
   if (partition == settings_.log) forget_pieces();
   elsewhere_[partition] = std::nullopt;
   auto& c = found.mapped();
+  refuse_reads(c.reads.take_all());
   return moving_partition{std::move(c.settings), std::move(c.core), std::nullopt, std::move(c.kept)};
 }
 
@@ -196,6 +197,7 @@ void log_driver::tell_role(carried& c, instant now) {
   c.is_leaving = false;
   c.shared_term = {};
   c.return_wait = {};
+  refuse_reads(c.reads.take_all());
   const auto role = told_role(c);
   c.core->step(role, now);
   pass_on_handover_keys(c, role);
@@ -298,6 +300,7 @@ void log_driver::apply_committed(instant now) {
     pending_.raft.applied = index;
     if (is_last) left_at_ = index;
     committed_.pop_front();
+    if (last_question_ != 0) serve_due_reads(now);
   }
   is_stopped_by_damage_ = !committed_.empty() && fault();
   step_added(now);
@@ -442,6 +445,7 @@ void log_driver::leave(partition_id partition, const raft::configuration& member
                        instant now) {
   if (partition == settings_.log) forget_pieces();
   auto c = std::move(carried_.extract(partition).mapped());
+  refuse_reads(c.reads.take_all());
   const auto epoch = epoch_of(c.core->applied_index()) + 1;
   handover_keys kept;
   if (next_term != term_id{}) {
@@ -485,11 +489,11 @@ log_index log_driver::next_index(carried& c) {
   return ++c.proposed;
 }
 
-void log_driver::gather() {
+void log_driver::gather(bool keeps_open_batch) {
   joint_entries together;
   for (auto& [partition, c] : carried_) {
     if (!c.core->has_ready()) continue;
-    auto ready = c.core->take_ready();
+    auto ready = c.core->take_ready(keeps_open_batch);
     collect(partition, ready);
     if (ready.proposals.empty()) continue;
     pending_.raft.proposal_term = role_.term;

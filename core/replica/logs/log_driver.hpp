@@ -40,6 +40,7 @@
 #include "core/raft/leadership_rounds.hpp"
 #include "core/raft/raft_log.hpp"
 #include "core/replica/logs/epoch.hpp"
+#include "core/replica/logs/follower_reads.hpp"
 #include "core/replica/logs/handover_keys.hpp"
 #include "core/replica/logs/transaction_wait.hpp"
 #include "core/replica/outputs.hpp"
@@ -82,6 +83,11 @@ struct driver_settings {
   std::size_t applied_bytes_max = SIZE_MAX;
   // Bulk requests slow down while the store lags, and no entry is applied while it is full.
   std::function<store_pressure()> pressure = [] { return store_pressure::none; };
+  // How long the outcomes of transactions wait for an entry that is written anyway.
+  duration outcome_delay{};
+  node_id self{};
+  // Returns the present state of this log's Raft replica, which may be newer than the events that the driver has received.
+  std::function<raft::replica_state()> raft_state = [] { return raft::replica_state{}; };
 };
 
 // Process immediately, in field order.
@@ -96,10 +102,11 @@ struct driver_outputs {
   std::vector<moving_partition> moving;            // for log_moves
   std::vector<routing::partition_leader> leaders;  // as this log's replica knows them now
   kv::one_turn::tally transactions;                // that were run in one turn, for metrics
+  std::vector<kv::remote_request> questions;       // for leaders; the answers go to take_read_points()
 
   bool is_empty() const {
     return raft.is_empty() && replies.empty() && managers.empty() && inputs.empty() && installed.empty() && moving.empty() &&
-           leaders.empty();
+           leaders.empty() && questions.empty();
   }
 };
 
@@ -143,6 +150,7 @@ class log_driver {
   driver_outputs take(snapshot_work work, instant now);
   // Confirms reads that were evaluated before the node was found to lead.
   void take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now);
+  void take_read_points(const std::vector<kv::partition_reply>& answers, instant now);
   driver_outputs take_ready();
 
   // Ends a turn, in place of take_ready(). It goes on with entries and requests that have waited. It commits these
@@ -199,6 +207,7 @@ class log_driver {
     bool lacks_entries = false;          // a snapshot came without its last entries; a later entry moves it to its own log
     std::vector<raft::log_entry> added;  // to be applied in one step
     transaction_wait return_wait{};
+    follower_reads reads{};
   };
   // A view of the state on its way to a follower.
   struct open_view {
@@ -259,15 +268,25 @@ class log_driver {
   void step_added(instant now);
   readiness readiness_for(partition_id partition, log_index index) const;
   void leave(partition_id partition, const raft::configuration& members, bool has_keys, term_id next_term, instant now);
-  void gather();
+  void gather(bool keeps_open_batch = false);
   void go_on_leaving(instant now);
   bool holds_transactions() const;
   void note_gaps();
   void collect(partition_id partition, kv::partition_ready& ready);
   static log_index next_index(carried& c);
 
+  // --- log_driver_reads.cpp
+  // Returns true if the request is a read that waits here now, or a follower's question that is being answered.
+  bool take_for_follower(partition_id partition, kv::partition_request& request, timestamp stamp, instant now);
+  void serve_due_reads(instant now);
+  void ask_for_read_points(instant now);
+  void refuse_reads(const std::vector<kv::partition_request>& reads);
+
   // --- log_driver_turns.cpp
+  void evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,
+                        const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now);
   void commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
+  duration time_to_defer(instant now);
   void run_whole(timestamp stamp, instant now);
   std::optional<std::string> commit(kv::joint_commit& wanted, timestamp stamp, instant now, std::set<partition_id>& partitions);
   void propose_as_one(const std::set<partition_id>& partitions);
@@ -311,6 +330,7 @@ class log_driver {
   kv::admission_queue admission_{settings_.budget};
   std::optional<duration> next_turn_;
   std::deque<kv::partition_request> whole_;  // for the end of the turn
+  std::uint64_t last_question_ = 0;
 
   std::map<node_id, open_view> views_;
   std::deque<raft::snapshot_piece> pieces_;               // of the incoming snapshot, not stored yet

@@ -30,7 +30,8 @@ class log_driver::admitting final : public kv::admission_queue::host {
   }
   bool is_serving(partition_id partition) override {
     const auto* core = driver_.find(partition);
-    return core != nullptr && core->is_serving();
+    // A follower answers or refuses at once.
+    return core != nullptr && (core->is_serving() || core->leading_term() == term_id{});
   }
   kv::partition_core::progress evaluate(partition_id partition, std::span<kv::partition_request> requests) override {
     return driver_.find(partition)->take(requests, stamp_, now_);
@@ -58,6 +59,12 @@ class log_driver::admitting final : public kv::admission_queue::host {
 
 void log_driver::admit(partition_id partition, std::vector<kv::partition_request> requests,
                        const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now) {
+  std::erase_if(requests, [&](kv::partition_request& request) { return take_for_follower(partition, request, stamp, now); });
+  evaluate_in_turn(partition, requests, held, stamp, now);
+}
+
+void log_driver::evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,
+                                  const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now) {
   admitting present(*this, stamp, now);
   admission_.take(present, partition, requests, held, now);
 }
@@ -69,25 +76,33 @@ void log_driver::forget(partition_id partition, std::vector<std::uint64_t> origi
 
 driver_outputs log_driver::finish_turn(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now) {
   if (is_applying_) apply_committed(now);
+  if (role_.role != raft::role_kind::leader) ask_for_read_points(now);
   admitting present(*this, stamp, now);
   next_turn_ = admission_.go_on(present, now);
   // Earlier proposals get entries of their own.
-  gather();
+  gather(time_to_defer(now) > duration{});
   if (!transactions.empty()) {
     commit_jointly(std::move(transactions), stamp, now);
-    gather();
+    gather(time_to_defer(now) > duration{});
   }
   if (!whole_.empty()) {
     run_whole(stamp, now);
-    gather();
+    gather(time_to_defer(now) > duration{});
   }
   // A request that has waited for a commit may have begun long work.
   if (!next_turn_ && present.has_slice()) next_turn_ = duration{};
+  if (const auto left = time_to_defer(now); left > duration{}) next_turn_ = std::min(next_turn_.value_or(left), left);
   if (is_applying_) {
     const auto pause = settings_.pressure() == store_pressure::full ? full_store_pause : duration{};
     next_turn_ = std::min(next_turn_.value_or(pause), pause);
   }
   return std::exchange(pending_, {});
+}
+
+// The shared log defers nothing, because the parts of a joint entry must be their partitions' only proposals.
+duration log_driver::time_to_defer(instant now) {
+  const auto since = is_shared() || own() == nullptr ? std::nullopt : own()->core->deferred_since();
+  return since ? *since + settings_.outcome_delay - now : duration{};
 }
 
 void log_driver::run_whole(timestamp stamp, instant now) {

@@ -6,6 +6,7 @@
 #include "core/base/check.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/routing/membership/placement.hpp"
+#include "tests/sim/cluster/clients/expiry_client.hpp"
 #include "tests/sim/cluster/clients/whole_client.hpp"
 #include "tests/sim/cluster/rescue_check.hpp"
 
@@ -57,6 +58,7 @@ cluster_simulation::cluster_simulation(const cluster_options& options) : world_(
   for (int i = 0; i < options.register_clients; ++i) clients_.push_back(std::make_unique<register_client>(board_, ++id, history_));
   for (int i = 0; i < options.append_clients; ++i) clients_.push_back(std::make_unique<append_client>(board_, ++id, history_));
   for (int i = 0; i < options.whole_clients; ++i) clients_.push_back(std::make_unique<whole_client>(board_, ++id, history_));
+  for (int i = 0; i < options.expiry_clients; ++i) clients_.push_back(std::make_unique<expiry_client>(board_, ++id));
   for (int i = 0; i < options.lock_clients; ++i) clients_.push_back(std::make_unique<lock_client>(board_, ++id, board_.watch));
   for (int i = 0; i < options.mode_clients; ++i) clients_.push_back(std::make_unique<mode_client>(board_, ++id));
   auditor_ = std::make_unique<register_client>(board_, ++id, history_);

@@ -305,7 +305,7 @@ routing::partition_leader node::leader_of(partition_id partition) {
   return find_replica(partition)->leader();
 }
 
-void node::ask_remote(partition_id from, kv::remote_request asked) {
+void node::ask_remote(kv::remote_request asked, std::function<void(kv::partition_reply)> done) {
   const auto partition = *kv::partition_of(routing::partition_map{0, static_cast<std::uint32_t>(board_.w.options.partitions), 1, {}}, asked.op);
   const auto leader = leader_of(partition).leader;
   auto to = leader != no_node ? static_cast<int>(leader.value) - 1
@@ -315,11 +315,11 @@ void node::ask_remote(partition_id from, kv::remote_request asked) {
   kv::partition_request request;
   request.op = std::move(asked.op);
   board_.ask(number_, to, partition, std::move(request), clock_->observed(), std::min<std::int64_t>(asked.budget_ms, 1'000) * 1'000,
-             [this, life = life_, from, token = asked.token](const answer& a) {
+             [this, life = life_, done = std::move(done), token = asked.token](const answer& a) {
                if (life_ == life)
-                 deliver([this, from, token, a] {
+                 deliver([this, done, token, a] {
                    observe_remote(a.now);
-                   if (auto* asker = find_replica(from)) asker->take_remote_answer(token, a.response);
+                   done({token, a.response});
                  });
              });
 }

@@ -112,7 +112,7 @@ class node {
   void reply(std::uint64_t origin, kv::operation_response response);
   void refuse(std::uint64_t origin, partition_id partition);
   routing::partition_leader leader_of(partition_id partition);
-  void ask_remote(partition_id from, kv::remote_request asked);
+  void ask_remote(kv::remote_request asked, std::function<void(kv::partition_reply)> done);
   std::optional<partition_id> partition_asked(std::uint64_t origin) const;
   // Throws a violation where another replica of the partition may answer by a lease.
   void leads_now(partition_id partition, term_id term);

@@ -33,6 +33,8 @@ struct cluster_options {
   int whole_clients = 0;  // their transactions come in one request
   bool has_redis = false;  // they use lists in a database of the Redis port, also by its commands
   int keys = 4;
+  int follower_percent = 0;  // of the reads that a follower may answer, those that go to any node
+  int expiry_clients = 0;
   int ephemeral_percent = 15;  // of the operations on single keys
   int optimistic_percent = 50;
   int think_ms_max = 30;

@@ -369,6 +369,14 @@ void replica::honour(kahuna::replica::driver_outputs outputs) {
   for (auto& [partition, news] : outputs.managers)
     if (auto* of = host_.find_home(partition))
       of->send(of->to_manager_, [of, news = std::move(news)] { of->step_manager(news); });
+  for (auto& question : outputs.questions)
+    host_.ask_remote(std::move(question), [this, life = std::weak_ptr(life_)](const kv::partition_reply& answer) {
+      if (life.expired()) return;
+      send(to_partition_, [this, answer] {
+        driver_->take_read_points({answer}, host_.steady_now());
+        settle_partition();
+      });
+    });
   for (auto& answered : outputs.replies) reply(std::move(answered));
   for (auto& input : outputs.inputs) {
     if (const auto* opened = std::get_if<raft::snapshot_opened>(&input)) {
@@ -438,7 +446,10 @@ void replica::step_manager(kv::manager_input input) {
       there->check_partition();
     });
   for (auto& reply : ready.replies) host_.reply(reply.origin, std::move(reply.response));
-  for (auto& asked : ready.remote) host_.ask_remote(id_, std::move(asked));
+  for (auto& asked : ready.remote)
+    host_.ask_remote(std::move(asked), [&host = host_, id = id_](kv::partition_reply answer) {
+      if (auto* asker = host.find_replica(id)) asker->take_remote_answer(answer.origin, std::move(answer.response));
+    });
 }
 
 void replica::take_remote_answer(std::uint64_t token, kv::operation_response response) {

@@ -51,6 +51,12 @@ kahuna::replica::carried_partition replica::carried_settings() {
 kahuna::replica::driver_settings replica::driver_settings() {
   kahuna::replica::driver_settings settings;
   settings.log = id_;
+  settings.outcome_delay = std::chrono::milliseconds(5);
+  settings.self = host_.id();
+  settings.raft_state = [this] {
+    const auto* own = host_.replica_states().find(id_);
+    return own != nullptr ? *own : raft::replica_state{};
+  };
   settings.encode = [](const kv::write_batch& batch) { return messages::encode(batch); };
   settings.take_permit = [this]() -> std::shared_ptr<void> {
     if (!sending_.expired()) return nullptr;

@@ -131,7 +131,7 @@ CAF_TEST(a hundred thousand keys of one bucket are one consistent read while the
       // A slow disk completes few writes during a list.
       for (; lists < 8 || (writer.writes() < 400 && writer.failed() == 0); ++lists) {
         const auto list = connected->get_by_bucket("big/bucket", options);
-        CAF_REQUIRE(list.has_value());
+        if (!list) CAF_FAIL(list.error().message);
         CAF_CHECK_EQUAL(check_staircase(*list), "");
         for (int node = 1; node <= 3; ++node)
           most[static_cast<std::size_t>(node)] = std::max(most[static_cast<std::size_t>(node)], resident_kib(nodes.process_id(node)));

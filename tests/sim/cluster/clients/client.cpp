@@ -80,7 +80,8 @@ void client::attempt(std::shared_ptr<under_way> r) {
       return r->done({std::nullopt, {}, request.term});
   }
   ++request.attempt;
-  const auto to = known.node != no_node && !w.dice.chance(1, 25) ? static_cast<int>(known.node.value) - 1 : draw_node();
+  request.is_for_follower = request.attempt == 1 && kv::is_follower_read(request.op) && w.percent(w.options.follower_percent);
+  const auto to = known.node != no_node && !request.is_for_follower && !w.dice.chance(1, 25) ? static_cast<int>(known.node.value) - 1 : draw_node();
   board_.ask(network::outside, to, r->partition, request, clock_.last(), w.options.attempt_ms * 1'000 + r->wait_us, [this, r](const answer& a) {
     clock_.observe(a.now);
     time_.hear(a.now, instant(duration(board_.w.now())));

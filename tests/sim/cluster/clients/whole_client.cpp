@@ -18,6 +18,7 @@ void whole_client::begin_work() {
   auto& w = board_.w;
   work_ = {};
   work_.began = w.now();
+  if (!keys_.empty() && w.percent(w.options.follower_percent / 2)) return read_alone();
   keys_.clear();
   // Keys of one bucket are in one log, whichever that is.
   const bool is_one_bucket = w.dice.chance(1, 2);
@@ -46,6 +47,21 @@ void whole_client::begin_work() {
     request.step = w.dice.chance(1, 3) ? kv::transaction_step(draw_operations()) : draw_script();
   ask(std::move(request), std::int64_t{whole_timeout_ms} * 1'000, [this](const outcome& o) {
     take(o);
+    rest();
+  });
+}
+
+// A plain read of a key of the last transaction, whose participant may not know the outcome yet.
+void whole_client::read_alone() {
+  keys_ = {keys_.back()};
+  work_.note = "a plain read";
+  ask(kv::get_request{.key = keys_.front()}, std::int64_t{whole_timeout_ms} * 1'000, [this](const outcome& o) {
+    if (const auto* got = o.response ? std::get_if<kv::get_response>(&*o.response) : nullptr) {
+      take_read(0, got->value.view());
+      work_.ended = board_.w.now();
+      work_.ended_as = append_transaction::outcome::committed;
+      history_.add(std::move(work_));
+    }
     rest();
   });
 }

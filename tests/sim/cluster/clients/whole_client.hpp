@@ -19,6 +19,7 @@ class whole_client final : public client {
   kv::run_and_commit_step draw_operations();
   kv::script_step draw_script();
   kv::redis_step draw_commands();
+  void read_alone();
   void take(const outcome& o);
   void take_read(std::size_t place, std::string_view text);
 

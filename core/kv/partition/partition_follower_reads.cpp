@@ -1,0 +1,82 @@
+// The partition core's part in reads at followers (core/replica/logs/follower_reads.hpp).
+#include <algorithm>
+#include <utility>
+
+#include "core/base/test_hooks/planted_bug.hpp"
+#include "core/base/test_hooks/sometimes.hpp"
+#include "core/etcd/state_machine.hpp"
+#include "core/kv/mvcc/operations/operations.hpp"
+#include "core/kv/partition/partition_core.hpp"
+
+namespace kahuna::kv {
+
+namespace {
+
+// Whether the leader might make a read of keys with this prefix wait for the transaction's outcome (participant::pass).
+bool may_block_read(const prepared_transaction& promise, std::string_view prefix, std::uint64_t now_ms) {
+  return (promise.valid_until_ms != 0 && promise.valid_until_ms <= now_ms) ||
+         std::ranges::any_of(promise.writes, [&](const intended_write& write) { return write.key.starts_with(prefix); });
+}
+
+}  // namespace
+
+void partition_core::name_read_point(std::uint64_t origin, raft::log_position applied, bool is_confirmed, timestamp stamp,
+                                     instant now) {
+  if (!is_serving() || has_guest(mode_.mode)) return reply_now(origin, not_leader(id_));
+  clock_.observe(stamp);
+  operation_response point = participant_response(read_point{
+      applied_index_, clock_.last(), applied_proposals_, applied_proposals_ + proposals_.size(), applied.term, applied.index});
+  if (is_confirmed) return reply_now(origin, std::move(point));
+  reply_when_read_is_safe(waiting_reply(origin, std::move(point), false), now);
+}
+
+template <class Request>
+std::optional<operation_response> partition_core::read_keys_as_follower(const Request& request, std::uint64_t now_ms) {
+  constexpr bool is_list = requires { request.limit; };
+  if (!transactions_.prepared().empty() && !KAHUNA_PLANTED("follower.reads_past_promise")) {
+    std::string prefix;
+    if constexpr (is_list)
+      prefix = prefix_of(request);
+    else
+      prefix = request.key;
+    for (const auto& [id, promise] : transactions_.prepared())
+      if (may_block_read(promise, prefix, now_ms)) return std::nullopt;
+  }
+  auto found = kv::evaluate_read(persistent_, request, now_ms);
+  // Only the leader can write the entry that makes an expiry final, and knows whether an extension is under way.
+  if (found.expired_ms > unix_ms(store_.applied_stamp()) && !KAHUNA_PLANTED("follower.reports_expiry_early"))
+    return std::nullopt;
+  // Only the leader can keep the history that further pages need.
+  if constexpr (is_list)
+    if (const auto* page = std::get_if<list_response>(&found.response);
+        page != nullptr && !page->continue_after.empty() && (request.limit == 0 || page->items.size() < request.limit))
+      return std::nullopt;
+  return std::move(found.response);
+}
+
+// A follower may be ahead of its leader's partition. It must not show a write that a later read at the leader would miss.
+std::optional<operation_response> partition_core::read_as_follower(const partition_request& request) {
+  if (request.read_index == log_index{} || is_storing_ahead() || admit(request)) return std::nullopt;
+  if (applied_index_ < request.read_index && !KAHUNA_PLANTED("follower.reads_before_it_has_applied")) return std::nullopt;
+  if (applied_index_ > request.read_index && !KAHUNA_PLANTED("follower.reads_ahead_of_its_leader")) return std::nullopt;
+  auto answer = std::visit(
+      [&]<class Request>(const Request& read) -> std::optional<operation_response> {
+        if constexpr (std::is_same_v<Request, etcd_read_request>)
+          return etcd_->read_as_follower(read, role_.leader);
+        else if constexpr (requires { kv::evaluate_read(persistent_, read, 0); })
+          return read_keys_as_follower(read, unix_ms(request.read_stamp));
+        else
+          return std::nullopt;
+      },
+      request.op);
+  if (!answer) return answer;
+  if (const auto bytes = payload_bytes(*answer); bytes > small_bytes_max && !has_room(bytes, options_.pending_bytes_max)) {
+    dropped_bytes_ += bytes;
+    return std::nullopt;
+  }
+  KAHUNA_SOMETIMES("follower.answers_a_read");
+  ++follower_reads_;
+  return answer;
+}
+
+}  // namespace kahuna::kv
