@@ -1,4 +1,4 @@
-"""Three nodes on this machine, for tests of the HTTP clients. They are killed and started again while a client works."""
+"""Nodes on this machine, for tests of the HTTP clients. They are killed and started again while a client works."""
 
 from __future__ import annotations
 
@@ -49,17 +49,19 @@ def programs_or(built: str) -> str:
 
 
 class Cluster:
-    def __init__(self, programs: str) -> None:
+    def __init__(self, programs: str, nodes: int = 3) -> None:
+        """More than three nodes are in three zones, and their leaders stay spread."""
         self._node = os.path.join(programs, "kahuna-node")
         self._folder = tempfile.mkdtemp(prefix="kahuna-clients-")
-        ports = free_ports(6)
-        self._listen, self._http = ports[:3], ports[3:]
-        self._processes: list[subprocess.Popen[bytes] | None] = [None, None, None]
-        for number in range(3):
+        ports = free_ports(2 * nodes)
+        self._listen, self._http = ports[:nodes], ports[nodes:]
+        self._processes: list[subprocess.Popen[bytes] | None] = [None] * nodes
+        for number in range(nodes):
             self.start(number)
-        for number in range(3):
+        for number in range(nodes):
             self.wait_until_ready(number)
-        self.wait_until_settled()
+        if nodes <= 3:
+            self.wait_until_settled()
 
     @property
     def addresses(self) -> list[str]:
@@ -89,6 +91,8 @@ class Cluster:
             "election-timeout": os.environ.get("TEST_ELECTION_TIMEOUT_MS", "1000"),
             "log-level": "error",
         }
+        if len(self._listen) > 3:
+            options["zone"] = f"z{number % 3}"
         words = [word for name, value in options.items() for word in (f"--{name}", value)]
         # A large disk would count as nearly full with 20 GiB free.
         os.environ["KAHUNA_TEST_DISK_GIB"] = "20"

@@ -77,6 +77,8 @@ std::vector<kv::operation_response> transaction_responses() {
           kv::participant_response{kv::read_answer{v, 7}},
           kv::participant_response{kv::list_answer{{}, timestamp{9}}},
           kv::participant_response{kv::vote{false, "it was changed", timestamp{9}, 5000}},
+          kv::participant_response{kv::vote{true, {}, timestamp{9}, 0, false, {std::nullopt, v}}},
+          kv::participant_response{kv::read_point{log_index{300}, timestamp{9}, 4, 5, term_id{3}, log_index{7}}},
           kv::participant_response{kv::transaction_status{kv::transaction_state::aborted, timestamp{}, "wounded"}}};
 }
 

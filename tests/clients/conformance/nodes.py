@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import time
 from typing import Mapping
 
 from cluster import Cluster
 from http_messages import BROKEN, Json, Message, exchange
 
-NODES = 3
+NODES = int(os.environ.get("KAHUNA_TEST_NODES", "3"))
 PATIENCE = 60.0  # for what must happen soon, on a busy machine
 CALM = 2.5  # between a node's return and the next kill
 

@@ -495,6 +495,40 @@ CAF_TEST(ranges and remarks and locks of buckets are written from format level 7
   CAF_CHECK_EQUAL(level_of_step(kv::run_and_commit_step{{kv::require_request{}}}), 7);
 }
 
+CAF_TEST(reservations and reads at followers are written from format level 7 on) {
+  const auto check = [](const auto& grown, const std::string& version, const std::string& more) {
+    CAF_CHECK_EQUAL(hex(encode(grown, 7)), version + hex(encode(grown, 6)).substr(2) + more);
+    check_round_trip(grown);
+  };
+  const kv::version v{3, false, timestamp{8}, timestamp{9}, 0, "v"};
+  const std::string version_bytes = "01" "0600080900" "0176" "00";
+  const std::vector<kv::intended_write> writes{{kv::durability::persistent, "k", v}};
+  const auto writes_bytes = "01" "0100016b" + version_bytes + "0000";
+  check(kv::participant_commit{{}, {}, timestamp{9}, 0, {partition_id{1}}, writes}, "01", writes_bytes);
+  check(kv::participant_resolve{timestamp{9}, writes}, "01", writes_bytes);
+  check(kv::transaction_record{{}, term_id{6}, timestamp{9}, {partition_id{1}}, writes}, "01", writes_bytes);
+  check(kv::transaction_status{kv::transaction_state::committed, timestamp{9}, {}, false, false, {}, writes}, "03", writes_bytes);
+  check(kv::vote{true, {}, timestamp{9}, 0, false, {std::nullopt, v}}, "02", "02" "00" "01" + version_bytes);
+  auto promise = sample_batch().transactions.prepared.front();
+  promise.is_reservation = true;
+  check(promise, "01", "01");
+  auto read = sample_requests().requests[1];
+  read.is_for_follower = true;
+  check(read, "02", "01");
+
+  const kv::participant_body reserve = kv::participant_reserve{{{.key = "k"}}};
+  const kv::participant_body question = kv::read_point_request{node_id{2}, partition_id{1}, term_id{300}};
+  const kv::participant_response point = kv::read_point{log_index{300}, timestamp{9}, 4, 5, term_id{3}, log_index{7}};
+  CAF_CHECK_EQUAL(hex(encode(reserve, 7)), "0a00" "01" "0000016b02");
+  CAF_CHECK_EQUAL(hex(encode(question, 7)), "0b00" "0201ac02");
+  CAF_CHECK_EQUAL(hex(encode(point, 7)), "0400" "ac020904050307");
+  const auto level_of_body = [](kv::participant_body body) { return kv::level_of(kv::participant_request{{}, {}, {}, {}, 0, std::move(body)}); };
+  CAF_CHECK_EQUAL(level_of_body(reserve), 7);
+  CAF_CHECK_EQUAL(level_of_body(question), 7);
+  CAF_CHECK_EQUAL(level_of_body(kv::participant_resolve{timestamp{9}, writes}), 7);
+  CAF_CHECK_EQUAL(level_of_body(kv::participant_resolve{timestamp{9}}), 1);
+}
+
 CAF_TEST(grown classes end in what is new) {
   const auto condition = sample_condition();
   CAF_CHECK_EQUAL(hex(encode(condition, 3)), "01" + hex(encode(condition, 2)).substr(2) + "03ac02");

@@ -579,4 +579,20 @@ CAF_TEST(a stored key of another form is damage and not a walk without end) {
   CAF_CHECK_EQUAL(walk(""), "b:r0 ");
 }
 
+CAF_TEST(a store that is still at format level 6 keeps reservations and their writes) {
+  const shared_format_level level(6);
+  store->write_at(level);
+  const std::vector<kv::intended_write> writes{{kv::durability::persistent, "k", made(0, "v")}};
+  entry e;
+  e.transactions.prepared.push_back({{timestamp{1}, 0, 1}, term_id{1}, partition_id{2}, timestamp{2}, 0, 0, {"k"}, {}, writes, true});
+  e.transactions.decided.push_back({{timestamp{1}, 0, 2}, term_id{1}, timestamp{3}, {partition_id{2}}, writes});
+  apply_entry(*store, e);
+  store->checkpoint({});
+  reopen();
+  const auto loaded = store->load_transactions();
+  CAF_REQUIRE(loaded.has_value());
+  CAF_CHECK(loaded->prepared == e.transactions.prepared);
+  CAF_CHECK(loaded->records == e.transactions.decided);
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -18,6 +18,7 @@ namespace {
 constexpr partition_id partition{3};
 constexpr node_id n1{1}, n2{2};
 constexpr instant now{std::chrono::seconds(100)};
+constexpr std::chrono::milliseconds outcome_delay{5};
 
 struct side {
   std::shared_ptr<persistence::memory_store> disk = std::make_shared<persistence::memory_store>();
@@ -52,6 +53,7 @@ struct side {
     given.may_copy_keys = [] { return false; };
     given.applied_bytes_max = 600;
     given.pressure = [this] { return disk->write_pressure(); };
+    given.outcome_delay = outcome_delay;
     return given;
   }
 
@@ -120,6 +122,30 @@ struct fixture {
   side follower;
   std::vector<raft::log_entry> log;
   std::uint64_t asked = 0;
+};
+
+// The leader has just heard that a transaction, which has reserved the key k, sets it to v.
+struct outcome_fixture : fixture {
+  outcome_fixture() {
+    demand(kv::participant_reserve{{{.key = "k"}}});
+    CAF_REQUIRE_EQUAL(entries_at(now), 1u);
+    demand(kv::participant_resolve{stamp + 100, {{kv::durability::persistent, "k", {0, false, {}, {}, 0, "v"}}}});
+    CAF_REQUIRE_EQUAL(entries_at(now), 0u);
+  }
+
+  void ask(kv::operation op) {
+    kv::partition_request request;
+    request.origin = ++asked;
+    request.op = std::move(op);
+    leader.core().step(kv::operations{{std::move(request)}, stamp}, now);
+  }
+  void demand(kv::participant_body body) {
+    ask(kv::participant_request{partition, {stamp, 7, 1}, term, partition_id{1}, unix_ms(stamp) + 5'000, std::move(body)});
+  }
+  // Ends a turn, and commits its entries.
+  std::size_t entries_at(instant time) { return commit(leader.driver.finish_turn({}, stamp, time)).size(); }
+
+  const timestamp stamp = timestamp_at(1'700'000'000'000);
 };
 
 }  // namespace
@@ -313,6 +339,34 @@ CAF_TEST(no entry is applied while the store is full) {
   follower.disk->press(store_pressure::lagging);
   CAF_CHECK(follower.driver.finish_turn({}, {}, now).raft.applied == log.back().index);
   CAF_CHECK(!follower.driver.next_turn());
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST_FIXTURE_SCOPE(deferred_outcome_tests, outcome_fixture)
+
+CAF_TEST(an outcome gets an entry of its own after the delay) {
+  CAF_CHECK(leader.driver.next_turn() == outcome_delay);
+  CAF_CHECK_EQUAL(entries_at(now + outcome_delay - duration{1}), 0u);
+  CAF_CHECK_EQUAL(entries_at(now + outcome_delay), 1u);
+  CAF_CHECK_EQUAL(leader.value("k"), "v");
+}
+
+CAF_TEST(an outcome shares the entry of the next write) {
+  set("d", "new");
+  CAF_CHECK_EQUAL(entries_at(now), 1u);
+  CAF_CHECK_EQUAL(leader.value("k"), "v");
+  CAF_CHECK_EQUAL(leader.value("d"), "new");
+}
+
+CAF_TEST(an outcome is proposed at once when a reader waits for it) {
+  ask(kv::get_request{.key = "a"});
+  CAF_CHECK_EQUAL(entries_at(now), 0u);
+  ask(kv::get_request{.key = "k"});
+  CAF_CHECK_EQUAL(entries_at(now), 1u);
+  const auto replies = leader.driver.take_ready().replies;
+  CAF_REQUIRE_EQUAL(replies.size(), 2u);
+  CAF_CHECK_EQUAL(std::get<kv::get_response>(replies.back().response).value.str(), "v");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -74,6 +74,18 @@ std::vector<file_line> sorted(std::vector<key_record> keys) {
   return {keys.begin(), keys.end()};
 }
 
+// A participant has reserved two keys at this time. A commit is at 77, and writes only the first key.
+result<rescued_state> open_reserved(timestamp reserved, bool is_committed) {
+  survivor anchor, participant;
+  anchor.head.logs = {{0, 1, 1}};
+  participant.head.logs = {{1, 1, 1}, {2, 1, 1}};
+  if (is_committed) anchor.lines = {decision_record{"t", timestamp{77}, 0}, promise(set(key_of(1), "new"), "decided:t", 0)};
+  for (const auto& key : {key_of(1), key_of(2)})
+    participant.lines.emplace_back(promise({.key = key, .revision = 0, .modified = reserved}, "reserved:t", 0));
+  for (auto& line : sorted({set(key_of(1), "old"), set(key_of(2), "old")})) participant.lines.push_back(line);
+  return open({participant, anchor});
+}
+
 }  // namespace
 
 CAF_TEST(each partition is taken from the log with the highest term and then index) {
@@ -105,6 +117,24 @@ CAF_TEST(prepared writes count if the chosen log says that their transaction com
   auto state = open({one, two});
   CAF_CHECK((read(state) == std::map<std::string, std::string>{{key_of(0), "old"}, {key_of(1), "new"}, {key_of(2), "old"}}));
   CAF_CHECK((state->undecided() == std::vector<std::string>{key_of(2)}));
+}
+
+CAF_TEST(reserved keys get the writes that the anchor has recorded) {
+  auto state = open_reserved(timestamp{76}, true);
+  CAF_CHECK((read(state) == std::map<std::string, std::string>{{key_of(1), "new"}, {key_of(2), "old"}}));
+  CAF_CHECK(state->undecided().empty());
+}
+
+CAF_TEST(reserved keys without a decision keep their values) {
+  auto state = open_reserved(timestamp{76}, false);
+  CAF_CHECK((read(state) == std::map<std::string, std::string>{{key_of(1), "old"}, {key_of(2), "old"}}));
+  CAF_CHECK(std::ranges::is_permutation(state->undecided(), std::vector{key_of(1), key_of(2)}));
+}
+
+CAF_TEST(a reservation that is later than its commit writes nothing) {
+  auto state = open_reserved(timestamp{78}, true);
+  CAF_CHECK((read(state) == std::map<std::string, std::string>{{key_of(1), "old"}, {key_of(2), "old"}}));
+  CAF_CHECK(state->undecided().empty());
 }
 
 CAF_TEST(files that do not belong together are refused) {

@@ -22,6 +22,7 @@ struct participant_fixture : partition_fixture {
     participant_request asked;
     asked.id = {timestamp_at(wall_ms), 7, transaction_number};
     asked.term = coordinated_in;
+    asked.anchor = anchor;
     asked.deadline_ms = wall + 5'000;
     asked.body = std::move(body);
     partition_request request;
@@ -62,6 +63,7 @@ struct participant_fixture : partition_fixture {
     return "?";
   }
 
+  partition_id anchor{0};
   term_id coordinated_in{1};
   std::uint64_t transaction_number = 1;  // younger transactions have higher numbers
 };

@@ -10,6 +10,7 @@
 #include "core/api/answer_digest.hpp"
 #include "core/kv/txn/transaction_manager_core.hpp"
 #include "core/routing/partition_map.hpp"
+#include "messages/codec/receipts.hpp"
 
 namespace kahuna::testing {
 
@@ -21,7 +22,8 @@ struct transaction_manager_fixture {
   static constexpr std::uint64_t wall_ms = 1'700'000'000'000;
 
   explicit transaction_manager_fixture(std::uint64_t seed = 1, bool commits_jointly = false)
-      : manager({.self = partition_id{0}, .slices = slices, .read_bytes_max = 4 << 20, .kept_bytes_max = 2 << 20, .may_commit_jointly = commits_jointly},
+      : manager({.self = partition_id{0}, .slices = slices, .read_bytes_max = 4 << 20, .kept_bytes_max = 2 << 20, .may_commit_jointly = commits_jointly,
+                 .receipts = messages::receipts()},
                 prng(seed)) {
     header.id = {timestamp_at(wall_ms), 7, 1};
     header.anchor = partition_id{0};

@@ -1,0 +1,180 @@
+// A participant's side of a reservation, and the anchor's record of it.
+#define CAF_SUITE participant_reservations
+#include "caf/test/unit_test.hpp"
+#include "tests/unit/core/kv/txn/participant_fixture.hpp"
+
+using namespace kahuna;
+using namespace kahuna::testing;
+
+namespace {
+
+struct fixture : participant_fixture {
+  fixture() { anchor = partition_id{1}; }
+
+  std::uint64_t reserve(const std::string& key, lock_demand lock = lock_demand::exclusive) {
+    return demand(participant_reserve{{{.key = key, .lock = lock}}});
+  }
+  template <class Answer>
+  Answer said(std::uint64_t asked) const {
+    return std::get<Answer>(std::get<participant_response>(replies.at(asked)));
+  }
+  // Reserves the key k. Returns an outcome that sets it to v.
+  participant_resolve promise() {
+    const auto asked = reserve("k");
+    commit();
+    CAF_REQUIRE_EQUAL(outcome(asked), "yes");
+    return {said<vote>(asked).prepared + 1, {write_of("k", "v")}};
+  }
+  // Commits, as the anchor, a write of another partition.
+  void decide() {
+    anchor = partition_id{0};
+    demand(participant_commit{{}, {}, {}, 0, {partition_id{1}}, {write_of("there", "v")}}, 1);
+    commit();
+  }
+};
+
+}  // namespace
+
+CAF_TEST_FIXTURE_SCOPE(participant_reservations_tests, fixture)
+
+CAF_TEST(a reservation is answered with the versions once its entry is applied) {
+  ask(expiring("k", "old", 1'000));
+  commit();
+  const auto asked = demand(participant_reserve{{{.key = "absent"}, {.key = "k"}}});
+  CAF_CHECK_EQUAL(outcome(asked), "none");
+  CAF_CHECK_EQUAL(uncommitted.size(), 1u);
+  commit();
+  CAF_REQUIRE_EQUAL(outcome(asked), "yes");
+  const auto verdict = said<vote>(asked);
+  const std::vector<std::optional<version>> expected{std::nullopt, store->latest("k")->value()};
+  CAF_CHECK(verdict.reserved == expected);
+  CAF_CHECK_EQUAL(verdict.valid_until_ms, wall + 1'000);
+  CAF_CHECK_EQUAL(outcome(reserve("k")), "unavailable");
+}
+
+CAF_TEST(the anchor reserves its keys without an entry) {
+  anchor = partition_id{0};
+  CAF_CHECK_EQUAL(outcome(reserve("k")), "yes");
+  CAF_CHECK_EQUAL(uncommitted.size(), 0u);
+}
+
+CAF_TEST(a reservation that meets a lock is refused and holds nothing) {
+  demand(participant_read{.key = "k", .lock = lock_demand::shared});
+  transaction_number = 2;
+  CAF_CHECK_EQUAL(outcome(demand(participant_reserve{{{.key = "free"}, {.key = "k"}}})), "no");
+  CAF_CHECK_EQUAL(uncommitted.size(), 0u);
+  const auto written = ask(set("free", "v"));
+  commit();
+  CAF_CHECK_EQUAL(answer(written), "set r0");
+}
+
+CAF_TEST(readers of a reserved key wait for the writes of the outcome) {
+  const auto committed = promise();
+  const auto read = ask(get("k"));
+  const auto resolved = demand(committed);
+  CAF_CHECK_EQUAL(answer(read), "none");
+  commit();
+  CAF_CHECK_EQUAL(outcome(resolved), "committed");
+  CAF_CHECK_EQUAL(answer(read), "v r0");
+  CAF_CHECK(store->latest("k")->value().modified == committed.committed);
+}
+
+CAF_TEST(a reserved key that the outcome does not write stays as it was) {
+  demand(participant_resolve{promise().committed});
+  commit();
+  CAF_CHECK_EQUAL(answer(ask(get("k"))), "not found");
+}
+
+CAF_TEST(a late copy of a reservation does not apply the commit again) {
+  const auto committed = promise();
+  demand(committed);
+  commit();
+  ask(set("k", "later"));
+  commit();
+  promise();
+  demand(committed);
+  commit();
+  CAF_CHECK_EQUAL(answer(ask(get("k"))), "later r1");
+  CAF_CHECK(!core->holds_transactions());
+}
+
+CAF_TEST(a reservation waits for an outcome that is being logged) {
+  demand(promise());
+  transaction_number = 2;
+  const auto waiting = reserve("k");
+  commit();
+  commit();
+  CAF_REQUIRE_EQUAL(outcome(waiting), "yes");
+  CAF_CHECK_EQUAL(said<vote>(waiting).reserved.at(0).value().value.str(), "v");
+}
+
+CAF_TEST(a reservation that is aborted while it waits promises nothing) {
+  demand(promise());
+  transaction_number = 2;
+  const auto waiting = reserve("k");
+  CAF_CHECK_EQUAL(outcome(waiting), "none");
+  demand(participant_resolve{});
+  commit();
+  CAF_CHECK_EQUAL(outcome(waiting), "no");
+  CAF_CHECK_EQUAL(uncommitted.size(), 0u);
+  CAF_CHECK(!core->holds_transactions());
+}
+
+CAF_TEST(a reservation outlives the leadership) {
+  const auto committed = promise();
+  follow(2);
+  lead_in(3);
+  const auto read = ask(get("k"));
+  CAF_CHECK_EQUAL(answer(read), "none");
+  demand(committed);
+  commit();
+  CAF_CHECK_EQUAL(answer(read), "v r0");
+}
+
+CAF_TEST(a restored promise protects its expiry after a promise with a later one) {
+  ask(expiring("soon", "v", 1'000));
+  ask(expiring("late", "v", 4'000));
+  commit();
+  reserve("soon", lock_demand::shared);
+  commit();
+  follow(2);
+  lead_in(3);
+  // Unlike a read or a reservation, a prepare does not look at the expiries of the restored promises.
+  transaction_number = 2;
+  const observed_key seen{durability::persistent, "late", true, 0, false, store->latest("late")->value().modified, true};
+  const auto prepared = demand(participant_prepare{{{seen}, {}}, {}});
+  commit();
+  CAF_REQUIRE_EQUAL(outcome(prepared), "yes");
+
+  wall += 2'000;
+  const auto read = ask(get("soon"));
+  commit();
+  CAF_CHECK_EQUAL(answer(read), "none");
+  transaction_number = 1;
+  demand(participant_resolve{});
+  commit();
+  commit();
+  CAF_CHECK_EQUAL(answer(read), "not found");
+}
+
+CAF_TEST(a record tells the reserved writes until the next entry forgets it) {
+  decide();
+  CAF_CHECK_EQUAL(outcome(demand(participant_forget{})), "none");
+  CAF_CHECK_EQUAL(uncommitted.size(), 0u);
+  const auto status = said<transaction_status>(demand(participant_lookup{}));
+  CAF_CHECK(status.reserved_writes == std::vector{write_of("there", "v")});
+  ask(set("k", "v"));
+  CAF_CHECK_EQUAL(uncommitted.size(), 1u);
+  commit();
+  CAF_CHECK_EQUAL(outcome(demand(participant_lookup{})), "aborted");
+}
+
+CAF_TEST(a sweep forgets a record if nothing is written) {
+  decide();
+  demand(participant_forget{});
+  step(sweep{timestamp_at(wall)});
+  commit();
+  CAF_CHECK_EQUAL(outcome(demand(participant_lookup{})), "aborted");
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
