@@ -195,7 +195,6 @@ replica::driver_settings driver_settings_of(self_pointer self, const partition_s
   if (settings.time != nullptr) driver.budget = settings.time;
   driver.applied_bytes_max = applied_bytes_max;
   driver.pressure = settings.pressure;
-  driver.outcome_delay = settings.raft.options.heartbeat_interval / 10;
   driver.self = settings.raft.self;
   driver.raft_state = [self] { return raft_state_of(self->state); };
   return driver;

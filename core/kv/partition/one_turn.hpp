@@ -32,7 +32,7 @@ class one_turn {
   // Returns a partition of this log; nullptr: it is elsewhere.
   using finder = std::function<partition_core*(partition_id)>;
 
-  // `stamp` is fresh from the node's clock. Requires that no partition of a shared log has an open batch.
+  // `stamp` is fresh from the node's clock. Requires that no partition has an open batch.
   one_turn(finder find, timestamp stamp, instant now);
 
   // Takes a request of partition_ready::whole. False: its anchor is not in this log, and the driver has to refuse it.

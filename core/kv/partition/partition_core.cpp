@@ -143,8 +143,8 @@ bool partition_core::has_ready() const {
          claim_.bytes() != large_bytes();
 }
 
-partition_ready partition_core::take_ready(bool keeps_open_batch) {
-  if (!keeps_open_batch) close_batch();
+partition_ready partition_core::take_ready() {
+  close_batch();
   if (!unconfirmed_.empty()) {
     // One read confirms the leadership for everything that was evaluated before it was asked.
     const auto read_id = next_read_id_++;

@@ -88,9 +88,7 @@ class partition_core final : private etcd::host {
   bool is_storing_ahead() const { return ahead_.batch != nullptr; }
 
   // Moves out everything owed so far.
-  partition_ready take_ready(bool keeps_open_batch = false);
-  // Since when the open batch has had nothing but outcomes of transactions; nullopt: it has more, or a request may wait for it.
-  std::optional<instant> deferred_since() const { return open_batch_ && is_serving() && participant_.waiting_requests() == 0 ? deferred_since_ : std::nullopt; }
+  partition_ready take_ready();
   // False: take_ready() would return nothing and change nothing. Most partitions of a shared log are idle in most turns.
   bool has_ready() const;
 
@@ -310,7 +308,6 @@ class partition_core final : private etcd::host {
   timestamp next_stamp(timestamp above) override;
   void note_expiry(std::uint64_t expired_ms) override;
   open_proposal open_entry(std::size_t bytes) override;
-  open_proposal open_deferred_entry(std::size_t bytes) override;
   void answer_when_certain(proposal_number rests_on, std::uint64_t origin, operation_response response, instant now) override;
   void answer_when_applied(proposal_number proposal, std::uint64_t origin, operation_response response,
                            bool is_write = false) override;
@@ -385,7 +382,6 @@ class partition_core final : private etcd::host {
   std::uint32_t entries_since_checkpoint_ = 0;
   std::shared_ptr<write_batch> open_batch_;
   std::size_t open_batch_bytes_ = 0;
-  std::optional<instant> deferred_since_;
   // Where in it those keys are of which only the newest version stays.
   std::unordered_map<std::string, std::size_t> open_without_history_;
 

@@ -412,7 +412,6 @@ void partition_core::open_batch() {
     proposals_.emplace_back();
   }
   open_batch_->stamp = clock_.last();
-  deferred_since_.reset();
 }
 
 void partition_core::make_room(std::size_t bytes) {

@@ -123,13 +123,6 @@ participant_host::open_proposal partition_core::open_entry(std::size_t bytes) {
   return {open_batch_, applied_proposals_ + proposals_.size()};
 }
 
-participant_host::open_proposal partition_core::open_deferred_entry(std::size_t bytes) {
-  const auto since = open_batch_ ? deferred_since_ : now_;
-  auto entry = open_entry(bytes);
-  deferred_since_ = since;
-  return entry;
-}
-
 void partition_core::answer_when_certain(proposal_number rests_on, std::uint64_t origin, operation_response response,
                                          instant now) {
   reply_when_certain(rests_on, waiting_reply(origin, std::move(response), false), now);

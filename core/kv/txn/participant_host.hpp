@@ -38,8 +38,6 @@ class participant_host {
   };
   // Returns the next entry; the caller adds up to `bytes` to it.
   virtual open_proposal open_entry(std::size_t bytes) = 0;
-  // Likewise, but the entry may wait a moment for further contents.
-  virtual open_proposal open_deferred_entry(std::size_t bytes) { return open_entry(bytes); }
   // Add to the open entry a new version, and the answer for repetitions of the request. `keeps_session`: see write_decision.
   virtual void write(const std::string& key, version newest, bool keeps_session) = 0;
   virtual void remember(const partition_request& request, const write_result& answer) = 0;

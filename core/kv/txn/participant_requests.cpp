@@ -382,7 +382,7 @@ void participant::evaluate(const partition_request& request, const participant_r
     if (const auto ephemeral = promised_ephemeral_writes_.find(id); ephemeral != promised_ephemeral_writes_.end())
       resolved.ephemeral_writes = ephemeral->second;
   }
-  const auto entry = host_.open_deferred_entry(64);
+  const auto entry = host_.open_entry(64);
   if (is_committed) write(writes, body.committed);
   entry.batch->transactions.resolved.push_back(id);
   resolutions_under_way_[id] = entry.number;

@@ -6,8 +6,7 @@
 // Invariants:
 //   1. a read gets the answer to a question that was sent after the read had arrived.
 //   2. no read gets a point before the leader has applied all that it had proposed at its first answer. After a crash, the
-//   store may
-//      hold writes beyond its applied index, and these are among those proposals.
+//      store may hold writes beyond its applied index, and these are among those proposals.
 //   3. after a read has waited in vain, all reads are refused at once until the awaited answer or entry has come.
 #pragma once
 

@@ -489,11 +489,11 @@ log_index log_driver::next_index(carried& c) {
   return ++c.proposed;
 }
 
-void log_driver::gather(bool keeps_open_batch) {
+void log_driver::gather() {
   joint_entries together;
   for (auto& [partition, c] : carried_) {
     if (!c.core->has_ready()) continue;
-    auto ready = c.core->take_ready(keeps_open_batch);
+    auto ready = c.core->take_ready();
     collect(partition, ready);
     if (ready.proposals.empty()) continue;
     pending_.raft.proposal_term = role_.term;

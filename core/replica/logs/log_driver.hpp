@@ -83,8 +83,6 @@ struct driver_settings {
   std::size_t applied_bytes_max = SIZE_MAX;
   // Bulk requests slow down while the store lags, and no entry is applied while it is full.
   std::function<store_pressure()> pressure = [] { return store_pressure::none; };
-  // How long the outcomes of transactions wait for an entry that is written anyway.
-  duration outcome_delay{};
   node_id self{};
   // Returns the present state of this log's Raft replica, which may be newer than the events that the driver has received.
   std::function<raft::replica_state()> raft_state = [] { return raft::replica_state{}; };
@@ -268,7 +266,7 @@ class log_driver {
   void step_added(instant now);
   readiness readiness_for(partition_id partition, log_index index) const;
   void leave(partition_id partition, const raft::configuration& members, bool has_keys, term_id next_term, instant now);
-  void gather(bool keeps_open_batch = false);
+  void gather();
   void go_on_leaving(instant now);
   bool holds_transactions() const;
   void note_gaps();
@@ -286,7 +284,6 @@ class log_driver {
   void evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,
                         const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now);
   void commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
-  duration time_to_defer(instant now);
   void run_whole(timestamp stamp, instant now);
   std::optional<std::string> commit(kv::joint_commit& wanted, timestamp stamp, instant now, std::set<partition_id>& partitions);
   void propose_as_one(const std::set<partition_id>& partitions);

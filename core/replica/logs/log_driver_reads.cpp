@@ -1,7 +1,6 @@
 // Reads at followers (follower_reads.hpp): the follower's questions, and the leader's answers.
 #include <utility>
 
-#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/replica/logs/log_driver.hpp"
 
 namespace kahuna::replica {
@@ -27,8 +26,7 @@ bool log_driver::take_for_follower(partition_id partition, kv::partition_request
   const auto state = settings_.raft_state();
   const auto confirms = [&](node_id node) { return node == settings_.self || node == question->follower ? 1 : 0; };
   const bool is_confirmed = state.term == role_.term && !state.members.voters.empty() && state.members.agreed(confirms) == 1;
-  find(partition)->name_read_point(request.origin, {own()->core->applied_index(), role_.term},
-                                   is_confirmed || KAHUNA_PLANTED("follower.leader_not_confirmed"), stamp, now);
+  find(partition)->name_read_point(request.origin, {own()->core->applied_index(), role_.term}, is_confirmed, stamp, now);
   return true;
 }
 

@@ -80,29 +80,22 @@ driver_outputs log_driver::finish_turn(std::vector<kv::joint_commit> transaction
   admitting present(*this, stamp, now);
   next_turn_ = admission_.go_on(present, now);
   // Earlier proposals get entries of their own.
-  gather(time_to_defer(now) > duration{});
+  gather();
   if (!transactions.empty()) {
     commit_jointly(std::move(transactions), stamp, now);
-    gather(time_to_defer(now) > duration{});
+    gather();
   }
   if (!whole_.empty()) {
     run_whole(stamp, now);
-    gather(time_to_defer(now) > duration{});
+    gather();
   }
   // A request that has waited for a commit may have begun long work.
   if (!next_turn_ && present.has_slice()) next_turn_ = duration{};
-  if (const auto left = time_to_defer(now); left > duration{}) next_turn_ = std::min(next_turn_.value_or(left), left);
   if (is_applying_) {
     const auto pause = settings_.pressure() == store_pressure::full ? full_store_pause : duration{};
     next_turn_ = std::min(next_turn_.value_or(pause), pause);
   }
   return std::exchange(pending_, {});
-}
-
-// The shared log defers nothing, because the parts of a joint entry must be their partitions' only proposals.
-duration log_driver::time_to_defer(instant now) {
-  const auto since = is_shared() || own() == nullptr ? std::nullopt : own()->core->deferred_since();
-  return since ? *since + settings_.outcome_delay - now : duration{};
 }
 
 void log_driver::run_whole(timestamp stamp, instant now) {

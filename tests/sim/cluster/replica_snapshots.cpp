@@ -51,7 +51,6 @@ kahuna::replica::carried_partition replica::carried_settings() {
 kahuna::replica::driver_settings replica::driver_settings() {
   kahuna::replica::driver_settings settings;
   settings.log = id_;
-  settings.outcome_delay = std::chrono::milliseconds(5);
   settings.self = host_.id();
   settings.raft_state = [this] {
     const auto* own = host_.replica_states().find(id_);

@@ -18,13 +18,13 @@ namespace {
 constexpr partition_id partition{3};
 constexpr node_id n1{1}, n2{2};
 constexpr instant now{std::chrono::seconds(100)};
-constexpr std::chrono::milliseconds outcome_delay{5};
 
 struct side {
   std::shared_ptr<persistence::memory_store> disk = std::make_shared<persistence::memory_store>();
   std::unique_ptr<persistence::data_store> store =
       *persistence::data_store::open(disk, partition, [](const error& e) { CAF_FAIL(e.message); }, {300, 100});
   bool may_send = true;
+  raft::replica_state raft_state;
   replica::log_driver driver{settings()};
 
   side() { driver.carry({own(), nullptr, std::nullopt}, now); }
@@ -53,7 +53,8 @@ struct side {
     given.may_copy_keys = [] { return false; };
     given.applied_bytes_max = 600;
     given.pressure = [this] { return disk->write_pressure(); };
-    given.outcome_delay = outcome_delay;
+    given.self = n1;
+    given.raft_state = [this] { return raft_state; };
     return given;
   }
 
@@ -122,30 +123,6 @@ struct fixture {
   side follower;
   std::vector<raft::log_entry> log;
   std::uint64_t asked = 0;
-};
-
-// The leader has just heard that a transaction, which has reserved the key k, sets it to v.
-struct outcome_fixture : fixture {
-  outcome_fixture() {
-    demand(kv::participant_reserve{{{.key = "k"}}});
-    CAF_REQUIRE_EQUAL(entries_at(now), 1u);
-    demand(kv::participant_resolve{stamp + 100, {{kv::durability::persistent, "k", {0, false, {}, {}, 0, "v"}}}});
-    CAF_REQUIRE_EQUAL(entries_at(now), 0u);
-  }
-
-  void ask(kv::operation op) {
-    kv::partition_request request;
-    request.origin = ++asked;
-    request.op = std::move(op);
-    leader.core().step(kv::operations{{std::move(request)}, stamp}, now);
-  }
-  void demand(kv::participant_body body) {
-    ask(kv::participant_request{partition, {stamp, 7, 1}, term, partition_id{1}, unix_ms(stamp) + 5'000, std::move(body)});
-  }
-  // Ends a turn, and commits its entries.
-  std::size_t entries_at(instant time) { return commit(leader.driver.finish_turn({}, stamp, time)).size(); }
-
-  const timestamp stamp = timestamp_at(1'700'000'000'000);
 };
 
 }  // namespace
@@ -331,6 +308,24 @@ CAF_TEST(a large entry is stored in slices while its partition serves nothing) {
   CAF_CHECK(leader.core().is_serving());
 }
 
+CAF_TEST(a question of a follower confirms the leader only if the two are a majority in one term) {
+  const auto answer_with = [&](std::uint32_t voters, term_id of_leader, term_id of_follower) -> std::string {
+    const auto after_lease = now + std::chrono::hours(2);
+    leader.raft_state = {of_leader, {}};
+    for (std::uint32_t i = 1; i <= voters; ++i) leader.raft_state.members.voters.push_back(node_id{i});
+    kv::partition_request question;
+    question.op = kv::participant_request{partition, {}, {}, {}, 0, kv::read_point_request{n2, partition, of_follower}};
+    leader.driver.admit(partition, {question}, nullptr, {}, after_lease);
+    const auto outputs = leader.driver.take_ready();
+    if (!outputs.raft.reads.empty()) return "asks a majority";
+    return std::holds_alternative<error>(outputs.replies.back().response) ? "refuses" : "answers";
+  };
+  CAF_CHECK_EQUAL(answer_with(3, term, term), "answers");
+  CAF_CHECK_EQUAL(answer_with(5, term, term), "asks a majority");
+  CAF_CHECK_EQUAL(answer_with(3, term + 1, term), "asks a majority");
+  CAF_CHECK_EQUAL(answer_with(3, term, term + 1), "refuses");
+}
+
 CAF_TEST(no entry is applied while the store is full) {
   follower.disk->press(store_pressure::full);
   follower.driver.take({.committed = log}, now);
@@ -339,34 +334,6 @@ CAF_TEST(no entry is applied while the store is full) {
   follower.disk->press(store_pressure::lagging);
   CAF_CHECK(follower.driver.finish_turn({}, {}, now).raft.applied == log.back().index);
   CAF_CHECK(!follower.driver.next_turn());
-}
-
-CAF_TEST_FIXTURE_SCOPE_END()
-
-CAF_TEST_FIXTURE_SCOPE(deferred_outcome_tests, outcome_fixture)
-
-CAF_TEST(an outcome gets an entry of its own after the delay) {
-  CAF_CHECK(leader.driver.next_turn() == outcome_delay);
-  CAF_CHECK_EQUAL(entries_at(now + outcome_delay - duration{1}), 0u);
-  CAF_CHECK_EQUAL(entries_at(now + outcome_delay), 1u);
-  CAF_CHECK_EQUAL(leader.value("k"), "v");
-}
-
-CAF_TEST(an outcome shares the entry of the next write) {
-  set("d", "new");
-  CAF_CHECK_EQUAL(entries_at(now), 1u);
-  CAF_CHECK_EQUAL(leader.value("k"), "v");
-  CAF_CHECK_EQUAL(leader.value("d"), "new");
-}
-
-CAF_TEST(an outcome is proposed at once when a reader waits for it) {
-  ask(kv::get_request{.key = "a"});
-  CAF_CHECK_EQUAL(entries_at(now), 0u);
-  ask(kv::get_request{.key = "k"});
-  CAF_CHECK_EQUAL(entries_at(now), 1u);
-  const auto replies = leader.driver.take_ready().replies;
-  CAF_REQUIRE_EQUAL(replies.size(), 2u);
-  CAF_CHECK_EQUAL(std::get<kv::get_response>(replies.back().response).value.str(), "v");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
