@@ -51,7 +51,7 @@ error unknown_before(const error& refusal) { return {errc::timeout, "the write m
 }  // namespace
 
 client_core::client_core(client_core_options options, prng dice, instant now)
-    : options_(std::move(options)), dice_(dice), now_(now), due_(now) {
+    : options_(std::move(options)), dice_(dice), now_(now), due_(now), replicas_(dice.next()) {
   for (const auto& endpoint : options_.endpoints) add_slot(endpoint, now).is_endpoint = true;
 }
 

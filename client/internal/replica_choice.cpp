@@ -22,12 +22,13 @@ node_id replica_choice::choose(const routing::partition_map& map, partition_id p
   const auto zone = place.host != no_node ? zone_of(place.host) : place.zone;
   const auto is_near = [&](node_id node) { return !zone.empty() && zone_of(node) == zone; };
   const auto& voters = map.placements.at(partition.value).voters;
-  const bool has_near = std::ranges::any_of(voters, is_near);
+  const auto near = static_cast<std::uint64_t>(std::ranges::count_if(voters, is_near));
   const bool is_hot = partition == hot_ && lead_ >= hot_lead && !is_alone;
-  if (!is_hot && (!has_near || is_near(leader))) return leader;
+  if (!is_hot && (near == 0 || is_near(leader))) return leader;
   if (std::ranges::binary_search(voters, place.host)) return place.host;
-  for (;;)
-    if (const auto node = voters[turn_++ % voters.size()]; !has_near || is_near(node)) return node;
+  if (near == 0) return voters[turn_++ / run_length % voters.size()];
+  auto skipped = turn_++ / run_length % near;
+  return *std::ranges::find_if(voters, [&](node_id node) { return is_near(node) && skipped-- == 0; });
 }
 
 }  // namespace kahuna::client

@@ -19,6 +19,12 @@ struct client_place {
 
 class replica_choice {
  public:
+  // So many reads in a row go to one replica. A frame costs more than a get, so a batch must not be divided among replicas.
+  static constexpr std::uint64_t run_length = 64;
+
+  // Clients with different seeds change their replicas at different times.
+  explicit replica_choice(std::uint64_t seed = 0) : turn_(seed) {}
+
   // To be called once for each request.
   void note_request(partition_id partition, bool is_follower_read);
   // A follower could not answer a read, so the next reads go to leaders.
@@ -34,7 +40,7 @@ class replica_choice {
   partition_id hot_;
   int lead_ = 0;
   int reads_for_leaders_ = 0;
-  std::uint32_t turn_ = 0;
+  std::uint64_t turn_;
 };
 
 }  // namespace kahuna::client

@@ -2,6 +2,8 @@
 #define CAF_SUITE replica_choice
 #include "client/internal/replica_choice.hpp"
 
+#include <algorithm>
+
 #include "caf/test/unit_test.hpp"
 #include "tests/unit/client/client_core_fixture.hpp"
 
@@ -26,7 +28,9 @@ struct fixture : tests::client_core_fixture {
     return nodes;
   }
 
+  // Only n2 stays in the east.
   void connect_in(const std::string& zone) {
+    map.members.back().zone = "south";
     client::client_core_options options;
     options.endpoints = {"h:1"};
     options.zone = zone;
@@ -50,7 +54,7 @@ CAF_TEST_FIXTURE_SCOPE(replica_choice_tests, fixture)
 
 CAF_TEST(only concurrent reads of a hot partition go to all replicas in turn) {
   CAF_CHECK_EQUAL(chosen(7), "1111111");
-  CAF_CHECK_EQUAL(chosen(6), "123123");
+  CAF_CHECK_EQUAL(chosen(129), std::string(64, '1') + std::string(64, '2') + '3');
   CAF_CHECK_EQUAL(chosen(3, {}, true), "111");
   CAF_CHECK_EQUAL(chosen(3, {.zone = "west"}), "111");
 }
@@ -64,7 +68,7 @@ CAF_TEST(writes and reads of other partitions keep a partition from being hot) {
 }
 
 CAF_TEST(reads stay in the zone of the client if it has a replica) {
-  CAF_CHECK_EQUAL(chosen(4, {.zone = "east"}, true), "2323");
+  CAF_CHECK_EQUAL(chosen(129, {.zone = "east"}, true), std::string(64, '2') + std::string(64, '3') + '2');
   CAF_CHECK_EQUAL(chosen(2, {.zone = "west"}, true), "11");
   CAF_CHECK_EQUAL(chosen(2, {.zone = "north"}, true), "11");
   CAF_CHECK_EQUAL(chosen(2, {.host = node_id{3}}, true), "33");
@@ -77,8 +81,10 @@ CAF_TEST(sixteen reads go to the leader after a refusal) {
 
 CAF_TEST(a client spreads its reads of a hot partition) {
   connect_in("");
-  for (int i = 0; i < 11; ++i) submit(get("k"));
-  CAF_CHECK_EQUAL(sent(), "1 1 1 1 1 1 1 1 2f 3f 1 ");
+  for (int i = 0; i < 7 + 3 * 64; ++i) submit(get("k"));
+  CAF_CHECK_EQUAL(std::ranges::count(sent(), '2'), 64);
+  CAF_CHECK_EQUAL(std::ranges::count(sent(), '3'), 64);
+  CAF_CHECK_EQUAL(std::ranges::count(sent(), 'f'), 128);
 }
 
 CAF_TEST(a client asks its zone only for the present state of persistent keys) {
