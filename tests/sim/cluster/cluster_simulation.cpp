@@ -340,13 +340,16 @@ void cluster_simulation::hang_a_disk() {
   };
   const auto began = world_.now();
   hung.hang_disk(3'600'000 * ms);
-  run_until(world_.now() + served_within, "a disk hangs, and no other node takes over", [&] {
+  const auto is_taken_over = [&] {
     // Where nothing is written there, nobody can know, and nobody waits.
     const bool is_asked = (hung.log().calls().front() & disk_place::is_under_way) != 0;
     if (!is_asked && world_.now() - began > 3'000 * ms) return true;
     const auto held = hung.replicas();
     return std::all_of(held.begin(), held.end(), [&](const replica* r) { return is_served(*r); });
-  });
+  };
+  // A joining node may stay down meanwhile: it needs partition 0, whose majority may depend on the hanging disk.
+  for (; !is_taken_over(); world_.run_until(world_.now() + 20 * ms))
+    if (world_.now() >= began + served_within) throw violation("liveness: a disk hangs, and no other node takes over" + describe_all());
   hung.answer_disk();
 }
 

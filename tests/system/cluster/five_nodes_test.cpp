@@ -153,9 +153,7 @@ class zoned_load {
 
 CAF_TEST(five nodes in zones answer correctly while they fail and grow and shrink) {
   const auto network = network_lab::open(6);
-  cluster nodes({.nodes = 5,
-                 .node_arguments = {"--partitions", "8", "--replication-factor", "3", "--election-timeout", "1000"},
-                 .network = network});
+  cluster nodes({.nodes = 5, .node_arguments = {"--election-timeout", "1000"}, .network = network});
   start_in_zones(nodes);
   auto db = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
   balances opened;

@@ -588,6 +588,7 @@ CAF_TEST(a store that is still at format level 6 keeps reservations and their wr
   e.transactions.decided.push_back({{timestamp{1}, 0, 2}, term_id{1}, timestamp{3}, {partition_id{2}}, writes});
   apply_entry(*store, e);
   store->checkpoint({});
+  store->write_out();
   reopen();
   const auto loaded = store->load_transactions();
   CAF_REQUIRE(loaded.has_value());
