@@ -93,7 +93,7 @@ CAF_TEST(leaders are in the preferred zone while it is up) {
   nodes.start_all_and_wait();
   const auto prefer = [&](const std::string& zone) { return nodes.run_cli(1, {"cluster", "set", "leader-zone", zone}); };
   CAF_REQUIRE(eventually(placing_patience, [&] { return prefer("east").status == 0; }));
-  CAF_CHECK(prefer("north").error.find("no member is in that zone") != std::string::npos);
+  CAF_CHECK(prefer("north").output.find("no member is in that zone") != std::string::npos);
   CAF_REQUIRE(comes_to_be_led_by(nodes, {"n3"}));
 
   nodes.kill(3);
