@@ -197,6 +197,7 @@ void running_node::implementation::wire() {
   // Work may remain from before a restart.
   caf::anon_send(replica_host, actors::map_changed{member.newest});
   caf::anon_send(cluster, std::move(wiring));
+  caf::anon_send(cluster, actors::zone_heard{member.self, options.zone});
 }
 
 }  // namespace kahuna::node

@@ -191,7 +191,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         if (current.peers.take_condition(std::move(heard.condition)).disk_room != room) current.disk->tell_partitions();
       },
       [=](const zone_heard& heard) {
-        self->state.peers.note_reached();
+        if (heard.peer != self->state.settings.self) self->state.peers.note_reached();
         self->state.members->step(routing::zone_told{heard.peer, heard.zone});
       },
       [=](const disk_changed&) {

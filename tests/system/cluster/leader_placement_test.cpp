@@ -86,6 +86,13 @@ CAF_TEST(hot partitions get different leaders and keep them) {
   CAF_CHECK(nodes.settled_terms() == terms);
 }
 
+CAF_TEST(the leader of partition 0 records its own zone) {
+  cluster nodes({.nodes = 1, .node_arguments = {"--zone", "east"}});
+  nodes.start_all_and_wait();
+  const auto is_accepted = [&] { return nodes.run_cli(1, {"cluster", "set", "leader-zone", "east"}).status == 0; };
+  CAF_CHECK(eventually(placing_patience, is_accepted));
+}
+
 CAF_TEST(leaders are in the preferred zone while it is up) {
   const environment_setting soon("KAHUNA_PLACING_PAUSE_MS", "1000");
   cluster nodes(placing_options());
