@@ -45,6 +45,7 @@ struct client_core_fixture {
     messages::welcome said;
     said.version = 1;
     said.node = node_id{node};
+    said.incarnation = node;
     said.now = timestamp_at(1'700'000'000'000);
     said.map = map;
     said.value_bytes_max = 1 << 20;
