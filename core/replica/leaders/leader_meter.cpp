@@ -64,7 +64,7 @@ void leader_meter::look(node_id self, const std::vector<routing::partition_leade
   for (auto& load : loads_) {
     const auto cost = std::exchange(costs_[load.partition.value], 0);
     if (leaders[load.partition.value].leader != self) continue;
-    // The cost is judged before it is updated, because the other nodes' figures are a look behind too.
+    // The cost is judged before it is updated, because the other nodes' figures are also a second old.
     load.is_hot = load.cost >= (load.is_hot ? bound * stays_hot_percent / 100 : bound);
     average(load.cost, cost);
     report_.partitions.push_back(load);
