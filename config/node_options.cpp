@@ -429,6 +429,8 @@ std::optional<error> check_together(node_options& options) {
   if (const auto address = parse_endpoint(self->second); !options.advertise && address && address->port != options.listen.port)
     return wrong("--initial-cluster says that " + options.node_id + " is at " + self->second + ", but --listen is " + options.listen.text() +
                  "; give both the same port, or say with --advertise where others reach it");
+  if (options.join && options.replication_factor > 1)
+    return wrong("--replication-factor does not apply to a node that joins; leave it out, and use cluster set replication-factor");
   if (options.replication_factor > options.initial_members.size())
     return wrong("--replication-factor " + std::to_string(options.replication_factor) + " is more than the cluster's " +
                  std::to_string(options.initial_members.size()) + (options.initial_members.size() == 1 ? " member" : " members") +

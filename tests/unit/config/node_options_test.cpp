@@ -143,6 +143,7 @@ CAF_TEST(what is wrong is named with where it stands) {
 CAF_TEST(what does not fit together is refused) {
   check_refused({"--heartbeat-interval", "150"}, {"--election-timeout", "--heartbeat-interval"});
   check_refused({"--replication-factor", "2"}, {"--replication-factor", "1 member"});
+  check_refused({"--join", "h1:4870", "--replication-factor", "3"}, {"a node that joins", "cluster set replication-factor"});
   check_refused({"--initial-cluster", "n2=h:1"}, {"--initial-cluster", "n1"});
   check_refused({"--initial-cluster", "n1=127.0.0.1:4871"}, {"--initial-cluster", "--listen"});
   check_refused({"--initial-cluster", "n1=h:4870,n1=h:2"}, {"n1", "twice"});
