@@ -3,6 +3,7 @@
 Three nodes with the smallest memory budget run the workload `age` of kahuna-bench, in ten equal parts. The cluster is then
 restarted, and runs one more round. The run is made with the history kept, and with the history limited.
 
+The time of flushes and compactions counts toward the writes.
 The load generator does the same work in each tenth. If its own CPU time changes, so has the speed of the machine.
 """
 

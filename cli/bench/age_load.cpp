@@ -1,11 +1,14 @@
 #include "cli/bench/age_load.hpp"
 
 #include <condition_variable>
+#include <filesystem>
+#include <fstream>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace kahuna::bench {
 
@@ -25,6 +28,19 @@ std::string key_of_session(std::uint64_t number) {
 
 std::optional<errc> wrong_unless(bool is_right) { return is_right ? std::nullopt : std::optional(errc::internal); }
 
+// The CPU time of the threads on which RocksDB flushes and compacts. They last as long as their node.
+double compaction_seconds(const std::vector<int>& pids) {
+  double seconds = 0;
+  std::error_code has_ended;
+  for (const int pid : pids)
+    for (const auto& thread : std::filesystem::directory_iterator("/proc/" + std::to_string(pid) + "/task", has_ended)) {
+      std::string name;
+      std::ifstream(thread.path() / "comm") >> name;
+      if (name.starts_with("rocksdb:")) seconds += cpu_seconds_in(thread.path() / "stat");
+    }
+  return seconds;
+}
+
 class ageing {
  public:
   ageing(client::client& client, const bench_options& options) : client_(client), options_(options) {}
@@ -35,6 +51,10 @@ class ageing {
     for (auto round = options_.first_round; round < options_.first_round + options_.rounds; ++round) run_round(round);
     report_.measured = std::chrono::duration_cast<std::chrono::microseconds>(clock::now() - began);
     used.report_to(report_);
+    // Writes cause the compactions, whichever kind of operation runs meanwhile.
+    const auto for_each_write = compaction_seconds_ / (sessions_a_round + 2 * jobs_a_round);
+    report_.operations["set"].nodes_cpu_seconds += for_each_write * sessions_a_round;
+    for (const auto* name : {"enqueue", "dequeue"}) report_.operations[name].nodes_cpu_seconds += for_each_write * jobs_a_round;
     return std::move(report_);
   }
 
@@ -60,12 +80,15 @@ class ageing {
   // Each worker takes every `concurrency`-th number, in order. So it has a queue to itself.
   void run_kind(const char* name, std::uint64_t first, std::uint64_t count, const step& one) {
     const cpu_watch used(options_);
+    const auto compacted_before = compaction_seconds(options_.pids);
     auto& report = report_.operations[name];
     working_ = options_.concurrency;
     for (std::uint32_t worker = 0; worker < options_.concurrency; ++worker) work(report, first + worker, first + count, one);
     std::unique_lock guard(mutex_);
     ended_.wait(guard, [this] { return working_ == 0; });
-    report.nodes_cpu_seconds += used.nodes_cpu_seconds();
+    const auto compacted = compaction_seconds(options_.pids) - compacted_before;
+    compaction_seconds_ += compacted;
+    report.nodes_cpu_seconds += used.nodes_cpu_seconds() - compacted;
   }
 
   void work(operation_report& report, std::uint64_t number, std::uint64_t end, const step& one) {
@@ -133,6 +156,7 @@ class ageing {
   const bench_options& options_;
   const std::int64_t session_ms_ = options_.expires_ms != 0 ? options_.expires_ms : default_session_ms;
   load_report report_;
+  double compaction_seconds_ = 0;
   std::mutex mutex_;
   std::condition_variable ended_;
   std::uint32_t working_ = 0;

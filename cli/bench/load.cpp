@@ -326,20 +326,22 @@ void cpu_watch::report_to(load_report& report) const {
   report.nodes_cpu_cores = nodes_cpu_seconds() / elapsed;
 }
 
+double cpu_seconds_in(const std::string& path) {
+  std::ifstream in(path);
+  std::string text;
+  std::getline(in, text);
+  // The program's name, in brackets, may hold blanks. 11 fields are between it and the two times.
+  std::istringstream fields(text.substr(std::min(text.size(), text.rfind(')') + 1)));
+  std::string skipped;
+  for (int i = 0; i < 11; ++i) fields >> skipped;
+  double user = 0, system = 0;
+  return fields >> user >> system ? (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK)) : 0;
+}
+
 double cpu_watch::nodes_seconds() const {
-  double ticks = 0;
-  for (const int pid : pids_) {
-    std::ifstream in("/proc/" + std::to_string(pid) + "/stat");
-    std::string text;
-    std::getline(in, text);
-    // The program's name, in brackets, may hold blanks. 11 fields are between it and the two times.
-    std::istringstream fields(text.substr(std::min(text.size(), text.rfind(')') + 1)));
-    std::string skipped;
-    for (int i = 0; i < 11; ++i) fields >> skipped;
-    double user = 0, system = 0;
-    if (fields >> user >> system) ticks += user + system;
-  }
-  return ticks / static_cast<double>(::sysconf(_SC_CLK_TCK));
+  double seconds = 0;
+  for (const int pid : pids_) seconds += cpu_seconds_in("/proc/" + std::to_string(pid) + "/stat");
+  return seconds;
 }
 
 result<std::uint64_t> fill(client::client& client, const bench_options& options, history_file* history) {

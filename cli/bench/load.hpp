@@ -29,6 +29,9 @@ struct load_report {
   double nodes_cpu_cores = 0;  // likewise the nodes, all together; 0 where their process ids are not known
 };
 
+// The CPU time in the file `stat` of a process or a thread; 0 if it has ended.
+double cpu_seconds_in(const std::string& path);
+
 // What this process and the nodes (bench_options::pids) use of the machine from its construction on.
 class cpu_watch {
  public:

@@ -8,6 +8,7 @@ varies; only the ratios are comparable between runs. The method says nothing abo
 from __future__ import annotations
 
 import argparse
+import itertools
 import os
 import re
 import signal
@@ -90,11 +91,16 @@ class SlowCluster(KahunaHttp):
         else:
             must(self.ask("kahuna-bench", *load.told.split(), "--concurrency", 1, "--rate", 20, "--warmup", 0, "--duration", 1))
 
+    def warm_caches(self, load: Load) -> None:
+        """A replica caches only what it has led or read. Under the quota, it would take minutes to read all keys."""
+        with self.start_load(load, seconds=1) as process:
+            process.communicate()
+
     def sample(self) -> Sample:
         return Sample(time.monotonic(), [quotas.cpu_seconds(process.pid) for process in self.processes])
 
-    def start_load(self, load: Load) -> subprocess.Popen[str]:
-        clients, seconds = self.options.clients * (3 if load.is_hot else self.nodes), self.options.seconds
+    def start_load(self, load: Load, seconds: int) -> subprocess.Popen[str]:
+        clients = self.options.clients * (3 if load.is_hot else self.nodes)
         if load.is_etcd:
             command = self.httpload(load, "--op", "get", "--clients", clients, "--warmup", WARMUP_S, "--duration", seconds)
         else:
@@ -135,7 +141,7 @@ def one_round(clusters: Sequence[SlowCluster], load: Load, seconds: int) -> list
     with ExitStack() as pipes, ThreadPoolExecutor(len(clusters)) as threads, ExitStack() as running:
         observed = []
         for cluster in clusters:
-            process = pipes.enter_context(cluster.start_load(load))
+            process = pipes.enter_context(cluster.start_load(load, seconds))
             running.callback(process.kill)
             observed.append(threads.submit(cluster.observe_httpload if load.is_etcd else cluster.observe_bench, process))
         deadline = time.monotonic() + WARMUP_S + seconds + LATENESS_MAX_S
@@ -176,6 +182,9 @@ def start_clusters(options: argparse.Namespace, stack: ExitStack) -> dict[str, S
             if load.needs_keys:
                 cluster.write_keys(load)
     wait_until_settled([*clusters.values()])
+    for cluster, load in itertools.product(clusters.values(), options.loads):
+        if load.needs_keys:
+            cluster.warm_caches(load)
     cores = sorted(os.sched_getaffinity(0))
     for i, process in enumerate(process for cluster in clusters.values() for process in cluster.processes):
         quotas.confine(process.pid, groups[i], cores[i % len(cores)])
