@@ -53,7 +53,7 @@ result<memory_plan> plan_memory(const node_options& options, std::optional<std::
   at_most(plan.log_cache, percent(2));
   plan.block_cache = percent(7);
   plan.version_cache = percent(4);
-  plan.absent_ranges = percent(2);
+  plan.absent_ranges = percent(5);
   plan.partitions = percent(7);
   plan.transactions = percent(6);
   plan.native_requests = percent(5);
