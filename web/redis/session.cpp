@@ -9,7 +9,7 @@ namespace {
 
 // The bytes that are read ahead, and those that are answered in one go.
 constexpr std::size_t portion_bytes = 64 << 10;
-// A step of this size runs in one turn of its leader (core/kv/partition/one_turn.cpp).
+// A step of this size runs in one turn of its leader (core/kv/partition/whole_transaction_runner.cpp).
 constexpr std::size_t pipeline_keys_max = 64, pipeline_bytes_max = 128 << 10;
 
 std::string code_of(errc code) {

@@ -23,10 +23,8 @@ read_outcome evaluate_list(key_space& keys, const Request& request, std::uint64_
   auto page = kv::evaluate(request, keys.versions(), *view);
   if (!page) return {page.error()};
   const auto& response = page->response;
-  // A list cut by its own limit is complete.
-  const bool goes_on = !response.continue_after.empty() && (request.limit == 0 || response.items.size() < request.limit);
   const auto& needed_after = request.is_reversed ? request.after : response.continue_after;
-  if (goes_on)
+  if (needs_next_page(response, request.limit))
     if (auto refusal = keys.keep_view(prefix, needed_after, *view, now_ms)) return {std::move(*refusal)};
   return {std::move(page->response), page->expired_ms};
 }

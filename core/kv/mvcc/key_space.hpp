@@ -66,6 +66,11 @@ read_outcome evaluate_read(key_space& keys, const exists_request& request, std::
 read_outcome evaluate_read(key_space& keys, const get_by_bucket_request& request, std::uint64_t now_ms);
 read_outcome evaluate_read(key_space& keys, const scan_by_prefix_request& request, std::uint64_t now_ms);
 
+// Whether a list needs a further page. One that its own limit has cut is complete.
+inline bool needs_next_page(const list_response& page, std::uint32_t limit) {
+  return !page.continue_after.empty() && (limit == 0 || page.items.size() < limit);
+}
+
 // 0: not passed by then.
 inline std::uint64_t passed_expiry_ms(const std::optional<version>& newest, std::uint64_t now_ms) {
   return newest && !newest->is_tombstone && !newest->is_live(now_ms) ? newest->expires_at_ms : 0;

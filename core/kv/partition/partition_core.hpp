@@ -151,7 +151,7 @@ class partition_core final : private etcd::host {
   std::string describe() const;
 
  private:
-  friend class one_turn;
+  friend class whole_transaction_runner;
 
   struct pending_reply {
     partition_reply reply;

@@ -49,7 +49,7 @@ std::optional<operation_response> partition_core::read_keys_as_follower(const Re
   // Only the leader can keep the history that further pages need.
   if constexpr (is_list)
     if (const auto* page = std::get_if<list_response>(&found.response);
-        page != nullptr && !page->continue_after.empty() && (request.limit == 0 || page->items.size() < request.limit))
+        page != nullptr && needs_next_page(*page, request.limit))
       return std::nullopt;
   return std::move(found.response);
 }

@@ -60,7 +60,7 @@ struct partition_ready {
   // May be sent at once.
   std::vector<partition_reply> replies;
   manager_news manager;
-  // Transactions in one request, for one_turn. One that has waited here may be anchored at another partition of the log.
+  // For whole_transaction_runner. A transaction that has waited here may be anchored at another partition of the log.
   std::vector<partition_request> whole;
 
   bool is_empty() const {

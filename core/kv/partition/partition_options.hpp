@@ -38,7 +38,7 @@ struct partition_options {
   duration history_held_for = history_hold::held_for_default;  // for reads as of a moment
   // What ephemeral keys may take, shared with the node's other partitions.
   std::shared_ptr<memory_budget> ephemeral_budget = std::make_shared<local_memory_budget>(std::size_t{256} << 20, 1);
-  // Of the cluster, if the driver runs partition_ready::whole (one_turn.hpp). Otherwise the manager gets all transactions.
+  // Of the cluster, if the driver runs partition_ready::whole. Otherwise the manager gets all transactions.
   std::optional<routing::hash_slices> slices{};
   receipt_codec receipts{};  // needed for those transactions
   // Work on more keys is done in slices of so many, between which other partitions and the network have their turns.

@@ -178,6 +178,7 @@ class participant {
   result<std::optional<std::string>> find_change(const observation& seen, timestamp stamp, vote& out,
                                                  proposal_number& rests_on);
   bool is_for_upgrade(const txn::transaction_id& id, const std::string& bucket, instant now);
+  bool try_lock_key(const txn::transaction_id& id, durability space, std::string_view key, bool is_written);
   bool try_acquire_all(const txn::transaction_id& id, const observation& seen, const std::vector<intended_write>& writes,
                        instant now);
   void write(const std::vector<intended_write>& writes, timestamp committed);

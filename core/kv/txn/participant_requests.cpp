@@ -89,6 +89,13 @@ result<std::optional<std::string>> participant::find_change(const observation& s
   return std::optional<std::string>();
 }
 
+bool participant::try_lock_key(const txn::transaction_id& id, durability space, std::string_view key, bool is_written) {
+  if (!is_written) return locks_.try_acquire(id, resource_of_key(space, key), txn::lock_mode::shared);
+  const auto bucket = resource_of_bucket_of(space, key);
+  return locks_.try_acquire(id, resource_of_key(space, key), txn::lock_mode::exclusive) &&
+         (bucket.empty() || locks_.try_acquire(id, bucket, txn::lock_mode::intent));
+}
+
 bool participant::try_acquire_all(const txn::transaction_id& id, const observation& seen,
                                   const std::vector<intended_write>& writes, instant now) {
   if (const auto known = known_transactions_.find(id); known != known_transactions_.end())
@@ -100,19 +107,12 @@ bool participant::try_acquire_all(const txn::transaction_id& id, const observati
       if (auto bucket = resource_of_bucket_of(write.space, write.key); guessed.contains(bucket)) upgraded_.note(bucket, now);
     }
   const auto all = [](const auto& range, auto has) { return std::all_of(range.begin(), range.end(), has); };
-  return all(seen.keys,
-             [&](const observed_key& key) {
-               return locks_.try_acquire(id, resource_of_key(key.space, key.key), txn::lock_mode::shared);
-             }) &&
+  return all(seen.keys, [&](const observed_key& key) { return try_lock_key(id, key.space, key.key, false); }) &&
          all(seen.buckets,
              [&](const observed_bucket& bucket) {
                return locks_.try_acquire(id, resource_of_bucket(bucket.space, bucket.bucket), txn::lock_mode::shared);
              }) &&
-         all(writes, [&](const intended_write& write) {
-           const auto bucket = resource_of_bucket_of(write.space, write.key);
-           return locks_.try_acquire(id, resource_of_key(write.space, write.key), txn::lock_mode::exclusive) &&
-                  (bucket.empty() || locks_.try_acquire(id, bucket, txn::lock_mode::intent));
-         });
+         all(writes, [&](const intended_write& write) { return try_lock_key(id, write.space, write.key, true); });
 }
 
 void participant::write(const std::vector<intended_write>& writes, timestamp committed) {

@@ -14,14 +14,6 @@ namespace {
 // Of the values in one vote.
 constexpr std::size_t reserved_bytes_max = 256 << 10;
 
-bool try_to_reserve(txn::lock_table& locks, const txn::transaction_id& id, const wanted_lock& wanted) {
-  const auto key = resource_of_key(durability::persistent, wanted.key);
-  if (wanted.lock != lock_demand::exclusive) return locks.try_acquire(id, key, txn::lock_mode::shared);
-  const auto bucket = resource_of_bucket_of(durability::persistent, wanted.key);
-  return locks.try_acquire(id, key, txn::lock_mode::exclusive) &&
-         (bucket.empty() || locks.try_acquire(id, bucket, txn::lock_mode::intent));
-}
-
 }  // namespace
 
 void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_reserve& body,
@@ -49,7 +41,8 @@ void participant::evaluate(const partition_request& request, const participant_r
   vote verdict{true, {}, host_.next_stamp(), 0};
   std::size_t bytes = 0;
   for (const auto& wanted : body.keys) {
-    if (!try_to_reserve(locks_, id, wanted) || reader_past_expiry(wanted.key, id)) return vote_no();
+    if (!try_lock_key(id, space, wanted.key, wanted.lock == lock_demand::exclusive) || reader_past_expiry(wanted.key, id))
+      return vote_no();
     auto current = host_.keys_of(space).written(wanted.key);
     if (!current) return vote_no();
     const auto& newest = verdict.reserved.emplace_back(std::move(current->newest));

@@ -1,7 +1,7 @@
 // Runs a transaction that came in one request, on a working set: a list of operations, a script, or Redis's commands.
 //
 // Pure. The transaction manager drives it under locks. The leader of a log drives it in one turn
-// (core/kv/partition/one_turn.hpp).
+// (core/kv/partition/whole_transaction_runner.hpp).
 #pragma once
 
 #include <cstddef>

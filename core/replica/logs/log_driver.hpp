@@ -35,8 +35,8 @@
 #include "core/base/store_pressure.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/partition/admission_queue.hpp"
-#include "core/kv/partition/one_turn.hpp"
 #include "core/kv/partition/partition_core.hpp"
+#include "core/kv/partition/whole_transaction_runner.hpp"
 #include "core/raft/leadership_rounds.hpp"
 #include "core/raft/raft_log.hpp"
 #include "core/replica/logs/epoch.hpp"
@@ -96,11 +96,11 @@ struct driver_outputs {
   std::vector<raft::raft_input> inputs;  // for the Raft core, after `raft`
   // Installed snapshots. Flush the data once for each that has this log's own partition, then call take_flushed().
   std::vector<std::pair<partition_id, log_index>> installed;
-  std::optional<log_index> returned_at;            // this one of them is no snapshot: the partition is back in its own log
-  std::vector<moving_partition> moving;            // for log_moves
-  std::vector<routing::partition_leader> leaders;  // as this log's replica knows them now
-  kv::one_turn::tally transactions;                // that were run in one turn, for metrics
-  std::vector<kv::remote_request> questions;       // for leaders; the answers go to take_read_points()
+  std::optional<log_index> returned_at;              // this one of them is no snapshot: the partition is back in its own log
+  std::vector<moving_partition> moving;              // for log_moves
+  std::vector<routing::partition_leader> leaders;    // as this log's replica knows them now
+  kv::whole_transaction_runner::tally transactions;  // that were run in one turn, for metrics
+  std::vector<kv::remote_request> questions;         // for leaders; the answers go to take_read_points()
 
   bool is_empty() const {
     return raft.is_empty() && replies.empty() && managers.empty() && inputs.empty() && installed.empty() && moving.empty() &&
@@ -152,8 +152,8 @@ class log_driver {
   driver_outputs take_ready();
 
   // Ends a turn, in place of take_ready(). It goes on with entries and requests that have waited. It commits these
-  // transactions, and runs those that have come in one request (core/kv/partition/one_turn.hpp). All parts of a transaction are
-  // in one entry, or none is. Transactions share entries.
+  // transactions, and runs those that have come in one request (core/kv/partition/whole_transaction_runner.hpp). All parts of a
+  // transaction are in one entry, or none is. Transactions share entries.
   driver_outputs finish_turn(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now);
   // After what time another turn is needed for the work that this one has left; nullopt: none is.
   std::optional<duration> next_turn() const { return whole_.empty() ? next_turn_ : duration{}; }

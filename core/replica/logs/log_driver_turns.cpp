@@ -59,8 +59,13 @@ class log_driver::admitting final : public kv::admission_queue::host {
 
 void log_driver::admit(partition_id partition, std::vector<kv::partition_request> requests,
                        const std::shared_ptr<const memory_claim>& held, timestamp stamp, instant now) {
-  std::erase_if(requests, [&](kv::partition_request& request) { return take_for_follower(partition, request, stamp, now); });
-  evaluate_in_turn(partition, requests, held, stamp, now);
+  auto kept = requests.begin();
+  for (auto& request : requests) {
+    if (take_for_follower(partition, request, stamp, now)) continue;
+    if (&*kept != &request) *kept = std::move(request);
+    ++kept;
+  }
+  evaluate_in_turn(partition, {requests.begin(), kept}, held, stamp, now);
 }
 
 void log_driver::evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,
@@ -99,7 +104,7 @@ driver_outputs log_driver::finish_turn(std::vector<kv::joint_commit> transaction
 }
 
 void log_driver::run_whole(timestamp stamp, instant now) {
-  kv::one_turn whole([this](partition_id partition) { return find(partition); }, stamp, now);
+  kv::whole_transaction_runner whole([this](partition_id partition) { return find(partition); }, stamp, now);
   // An entry of a partition's own log has only that partition's batch.
   const auto propose = [&] {
     const auto partitions = whole.take_written();

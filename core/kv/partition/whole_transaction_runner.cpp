@@ -1,4 +1,4 @@
-#include "core/kv/partition/one_turn.hpp"
+#include "core/kv/partition/whole_transaction_runner.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -15,13 +15,13 @@ namespace kahuna::kv {
 namespace {
 
 // These keep a turn short, and its entries small.
-constexpr std::size_t one_turn_keys_max = 64;
-constexpr std::size_t one_turn_text_bytes_max = 4 << 10;
-constexpr std::size_t one_turn_bytes_max = 256 << 10;  // each of the request, what it reads, what it writes, and its answer
+constexpr std::size_t runner_keys_max = 64;
+constexpr std::size_t runner_text_bytes_max = 4 << 10;
+constexpr std::size_t runner_bytes_max = 256 << 10;  // each of the request, what it reads, what it writes, and its answer
 // A transaction that meets others this often takes locks, by which it is sure to get its turn.
-constexpr std::uint32_t one_turn_waits_max = 4;
+constexpr std::uint32_t runner_waits_max = 4;
 // Work is counted in units of about a microsecond.
-constexpr std::size_t one_turn_work_max = 5'000;
+constexpr std::size_t runner_work_max = 5'000;
 constexpr std::size_t work_of_request = 5;
 constexpr std::size_t work_of_key = 4;
 constexpr std::size_t bytes_for_work = 64;
@@ -29,17 +29,17 @@ constexpr std::size_t steps_for_work = 20;
 
 }  // namespace
 
-one_turn::one_turn(finder find, timestamp stamp, instant now)
+whole_transaction_runner::whole_transaction_runner(finder find, timestamp stamp, instant now)
     : find_(std::move(find)), stamp_(stamp), now_(now), spare_steps_(script_slice_steps) {}
 
-std::set<partition_id> one_turn::take_written() {
+std::set<partition_id> whole_transaction_runner::take_written() {
   written_bytes_ = 0;
   return std::exchange(written_, {});
 }
 
-bool one_turn::is_spent() const { return work_ >= one_turn_work_max; }
+bool whole_transaction_runner::is_spent() const { return work_ >= runner_work_max; }
 
-bool one_turn::run(partition_request request) {
+bool whole_transaction_runner::run(partition_request request) {
   // A request for the manager counts too, so that no message keeps the manager busy for long.
   work_ += work_of_request + payload_bytes(request.op) / bytes_for_work;
   auto* anchor = find_(std::get<transaction_request>(request.op).transaction.anchor);
@@ -60,11 +60,11 @@ bool one_turn::run(partition_request request) {
   return true;
 }
 
-bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
+bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_request& request) {
   const auto& step = std::get<transaction_request>(request.op).step;
   const auto* text = std::get_if<script_step>(&step);
-  if (request.waits >= one_turn_waits_max || payload_bytes(request.op) > one_turn_bytes_max ||
-      (text != nullptr && text->text.size() > one_turn_text_bytes_max))
+  if (request.waits >= runner_waits_max || payload_bytes(request.op) > runner_bytes_max ||
+      (text != nullptr && text->text.size() > runner_text_bytes_max))
     return false;
   whole_transaction whole(step, {anchor.options_.bounds}, clock_lag_ms(request.issued_at, anchor.last_stamp()));
   working_set keys;
@@ -107,9 +107,9 @@ bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
   whole.run(keys, provisional, steps);
   work_ += (allowed - steps) / steps_for_work;
   spare_steps_ = std::min(spare_steps_, steps);
-  if (!whole.has_ended() || keys.written_bytes > one_turn_bytes_max) return false;
+  if (!whole.has_ended() || keys.written_bytes > runner_bytes_max) return false;
   auto answer = whole.take_answer();
-  if (payload_bytes(answer) > one_turn_bytes_max) return false;
+  if (payload_bytes(answer) > runner_bytes_max) return false;
 
   KAHUNA_SOMETIMES("transaction.run_in_one_turn");
   ++(std::holds_alternative<error>(answer) || is_refusal(answer) ? ended_.given_up : ended_.committed);
@@ -130,9 +130,10 @@ bool one_turn::try_to_run(partition_core& anchor, partition_request& request) {
 }
 
 // Ephemeral writes are done only when their entry is applied, and need locks until then.
-bool one_turn::find_parts(const partition_core& anchor, const whole_transaction& whole, working_set& keys, parts& all) const {
+bool whole_transaction_runner::find_parts(const partition_core& anchor, const whole_transaction& whole, working_set& keys,
+                                          parts& all) const {
   const auto& slices = anchor.options_.slices;
-  if (!slices || whole.reads_beyond_keys() || whole.wanted().size() > one_turn_keys_max) return false;
+  if (!slices || whole.reads_beyond_keys() || whole.wanted().size() > runner_keys_max) return false;
   for (const auto& [name, lock] : whole.wanted()) {
     const auto partition = routing::partition_of_key(*slices, name.second);
     if (name.first != durability::persistent) return false;
@@ -144,7 +145,7 @@ bool one_turn::find_parts(const partition_core& anchor, const whole_transaction&
 
 // False: it waits at one of the partitions, as a single operation does. If it took locks instead, each later transaction on a
 // busy key would meet those, and take locks too.
-bool one_turn::pass_others(partition_request& request, const working_set& keys, const parts& all) const {
+bool whole_transaction_runner::pass_others(partition_request& request, const working_set& keys, const parts& all) const {
   ++request.waits;
   return std::ranges::all_of(keys.keys, [&](const auto& named) {
     const auto& [name, entry] = named;
@@ -157,7 +158,7 @@ bool one_turn::pass_others(partition_request& request, const working_set& keys, 
 }
 
 // An answer that reveals an expiry needs an entry with a later stamp (partition_core.hpp, invariant 6).
-one_turn::reading one_turn::read(working_set& keys, const parts& all, timestamp stamp) {
+whole_transaction_runner::reading whole_transaction_runner::read(working_set& keys, const parts& all, timestamp stamp) {
   const auto now_ms = unix_ms(stamp);
   auto found = reading::applied;
   std::size_t bytes = 0;
@@ -168,7 +169,7 @@ one_turn::reading one_turn::read(working_set& keys, const parts& all, timestamp 
     entry.base = std::move(current->newest);
     entry.was_live = entry.base && entry.base->is_live(now_ms);
     bytes += entry.base ? entry.base->value.size() : 0;
-    if (bytes > one_turn_bytes_max) return reading::unfit;
+    if (bytes > runner_bytes_max) return reading::unfit;
     // The holders of a lock have expiries of their own.
     if (current->rests_on != 0 || is_lock_key(name.second) ||
         passed_expiry_ms(entry.base, now_ms) > unix_ms(core.store_.applied_stamp()))
@@ -178,7 +179,7 @@ one_turn::reading one_turn::read(working_set& keys, const parts& all, timestamp 
 }
 
 // A partition that was only read gets the stamp too, so that no later leader writes there with a lower one.
-void one_turn::write(const working_set& keys, const parts& all, timestamp stamp) {
+void whole_transaction_runner::write(const working_set& keys, const parts& all, timestamp stamp) {
   constexpr std::size_t part_bytes = 64;
   for (const auto& [partition, core] : all) {
     core->now_ = now_;

@@ -7,8 +7,7 @@
 // Invariants:
 //   1. nothing is read that another transaction has promised to write, and nothing is written that another one has locked.
 //   2. all parts of a transaction have one stamp, above all that their partitions have given out, and are in their open
-//   batches. The
-//      driver proposes these as one entry.
+//      batches. The driver proposes these as one entry.
 //   3. an answer leaves when that entry is applied. Only an answer that was computed from applied state alone, by a transaction
 //      without writes, leaves as that of a read does.
 #pragma once
@@ -27,13 +26,13 @@ class partition_core;
 class whole_transaction;
 struct working_set;
 
-class one_turn {
+class whole_transaction_runner {
  public:
   // Returns a partition of this log; nullptr: it is elsewhere.
   using finder = std::function<partition_core*(partition_id)>;
 
   // `stamp` is fresh from the node's clock. Requires that no partition has an open batch.
-  one_turn(finder find, timestamp stamp, instant now);
+  whole_transaction_runner(finder find, timestamp stamp, instant now);
 
   // Takes a request of partition_ready::whole. False: its anchor is not in this log, and the driver has to refuse it.
   bool run(partition_request request);
