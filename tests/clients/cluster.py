@@ -53,6 +53,7 @@ class Cluster:
         """More than three nodes are in three zones, and their leaders stay spread."""
         self._node = os.path.join(programs, "kahuna-node")
         self._folder = tempfile.mkdtemp(prefix="kahuna-clients-")
+        self._founders = nodes
         ports = free_ports(2 * nodes)
         self._listen, self._http = ports[:nodes], ports[nodes:]
         self._processes: list[subprocess.Popen[bytes] | None] = [None] * nodes
@@ -77,15 +78,24 @@ class Cluster:
         assert process is not None
         return process.poll()
 
+    def shell_command(self, *words: str) -> list[str]:
+        return [os.path.join(os.path.dirname(self._node), "kahuna-cli"), "-c", ",".join(self.native_addresses[:self._founders]), *words]
+
+    def plan_node(self) -> int:
+        """Returns the number of a further node, which joins when it is started."""
+        self._listen += free_ports(1)
+        self._http += free_ports(1)
+        self._processes.append(None)
+        return len(self._processes) - 1
+
     def start(self, number: int) -> None:
-        members = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(self._listen))
+        members = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(self._listen[:self._founders]))
         options = {
             "node-id": f"n{number + 1}",
             "listen": f"127.0.0.1:{self._listen[number]}",
             "http": f"127.0.0.1:{self._http[number]}",
             "data-dir": f"{self._folder}/n{number + 1}",
-            "initial-cluster": members,
-            "partitions": "4",
+            **({"initial-cluster": members, "partitions": "4"} if number < self._founders else {"join": self.native_addresses[0]}),
             "partition-threads": os.environ.get("KAHUNA_TEST_THREADS", "2" if number == 1 else "0"),
             # A busy machine may pause a leader, and ephemeral keys and locks end with an election.
             "election-timeout": os.environ.get("TEST_ELECTION_TIMEOUT_MS", "1000"),

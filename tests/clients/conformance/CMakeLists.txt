@@ -15,6 +15,8 @@ if(NODE_PROGRAM)
   set(drivers ${drivers},javascript --node ${NODE_PROGRAM})
 endif()
 conformance_test(client_conformance run.py --seeds 1..4 --jobs 5 --drivers ${drivers})
+conformance_test(client_conformance_five_nodes run.py --seeds 1..2 --jobs 2 --drivers ${drivers})
+set_property(TEST client_conformance_five_nodes APPEND PROPERTY ENVIRONMENT KAHUNA_TEST_NODES=5)
 # Only debug builds have planted bugs.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   conformance_test(client_conformance_planted planted_test.py)

@@ -1,4 +1,4 @@
-"""The cluster that all seeds share: kills its nodes one at a time, and asks them without a proxy."""
+"""The cluster that all seeds share: kills its nodes one at a time, changes its members, and asks them without a proxy."""
 
 from __future__ import annotations
 
@@ -55,10 +55,10 @@ class Nodes:
             await asyncio.sleep(0.1)
 
     async def leader(self, share: float) -> int | None:
-        """The leader of the partition at this share of all partitions, if it has one."""
+        """The leader of the partition at this share of all partitions, if that is a founder."""
         partitions = (await self.ask("GET", "/v1/status"))["cluster"]["partitions"]
         name = partitions[int(share * len(partitions))].get("leader")
-        return int(name[1:]) - 1 if name else None
+        return int(name[1:]) - 1 if name and int(name[1:]) <= NODES else None
 
     def may_kill(self) -> bool:
         """Raises what went wrong with a node."""
@@ -87,6 +87,27 @@ class Nodes:
             await asyncio.sleep(0.1)
         self._down = None
         await asyncio.sleep(CALM)
+
+    async def grow_and_shrink(self) -> None:
+        """Adds a node, and removes it once it has a replica."""
+        node = self._cluster.plan_node()
+        name = f"n{node + 1}"
+        await self._order("add", f"{name}={self._cluster.native_addresses[node]}")
+        self._cluster.start(node)
+        deadline = time.monotonic() + PATIENCE
+        while f'"{name}"' not in json.dumps((await self.ask("GET", "/v1/cluster"))["partitions"]):
+            if time.monotonic() > deadline:
+                raise Violation(f"node {name} has no replica {PATIENCE:.0f} s after its start")
+            await asyncio.sleep(1)
+        await asyncio.sleep(CALM)
+        await self._order("remove", name)
+
+    async def _order(self, *words: str) -> None:
+        command = self._cluster.shell_command("--timeout", f"{PATIENCE:.0f}s", "cluster", *words)
+        shell = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.DEVNULL, stderr=asyncio.subprocess.PIPE)
+        _, complaint = await shell.communicate()
+        if shell.returncode != 0:
+            raise Violation(f"cluster {' '.join(words)} has failed: {complaint.decode().strip()}")
 
     async def post(self, node: int, target: str, body: Json, fields: Mapping[str, str] = {}) -> Message | None:
         return await self.send(node, "POST", target, json.dumps(body), fields)

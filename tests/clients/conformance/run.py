@@ -148,8 +148,13 @@ async def run_all(options: argparse.Namespace, cluster: Cluster) -> int:
                 print(f"passed: {name}, seed {number}, {seed.clock() / 1e6:.1f} s")
             sys.stdout.flush()
 
+    async def change_members() -> None:
+        while waiting and NODES > 3:
+            await nodes.grow_and_shrink()
+            print("a node has joined and left", flush=True)
+
     began = time.monotonic()
-    await together(*(work(free_ports(NODES)) for _ in range(options.jobs)))
+    await together(change_members(), *(work(free_ports(NODES)) for _ in range(options.jobs)))
     for name, total in totals.items():
         print(f"{name}: {', '.join(f'{count} {what}' for what, count in total.items())}")
     print(f"{len(nodes.kills)} nodes were killed in {time.monotonic() - began:.0f} s")
