@@ -65,7 +65,7 @@ constexpr std::size_t buffers_a_file = 2;
 constexpr std::size_t buffers_of_first_level = 8;
 constexpr std::size_t files_merged_max = 10;
 // A shortened log frees its space only when this many new files are merged. RocksDB's 4 would take over 300 MiB for 90 MiB of entries.
-constexpr int newest_log_files_merged = 3;
+constexpr std::size_t newest_log_files_merged = 3;
 
 // While RocksDB itself merges some of the files that are to be merged, the others wait; for so long at a time, and not longer than a minute.
 constexpr std::chrono::milliseconds compaction_pause{100};
@@ -512,10 +512,11 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
   options.level_compaction_dynamic_level_bytes = false;
   // With fast_checksum.cpp, this is faster than the default. Each table names its own kind of checksum.
   table.checksum = rocksdb::kCRC32c;
+  const auto unit_bytes = std::max(settings.compaction_unit_bytes, settings.write_buffer_bytes);
   if (settings.kept == journal::own) {
     // What is in the log is read by walking along it, and most of it is gone before it comes to be merged.
     options.compression = rocksdb::kNoCompression;
-    options.level0_file_num_compaction_trigger = newest_log_files_merged;
+    options.level0_file_num_compaction_trigger = static_cast<int>(newest_log_files_merged * unit_bytes / settings.write_buffer_bytes);
     // Not the data's files: locks and collected history erase a part of each, and merging it soon rewrote the whole first level.
     // tombstone_space finds what is worth merging there.
     options.table_properties_collector_factories.push_back(
@@ -541,8 +542,8 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
   options.max_write_buffer_number = settings.kept == journal::own ? memtables_max : 2 * memtables_max;
   // Without room for a compaction, RocksDB would block writes for ever.
   options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 1'000'000;
-  options.target_file_size_base = buffers_a_file * settings.write_buffer_bytes;
-  options.max_bytes_for_level_base = buffers_of_first_level * settings.write_buffer_bytes;
+  options.target_file_size_base = buffers_a_file * unit_bytes;
+  options.max_bytes_for_level_base = buffers_of_first_level * unit_bytes;
   options.max_compaction_bytes = files_merged_max * options.target_file_size_base;
   if (settings.nearby) options.memtable_insert_with_hint_prefix_extractor = std::make_shared<nearby_prefix>(*settings.nearby);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

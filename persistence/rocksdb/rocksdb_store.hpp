@@ -38,6 +38,8 @@ struct rocksdb_settings {
   bool may_create = false;  // where it is not there
   std::shared_ptr<rocksdb::Cache> block_cache = nullptr;  // of all families, and perhaps of other stores; nullptr: its own
   std::size_t write_buffer_bytes = 32 << 20;
+  // Levels and compactions are sized as for write buffers of at least this size.
+  std::size_t compaction_unit_bytes = 0;
   std::optional<nearby_writes> nearby = std::nullopt;  // of all families
   std::optional<key_groups> groups = std::nullopt;     // of a store without a journal
   std::shared_ptr<compaction_room> room = nullptr;

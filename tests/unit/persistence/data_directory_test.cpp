@@ -87,6 +87,21 @@ CAF_TEST(five members have memtables of different sizes within the bounds of mem
   }
 }
 
+CAF_TEST(small memtables leave no more dropped entries in the log than large ones) {
+  // With this reserve, a node keeps 2 MiB of entries, and may have memtables of 1 MiB.
+  constexpr std::uint64_t mib = 1 << 20, entry_bytes = 16 << 10, kept = 2 * mib / entry_bytes;
+  const auto made = data_directory::open(path(), id, {}, 32 * mib, nullptr, {}, {}, {.write_buffer_bytes = mib / 8});
+  const auto& files = *std::get<std::unique_ptr<data_directory>>(made);
+  for (std::uint64_t index = 1; index <= 6 * kept; ++index) {
+    raft::log_write write;
+    write.entries = {{term_id{1}, log_index{index}, raft::entry_kind::command, shared_bytes(std::string(entry_bytes, 'x'))}};
+    if (index > kept && index % 32 == 0) write.start = {{log_index{index - kept}, term_id{1}}, {}};
+    files.log()->add(partition_id{0}, write);
+    CAF_REQUIRE(!files.log()->commit());
+  }
+  CAF_CHECK(testing::eventually(std::chrono::seconds(20), [&] { return files.log_files()->file_bytes() < 6 * mib; }));
+}
+
 CAF_TEST(a crash while damaged data is put aside leaves its identity) {
   opened();
   const auto aside = path() + '/' + data_directory::damaged_name;
