@@ -23,8 +23,8 @@ constexpr std::size_t version_suffix_bytes = 1 + 8 + 1;  // NUL, revision, kind
 // A seek costs about as much as so many steps over small versions, or one step over so many bytes.
 constexpr int linear_steps_max = 8;
 constexpr std::size_t linear_bytes_max = 1 << 10;
-// A walk may be cut after so many seeks and absent keys.
-constexpr std::size_t detours_max = 2'000;
+// A walk may be cut after it has spent so many steps on history. An absent key counts as much as a seek.
+constexpr int history_steps_max = 2'000 * linear_steps_max;
 // A gap stands for about so many keys.
 constexpr std::uint64_t keys_of_gap = 16;
 
@@ -250,7 +250,7 @@ class data_store::walker {
       } else if (asked_.is_reversed && jump_from(key()) != nullptr) {
         continue;
       }
-      if (asked_.cut != nullptr && (detours_ >= detours_max || (cursor_ && cursor_->is_spent()))) {
+      if (asked_.cut != nullptr && (history_steps_ >= history_steps_max || (cursor_ && cursor_->is_spent()))) {
         KAHUNA_SOMETIMES("store.walk_cut");
         *asked_.cut = key();
         break;
@@ -289,7 +289,7 @@ class data_store::walker {
     // Where new keys have filled a range, the steps of a cursor are cheaper than lookups.
     if (known != nullptr && known->keys != 0) {
       if (known->next) {
-        ++detours_;
+        history_steps_ += linear_steps_max;
         auto version = store_.at_revision(keys_.from, known->next->revision);
         if (!version) return version.error();
         if (*version && (*version)->created <= asked_.visible) {
@@ -325,7 +325,7 @@ class data_store::walker {
   }
 
   void seek(std::string_view stored) {
-    ++detours_;
+    history_steps_ += linear_steps_max;
     cursor_->seek(stored);
   }
 
@@ -334,6 +334,7 @@ class data_store::walker {
     const auto is_in_key = [&] { return cursor_->is_valid() && cursor_->key().starts_with(versions_); };
     if (is_in_key()) cursor_->next();
     for (std::size_t bytes = 0; is_in_key() && !cursor_->is_at_gap(); cursor_->next()) {
+      ++history_steps_;
       bytes += cursor_->key().size() + cursor_->value().size();
       if (bytes > linear_bytes_max) break;
     }
@@ -351,7 +352,7 @@ class data_store::walker {
       }
       return end_run();
     }
-    ++detours_;
+    history_steps_ += linear_steps_max;
     // Nothing is stored between the walk's bound and the key. So the run also touches that of the page before.
     if (!run_) run_ = {.range = {keys_.from, keys_.to.empty() ? behind(key()) : keys_.to}};
     asked_.is_reversed ? run_->range.from.assign(key()) : run_->range.to.assign(key()) += '\x01';
@@ -372,7 +373,7 @@ class data_store::walker {
   key_range keys_;                        // that are left
   std::unique_ptr<store_cursor> cursor_;  // made when it is first needed
   std::string versions_;                  // versions_key() of the present key
-  std::size_t detours_ = 0;
+  std::int64_t history_steps_ = 0;
   std::optional<absent_ranges::run> run_;
 };
 

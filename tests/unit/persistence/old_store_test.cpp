@@ -162,6 +162,15 @@ CAF_TEST(a list reads live keys between known ranges without a seek) {
   CAF_CHECK_EQUAL(seeks_for({item(70), item(250), item(350)}), 0u);
 }
 
+CAF_TEST(the older versions of live keys count toward the end of a page) {
+  aged data;
+  for (std::int64_t revision = 0; revision < 8; ++revision) {
+    for (std::uint64_t i = 0; i < 3'000; ++i) data.write(item(i), revision, "v");
+    CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 3'000u);
+    CAF_CHECK_EQUAL(data.pages, revision < 6 ? 1 : 2);
+  }
+}
+
 CAF_TEST(a file pins less than a thousandth of its size in the block cache) {
   aged data;
   for (std::uint64_t i = 0; i < 30'000; ++i) data.write(item(i), 0, std::string(100, 'x'));
