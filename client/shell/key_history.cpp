@@ -109,8 +109,7 @@ result<std::vector<kv::key_change>> read_part(client::client& connection, const 
     auto page = client::answer_as<kv::changes_response>(
         client::wait_for<kv::operation_response>([&](auto done) { connection.submit(asked, std::move(done)); }));
     if (!page) return page.error();
-    if (page->oldest != timestamp{})
-      return error{errc::history_collected, "changes are kept since " + std::to_string(page->oldest.value)};
+    if (page->oldest != timestamp{}) return changes_collected(page->oldest);
     if (auto why = changes.add(std::move(page->changes), wanted.until)) return std::move(*why);
     if (!is_up_to_now && page->upto <= asked.after)
       return error{errc::unavailable, "a transaction that writes " + escape_text(key) + " is undecided; retry"};

@@ -213,4 +213,8 @@ CAF_TEST(history gives way where it has an age and where its revisions are limit
   CAF_CHECK(eventually(milliseconds(40'000), [&] { return !has(6); }, milliseconds(100)));
   for (int r = 0; r < 10; ++r) CAF_CHECK_EQUAL(has(r), r >= 7);
   CAF_CHECK_EQUAL(+must(counting.set(expiring("k", 0))).revision, 10);
+  // The shell lists the changes that are left.
+  const auto history = counted.run_cli(1, {"history", "k"});
+  CAF_CHECK_EQUAL(history.error, "");
+  CAF_CHECK(history.output.find("r10 ") != std::string::npos && history.output.find("r6 ") == std::string::npos);
 }
