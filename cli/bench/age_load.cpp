@@ -64,6 +64,7 @@ class ageing {
   using step = std::function<void(std::uint64_t, const ended&)>;
 
   void run_round(std::uint64_t round) {
+    sessions_expire_at_ = clock::now() + std::chrono::milliseconds(session_ms_);
     const auto session = round * sessions_a_round, job = round * jobs_a_round;
     run_kind("set", session, sessions_a_round,
              [this](auto number, const auto& done) { set(key_of_session(number), number, session_ms_, done); });
@@ -130,8 +131,10 @@ class ageing {
 
   void list_sessions(std::uint64_t tenant, const ended& done) {
     client_.submit_list({.argument = bucket_of_tenant(tenant), .options = {.limit = sessions_a_page}},
-                        [done](const result<client::key_list>& page) {
-                          done(page ? wrong_unless(page->items.size() == sessions_a_page) : page.error().code);
+                        [this, done](const result<client::key_list>& page) {
+                          if (!page) return done(page.error().code);
+                          const bool is_full = page->items.size() == sessions_a_page;
+                          done(!is_full && clock::now() > sessions_expire_at_ ? errc::timeout : wrong_unless(is_full));
                         });
   }
 
@@ -157,6 +160,7 @@ class ageing {
   const std::int64_t session_ms_ = options_.expires_ms != 0 ? options_.expires_ms : default_session_ms;
   load_report report_;
   double compaction_seconds_ = 0;
+  clock::time_point sessions_expire_at_;  // the first of this round
   std::mutex mutex_;
   std::condition_variable ended_;
   std::uint32_t working_ = 0;
