@@ -94,7 +94,8 @@ class SlowCluster(KahunaHttp):
     def warm_caches(self, load: Load) -> None:
         """A replica caches only what it has led or read. Under the quota, it would take minutes to read all keys."""
         with self.start_load(load, seconds=1) as process:
-            process.communicate()
+            output = process.communicate()
+        must(subprocess.CompletedProcess(process.args, process.returncode, *output))
 
     def sample(self) -> Sample:
         return Sample(time.monotonic(), [quotas.cpu_seconds(process.pid) for process in self.processes])
