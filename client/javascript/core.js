@@ -245,6 +245,7 @@ export class Core {
       // The token may have expired. A younger one than this call was refused for another reason, unless the cluster has moved.
       if (why instanceof Unauthenticated && this.#password && login && (login.at < calledAt || isOtherCluster)) {
         if (this.#login === login) this.#login = null;
+        why = new Unavailable('the token was refused, and no time was left to log in again; retry');
         continue;
       }
       if (why instanceof Unavailable || isPassing(why)) this.#nodes.passOver(node);

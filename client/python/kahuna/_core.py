@@ -169,6 +169,7 @@ class Tries:
         if is_foreign or refused.applied == "unknown":
             self._doubt()
         if isinstance(refused, errors.Unauthenticated) and self._may_login_help():
+            self._why = errors.Unavailable("the token was refused, and no time was left to log in again; retry")
             if self._core.login is self._login:
                 self._core.login = None
         elif is_foreign and self._nodes.is_learned(self._node):

@@ -187,6 +187,21 @@ class Addresses(Case):
         self.assertRaises(kahuna.Unauthenticated, self.proxied(user="ann", password="password").get, self.key())
         self.assertEqual(clusters, [])
 
+    def test_a_call_that_has_no_time_left_to_log_in_again_is_unavailable(self):
+        logs_in = Answer(200, b'{"token":"t"}')
+        self.proxy.rule = lambda request: logs_in if request.target == "/v1/login" else None
+        db = self.proxied(user="ann", password="password")
+        db.get(self.key())
+        skipped = []
+
+        def refuse_at_the_deadline(request):
+            skipped.append(PATIENCE)
+            return refusal(401, "unauthenticated")
+
+        self.proxy.rule = refuse_at_the_deadline
+        with mock.patch("kahuna._core.now", lambda clock=kahuna._core.now: clock() + sum(skipped)):
+            self.assertRaisesRegex(kahuna.Unavailable, "log in again", db.get, self.key(), timeout=PATIENCE)
+
 
 class Arguments(Case):
     def test_names_that_proxies_would_rewrite(self):

@@ -111,6 +111,22 @@ export async function callsShareOneLogin(f) {
   await assert.rejects(db.add(f.key('a')), failure(Unauthenticated, 'no'));
 }
 
+export async function callWithoutTimeToLogInAgainIsUnavailable(f) {
+  const proxy = await f.proxy();
+  proxy.on(/^POST \/v1\/login/, call => call.answer(200, { token: 't' }));
+  proxy.on(/^GET .*late/, call => call.refuse(401, 'unauthenticated'));
+  // The refusal arrives at the call's deadline.
+  const options = `user: 'ann', password: 'secret', fetch: async (...request) => {
+    const response = await fetch(...request);
+    if (response.status === 401) performance.now = () => 1e9;
+    return response;
+  }`;
+  assert.equal(await f.program(`
+    await db.get(prefix + 'a');
+    await db.get(prefix + 'late').catch(error => console.log(error.name));
+  `, { address: proxy.url, options }), 'Unavailable');
+}
+
 export async function securedCluster(f) {
   const { cwd, native, http, secret } = await f.securedNode();
   // On loopback the node itself speaks plain HTTP.
