@@ -60,7 +60,10 @@ def start_cluster(stack, folder, port):
         wait_for("the start of the nodes", lambda: answer_of(f"http://127.0.0.1:{port + 2 * number + 1}/v1/nodes")["count"] == 3)
     nodes = {}
     for child in Path(f"/proc/{run.pid}/task/{run.pid}/children").read_text().split():
-        words = Path(f"/proc/{child}/cmdline").read_text().split("\0")
+        try:
+            words = Path(f"/proc/{child}/cmdline").read_text().split("\0")
+        except (FileNotFoundError, ProcessLookupError):
+            continue  # the script also runs short commands
         if "--node-id" in words:
             nodes[words[words.index("--node-id") + 1]] = int(child)
     return nodes
