@@ -16,6 +16,9 @@ namespace {
 constexpr std::size_t passwords_known_max = 1'000;
 
 error unauthenticated(std::string message) { return {errc::unauthenticated, std::move(message)}; }
+error users_unknown() {
+  return {errc::unavailable, "this node does not know the cluster's users yet; retry, or ask another node"};
+}
 
 // Returns the text after the scheme's name.
 std::optional<std::string_view> credentials_of(std::string_view authorization, std::string_view scheme) {
@@ -47,7 +50,9 @@ void callers::identify(const request& asked, found then) {
   const auto& from = asked.from;
   if (const auto authorization = asked.head.find("Authorization")) {
     if (const auto text = credentials_of(*authorization, "Bearer")) {
-      auto token = read_token(*text, users_().record->salt_key, cli::unix_now_ms());
+      const auto users = users_();
+      if (!users.is_compared && users.record->salt_key.empty()) return then(users_unknown());
+      auto token = read_token(*text, users.record->salt_key, cli::unix_now_ms());
       if (!token) return then(unauthenticated("the token is invalid or has expired; log in again: POST /v1/login"));
       return then(messages::act_for{std::move(token->user), messages::shown_by::password, token->since_ms, {}, from.address});
     }
@@ -115,8 +120,7 @@ void callers::check_password(const caller& from, std::string user, security::sec
   const auto mark = mark_of(user, password.view());
   if (is_known(mark, since_ms))
     return then(messages::act_for{std::move(user), messages::shown_by::password, since_ms, {}, from.address});
-  if (!users.is_compared && !is_user)
-    return then(error{errc::unavailable, "this node does not know the cluster's users yet; retry, or ask another node"});
+  if (!users.is_compared && !is_user) return then(users_unknown());
   if (auto why = begin_check(user, from.address)) return then(std::move(*why));
   // Neither the answer nor its time shows whether the user exists.
   auto verifier = is_user ? *known->login : security::decoy_verifier(users.record->salt_key, user);

@@ -16,6 +16,7 @@
 #include "web/api/script_request.hpp"
 #include "web/api/tickets.hpp"
 #include "web/api/transaction_request.hpp"
+#include "web/common/callers.hpp"
 #include "web/common/tokens.hpp"
 
 using namespace kahuna;
@@ -86,6 +87,20 @@ CAF_TEST(a token is signed for its cluster and expires) {
     c = c == 'A' ? 'B' : 'A';
     CAF_CHECK(!read_token(changed, "key", 0));
   }
+}
+
+CAF_TEST(a node that lacks the key of the tokens does not call a token invalid) {
+  web::common::known_users users{std::make_shared<access::access_record>(), false};
+  testing::manual_executor thread;
+  web::common::callers callers([&] { return users; }, thread, nullptr, std::make_shared<web::common::password_checks>());
+  web::request asked;
+  asked.head.add("Authorization", "Bearer token");
+  std::vector<errc> refusals;
+  for (const bool is_compared : {false, true}) {
+    users.is_compared = is_compared;
+    callers.identify(asked, [&](const result<messages::act_for>& who) { refusals.push_back(who.error().code); });
+  }
+  CAF_CHECK(refusals == (std::vector{errc::unavailable, errc::unauthenticated}));
 }
 
 CAF_TEST(a list tells keys or folders once each) {
