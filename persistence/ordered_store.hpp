@@ -69,7 +69,7 @@ class store_cursor {
   virtual std::string_view value() const = 0;
   // Only with stepping::with_gaps: the step has ended early, among erased keys. key() is one of them, and there is no value.
   virtual bool is_at_gap() const { return false; }
-  // Whether this cursor has passed erased keys for as long as one step of a partition may take.
+  // Whether this cursor has moved for as long as one step of a partition may take.
   virtual bool is_spent() const { return false; }
   // What ended the walk, where is_valid() is false because of damage rather than the end.
   virtual std::optional<error> damage() const = 0;

@@ -17,7 +17,7 @@ constexpr std::size_t records_per_sweep_max = 2'000;
 constexpr std::size_t changes_per_sweep_max = 128;
 // Each step reads the whole list of a revision's changes, so a large revision is swept in larger steps.
 constexpr std::size_t sweeps_per_revision = 64;
-constexpr std::size_t swept_bytes_max = 256 << 10;
+constexpr std::size_t swept_bytes_max = 256 << 10;  // of the names and values that a step reads
 
 }  // namespace
 
@@ -89,10 +89,10 @@ void state_machine::sweep_history(std::uint64_t now_ms) {
         const auto& change = changed.changes[done];
         ++looked_at;
         const auto name = stored_name(change.key);
-        const auto before = version_before(store_, name, revision);
+        const auto before = first_after(store_, {name, revision, false});
         if (!before) return host_.fail(before.error());
-        bytes += 2 * name.size();
-        if (*before) removals.push_back(**before);
+        bytes += 2 * name.size() + (*before ? (*before)->value.size() : 0);
+        if (*before) removals.push_back({name, (*before)->revision, (*before)->is_tombstone});
         if (!change.is_delete || are_put_again[done]) continue;
         // A txn may have put it first.
         removals.push_back({name, revision, false});

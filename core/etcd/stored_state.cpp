@@ -135,12 +135,4 @@ result<std::optional<key_value>> value_before(const kv::partition_store& store, 
   return value_in(first_after(store, {name, revision, false}), key, name);
 }
 
-result<std::optional<kv::removal>> version_before(const kv::partition_store& store, const std::string& name,
-                                                  std::int64_t revision) {
-  const auto found = first_after(store, {name, revision, false});
-  if (!found) return found.error();
-  if (!*found) return std::optional<kv::removal>();
-  return std::optional(kv::removal{name, (*found)->revision, (*found)->is_tombstone});
-}
-
 }  // namespace kahuna::etcd

@@ -65,9 +65,6 @@ class change_log {
 result<std::optional<kv::version>> first_after(const kv::partition_store& store, const kv::version_position& place);
 // The newest version of a key that is older than `revision`; a deleted key has none.
 result<std::optional<key_value>> value_before(const kv::partition_store& store, const std::string& key, std::int64_t revision);
-// The place of that version, tombstones included.
-result<std::optional<kv::removal>> version_before(const kv::partition_store& store, const std::string& name,
-                                                  std::int64_t revision);
 
 error damaged(std::string_view name);
 

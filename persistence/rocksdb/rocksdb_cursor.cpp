@@ -14,9 +14,12 @@ namespace {
 
 // A step with gaps passes so many erasures and erased values. RocksDB jumps over the entries of one key after eight of them, so
 // each step gets to a later key.
-constexpr std::uint64_t skipped_entries_max = 32;
-// From the first gap until the cursor is spent.
-constexpr std::chrono::milliseconds skipping_time_max{5};
+constexpr std::uint64_t skipped_entries_max = 16;
+// The cursor reads the clock at each gap, and after so many moves. A short walk is thus never cut because its thread was
+// preempted.
+constexpr std::uint64_t moves_per_reading = 64;
+// From the first reading until the cursor is spent.
+constexpr std::chrono::milliseconds walking_time_max{5};
 
 class rocksdb_cursor final : public store_cursor {
  public:
@@ -71,10 +74,11 @@ class rocksdb_cursor final : public store_cursor {
     } else if (const auto status = iterator_->status(); !status.ok()) {
       place_ = status.IsIncomplete() && iterator_->GetProperty("rocksdb.iterator.internal-key", &gap_).ok() ? place::gap
                                                                                                             : place::damage;
-      const auto now = steady_now();
-      if (!first_gap_at_) first_gap_at_ = now;
-      is_spent_ = now - *first_gap_at_ >= skipping_time_max;
     }
+    if (place_ != place::gap && ++moves_ % moves_per_reading != 0) return;
+    const auto now = steady_now();
+    if (!first_reading_) first_reading_ = now;
+    is_spent_ = now - *first_reading_ >= walking_time_max;
   }
 
   const rocksdb_settings& settings_;
@@ -83,7 +87,8 @@ class rocksdb_cursor final : public store_cursor {
   std::unique_ptr<rocksdb::Iterator> iterator_;
   place place_ = place::end;
   std::string gap_;
-  std::optional<instant> first_gap_at_;
+  std::uint64_t moves_ = 0;
+  std::optional<instant> first_reading_;
   bool is_spent_ = false;
 };
 

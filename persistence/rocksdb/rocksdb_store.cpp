@@ -475,6 +475,8 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   // One flush for all families, so that the applied index never runs ahead of the effects that it stands for.
   options.atomic_flush = settings.kept == journal::none;
   options.avoid_flush_during_shutdown = true;
+  // Otherwise a read that outlasts a compaction deletes the compacted files, which can block its thread for a second.
+  options.avoid_unnecessary_blocking_io = true;
   options.max_background_jobs = 2;
   options.max_open_files = open_tables_max();
   options.info_log = std::make_shared<info_log_file>(settings.path);

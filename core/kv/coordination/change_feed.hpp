@@ -37,7 +37,8 @@ class change_feed {
   }
   // To be called after entries are applied.
   void answer_due(instant now) { persistent_.answer_due(now); }
-  // The same for ephemeral keys, after every step.
+  bool has_slice() const { return persistent_.has_slice(); }
+  // Like answer_due(), for ephemeral keys, after every step.
   void answer_ephemeral(instant now) { ephemeral_.answer_due(now); }
   // To be called a few times a second. `now_ms`: Unix time by the partition's clock.
   void sweep(std::uint64_t now_ms, instant now) {

@@ -115,6 +115,7 @@ void watch_feed::answer_reached(const watch_table::wait& of, timestamp reached, 
   auto first = first_answer(of, reached);
   if (!first) return host_.reply_now(of.origin, first.error());
   first->term = term_;
+  for (const auto& change : first->changes) state_bytes_ += change.value.size();
   host_.answer_when_certain(0, of.origin, std::move(*first), now);
 }
 
@@ -171,7 +172,14 @@ void watch_feed::answer_awaiting(instant now) {
     // A request whose time is over does not wait for transactions.
     if (reached >= stamp || (w.is_over && w.asked.after != timestamp{})) reached_by.emplace_back(origin, reached);
   }
-  for (const auto& [origin, reached] : reached_by) answer_reached(*waits_.take(origin), reached, now);
+  const auto slice_end = state_bytes_ + limits_.bytes_max;
+  for (const auto& [origin, reached] : reached_by) {
+    if (state_bytes_ >= slice_end) {
+      is_settled_ = true;
+      return;
+    }
+    answer_reached(*waits_.take(origin), reached, now);
+  }
 }
 
 void watch_feed::end_waits(instant now) {

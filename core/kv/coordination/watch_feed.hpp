@@ -35,6 +35,8 @@ class watch_feed {
   // The client disconnected or lost the right to read.
   void forget(std::uint64_t origin) { waits_.take(origin); }
 
+  // Whether answer_due() has left requests for its next call.
+  bool has_slice() const { return is_settled_ && !waits_.is_empty(); }
   std::size_t waiting() const { return waits_.size(); }
   std::uint64_t told() const { return told_; }  // changes
 
@@ -84,6 +86,7 @@ class watch_feed {
   void reply(std::uint64_t origin, result<changes_response> response, instant now);
 
   std::uint64_t told_ = 0;
+  std::size_t state_bytes_ = 0;  // of the values in all first answers
 };
 
 }  // namespace kahuna::kv

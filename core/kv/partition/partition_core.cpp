@@ -130,10 +130,11 @@ void partition_core::take_slice(timestamp stamp, instant now) {
   clock_.observe(stamp);
   stamp_ = clock_.last();
   expired_ms_ = 0;
-  if (!std::exchange(is_unfinished_, false))
+  if (std::exchange(is_unfinished_, false)) {
+    if (!etcd_->go_on_ending_lease()) evaluate_first_waiting(now);
+  } else if (session_manager_.has_slice()) {
     session_manager_.take_slice(now);
-  else if (!etcd_->go_on_ending_lease())
-    evaluate_first_waiting(now);
+  }
   if (!is_unfinished_) etcd_->forget_slices();
   resume(now);
 }

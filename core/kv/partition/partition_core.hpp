@@ -81,7 +81,7 @@ class partition_core final : private etcd::host {
   // As a step with `operations`, but it ends after the first request with a large answer or effect.
   progress take(std::span<partition_request> requests, timestamp stamp, instant now);
   // Whether a step with `next_slice` is due.
-  bool has_slice() const { return is_unfinished_ ? may_evaluate() : is_serving() && session_manager_.has_slice(); }
+  bool has_slice() const { return is_unfinished_ ? may_evaluate() : is_serving() && (session_manager_.has_slice() || feed_.has_slice()); }
   // Stores a slice of the versions of the next entry, which is committed. Returns true once applying that entry is no long step.
   bool store_ahead(const raft::log_entry& entry);
   // Whether the store has a part of the next entry.

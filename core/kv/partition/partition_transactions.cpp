@@ -37,7 +37,8 @@ void partition_core::begin_serving(instant now) {
   participant_.begin(now);
   session_manager_.begin(now);
   feed_.begin(role_.term);
-  etcd_->begin(now);
+  // Searching the other partitions for leases would read a block of each file, and could delay the first heartbeats.
+  if (!options_.slices || routing::partition_of_bucket(*options_.slices, routing::etcd_prefix) == id_) etcd_->begin(now);
 }
 
 void partition_core::end_serving() {

@@ -1,9 +1,13 @@
 // Reads of current keys in a store that is mostly history, or whose history was removed.
 #define CAF_SUITE old_store
+#include <rocksdb/env.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
 
+#include <filesystem>
 #include <map>
+#include <semaphore>
+#include <thread>
 
 #include "caf/test/unit_test.hpp"
 #include "core/base/prng.hpp"
@@ -163,12 +167,47 @@ CAF_TEST(a list reads live keys between known ranges without a seek) {
 }
 
 CAF_TEST(the older versions of live keys count toward the end of a page) {
-  aged data;
+  aged data(std::make_shared<memory_store>());
   for (std::int64_t revision = 0; revision < 8; ++revision) {
     for (std::uint64_t i = 0; i < 3'000; ++i) data.write(item(i), revision, "v");
     CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 3'000u);
     CAF_CHECK_EQUAL(data.pages, revision < 6 ? 1 : 2);
   }
+}
+
+CAF_TEST(a slow walk is cut unless it is short) {
+  aged data;
+  for (std::uint64_t i = 0; i < 1'000; ++i) data.write(item(i), 0, "v");
+  data.flush();
+  std::string cut;
+  const auto slowly = [](std::string_view, const kv::version*) {
+    std::this_thread::sleep_for(std::chrono::microseconds(200));
+    return kv::version_reader::step{};
+  };
+  CAF_REQUIRE(!data.store->walk_range({.visible = timestamp_at(data.now_ms), .cut = &cut}, slowly));
+  CAF_CHECK_EQUAL(cut, item(127));
+}
+
+CAF_TEST(a read that outlasts a compaction leaves the deletion of its files to another thread) {
+  aged data;
+  data.write("k", 0, "v");
+  data.flush();
+  const auto file = data.disk->table_files().front();
+  auto cursor = data.disk->cursor(family::main);
+  data.write("k", 1, "v");
+  data.flush();
+  CAF_REQUIRE(!data.disk->merge(merging::everything));
+  // The threads that would delete the file are kept busy.
+  static std::counting_semaphore<> is_released(0);
+  auto& threads = *rocksdb::Env::Default();
+  const auto count = threads.GetBackgroundThreads(rocksdb::Env::HIGH);
+  for (int i = 0; i < count; ++i) threads.Schedule([](void*) { is_released.acquire(); }, nullptr, rocksdb::Env::HIGH);
+  cursor.reset();
+  CAF_CHECK(std::filesystem::exists(file));
+  is_released.release(count);
+  data.store.reset();
+  data.disk.reset();
+  CAF_CHECK(!std::filesystem::exists(file));
 }
 
 CAF_TEST(a file pins less than a thousandth of its size in the block cache) {
@@ -209,7 +248,7 @@ CAF_TEST(a step with gaps reads only a few erased values) {
   data.apply({}, removed);
   data.store->write_out();
   const auto cursor = data.disk->cursor(family::main, {}, reading::once, stepping::with_gaps);
-  CAF_CHECK_LESS(data.cost_of([&] { cursor->seek(""); }).block_read_byte, 2'000'000u);
+  CAF_CHECK_LESS(data.cost_of([&] { cursor->seek(""); }).block_read_byte, 1'000'000u);
   int gaps = 0;
   for (; cursor->is_valid() && cursor->is_at_gap(); cursor->next()) ++gaps;
   CAF_CHECK(gaps >= 10 && cursor->is_valid() && cursor->key().find('z') != std::string_view::npos);

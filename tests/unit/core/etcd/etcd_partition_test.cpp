@@ -502,6 +502,16 @@ CAF_TEST(compaction removes what no revision above it shows) {
   CAF_CHECK_EQUAL(events(ask(watch(6))), "a=3 c2 m6 v3 was 2");
 }
 
+CAF_TEST(a step of the sweep reads only one large value) {
+  for (int i = 0; i < 5; ++i) done(put("a", std::string(300'000, 'x')));
+  pass(milliseconds(302'000));
+  done(compaction(6));
+  pass(milliseconds(200));
+  CAF_CHECK_EQUAL(stored(etcd::key_prefix), 4u);
+  for (int steps = 0; steps < 3; ++steps) commit(1);
+  CAF_CHECK_EQUAL(stored(etcd::key_prefix), 1u);
+}
+
 CAF_TEST(a long history is removed in short steps that do not wait for the timer) {
   for (int i = 0; i < 1000; ++i) done(put("a", std::to_string(i)));
   pass(milliseconds(302'000));

@@ -248,6 +248,23 @@ CAF_TEST(a watch with the state is told the state first) {
   CAF_CHECK_EQUAL(told(ask_for(asked)), "");
 }
 
+CAF_TEST(watches that have waited for their start get large states in slices) {
+  put("k", std::string(page_bytes_max / 2, 'x'));
+  apply();
+  pass(60'000);
+  auto asked = range_of(watched_kind::key, "k");
+  asked.with_state = true;
+  for (asked.watch = 1; asked.watch <= 5; ++asked.watch) ask_for(asked);
+  CAF_CHECK_EQUAL(feed->waiting(), 5u);
+  apply();
+  for (const std::size_t left : {3u, 1u, 0u}) {
+    CAF_CHECK_EQUAL(feed->waiting(), left);
+    CAF_CHECK_EQUAL(feed->has_slice(), left != 0);
+    feed->answer_due(now);
+  }
+  CAF_CHECK_EQUAL(confirmed, 5);
+}
+
 CAF_TEST(an expiry is told though nothing is written) {
   const auto stamp = put("k", "1", 5'000);
   apply();
