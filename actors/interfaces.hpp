@@ -79,12 +79,8 @@ struct joint_commit_asked {
 struct move_step;
 // partition → gateway: the operations of this partition go there from now on.
 struct partition_carried;
-// replica_host → partitions: that of partition 0 on this node, if there is one; → that one: the partitions that the node does not hold.
-struct shared_log_told;
-// replica_host → partition 0's, and its answer: a replica is about to be dropped.
-struct partition_given_up {
-  partition_id partition;
-};
+// replica_host → partitions: the replicas of this node.
+struct logs_told;
 // cluster → partition: change the log of this partition, if you lead it.
 struct log_move_ordered {
   replica::log_move move;
@@ -483,8 +479,8 @@ using partition_handle = caf::typed_actor<
     caf::reacts_to<snapshot_work>,      // reads its state for others, or takes another's
     caf::reacts_to<prepare_flush>, caf::reacts_to<data_flushed>,
     caf::reacts_to<joint_commit_asked>,
-    caf::reacts_to<move_step>, caf::reacts_to<shared_log_told>,
-    caf::reacts_to<partition_given_up>, caf::reacts_to<log_move_ordered>,
+    caf::reacts_to<move_step>, caf::reacts_to<logs_told>,
+    caf::reacts_to<log_move_ordered>,
     caf::reacts_to<group_ordered>,      // passes it to its raft_peer while its log carries nothing else
     caf::reacts_to<group_reported>,     // and the answer to the cluster, likewise
     caf::reacts_to<system_operation>,   // evaluates it, if it leads; answered by a system_answer to the cluster
@@ -589,7 +585,7 @@ using replica_host_handle = caf::typed_actor<
     caf::reacts_to<map_changed>,       // makes the replicas that this node is to hold, and drops those that it is not to hold any more
     caf::reacts_to<access_changed>,    // keeps it for the next start
     caf::reacts_to<links_changed>,
-    caf::reacts_to<replica_recorded>, caf::reacts_to<partition_given_up>,
+    caf::reacts_to<replica_recorded>,
     caf::reacts_to<stop>>;             // stops all replicas, and ends when they have
 
 // log_writer → log_disk: what others asked the log_writer.
@@ -634,11 +630,11 @@ struct move_step {
 struct partition_carried {
   partition_id partition;
   partition_handle by;
+  partition_id log{};  // of that actor
 };
 
-struct shared_log_told {
-  partition_handle shared;  // none: this node does not hold partition 0
-  std::vector<partition_id> not_held;
+struct logs_told {
+  std::shared_ptr<const std::vector<partition_handle>> logs;  // by partition; none: this node does not hold it
 };
 
 struct replicas_changed {
@@ -680,8 +676,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::requesters_gone)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::joint_commit_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::move_step)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_carried)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::shared_log_told)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_given_up)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::logs_told)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_move_ordered)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::get_status_of)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_replies)

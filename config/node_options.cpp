@@ -53,7 +53,7 @@ po::options_description describe_options() {
       ("heartbeat-interval", text(), "time between a leader's heartbeats (default: 50ms)")
       ("election-timeout", text(), "time without a leader after which a follower may start an election. It must be at least 3 heartbeat intervals (default: 300ms)")
       ("read-mode", text(), "read-index or lease. With read-index, a quorum confirms each read. lease is faster, but unsafe on machines that can be paused (default: read-index)")
-      ("logs", text(), "shared or own. With shared, all partitions write to one log while one node leads them all. With own, each has its own log (default: shared)")
+      ("logs", text(), "shared or own. With shared, partitions that have the same leader write to one log where they can. With own, each has its own log (default: shared)")
       ("max-value-size", text(), "size of the largest value, up to 16MiB. Give all nodes the same limit (default: 1MiB)")
       ("history-max-revisions", text(), "number of revisions of each key that compaction keeps (default: 0, which keeps all)")
       ("history-max-age", text(), "how long old revisions are kept before compaction, such as 7d (default: 0, which keeps them forever)")

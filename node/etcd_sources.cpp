@@ -22,11 +22,12 @@ etcd::status_response etcd_status_of(const actors::node_status& known) {
   own.raft_index = peer->commit_index.value;
   own.raft_applied_index = peer->applied_index.value;
   auto term = peer->term;
-  // While the shared log carries the partition, its own log rests in the epoch before.
+  // A guest has the term of its host, in the last odd epoch that this node has heard of.
   const auto here = std::ranges::find(known.partitions, partition, &actors::partition_status::partition);
   if (here != known.partitions.end() && here->log != partition)
     if (const auto shared = peer_of(here->log); shared != known.replicas.end())
-      term = replica::term_in_epoch(replica::epoch_of(term) | 1, shared->term);
+      term =
+          replica::term_in_epoch((std::max<std::uint64_t>(replica::epoch_of(term_id{own.raft_term}), 1) - 1) | 1, shared->term);
   own.raft_term = std::max(own.raft_term, term.value);
   return own;
 }

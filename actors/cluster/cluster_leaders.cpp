@@ -28,6 +28,10 @@ bool are_requests_known(const cluster_state& state) {
   return state.settings.meter && state.members->map().level >= routing::leader_report::level_min;
 }
 
+replica::hot_partitions hot_of(const cluster_state& state) {
+  return are_requests_known(state) ? state.settings.meter->hot() : replica::hot_partitions{};
+}
+
 std::uint64_t spanning_percent(const cluster_state& state) {
   if (!are_requests_known(state)) return 0;
   auto requests = state.settings.meter->report().requests;
@@ -89,7 +93,7 @@ void cluster_leaders::hand_over(const replica::chosen_handover& chosen, raft::ha
   const auto& peers = self_->state.members->wiring().raft_peers;
   // Partitions that share a log have one leader.
   const bool is_sharing = replica::is_shared_epoch(replica::epoch_of(of(chosen.partition).term));
-  const auto peer = peers.find(is_sharing ? replica::shared_log : chosen.partition);
+  const auto peer = peers.find(is_sharing ? routing::host_of(self_->state.members->map(), chosen.partition) : chosen.partition);
   if (peer != peers.end()) tell_raft(self_, peer->second, raft::transfer_leadership{chosen.to, kind});
 }
 
@@ -113,8 +117,8 @@ void cluster_leaders::place_leaders() {
   const auto active = routing::active_members(map);
   if (is_leaving_ || !std::all_of(active.begin(), active.end(), is_reached)) return;
   if (now_of(*self_) - restless_at_ < quiet || state.disk->is_any_full()) return;
-  const auto hot = are_requests_known(state) ? state.settings.meter->hot() : replica::hot_partitions{};
-  const auto chosen = replica::choose_handover(map, state.settings.self, all(), spread_turn_++, state.pace->in_trouble(), hot);
+  const auto chosen =
+      replica::choose_handover(map, state.settings.self, all(), spread_turn_++, state.pace->in_trouble(), hot_of(state));
   // A node that returns to the preferred zone may get every leadership at once, so it catches up first.
   if (chosen && (map.leaders.zone.empty() || has_reported_ready(state, chosen->to)))
     hand_over(*chosen, raft::handover_kind::optional);
@@ -128,7 +132,7 @@ void cluster_leaders::place_logs() {
   const bool joins = chosen->members.voters.empty();
   if (joins && !joins_.begin(map, chosen->partition, state.settings.self, state.peers.connected(), now_of(*self_))) return;
   const auto& partitions = state.members->wiring().partitions;
-  const auto to = partitions.find(joins ? chosen->partition : replica::shared_log);
+  const auto to = partitions.find(chosen->partition);
   if (to != partitions.end()) self_->send(to->second, log_move_ordered{*chosen});
 }
 
@@ -154,7 +158,9 @@ void cluster_leaders::watch_load() {
   if (state.settings.meter) state.settings.meter->look(state.settings.self, leaders, now_of(*self_));
   std::map<node_id, bool> may_share_logs{{state.settings.self, state.settings.may_share_logs}};
   for (const auto& [node, condition] : state.peers.conditions()) may_share_logs[node] = condition.may_share_logs;
-  if (const auto wanted = replica::is_one_log_wanted(map, may_share_logs)) state.members->step(routing::log_wish{*wanted});
+  if (const auto wanted = replica::is_one_log_wanted(map, may_share_logs))
+    state.members->step(routing::log_wish{
+        *wanted, hosts_.look(map, may_share_logs, hot_of(state), now_of(*self_)).value_or(map.hosts), map.version});
   if (leaders.empty() || leaders.front().leader != state.settings.self || !replica::depends_on_load(map)) return;
   std::map<node_id, std::uint32_t> busy{{state.settings.self, busy_percent_}};
   for (const auto& [node, condition] : state.peers.conditions()) busy[node] = condition.busy_percent;

@@ -216,7 +216,8 @@ class cluster_leaders {
 
   const cluster_pointer self_;
   replica::leader_table table_;
-  replica::join_attempts joins_;  // to the shared log
+  replica::join_attempts joins_;  // to shared logs
+  replica::host_choice hosts_;
   std::uint64_t spread_turn_ = 0;
   replica::leader_load load_;
   std::uint32_t busy_percent_ = 0;

@@ -10,7 +10,6 @@
 
 #include "actors/interfaces.hpp"
 #include "core/api/request_route.hpp"
-#include "core/replica/logs/epoch.hpp"
 #include "core/routing/partition_leader.hpp"
 
 namespace kahuna::actors {
@@ -29,12 +28,13 @@ class gateway_routes {
   // Returns the replica here that carries this partition in its log. Requires that the node holds the partition.
   const partition_handle& log_of(partition_id partition) const {
     const auto carrier = carriers_.find(partition);
-    return carrier == carriers_.end() ? wiring_.partitions.at(partition) : carrier->second;
+    return carrier == carriers_.end() ? wiring_.partitions.at(partition) : carrier->second.by;
   }
   // The actor by which this node may lead the partition; nullptr: it has no replica.
   const raft_peer_handle* raft_peer_of(partition_id partition) const {
     // Partitions that share a log have one leader.
-    const auto peer = wiring_.raft_peers.find(carriers_.contains(partition) ? replica::shared_log : partition);
+    const auto carrier = carriers_.find(partition);
+    const auto peer = wiring_.raft_peers.find(carrier != carriers_.end() ? carrier->second.log : partition);
     return peer == wiring_.raft_peers.end() ? nullptr : &peer->second;
   }
   // nullptr: the node is not connected.
@@ -62,10 +62,13 @@ class gateway_routes {
     if (own != wiring_.partitions.end() && own->second == news.by)
       carriers_.erase(news.partition);
     else
-      carriers_[news.partition] = news.by;
+      carriers_[news.partition] = news;
   }
   void take(const replicas_changed& news) {
-    std::erase_if(carriers_, [&](const auto& carried) { return !news.partitions.contains(carried.first); });
+    std::erase_if(carriers_, [&](const auto& carried) {
+      const auto log = news.partitions.find(carried.second.log);
+      return !news.partitions.contains(carried.first) || log == news.partitions.end() || log->second != carried.second.by;
+    });
     wiring_.partitions = news.partitions;
     wiring_.raft_peers = news.raft_peers;
   }
@@ -84,8 +87,8 @@ class gateway_routes {
   gateway_wiring wiring_;
   bool is_wired_ = false;
   std::vector<routing::partition_leader> leaders_;
-  std::map<partition_id, partition_handle> carriers_;  // of partitions that share a log
-  std::set<node_id> connected_;                        // nodes with working links
+  std::map<partition_id, partition_carried> carriers_;  // of partitions that share a log
+  std::set<node_id> connected_;                         // nodes with working links
 };
 
 }  // namespace kahuna::actors

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <limits>
 #include <utility>
 
 #include "actors/fatal.hpp"
@@ -48,13 +47,15 @@ home_of_carried home_of(self_pointer self, partition_id partition) {
   const auto& state = self->state;
   if (partition == partition_of(state)) return {partition_handle(self), state.transaction_manager};
   const auto found = state.homes.find(partition);
-  return found == state.homes.end() ? home_of_carried{} : found->second;
+  auto known = found == state.homes.end() ? home_of_carried{} : found->second;
+  if (state.logs != nullptr) known.home = partition.value < state.logs->size() ? (*state.logs)[partition.value] : partition_handle();
+  return known;
 }
 
 // Where to look for a partition that is not carried here; none: nowhere.
 partition_handle other_log_of(self_pointer self, partition_id partition) {
   if (partition != partition_of(self->state)) return home_of(self, partition).home;
-  return partition == replica::shared_log ? partition_handle() : home_of(self, replica::shared_log).home;
+  return partition == replica::shared_log ? partition_handle() : home_of(self, self->state.moves->host()).home;
 }
 
 void deliver_moves(self_pointer self) {
@@ -65,7 +66,7 @@ void deliver_moves(self_pointer self) {
                      if (const auto to = home_of(self, sent.to).home) self->send(to, move_step{std::move(sent.message), home});
                    },
                    [&](const replica::carrier_change& change) {
-                     self->send(self->state.gateway, partition_carried{change.partition, home_of(self, change.log).home});
+                     if (const auto by = home_of(self, change.log).home) self->send(self->state.gateway, partition_carried{change.partition, by, change.log});
                    },
                    [&](replica::driver_outputs& outputs) { honour(self, std::move(outputs)); },
                },
@@ -162,8 +163,6 @@ replica::carried_partition carried_of(const partition_settings& settings) {
   auto options = settings.options;
   options.slices = settings.manager.options.slices;
   options.receipts = settings.manager.options.receipts;
-  // Partition 0 says from where its log is replayed, for all that it carries: the driver writes that down.
-  if (carried.partition == replica::shared_log) options.checkpoint_entries = std::numeric_limits<std::uint32_t>::max();
   carried.make_core = [id = carried.partition, options, store = settings.store] {
     return std::make_unique<kv::partition_core>(
         id, options, *store, [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });
@@ -234,7 +233,13 @@ void take_operations(self_pointer self, client_operations& operations) {
 void change_log(self_pointer self, const replica::log_move& move) {
   auto& state = self->state;
   const auto now = now_of(*self);
-  if (move.members.voters.empty()) return honour(self, state.driver->begin_to_leave({move.version, move.shared_term}, now));
+  if (move.members.voters.empty()) return honour(self, state.driver->begin_to_leave({move.version, move.shared_term, move.host}, now));
+  if (move.partition == partition_of(state)) {
+    // An older version would lower the log's change_id, and so permit an outdated order to join a former host.
+    if (move.version < raft_state_of(state).members.change_id) return;
+    if (const auto host = other_log_of(self, move.partition)) self->send(host, log_move_ordered{move});
+    return;
+  }
   // An older partition map may name former voters. Those of partitions that share a log are the same, and stay so.
   if (raft_state_of(state).members.voters != move.members.voters) return;
   honour(self, state.driver->begin_to_return(move.partition, move.members, state.settings.clock->now(), now));
@@ -336,18 +341,15 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         deliver_moves(self);
         settle(self);
       },
-      [=](const shared_log_told& news) {
+      [=](const logs_told& news) {
         auto& current = self->state;
-        if (partition_of(current) != replica::shared_log) current.homes[replica::shared_log] = {news.shared, {}};
+        current.logs = news.logs;
+        std::vector<bool> is_held;
+        for (const auto& log : *news.logs) is_held.push_back(static_cast<bool>(log));
         // Before a partition that was damaged at the start leaves for the shared log.
         report_fault(self);
-        current.moves->take_hosted(static_cast<bool>(news.shared), news.not_held, now_of(*self));
+        current.moves->take_hosted(std::move(is_held), now_of(*self));
         deliver_moves(self);
-        settle(self);
-      },
-      [=](const partition_given_up& asked) {
-        static_cast<void>(self->state.moves->give_up(asked.partition));
-        self->send(caf::actor_cast<replica_host_handle>(self->current_sender()), asked);
         settle(self);
       },
       [=](const log_move_ordered& ordered) { change_log(self, ordered.move); },
@@ -378,7 +380,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
           return settle(self);
         }
         honour(self, current.driver->go_on_storing(now_of(*self)));
-        current.moves->tick();
+        current.moves->tick(now_of(*self));
         deliver_moves(self);
         self->send(current.transaction_manager, node_tick{});
         current.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
@@ -395,7 +397,6 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       [=](const get_status_of& asked) { return status_of(self->state, asked.partition); },
       // What was proposed and not heard of was promised to nobody.
       [=](const stop&) {
-        self->state.driver->checkpoint();
         self->state.moves->stop(now_of(*self));
         deliver_moves(self);
         self->quit(caf::exit_reason::user_shutdown);

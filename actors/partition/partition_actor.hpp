@@ -78,7 +78,8 @@ struct partition_state {
   gateway_handle gateway;
   cluster_handle cluster;
   confirmer_handle confirmer;
-  // The other replicas of this node, by partition: partition 0's, and at that one all that have sent it a move_step.
+  std::shared_ptr<const std::vector<partition_handle>> logs;  // as logs_told has them
+  // Of the partitions that have sent a move_step to this log.
   std::map<partition_id, home_of_carried> homes;
   std::vector<kv::joint_commit> joint_commits;  // for the end of this turn
   bool is_drain_sent = false;

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
-#include "core/replica/logs/joint_entry.hpp"
 
 namespace kahuna::actors {
 
@@ -17,7 +16,7 @@ void look_at_exit(self_pointer self) {
   const auto now = now_of(*self);
   const auto found = state.exit.look(*state.core, now);
   if (found == outcome::leaves)
-    state.core->step(raft::propose{state.core->term(), {shared_bytes(replica::leave_payload())}}, now);
+    state.core->step(raft::propose{state.core->term(), {state.exit.last_entry()}}, now);
   else if (found == outcome::stays)
     self->send(state.partition, raft_events{.stays = true});
 }
@@ -32,7 +31,7 @@ void step(self_pointer self, raft::raft_input input) {
 
 void receive(self_pointer self, raft::peer_message message) {
   auto& state = self->state;
-  const auto is_to_take_over = [&](const raft::replica_states& all) { return replica::log_exit::is_to_take_over(message, all); };
+  const auto is_to_take_over = [&](const raft::replica_states& all) { return state.exit.is_to_take_over(message, all); };
   if (replica::log_exit::is_late_campaign(*state.core, message) && state.settings.replica_states->read(is_to_take_over))
     step(self, raft::take_over{});
   step(self, raft::receive{std::move(message)});

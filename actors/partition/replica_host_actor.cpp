@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
-#include "core/replica/logs/epoch.hpp"
 
 namespace kahuna::actors {
 
@@ -16,11 +15,10 @@ using self_pointer = replica_host_handle::stateful_pointer<replica_host_state>;
 
 void tell_logs(self_pointer self) {
   const auto& state = self->state;
-  shared_log_told logs;
-  if (const auto shared = state.hosted.find(replica::shared_log); shared != state.hosted.end()) logs.shared = shared->second.partition;
-  for (std::uint32_t p = 0; p < state.settings.map.partitions; ++p)
-    if (!state.hosted.contains(partition_id{p})) logs.not_held.push_back(partition_id{p});
-  for (const auto& [id, replica] : state.hosted) self->send(replica.partition, logs);
+  const auto logs = std::make_shared<std::vector<partition_handle>>(state.settings.map.partitions);
+  for (const auto& [id, replica] : state.hosted) logs->at(id.value) = replica.partition;
+  for (const auto* replicas : {&state.hosted, &state.stopping})
+    for (const auto& [id, replica] : *replicas) self->send(replica.partition, logs_told{logs});
 }
 
 void tell_hosted(self_pointer self) {
@@ -66,43 +64,34 @@ void begin_to_make(self_pointer self, partition_id partition) {
   record(self, partition, true);
 }
 
-// Partition 0's actor may have the partition's state in hand. Where that one stops too it gives back what it has.
-void begin_to_drop(self_pointer self, partition_id partition) {
-  auto& state = self->state;
-  state.stopping.insert(state.hosted.extract(partition));
-  const auto shared = state.hosted.find(replica::shared_log);
-  if (shared != state.hosted.end())
-    self->send(shared->second.partition, partition_given_up{partition});
-  else if (!state.stopping.contains(replica::shared_log))
-    self->send(state.stopping.at(partition).partition, stop{});
-}
-
-// Until a partition has heard that the shared log's replica goes, it may send its state there, and a stopped actor would lose it.
-// So that actor stops only when all others have answered a question that follows the news.
-void stop_shared_log_after_the_news(self_pointer self) {
-  const auto stopped = self->state.stopping.at(replica::shared_log).partition;
-  if (self->state.hosted.empty()) return self->send(stopped, stop{});
-  const auto awaited = std::make_shared<std::size_t>(self->state.hosted.size());
+// Until another replica has heard the news, it may carry a dropped partition, or send its own to a dropped log, which would lose it.
+// So the dropped replicas stop only when all have answered a question that follows the news.
+void stop_after_the_news(self_pointer self, const std::vector<partition_handle>& dropped) {
+  const auto& state = self->state;
+  tell_hosted(self);
+  const auto awaited = std::make_shared<std::size_t>(state.hosted.size() + state.stopping.size());
   const auto count = [=] {
-    if (--*awaited == 0) self->send(stopped, stop{});
+    if (--*awaited == 0)
+      for (const auto& partition : dropped) self->send(partition, stop{});
   };
-  for (const auto& [id, replica] : self->state.hosted)
-    self->request(replica.partition, caf::infinite, get_status{})
-        .then([=](const partition_status&) { count(); }, [=](const caf::error&) { count(); });
-}
-
-void stop_those_that_waited(self_pointer self) {
-  for (const auto& [id, replica] : self->state.stopping) self->send(replica.partition, stop{});
+  for (const auto* replicas : {&state.hosted, &state.stopping})
+    for (const auto& [id, replica] : *replicas)
+      self->request(replica.partition, caf::infinite, get_status_of{id})
+          .then([=](const partition_status&) { count(); }, [=](const caf::error&) { count(); });
 }
 
 void compare(self_pointer self) {
   auto& state = self->state;
   if (state.is_stopping) return;
   const auto steps = state.hosting->compare();
-  for (const auto& step : steps.begin) step.is_made ? begin_to_make(self, step.partition) : begin_to_drop(self, step.partition);
-  if (std::any_of(steps.begin.begin(), steps.begin.end(), [](const auto& step) { return !step.is_made; })) tell_hosted(self);
-  if (std::ranges::any_of(steps.begin, [](const auto& step) { return !step.is_made && step.partition == replica::shared_log; }))
-    stop_shared_log_after_the_news(self);
+  std::vector<partition_handle> dropped;
+  for (const auto& step : steps.begin) {
+    if (step.is_made)
+      begin_to_make(self, step.partition);
+    else
+      dropped.push_back(state.stopping.insert(state.hosted.extract(step.partition)).position->second.partition);
+  }
+  if (!dropped.empty()) stop_after_the_news(self, dropped);
   if (steps.settled) self->send(state.peers.cluster, hosting_settled{*steps.settled});
 }
 
@@ -137,7 +126,6 @@ void take_down(self_pointer self, const caf::down_msg& down) {
   if (--state.alive.at(partition) > 0) return;
   state.alive.erase(partition);
   auto ended = state.stopping.extract(found);
-  if (partition == replica::shared_log) stop_those_that_waited(self);
   if (state.is_stopping) {
     // Others may still use its store.
     state.ended.push_back(std::move(ended.mapped()));
@@ -175,10 +163,6 @@ replica_host_handle::behavior_type replica_host_actor(self_pointer self, std::sh
       },
       [=](const links_changed& news) { self->state.links = news.links; },
       [=](const replica_recorded& done) { take_recorded(self, done); },
-      [=](const partition_given_up& done) {
-        const auto& stopping = self->state.stopping;
-        if (const auto found = stopping.find(done.partition); found != stopping.end()) self->send(found->second.partition, stop{});
-      },
       [=](const stop&) {
         auto& current = self->state;
         current.is_stopping = true;

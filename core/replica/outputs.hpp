@@ -57,7 +57,8 @@ raft_outputs sort_out(partition_id partition, raft::ready ready);
 // The partition is to leave its log, by this version of the partition map.
 struct leave_order {
   std::uint64_t version = 0;
-  term_id shared_term{};  // in which this node leads the shared log; 0: it does not
+  term_id shared_term{};  // in which this node leads the host's log; 0: it does not
+  partition_id host{};
 };
 
 struct partition_outputs {

@@ -12,11 +12,11 @@ namespace kahuna::routing {
 enum class log_state : std::uint8_t {
   own,        // the partition's own log
   joining,    // the partition's own log, until all its voters are reached and have everything
-  shared,     // the log of partition 0
-  returning,  // the log of partition 0, until the partition has its own back
+  shared,     // another partition's log
+  returning,  // another partition's log, until the partition has its own back
 };
 
-// Leaders' terms have this bit while the log of partition 0 carries the partition (core/replica/logs/epoch.hpp).
+// Leaders' terms have this bit while another partition's log carries the partition (core/replica/logs/epoch.hpp).
 inline constexpr std::uint64_t shared_term_bit = std::uint64_t{1} << 40;
 
 // `known`: the partition's leader. Without one, a partition in its own log counts as staying there.

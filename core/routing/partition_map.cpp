@@ -12,6 +12,9 @@ namespace kahuna::routing {
 bool is_well_formed(const partition_map& map) {
   if (map.partitions == 0 || map.partitions > partitions_max || map.placements.size() != map.partitions) return false;
   if (map.replication_factor == 0 || map.members.empty() || map.sharing >= map.partitions) return false;
+  if (!map.hosts.empty() && (map.hosts.size() != map.partitions || map.sharing != 0)) return false;
+  for (std::size_t p = 0; p < map.hosts.size(); ++p)
+    if (map.hosts[p].value > p || may_share_log(map, map.hosts[p])) return false;
   if (map.level < format_level_first || map.level > map.noted_level) return false;
   node_id last = no_node;
   const bool has_order = std::all_of(map.members.begin(), map.members.end(), [&](const member& m) { return std::exchange(last, m.id) < m.id; });

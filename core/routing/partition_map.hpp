@@ -91,6 +91,9 @@ struct partition_map {
   // (core/replica/logs/epoch.hpp). Voters of a partition change only while it is among those, and partition 0's while all are.
   std::uint32_t sharing = 0;
   planned_move move{};
+  // By partition: the one whose log may carry it, which is itself or one with a lower number and the same voters. Empty if each has
+  // its own log, and while `sharing` is not 0. Voters change only for a partition that is neither a guest nor a host.
+  std::vector<partition_id> hosts{};
 
   friend bool operator==(const partition_map&, const partition_map&) = default;
 
@@ -101,11 +104,12 @@ struct partition_map {
     if (class_version >= 2) archive& level& noted_level;
     if (class_version >= 3) archive& history;
     if (class_version >= 4) archive& leaders& drained& sharing;
-    if (class_version >= 5) archive& move;
+    if (class_version >= 5) archive& move& hosts;
   }
 };
 
 inline constexpr std::uint32_t partitions_max = 4096;
+inline constexpr format_level format_level_of_hosts = 7;
 
 // Whether the functions below can be asked of a map that came from elsewhere: 1 to partitions_max partitions, each held by one
 // member or more; members by rising ids above 0 and below the next one's; a replication factor of 1 or more; a level that was noted.
@@ -148,10 +152,14 @@ bool is_drained_since(const partition_map& map, node_id id, std::uint64_t start)
 // Whether a later member is at the address of this one, which leaves: then there is no way to it.
 bool is_superseded(const partition_map& map, const member& m);
 
-// Whether the log of partition 0 may carry this partition.
-inline bool may_share_log(const partition_map& map, partition_id partition) {
-  return partition.value != 0 && partition.value + map.sharing >= map.partitions;
+// The partition whose log may carry this one; the partition itself if it is known to have its own log.
+inline partition_id host_of(const partition_map& map, partition_id partition) {
+  if (partition.value < map.hosts.size()) return map.hosts[partition.value];
+  return partition.value + map.sharing >= map.partitions ? partition_id{0} : partition;
 }
+
+// Whether the log of another partition may carry this one.
+inline bool may_share_log(const partition_map& map, partition_id partition) { return host_of(map, partition) != partition; }
 
 // Whether a member is to give up what it holds now.
 bool is_giving_up(const partition_map& map, const member& m);

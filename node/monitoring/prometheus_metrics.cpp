@@ -145,9 +145,9 @@ void read_replicas(std::vector<MetricFamily>& out, const routing::partition_map&
     }
   };
   using routing::log_state;
-  each_log("kahuna_partition_shares_log", "1 where the log of partition 0 has the partition's writes (--logs shared).",
+  each_log("kahuna_partition_shares_log", "1 where another partition's log has the partition's writes (--logs shared).",
              {log_state::shared, log_state::returning});
-  each_log("kahuna_partition_changes_log", "1 while the partition is to join the log of partition 0, or to get its own back.",
+  each_log("kahuna_partition_changes_log", "1 while the partition is to join another partition's log, or to get its own back.",
              {log_state::joining, log_state::returning});
   {
     family_builder family(out, "kahuna_peer_alive", "1 where this node reaches the other one.", MetricType::Gauge);

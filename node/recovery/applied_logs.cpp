@@ -26,7 +26,7 @@ void applied_logs::add(partition_id id, persistence::data_store& store) {
 
 std::optional<error> applied_logs::apply() {
   for (const auto& [id, store] : stores_) carry({carried(id), nullptr, std::nullopt});
-  // The shared log last: it waits for partitions that leave their own log, and others return from it.
+  // A host comes after its guests: it waits for partitions that leave their own log, and others return from it.
   for (auto log = stores_.rbegin(); log != stores_.rend(); ++log)
     if (auto failure = apply(log->first)) return failure;
   for (const auto id : std::exchange(returned_, {}))
@@ -44,7 +44,7 @@ raft::log_position applied_logs::end_of(partition_id id) const {
   // A snapshot's position is older than that of any other node in the same epoch.
   if (replica::is_shared_epoch(epoch) && log_of(id) == id) return {applied, replica::term_in_epoch(epoch, {})};
   if (!replica::is_shared_epoch(epoch)) return {std::max(own.index, applied), own.term};
-  const auto shared = ends_.find(replica::shared_log);
+  const auto shared = ends_.find(log_of(id));
   return {applied, replica::term_in_epoch(epoch, shared == ends_.end() ? term_id{} : shared->second.term)};
 }
 
@@ -63,9 +63,10 @@ replica::carried_partition applied_logs::carried(partition_id id) {
 partition_id applied_logs::log_of(partition_id id) const {
   const auto applied = stores_.at(id)->applied_index();
   if (!replica::is_shared_epoch(replica::epoch_of(applied))) return id;
-  const auto system = stores_.find(replica::shared_log);
-  const auto place = replica::find_log(id, applied, system == stores_.end() ? nullptr : system->second);
-  return place ? place->log : replica::shared_log;
+  const auto host = replica::host_in(stores_.at(id)->snapshot());
+  const auto found = stores_.find(host);
+  const auto place = replica::find_log(id, applied, found == stores_.end() ? nullptr : found->second, host);
+  return place ? place->log : host;
 }
 
 void applied_logs::carry(replica::moving_partition moving) {
@@ -88,19 +89,19 @@ void applied_logs::take(replica::driver_outputs outputs, const positions& before
 
 // Moves the partitions for which the shared log waits. As on a running node, an entry of the shared log proves that they have
 // left their own logs, whose last entry may be missing here. For other partitions this node has nothing newer.
-void applied_logs::bring_awaited(positions& before) {
-  auto& shared = *drivers_.at(replica::shared_log);
+void applied_logs::bring_awaited(partition_id log, positions& before) {
+  auto& shared = *drivers_.at(log);
   for (auto awaited = shared.awaited(); !awaited.empty(); awaited = shared.awaited()) {
     const auto [id, epoch] = awaited.front();
     bool has_come = false;
     if (const auto home = drivers_.find(id); home != drivers_.end()) {
       before[id] = end_of(id);
-      home->second->leave_as_proven(epoch, *logs_->reader(id), {});
+      home->second->leave_as_proven(epoch, *logs_->reader(id), {}, log);
       auto outputs = home->second->take_ready();
       has_come = !outputs.moving.empty();
       take(std::move(outputs), before);
     }
-    if (!has_come) shared.note_elsewhere(id, std::nullopt, {});
+    if (!has_come) shared.note_elsewhere(id, epoch + 1, {});
     take(shared.take_ready(), before);
   }
 }
@@ -109,12 +110,9 @@ std::optional<error> applied_logs::apply(partition_id log) {
   auto& driver = *drivers_.at(log);
   if (auto fault = driver.fault()) return fault;
   const auto& store = *stores_.at(log);
-  const bool is_home = driver.find(log) != nullptr &&
-                       (log == replica::shared_log || !replica::is_shared_epoch(replica::epoch_of(store.applied_index())));
+  const bool is_home = driver.find(log) != nullptr && !replica::is_shared_epoch(replica::epoch_of(store.applied_index()));
   const auto found = is_home ? logs_->load(log, store.applied_index(), store.snapshot()) : logs_->load_without_partition(log);
   if (!found) return found.error();
-  if (log == replica::shared_log)
-    for (const auto& [id, other] : stores_) driver.note_elsewhere(id, replica::epoch_of(other->applied_index()), {});
   const auto reader = logs_->reader(log);
   const auto last = KAHUNA_PLANTED("rescue.tail_left_out") ? found->applied_index : found->last_index;
   for (auto next = found->applied_index + 1; is_home && next <= last;) {
@@ -127,7 +125,7 @@ std::optional<error> applied_logs::apply(partition_id log) {
       auto before = positions_in(entry.term);
       driver.take({.committed = {std::move(entry)}}, {});
       take(driver.take_ready(), before);
-      if (log == replica::shared_log) bring_awaited(before);
+      bring_awaited(log, before);
       if (const auto fault = driver.fault()) return fault;
     }
   }

@@ -40,7 +40,7 @@ class applied_logs {
   void carry(replica::moving_partition moving);
   void take(replica::driver_outputs outputs);
   void take(replica::driver_outputs outputs, const positions& before);
-  void bring_awaited(positions& before);
+  void bring_awaited(partition_id log, positions& before);
   std::optional<error> apply(partition_id log);
   positions positions_in(term_id term) const;
 

@@ -155,7 +155,7 @@ inline void start_actors(actor_node& n, caf::actor_system& sys, const routing::p
   caf::anon_send(n.cluster, cluster_wiring{n.gateway, n.links, raft_peers, hosted, n.log_writer, {}, {}, n.confirmer});
   caf::anon_send(n.data_keeper, hosted_partitions{n.hosted});
   if (given.may_share_log)
-    for (const auto& partition : n.hosted) caf::anon_send(partition, shared_log_told{n.hosted[0], {}});
+    for (const auto& partition : n.hosted) caf::anon_send(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
   n.is_up = true;
   run_jobs();
 }

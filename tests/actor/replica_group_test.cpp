@@ -230,7 +230,7 @@ struct fixture : test_coordinator_fixture<> {
     const auto shared = await_leader(0);
     const auto own = await_leader(1);
     for (auto& [id, n] : nodes)
-      for (const auto& partition : n.hosted) anon_send(partition, shared_log_told{n.hosted[0], {}});
+      for (const auto& partition : n.hosted) anon_send(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
     pass(std::chrono::milliseconds(200));
     anon_send(nodes[own].hosted[1], log_move_ordered{{partition_id{1}, map.version + 1, {}}});
     pass(std::chrono::milliseconds(200));
@@ -895,7 +895,7 @@ CAF_TEST(a replica that hears nothing of its group leaves its log by an entry of
   const auto shared = await_leader(0);
   const auto own = await_leader(1);
   for (auto& [id, n] : nodes)
-    for (const auto& partition : n.hosted) anon_send(partition, shared_log_told{n.hosted[0], {}});
+    for (const auto& partition : n.hosted) anon_send(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
   pass(std::chrono::milliseconds(200));
   node_id late{1};
   while (late == shared || late == own) ++late;

@@ -33,8 +33,8 @@ partition_handle::behavior_type idle_partition(partition_handle::pointer self, r
   if (end == raft_peer_end::with_its_partition) self->link_to(raft_peer);
   return {[](const client_operations&) {}, [](const pause_ended&) {}, [](const requesters_gone&) {},      [](const raft_events&) {},      [](const reads_judged&) {}, [](const manager_answers&) {}, [](const carried_operations&) {}, [](const snapshot_work&) {},
           [](const prepare_flush&) {},     [](const data_flushed&) {},
-          [](const joint_commit_asked&) {}, [](const move_step&) {}, [](const shared_log_told&) {},
-          [](const partition_given_up&) {}, [](const log_move_ordered&) {}, [](const group_ordered&) {}, [](const group_reported&) {},
+          [](const joint_commit_asked&) {}, [](const move_step&) {}, [](const logs_told&) {},
+          [](const log_move_ordered&) {}, [](const group_ordered&) {}, [](const group_reported&) {},
           [](const system_operation&) {}, [](const room_changed&) {}, [](const sweep_tick&) {},
           [](const get_status&) { return partition_status{}; }, [](const get_status_of&) { return partition_status{}; },
           [=](const stop&) { self->quit(caf::exit_reason::user_shutdown); },

@@ -50,6 +50,7 @@ const char* const rare_cases[] = {
     "locks.passed_on_to_one_that_waits",
     "logs.entry_waits_for_a_partition",
     "logs.ephemeral_keys_handed_over",
+    "logs.guest_of_another_host",
     "logs.keys_copied_in_the_shared_log",
     "logs.ephemeral_keys_join",
     "logs.ephemeral_keys_return",

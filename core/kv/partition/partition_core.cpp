@@ -322,7 +322,7 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
   const bool is_stored = versions_stored != 0 && versions_stored == batch.removals.size() + batch.mutations.size();
   store_.apply({index, stamp, &batch.mutations, &batch.removals, collected_below_ms,
                 batch.transactions.is_empty() ? nullptr : &batch.transactions, batch.sessions ? &*batch.sessions : nullptr, is_stored});
-  if (++entries_since_checkpoint_ >= options_.checkpoint_entries) note_checkpoint();
+  if (++entries_since_checkpoint_ >= options_.checkpoint_entries && !are_checkpoints_deferred_) note_checkpoint();
   // So many versions would only push others out of the cache.
   persistent_.took_applied(batch, is_leader() && !is_stored);
   versions_collected_ += batch.removals.size();

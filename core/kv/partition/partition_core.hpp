@@ -96,6 +96,8 @@ class partition_core final : private etcd::host {
   void checkpoint();
   // Whether the request window needs one to free memory. The driver decides, since partitions that share a log make theirs together.
   bool wants_checkpoint() const;
+  // While its log carries other partitions too, only checkpoint() writes one, because theirs must be written first.
+  void defer_checkpoints(bool are_deferred) { are_checkpoints_deferred_ = are_deferred; }
 
   // A part of a joint commit: whether it can be done at this stamp, and then doing it, in the same moment. The anchor's part has the
   // client's identity.
@@ -380,6 +382,7 @@ class partition_core final : private etcd::host {
   std::deque<proposal_under_way> proposals_;
   proposal_number applied_proposals_ = 0;
   std::uint32_t entries_since_checkpoint_ = 0;
+  bool are_checkpoints_deferred_ = false;
   std::shared_ptr<write_batch> open_batch_;
   std::size_t open_batch_bytes_ = 0;
   // Where in it those keys are of which only the newest version stays.

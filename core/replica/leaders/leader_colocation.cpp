@@ -4,6 +4,7 @@
 #include <string>
 #include <tuple>
 
+#include "core/replica/logs/epoch.hpp"
 #include "core/routing/addressing.hpp"
 #include "core/routing/membership/placement.hpp"
 
@@ -120,7 +121,8 @@ std::vector<chosen_handover> choose_successors(const routing::partition_map& map
   };
   std::vector<chosen_handover> chosen;
   for (const auto& entry : leaders) {
-    if (entry.leader != self) continue;
+    // A guest goes with its host.
+    if (entry.leader != self || (!map.hosts.empty() && is_shared_epoch(epoch_of(entry.term)))) continue;
     node_id best = no_node;
     for (const auto node : map.placements.at(entry.partition.value).voters) {
       if (!is_able(node)) continue;

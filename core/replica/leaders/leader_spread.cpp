@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "core/replica/leaders/leader_colocation.hpp"
+#include "core/replica/leaders/leader_plan.hpp"
+#include "core/replica/logs/epoch.hpp"
 #include "core/routing/membership/placement.hpp"
 
 namespace kahuna::replica {
@@ -50,7 +52,7 @@ std::optional<spread> look_at(const routing::partition_map& map, const std::vect
     if (is_hot) now.heat[entry.leader] += hot.at(entry.partition);
     const auto& held = map.placements.at(entry.partition.value);
     // Whoever is to hold it no more is not made its leader; while that is changing, nobody is.
-    if (!held.is_settled()) continue;
+    if (!held.is_settled() || routing::may_share_log(map, entry.partition)) continue;
     const bool is_held_in_zone = std::ranges::any_of(held.voters, is_preferred);
     for (const auto replica : held.voters) {
       if (replica == entry.leader || !active.contains(replica) || now.disk_of(replica) == disk_verdict::hanging) continue;
@@ -116,6 +118,25 @@ void add_moves_by_count(const spread& now, std::vector<chosen_handover>& moves) 
   }
 }
 
+void add_moves_by_plan(const spread& now, const routing::partition_map& map, const std::vector<routing::partition_leader>& leaders,
+                       std::vector<chosen_handover>& moves) {
+  const auto planned = plan_leaders(map);
+  if (planned.empty()) return;
+  const auto is_well = [&](node_id node) { return now.disk_of(node) == disk_verdict::well; };
+  for (const auto& [from, ways] : now.ways)
+    for (const auto& [to, partitions] : ways)
+      for (const auto partition : partitions)
+        if (is_well(to) && (to == planned[partition.value] || !is_well(from))) moves.push_back({partition, to});
+  // No move by load undoes this one, since the log is then the only hot one of its node.
+  for (const auto& [partition, nodes] : now.hot_ways)
+    if (const auto to = planned[partition.value]; std::ranges::count(nodes, to) != 0 && is_well(to) && now.heat.at(to) == 0)
+      moves.push_back({partition, to});
+  // A partition with ephemeral keys can join only at the leader of its host.
+  for (const auto& entry : leaders)
+    if (const auto to = leaders.at(routing::host_of(map, entry.partition).value).leader; to != entry.leader && !is_shared_epoch(epoch_of(entry.term)))
+      moves.push_back({entry.partition, to});
+}
+
 }  // namespace
 
 std::optional<chosen_handover> choose_handover(const routing::partition_map& map, node_id self,
@@ -124,12 +145,14 @@ std::optional<chosen_handover> choose_handover(const routing::partition_map& map
   if (is_gathering(map)) return choose_gathering(map, self, leaders, turn, disks);
   // Partitions that share a log get their own first: until then each would take all others along.
   if (map.sharing != 0) return std::nullopt;
-  const auto now = look_at(map, leaders, disks, hot);
+  hot_partitions hot_logs;
+  for (const auto& [partition, cost] : hot) hot_logs[routing::host_of(map, partition)] += cost;
+  const auto now = look_at(map, leaders, disks, hot_logs);
   if (!now) return std::nullopt;
   std::vector<chosen_handover> moves;
   add_moves_into_zone(*now, moves);
-  add_moves_by_load(*now, leaders, hot, moves);
-  add_moves_by_count(*now, moves);
+  add_moves_by_load(*now, leaders, hot_logs, moves);
+  map.hosts.empty() ? add_moves_by_count(*now, moves) : add_moves_by_plan(*now, map, leaders, moves);
   std::erase_if(moves, [&](const chosen_handover& move) { return leaders.at(move.partition.value).leader != self; });
   if (moves.empty()) return std::nullopt;
   return moves[turn % moves.size()];

@@ -39,6 +39,9 @@ using hot_partitions = std::map<partition_id, std::uint64_t>;
 // 1. A partition that a preferred leader holds moves to such a node, and then only among such nodes.
 // 2. A `hot` partition moves if the receiver's hot partitions then cost a fifth less than the giver's did.
 // 3. The other partitions even out the numbers of leaderships, as described above.
+//
+// If the map names hosts, a guest moves with its host, whose cost includes the guest's. Instead of rule 3, logs then go to their
+// planned leaders (leader_plan.hpp), and leave nodes with slow disks.
 std::optional<chosen_handover> choose_handover(const routing::partition_map& map, node_id self,
                                                const std::vector<routing::partition_leader>& leaders, std::uint64_t turn,
                                                const std::map<node_id, disk_verdict>& disks = {}, const hot_partitions& hot = {});

@@ -13,6 +13,7 @@ namespace {
 constexpr char joint_tag = '&';
 constexpr char leave_tag = '>';
 constexpr char leave_with_keys_tag = '}';
+constexpr char join_tag = '<';
 constexpr char copy_tag = '$';
 constexpr unsigned first_part = 1, last_part = 2;
 constexpr std::size_t header_bytes = 4 + 8 + 4;
@@ -50,8 +51,22 @@ std::string leave_payload(const raft::configuration& members, bool has_ephemeral
   return payload;
 }
 
+std::string join_payload(partition_id host) {
+  if (host == shared_log) return leave_payload();
+  std::string payload(1, join_tag);
+  append_number(payload, host.value, 4);
+  return payload;
+}
+
+partition_id host_of_leave(std::string_view payload) {
+  if (payload.size() != 5 || payload.front() != join_tag) return shared_log;
+  payload.remove_prefix(1);
+  return partition_id{static_cast<std::uint32_t>(take_number(payload, 4))};
+}
+
 bool is_leave(std::string_view payload) {
-  return !payload.empty() && (payload.front() == leave_tag || payload.front() == leave_with_keys_tag);
+  return !payload.empty() &&
+         (payload.front() == leave_tag || payload.front() == leave_with_keys_tag || payload.front() == join_tag);
 }
 
 bool is_leave_with_keys(std::string_view payload) { return !payload.empty() && payload.front() == leave_with_keys_tag; }

@@ -8,8 +8,9 @@
 //            | '$'                                             what was copied before does not count
 //   part    := write batch | '>' members                       members: where the partition returns to its own log, its voters
 //            | '}' members                                     likewise, with ephemeral keys
+//            | '<' host:be32                                   the partition goes to the log of a host other than partition 0
 //
-// Written from format level 5 on, and copies in the shared log from level 6 on.
+// Written from format level 5 on, copies in the shared log from level 6 on, and other hosts from level 7 on.
 #pragma once
 
 #include <optional>
@@ -39,10 +40,14 @@ result<std::vector<entry_part>> parts_of(std::string_view payload);
 
 // `members`: the voters of the partition's own log, if it returns there; empty if it goes to the shared log.
 std::string leave_payload(const raft::configuration& members = {}, bool has_ephemeral_keys = false);
+// The last entry of a partition that goes to the log of `host`.
+std::string join_payload(partition_id host);
 bool is_leave(std::string_view payload);
 bool is_leave_with_keys(std::string_view payload);
 // Requires is_leave(). Returns no voters if the partition goes to the shared log.
 raft::configuration members_of_leave(std::string_view payload);
+// Requires is_leave().
+partition_id host_of_leave(std::string_view payload);
 
 // A copy of ephemeral keys on its way to the node that is to lead next (handover_keys.hpp).
 inline constexpr format_level shared_copy_level_min = 6;

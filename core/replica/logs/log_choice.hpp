@@ -13,6 +13,7 @@
 
 #include "core/base/time.hpp"
 #include "core/raft/configuration.hpp"
+#include "core/replica/leaders/leader_spread.hpp"
 #include "core/routing/partition_leader.hpp"
 #include "core/routing/partition_map.hpp"
 
@@ -23,7 +24,8 @@ struct log_move {
   std::uint64_t version = 0;  // of the map
   // The voters of the partition's own log, if it returns there; empty if it goes to the shared log.
   raft::configuration members;
-  term_id shared_term{};  // in which `self` leads the shared log; 0: it does not. For a partition that goes there
+  term_id shared_term{};  // in which `self` leads the host's log; 0: it does not. For a partition that goes there
+  partition_id host{};
 
   friend bool operator==(const log_move&, const log_move&) = default;
 };
@@ -37,6 +39,22 @@ std::optional<log_move> choose_log_move(const routing::partition_map& map, node_
 // they are restarted with another one. nullopt: leave it as it is. A partition moves to other nodes, and it is not known yet
 // where leaders are to be afterwards; or a member has not told its setting.
 std::optional<bool> is_one_log_wanted(const routing::partition_map& map, const std::map<node_id, bool>& may_share_logs);
+
+// Chooses the hosts of a cluster with more nodes than replicas: the partitions with the same voters and the same planned leader
+// share a log (core/replica/leaders/leader_plan.hpp).
+class host_choice {
+ public:
+  // A hot partition that would share a log with another hot one has its own log until it has been calm for this time.
+  static constexpr duration apart_for = std::chrono::minutes(10);
+
+  // Returns the value for partition_map::hosts. nullopt: leave it as it is, for the reasons of is_one_log_wanted().
+  std::optional<std::vector<partition_id>> look(const routing::partition_map& map,
+                                                const std::map<node_id, bool>& may_share_logs, const hot_partitions& hot,
+                                                instant now);
+
+ private:
+  std::map<partition_id, instant> apart_until_;
+};
 
 // Limits how often a partition tries to join the shared log: it serves nothing while it waits for voters that lack entries of
 // its own log.

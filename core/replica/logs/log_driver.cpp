@@ -30,7 +30,7 @@ std::uint64_t mark_of_reads(partition_id partition, log_index applied) {
          << (read_shift - read_epoch_bits);
 }
 
-// The key in partition 0 that has the epoch in which a partition has left the shared log.
+// The key in the host that has the epoch in which a partition has left the shared log.
 std::string left_key(partition_id partition) { return "__kahuna:left:" + std::to_string(partition.value); }
 
 // Leaves out the spare capacity of a small payload: Raft's cache keeps it, and counts only its size.
@@ -79,16 +79,16 @@ class joint_entries {
 
 }  // namespace
 
-result<log_place> find_log(partition_id partition, log_index applied, const kv::partition_store* system) {
+result<log_place> find_log(partition_id partition, log_index applied, const kv::partition_store* of_host, partition_id host) {
   const auto epoch = epoch_of(applied);
-  if (system == nullptr || partition == shared_log) return log_place{partition, epoch};
-  const auto note = system->latest(left_key(partition));
+  if (of_host == nullptr || partition == host) return log_place{partition, epoch};
+  const auto note = of_host->latest(left_key(partition));
   if (!note) return note.error();
   const auto text = *note ? (*note)->value.view() : std::string_view();
   std::uint64_t left_in = 0;
   std::from_chars(text.data(), text.data() + text.size(), left_in);
   const bool has_left = left_in > epoch && !KAHUNA_PLANTED("logs.astray_partition_served");
-  return log_place{is_shared_epoch(epoch) && !has_left ? shared_log : partition, std::max(epoch, left_in)};
+  return log_place{is_shared_epoch(epoch) && !has_left ? host : partition, std::max(epoch, left_in)};
 }
 
 log_driver::log_driver(driver_settings settings) : settings_(std::move(settings)) {}
@@ -97,7 +97,7 @@ log_driver::log_driver(driver_settings settings) : settings_(std::move(settings)
 
 driver_outputs log_driver::carry(moving_partition arrived, instant now) {
   const auto partition = arrived.what.partition;
-  KAHUNA_CHECK(!carried_.contains(partition) && (is_shared() || partition == settings_.log), partition, settings_.log);
+  KAHUNA_CHECK(!carried_.contains(partition) && partition >= settings_.log, partition, settings_.log);
   elsewhere_.erase(partition);
   auto outputs = take_ready();
   // It would get only the rest of a copy that has begun.
@@ -123,25 +123,31 @@ std::optional<moving_partition> log_driver::release(partition_id partition) {
   auto found = carried_.extract(partition);
   if (found.empty()) return std::nullopt;
   if (partition == settings_.log) forget_pieces();
-  elsewhere_[partition] = std::nullopt;
   auto& c = found.mapped();
+  elsewhere_[partition] = epoch_of(c.core->applied_index());
   refuse_reads(c.reads.take_all());
   return moving_partition{std::move(c.settings), std::move(c.core), std::nullopt, std::move(c.kept)};
 }
 
-// For the shared log. nullopt: partition 0 can't tell, so the partition is taken out of service; another log may serve it.
+// For the shared log. nullopt: the host can't tell, so the partition is taken out of service; another log may serve it.
 std::optional<log_place> log_driver::place_of(carried& c) {
-  const auto place =
-      find_log(c.settings.partition, c.core->applied_index(), own() == nullptr ? nullptr : own()->settings.store);
+  const auto place = find_log(c.settings.partition, c.core->applied_index(), own() == nullptr ? nullptr : own()->settings.store,
+                              settings_.log);
   if (place) return *place;
   c.core->take_out_of_service(place.error());
   return std::nullopt;
 }
 
-void log_driver::note_elsewhere(partition_id partition, std::optional<std::uint64_t> epoch, instant now) {
+void log_driver::note_elsewhere(partition_id partition, std::uint64_t epoch, instant now) {
   if (carried_.contains(partition)) return;
   elsewhere_[partition] = epoch;
   apply_committed(now);
+}
+
+std::uint64_t log_driver::own_epoch() const {
+  if (const auto* core = find(settings_.log)) return epoch_of(core->applied_index());
+  const auto known = elsewhere_.find(settings_.log);
+  return known == elsewhere_.end() ? 0 : known->second;
 }
 
 kv::partition_core* log_driver::find(partition_id partition) {
@@ -173,8 +179,9 @@ bool log_driver::is_alone_at_home() const {
 
 // A log to which a partition has returned has terms of the partition's epoch.
 bool log_driver::belongs_here(const carried& c) const {
-  const auto epoch = epoch_of(c.core->applied_index());
-  return is_shared() ? c.settings.partition == shared_log || is_shared_epoch(epoch) : epoch_of(role_.term) == epoch;
+  const auto* host = find(settings_.log);
+  return host != nullptr && epoch_of(host->applied_index()) == epoch_of(role_.term) &&
+         (c.settings.partition == settings_.log || is_shared_epoch(epoch_of(c.core->applied_index())));
 }
 
 // --- Raft's events ------------------------------------------------------------------------------------------------
@@ -243,7 +250,8 @@ void log_driver::take_confirmed(const raft::leadership_rounds::reads_of& reads, 
 void log_driver::take_answers(const std::vector<raft::read_answer>& answers, instant now) {
   std::map<partition_id, std::vector<raft::read_answer>> by_partition;
   for (auto answer : answers) {
-    const auto partition = is_shared() ? partition_id{static_cast<std::uint32_t>(answer.read_id >> read_shift)} : settings_.log;
+    const auto guest = static_cast<std::uint32_t>(answer.read_id >> read_shift);
+    const auto partition = guest != 0 ? partition_id{guest} : settings_.log;
     if (partition != settings_.log) {
       const auto* core = find(partition);
       // The answer to a read of an earlier epoch does not confirm one of this epoch.
@@ -274,7 +282,7 @@ void log_driver::take_role(const raft::role_change& role, instant now) {
 
 // Everything that earlier leaders acknowledged of the other partitions is applied now, so they can be served.
 void log_driver::serve_others(instant now) {
-  if (!is_shared() || serves_others_ || role_.role != raft::role_kind::leader) return;
+  if (serves_others_ || role_.role != raft::role_kind::leader || own() == nullptr || !belongs_here(*own())) return;
   if (own()->core->applied_index() < role_.no_op_index) return;
   serves_others_ = true;
   for (auto& [partition, c] : carried_) {
@@ -295,8 +303,8 @@ void log_driver::apply_committed(instant now) {
         bytes >= settings_.applied_bytes_max || settings_.pressure() == store_pressure::full || !store_ahead(entry, now);
     if (is_applying_ || fault()) break;
     bytes += entry.payload.size();
-    const bool is_last = !is_shared() && entry.kind == raft::entry_kind::command && is_leave(entry.payload.view());
-    if (!(is_shared() ? apply_of_shared_log(entry, now) : apply_of_own_log(entry, now))) break;
+    const bool is_last = entry.kind == raft::entry_kind::command && is_leave(entry.payload.view());
+    if (!apply(entry, now)) break;
     pending_.raft.applied = index;
     if (is_last) left_at_ = index;
     committed_.pop_front();
@@ -316,7 +324,7 @@ bool log_driver::store_ahead(const raft::log_entry& entry, instant now) {
   if (payload.size() <= settings_.applied_bytes_max || entry.kind != raft::entry_kind::command || is_copy(payload)) return true;
   step_added(now);
   if (fault() || own() == nullptr || entry.index <= last_added(*own())) return true;
-  const auto parts = is_shared() && is_joint(payload) ? parts_of(payload) : std::vector{entry_part{settings_.log, {}, payload}};
+  const auto parts = is_joint(payload) ? parts_of(payload) : std::vector{entry_part{settings_.log, {}, payload}};
   return !parts || std::ranges::all_of(*parts, [&](const entry_part& part) {
     const bool is_own = part.partition == settings_.log;
     const auto index = is_own ? entry.index : part.index;
@@ -330,38 +338,42 @@ bool log_driver::store_ahead(const raft::log_entry& entry, instant now) {
 log_index log_driver::last_added(const carried& c) { return c.added.empty() ? c.core->applied_index() : c.added.back().index; }
 
 void log_driver::step_added(instant now) {
+  if (auto* core = find(settings_.log))
+    core->defer_checkpoints(KAHUNA_PLANTED("logs.host_checkpoints_alone") ? settings_.log == shared_log : is_shared());
   for (auto& [partition, c] : carried_)
     if (!c.added.empty()) c.core->step(kv::committed_entries{std::exchange(c.added, {})}, now);
 }
 
-// Returns false if the entry has to wait until the partition is back.
-bool log_driver::apply_of_own_log(raft::log_entry& entry, instant now) {
+// Returns false if the entry has to wait until the own partition is back, or for a guest.
+bool log_driver::apply(raft::log_entry& entry, instant now) {
   auto* c = own();
   if (c == nullptr) {
     const auto known = elsewhere_.find(settings_.log);
-    return known == elsewhere_.end() || !known->second || epoch_of(entry.index) < *known->second;
+    return known == elsewhere_.end() || epoch_of(entry.index) < known->second;
   }
   if (entry.index <= last_added(*c)) return true;
-  if (entry.kind == raft::entry_kind::command && is_leave(entry.payload.view())) {
+  const auto payload = entry.kind == raft::entry_kind::command ? entry.payload.view() : std::string_view();
+  if (is_leave(payload)) {
     step_added(now);
     if (fault()) return false;
     KAHUNA_SOMETIMES("logs.partition_joins");
-    leave(settings_.log, {}, false, leads_in(entry.term) ? c->shared_term : term_id{}, now);
-  } else {
-    add_of_own_log(*c, std::move(entry), now);
+    leave(settings_.log, hosted_by(host_of_leave(payload)), false, leads_in(entry.term) ? c->shared_term : term_id{}, now);
+    return true;
   }
-  return true;
-}
-
-void log_driver::add_of_own_log(carried& c, raft::log_entry entry, instant now) {
-  if (entry.kind == raft::entry_kind::command && is_copy(entry.payload.view())) {
+  if (is_copy(payload)) {
     take_copy(entry, now);
-    entry = {entry.term, entry.index, raft::entry_kind::no_op, {}};
-  } else if (c.kept.from != term_id{} && !KAHUNA_PLANTED("logs.keys_return_after_another_leader")) {
-    // Another leadership has begun, or the one that has left keys goes on.
-    c.kept = {};
+    c->added.push_back({entry.term, entry.index, raft::entry_kind::no_op, {}});
+    return true;
   }
-  c.added.push_back(std::move(entry));
+  // Another leadership has begun, or the one that has left keys goes on.
+  if (!(is_shared() ? KAHUNA_PLANTED("logs.keys_join_after_another_leader")
+                    : KAHUNA_PLANTED("logs.keys_return_after_another_leader"))) {
+    if (copied_up_to_) drop_copied();
+    if (c->kept.from != term_id{}) c->kept = {};
+  }
+  if (is_joint(payload)) return apply_joint(entry, now);
+  c->added.push_back(std::move(entry));
+  return true;
 }
 
 log_driver::readiness log_driver::readiness_for(partition_id partition, log_index index) const {
@@ -369,28 +381,16 @@ log_driver::readiness log_driver::readiness_for(partition_id partition, log_inde
     return index <= last_added(found->second) ? readiness::past : readiness::ready;
   const auto known = elsewhere_.find(partition);
   if (known == elsewhere_.end()) return readiness::absent;
-  return !known->second || epoch_of(index) < *known->second ? readiness::past : readiness::absent;
+  return epoch_of(index) < known->second ? readiness::past : readiness::absent;
 }
 
 // Returns false if the entry has to wait for a partition that has not come from its own log yet. That log still has all that
 // the partition lacks.
-bool log_driver::apply_of_shared_log(raft::log_entry& entry, instant now) {
-  auto& system = *own();
-  if (entry.index <= last_added(system)) return true;
-  if (entry.kind == raft::entry_kind::command && is_copy(entry.payload.view())) {
-    take_copy(entry, now);
-    system.added.push_back({entry.term, entry.index, raft::entry_kind::no_op, {}});
-    return true;
-  }
-  // Another leadership has begun, or the one that has left keys goes on.
-  if (copied_up_to_ && !KAHUNA_PLANTED("logs.keys_join_after_another_leader")) drop_copied();
-  if (entry.kind != raft::entry_kind::command || !is_joint(entry.payload.view())) {
-    system.added.push_back(std::move(entry));
-    return true;
-  }
+bool log_driver::apply_joint(const raft::log_entry& entry, instant now) {
+  auto& host = *own();
   const auto parts = parts_of(entry.payload.view());
   if (!parts) {
-    system.core->take_out_of_service(parts.error());
+    host.core->take_out_of_service(parts.error());
     return false;
   }
   const auto is_awaited = [&](const entry_part& part) {
@@ -405,13 +405,13 @@ bool log_driver::apply_of_shared_log(raft::log_entry& entry, instant now) {
   const auto payload_of = [&](const entry_part& part) {
     return is_own_entry ? shared_bytes() : entry.payload.share(part.payload);
   };
-  raft::log_entry of_system{entry.term, entry.index, raft::entry_kind::no_op, {}};
+  raft::log_entry of_host{entry.term, entry.index, raft::entry_kind::no_op, {}};
   std::vector<entry_part> leaving;
   bool is_one_astray = false;
   for (const auto& part : *parts) {
     if (part.partition == settings_.log) {
-      of_system.kind = raft::entry_kind::command;
-      of_system.payload = payload_of(part);
+      of_host.kind = raft::entry_kind::command;
+      of_host.payload = payload_of(part);
     } else if (readiness_for(part.partition, part.index) != readiness::ready) {
       continue;
     } else if (auto& c = carried_.at(part.partition); part.index != last_added(c) + 1) {
@@ -427,7 +427,7 @@ bool log_driver::apply_of_shared_log(raft::log_entry& entry, instant now) {
       carried_.at(part.partition).added.push_back({term, part.index, raft::entry_kind::command, payload_of(part)});
     }
   }
-  system.added.push_back(std::move(of_system));
+  host.added.push_back(std::move(of_host));
   if (!leaving.empty() || is_one_astray) step_added(now);
   if (fault()) return false;
   if (is_one_astray) send_astray_home();
@@ -439,25 +439,31 @@ bool log_driver::apply_of_shared_log(raft::log_entry& entry, instant now) {
   return true;
 }
 
-// Moves the partition to its next epoch. `members`: the voters of its own log, which begins anew. `next_term`: of the next log,
-// if ephemeral keys may go on there; 0: they end.
+// Moves the partition to its next epoch. `members`: the voters of its own log, which begins anew, or hosted_by(). `next_term`:
+// of the next log, if ephemeral keys may go on there; 0: they end.
 void log_driver::leave(partition_id partition, const raft::configuration& members, bool has_keys, term_id next_term,
                        instant now) {
-  if (partition == settings_.log) forget_pieces();
+  const bool returns = partition != settings_.log;
+  if (!returns) {
+    forget_pieces();
+    unproven_ = {};
+    checkpoint();
+  }
+  const auto term = told_role(carried_.at(partition)).term;
   auto c = std::move(carried_.extract(partition).mapped());
   refuse_reads(c.reads.take_all());
   const auto epoch = epoch_of(c.core->applied_index()) + 1;
   handover_keys kept;
   if (next_term != term_id{}) {
     kept.keys = c.core->hand_on_ephemeral_keys();
-    kept.from = told_role(c).term;
+    kept.from = term;
     kept.until = now + handover_keys::timeout;
-    if (is_shared())
+    if (returns)
       kept.goes_on_at = begin_of_epoch(epoch) + 1;
     else
       kept.goes_on_in = term_in_epoch(epoch, next_term);
   }
-  c.core->step(raft::role_change{raft::role_kind::follower, told_role(c).term, no_node, {}}, now);
+  c.core->step(raft::role_change{raft::role_kind::follower, term, no_node, {}}, now);
   auto last = c.core->take_ready();
   collect(partition, last);
   c.core->checkpoint();
@@ -465,7 +471,7 @@ void log_driver::leave(partition_id partition, const raft::configuration& member
   c.core.reset();
   c.settings.continue_after(start);
   // After a crash the shared log then knows it too, unless the crash comes between these two writes.
-  if (is_shared()) checkpoint();
+  if (returns) checkpoint();
   elsewhere_[partition] = epoch;
   auto core = c.settings.make_core();
   auto turn = raft::campaign_turn::next;
@@ -474,7 +480,7 @@ void log_driver::leave(partition_id partition, const raft::configuration& member
   else if (has_keys)
     turn = raft::campaign_turn::last;
   pending_.moving.push_back(
-      {std::move(c.settings), std::move(core), is_shared() ? std::optional(start) : std::nullopt, std::move(kept), turn});
+      {std::move(c.settings), std::move(core), returns ? std::optional(start) : std::nullopt, std::move(kept), turn});
 }
 
 // --- outputs ------------------------------------------------------------------------------------------------------
@@ -497,7 +503,7 @@ void log_driver::gather() {
     collect(partition, ready);
     if (ready.proposals.empty()) continue;
     pending_.raft.proposal_term = role_.term;
-    if (carried_.size() == 1) {
+    if (carried_.size() == 1 && partition == settings_.log) {
       for (const auto& batch : ready.proposals) pending_.raft.proposals.push_back(payload_from(settings_.encode(*batch)));
     } else if (partition == settings_.log) {
       std::vector<std::string> payloads;
@@ -537,8 +543,8 @@ void log_driver::go_on_leaving(instant now) {
   auto* c = own();
   const auto shared_term = KAHUNA_PLANTED("logs.keys_join_after_another_leader") ? term_id{1} : order.shared_term;
   // Where another node leads the shared log, ephemeral keys would end. Leaders gather, so the partition can join later.
-  const bool is_able = c != nullptr && !is_shared() && is_alone_at_home() && c->core->is_serving() && !is_handing_over_ &&
-                       (shared_term != term_id{} || c->core->look().ephemeral_keys == 0);
+  const bool is_able = c != nullptr && order.host < settings_.log && is_alone_at_home() && c->core->is_serving() &&
+                       !is_handing_over_ && (shared_term != term_id{} || c->core->look().ephemeral_keys == 0);
   if (!is_able) return;
   c->is_leaving = true;
   c->shared_term = shared_term;
@@ -557,12 +563,12 @@ void log_driver::note_gaps() {
     if (!c.core->holds_transactions()) c.return_wait.note_gap();
 }
 
-// One entry has the partition's last part and partition 0's note of it, so that a snapshot of the shared log tells that the
+// One entry has the partition's last part and the host's note of it, so that a snapshot of the shared log tells that the
 // partition has left.
 driver_outputs log_driver::begin_to_return(partition_id partition, const raft::configuration& members, timestamp stamp,
                                            instant now) {
   const auto found = carried_.find(partition);
-  const bool is_able = is_shared() && partition != shared_log && found != carried_.end() && !found->second.is_leaving &&
+  const bool is_able = own() != nullptr && partition != settings_.log && found != carried_.end() && !found->second.is_leaving &&
                        !is_handing_over_ && found->second.core->is_serving() && own()->core->is_serving();
   if (!is_able) return {};
   auto& c = found->second;
@@ -582,7 +588,7 @@ driver_outputs log_driver::begin_to_return(partition_id partition, const raft::c
   auto ready = own()->core->take_ready();
   collect(settings_.log, ready);
   pending_.raft.proposal_term = role_.term;
-  // Others may have been evaluated too, or instead where partition 0 has too much under way.
+  // Others may have been evaluated too, or instead where the host has too much under way.
   bool is_noted = false;
   for (const auto& batch : ready.proposals) {
     auto payload = settings_.encode(*batch);
@@ -607,11 +613,12 @@ std::vector<std::pair<partition_id, std::uint64_t>> log_driver::awaited() const 
   const auto note = [&](partition_id partition, log_index index) {
     if (readiness_for(partition, index) == readiness::absent) all.emplace_back(partition, epoch_of(index));
   };
-  if (!is_shared()) return all;
+  if (!carried_.contains(settings_.log)) return all;
   if (!pieces_.empty())
     if (const auto part = part_of_piece(pieces_.front().data.view())) note(part->first, part->second);
-  if (committed_.empty() || !is_joint(committed_.front().payload.view())) return all;
-  if (const auto parts = parts_of(committed_.front().payload.view()))
+  const auto payload = committed_.empty() ? unproven_.view() : committed_.front().payload.view();
+  if (!is_joint(payload)) return all;
+  if (const auto parts = parts_of(payload))
     for (const auto& part : *parts)
       if (part.partition != settings_.log) note(part.partition, part.index);
   return all;
@@ -619,9 +626,9 @@ std::vector<std::pair<partition_id, std::uint64_t>> log_driver::awaited() const 
 
 // All voters had the whole log when its last entry was appended, and that entry alone may be missing here. Raft is not told:
 // entries that it hands out later are skipped.
-bool log_driver::leave_as_proven(std::uint64_t epoch, const raft::log_reader& log, instant now) {
+bool log_driver::leave_as_proven(std::uint64_t epoch, const raft::log_reader& log, instant now, partition_id host) {
   auto* c = own();
-  if (is_shared() || c == nullptr || role_.role == raft::role_kind::leader || fault()) return true;
+  if (c == nullptr || role_.role == raft::role_kind::leader || fault()) return true;
   const auto applied = c->core->applied_index();
   // Each voter of that time had the no-op of a leader at least.
   const bool is_new = applied == log_index{} && log.read(log_index{1}, log_index{2}, 1).empty();
@@ -637,12 +644,16 @@ bool log_driver::leave_as_proven(std::uint64_t epoch, const raft::log_reader& lo
     for (auto& entry : entries) {
       is_left = entry.kind == raft::entry_kind::command && is_leave(entry.payload.view());
       if (is_left) break;
-      add_of_own_log(*c, std::move(entry), now);
+      if (apply(entry, now)) continue;
+      KAHUNA_SOMETIMES("logs.proof_waits_for_a_guest");
+      unproven_ = entry.payload;
+      step_added(now);
+      return true;
     }
     step_added(now);
     if (fault()) return true;
   }
-  leave(settings_.log, {}, false, {}, now);
+  leave(settings_.log, hosted_by(host), false, {}, now);
   return true;
 }
 
@@ -662,16 +673,16 @@ std::optional<error> log_driver::fault() const {
 
 void log_driver::check_invariants() const {
   const bool leads = role_.role == raft::role_kind::leader;
-  KAHUNA_CHECK(!serves_others_ || (is_shared() && leads), settings_.log);
+  KAHUNA_CHECK(!serves_others_ || leads, settings_.log);
   for (const auto& [partition, c] : carried_) {
     c.core->check_invariants();
     const bool is_own = partition == settings_.log;
-    KAHUNA_CHECK((is_own || is_shared()) && !elsewhere_.contains(partition) && c.added.empty(), settings_.log, partition);
+    KAHUNA_CHECK(!elsewhere_.contains(partition) && c.added.empty(), settings_.log, partition);
     if (c.core->is_serving()) KAHUNA_CHECK(leads && belongs_here(c) && (is_own || serves_others_), settings_.log, partition);
   }
   // A committed entry waits only for its turn, or for a partition that is not here.
   if (!committed_.empty() && !is_stopped_by_damage_ && !is_applying_)
-    KAHUNA_CHECK(is_shared() ? !awaited().empty() : !carried_.contains(settings_.log), settings_.log, committed_.front().index);
+    KAHUNA_CHECK(!awaited().empty() || !carried_.contains(settings_.log), settings_.log, committed_.front().index);
 }
 
 }  // namespace kahuna::replica

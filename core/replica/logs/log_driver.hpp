@@ -1,8 +1,7 @@
 // Passes Raft's events, handovers, snapshots and flushes to the cores of all partitions that one replica of a log carries.
 //
-// A log carries its own partition, or none; the log of partition 0 carries others too (epoch.hpp). Owned by the partition actor
-// (or the simulation's replica), which hands it the requests. Has no thread, and uses the disk only through
-// the stores.
+// A log carries its own partition, or none. A shared log also carries others, its guests (epoch.hpp). Owned by the partition
+// actor (or the simulation's replica), which hands it the requests. Has no thread, and uses the disk only through the stores.
 //
 // Invariants:
 //   1. an entry of the shared log is applied only when all partitions that have a part in it are here, or are past it.
@@ -113,9 +112,10 @@ struct log_place {
   std::uint64_t epoch = 0;  // the last known one: the partition's entries of earlier epochs are applied
 };
 
-// Finds where a partition with this applied index belongs. `system`: the store of partition 0, if that is held here. Error: it
-// can't tell whether the partition has left the shared log.
-result<log_place> find_log(partition_id partition, log_index applied, const kv::partition_store* system);
+// Finds where a partition with this applied index belongs. `of_host`: the store of the host that the partition has joined last,
+// if that is here. Error: it can't tell whether the partition has left that log.
+result<log_place> find_log(partition_id partition, log_index applied, const kv::partition_store* of_host,
+                           partition_id host = shared_log);
 
 class log_driver {
  public:
@@ -123,10 +123,13 @@ class log_driver {
 
   // --- the partitions here
   driver_outputs carry(moving_partition arrived, instant now);
-  // For a replica that is dropped or moved.
+  // For a replica that is dropped or moved. Later entries of the partition wait for it.
   std::optional<moving_partition> release(partition_id partition);
-  // For the shared log: a partition that it does not carry is in this epoch; nullopt: this node does not hold the partition.
-  void note_elsewhere(partition_id partition, std::optional<std::uint64_t> epoch, instant now);
+  // For the shared log: a partition that it does not carry has reached this epoch, so its entries of earlier epochs are
+  // skipped.
+  void note_elsewhere(partition_id partition, std::uint64_t epoch, instant now);
+  // The last known epoch of the own partition, wherever it is.
+  std::uint64_t own_epoch() const;
   // Replaced when a snapshot is installed; nullptr: it is not here.
   kv::partition_core* find(partition_id partition);
   const kv::partition_core* find(partition_id partition) const;
@@ -168,8 +171,9 @@ class log_driver {
   std::vector<std::pair<partition_id, std::uint64_t>> awaited() const;
   // The shared log has entries of the own partition in this epoch. So the partition has left its own log, and `log`, the
   // durable one of a voter of that time, has everything before: no leader has to confirm that. False: this replica was made
-  // later. It gets the state by its own log, and the shared log need not wait for it in this epoch.
-  bool leave_as_proven(std::uint64_t epoch, const raft::log_reader& log, instant now);
+  // later. It gets the state by its own log, and the shared log need not wait for it in this epoch. If `log` has entries of a
+  // guest that is not here, the call has to be repeated.
+  bool leave_as_proven(std::uint64_t epoch, const raft::log_reader& log, instant now, partition_id host = shared_log);
 
   void take_room(const routing::partition_room& room, bool takes_snapshots, instant now);
 
@@ -232,7 +236,7 @@ class log_driver {
   class admitting;
   enum class readiness : std::uint8_t { ready, past, absent };
 
-  bool is_shared() const { return settings_.log == shared_log; }
+  bool is_shared() const { return settings_.log == shared_log || carried_.size() > 1; }
   carried* own();
   bool belongs_here(const carried& c) const;
   std::optional<log_place> place_of(carried& c);
@@ -259,9 +263,8 @@ class log_driver {
 
   void apply_committed(instant now);
   bool store_ahead(const raft::log_entry& entry, instant now);
-  bool apply_of_own_log(raft::log_entry& entry, instant now);
-  void add_of_own_log(carried& c, raft::log_entry entry, instant now);
-  bool apply_of_shared_log(raft::log_entry& entry, instant now);
+  bool apply(raft::log_entry& entry, instant now);
+  bool apply_joint(const raft::log_entry& entry, instant now);
   static log_index last_added(const carried& c);
   void step_added(instant now);
   readiness readiness_for(partition_id partition, log_index index) const;
@@ -305,7 +308,7 @@ class log_driver {
 
   const driver_settings settings_;
   std::map<partition_id, carried> carried_;
-  std::map<partition_id, std::optional<std::uint64_t>> elsewhere_;  // the epochs of those that are not here
+  std::map<partition_id, std::uint64_t> elsewhere_;  // the epochs of those that are not here
   raft::role_change role_;
   std::optional<raft::lease_grant> lease_;
   bool is_handing_over_ = false;
@@ -323,6 +326,7 @@ class log_driver {
   bool is_applying_ = false;               // they wait only for the next turn, or for the store
   bool is_stopped_by_damage_ = false;      // they stay so, also if the damaged partition is released
   std::optional<log_index> left_at_;       // the last entry by which the own partition has gone to the shared log
+  shared_bytes unproven_;                  // the entry at which leave_as_proven() waits for a guest
   driver_outputs pending_;
   kv::admission_queue admission_{settings_.budget};
   std::optional<duration> next_turn_;

@@ -155,14 +155,15 @@ void log_driver::keep_copied(const raft::log_entry& entry, std::string_view batc
     c.kept.copied.push_back(entry.payload.share(payload));
     c.kept.from = from;
   };
-  if (!is_shared()) return keep(*own(), batch, entry.term);
+  if (!is_joint(batch)) return keep(*own(), batch, entry.term);
   const auto parts = parts_of(batch);
   if (!parts) return;
   for (const auto& part : *parts) {
     const auto found = carried_.find(part.partition);
     if (found == carried_.end() || epoch_of(last_added(found->second)) != epoch_of(part.index)) continue;
     KAHUNA_SOMETIMES("logs.keys_copied_in_the_shared_log");
-    keep(found->second, part.payload, term_in_epoch(epoch_of(part.index), entry.term));
+    keep(found->second, part.payload,
+         part.partition == settings_.log ? entry.term : term_in_epoch(epoch_of(part.index), entry.term));
   }
 }
 

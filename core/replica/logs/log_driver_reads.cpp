@@ -20,7 +20,7 @@ bool log_driver::take_for_follower(partition_id partition, kv::partition_request
   }
   const auto* asked = std::get_if<kv::participant_request>(&request.op);
   const auto* question = asked != nullptr ? std::get_if<kv::read_point_request>(&asked->body) : nullptr;
-  if (question == nullptr || question->log != settings_.log || !leads_in(question->term)) return false;
+  if (question == nullptr || question->log != settings_.log || !leads_in(question->term) || own() == nullptr) return false;
   // The question is the follower's confirmation of this leadership (core/raft/leadership_rounds.hpp). Of three voters, two
   // suffice.
   const auto state = settings_.raft_state();

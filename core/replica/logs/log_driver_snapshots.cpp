@@ -185,7 +185,7 @@ bool log_driver::store_part(std::string_view piece, driver_outputs& outputs, ins
   }
   if ((place & last_piece) == 0) return true;
   c.core->checkpoint();
-  if (install(c, {{index, {}}, {}}, outputs, now)) c.lacks_entries = false;
+  if (install(c, {{index, {}}, hosted_by(settings_.log)}, outputs, now)) c.lacks_entries = false;
   return true;
 }
 
@@ -255,7 +255,7 @@ void log_driver::prepare_to_flush() {
 // those after it: each voter had all earlier ones on disk by then (log_exit.hpp).
 std::optional<raft::raft_input> log_driver::flushable() {
   const auto* c = own();
-  const bool is_away = c == nullptr || (!is_shared() && is_shared_epoch(epoch_of(c->core->applied_index())));
+  const bool is_away = c == nullptr || is_shared_epoch(epoch_of(c->core->applied_index()));
   if (is_away && left_at_) return raft::flushed{*left_at_ - 1, 0};
   if (is_away || fault()) return std::nullopt;
   return raft::flushed{c->core->applied_index(), carried_.size()};

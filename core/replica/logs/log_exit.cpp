@@ -4,7 +4,6 @@
 
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
-#include "core/replica/logs/epoch.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 
 namespace kahuna::replica {
@@ -40,6 +39,7 @@ std::optional<raft::epoch_ended> log_exit::note_committed(const std::vector<raft
   });
   if (last == entries.end()) return std::nullopt;
   is_left_ = true;
+  host_ = host_of_leave(last->payload.view());
   return raft::epoch_ended{last->index};
 }
 
@@ -50,8 +50,8 @@ bool log_exit::is_late_campaign(const raft::raft_core& core, const raft::peer_me
          raft::epoch_of(request->term) == raft::epoch_of(core.term());
 }
 
-bool log_exit::is_to_take_over(const raft::peer_message& message, const raft::replica_states& replica_states) {
-  const auto* shared = replica_states.find(shared_log);
+bool log_exit::is_to_take_over(const raft::peer_message& message, const raft::replica_states& replica_states) const {
+  const auto* shared = replica_states.find(host_);
   if (shared == nullptr || shared->leader != message.peer || KAHUNA_PLANTED("logs.left_log_not_taken_over")) return false;
   KAHUNA_SOMETIMES("logs.left_log_taken_over");
   return true;
@@ -72,8 +72,11 @@ log_exit::outcome log_exit::look(const raft::raft_core& core, instant now) {
   const bool is_over = !is_permitted(core) || is_one_far_behind(core) || now - wanted_->since > timeout;
   const bool leaves = !is_over && have_all_voters_everything(core);
   if (!is_over && !leaves) return outcome::undecided;
+  if (leaves) host_ = wanted_->order.host;
   wanted_.reset();
   return leaves ? outcome::leaves : outcome::stays;
 }
+
+shared_bytes log_exit::last_entry() const { return shared_bytes(join_payload(host_)); }
 
 }  // namespace kahuna::replica

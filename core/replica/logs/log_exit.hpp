@@ -36,8 +36,8 @@ class log_exit {
 
   // Whether this message asks for a pre-vote in an epoch that has ended.
   static bool is_late_campaign(const raft::raft_core& core, const raft::peer_message& message);
-  // Whether such a message comes from the leader of the shared log: then step the Raft core with raft::take_over.
-  static bool is_to_take_over(const raft::peer_message& message, const raft::replica_states& replica_states);
+  // Whether such a message comes from the leader of the host's log: then step the Raft core with raft::take_over.
+  bool is_to_take_over(const raft::peer_message& message, const raft::replica_states& replica_states) const;
 
   // This version of the map has changed the log's voters: earlier orders to leave no longer count.
   void note_change(std::uint64_t version) { changed_by_ = std::max(changed_by_, version); }
@@ -46,11 +46,12 @@ class log_exit {
 
   enum class outcome : std::uint8_t {
     undecided,
-    leaves,  // append the entry now
+    leaves,  // append last_entry() now
     stays,   // the partition may propose again
   };
   // To be called after each step of the Raft core. A lost leadership ends the order without an outcome.
   outcome look(const raft::raft_core& core, instant now);
+  shared_bytes last_entry() const;
 
  private:
   struct wish {
@@ -64,6 +65,7 @@ class log_exit {
   std::optional<wish> wanted_;
   std::uint64_t changed_by_ = 0;
   bool is_left_;
+  partition_id host_{};  // that the last entry names
 };
 
 }  // namespace kahuna::replica

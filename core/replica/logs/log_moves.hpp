@@ -1,4 +1,4 @@
-// Moves partitions between their own logs and the shared log of one node. Pure.
+// Moves partitions between their own logs and the shared logs of one node. Pure.
 //
 // Each replica of a log has one, next to its log_driver. The driver finds in the entries that a partition has to move, and this
 // class takes it there. Its owner (the partition actor, or the simulation's replica) only delivers the messages, in order. A
@@ -7,11 +7,12 @@
 // Invariants:
 //   1. the core of a partition is in one driver or in one message, unless the node has given the partition up.
 //   2. a partition that the node has given up is not carried, even if it was on its way at that moment.
+//   3. a log has guests only while its own partition is there, whose store says whether they have left. Otherwise they wait at
+//   home.
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <set>
+#include <map>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -44,14 +45,14 @@ class log_moves {
   void take(const move_message& message, instant now);
   // Takes the moving partitions out of the driver's outputs, and notes installed snapshots. To be called with all outputs.
   void take_outputs(driver_outputs& outputs, instant now);
-  // The replicas of this node have changed.
-  void take_hosted(bool has_shared_log, const std::vector<partition_id>& not_held, instant now);
+  // The replicas of this node have changed; `is_held` is by partition. Returns the guests that the node has given up.
+  std::vector<moving_partition> take_hosted(std::vector<bool> is_held, instant now);
   // Asks for the partitions that the shared log waits for. To be called regularly.
-  void tick();
-  // The node drops the partition's replica. Returns the partition if this log carried it.
-  std::optional<moving_partition> give_up(partition_id partition);
-  // This replica ends: the other partitions go back to their own replicas.
+  void tick(instant now);
+  // This replica ends: it writes a checkpoint, and the other partitions go back to their own replicas.
   void stop(instant now);
+  // The log to which the own partition has gone last.
+  partition_id host() const { return host_; }
 
   // To be processed in order.
   std::vector<move_output> take_ready() { return std::exchange(ready_, {}); }
@@ -61,17 +62,22 @@ class log_moves {
 
  private:
   void move(moving_partition moving, instant now);
-  void report_epoch(std::uint64_t epoch);
+  bool is_held(partition_id partition) const { return partition.value < is_held_.size() && is_held_[partition.value]; }
+  bool is_given_up(partition_id partition) const { return !is_held_.empty() && !is_held(partition); }
+  void send_guests_home(instant now);
+  void go_to_host(instant now);
+  void report_epoch(std::uint64_t epoch, partition_id to = shared_log);
   void take_moved(const move_message& message, moving_partition& moving, instant now);
-  void take_proof(std::uint64_t epoch, instant now);
+  void take_proof(const epoch_proven& proof, instant now);
 
   const partition_id log_;
   log_driver& driver_;
   const kv::partition_store& store_;
   const raft::log_reader& entries_;
 
-  bool knows_shared_log_ = false;    // this node has a replica of it, and that is another one than this
-  std::set<partition_id> given_up_;  // only at the shared log
+  std::vector<bool> is_held_;  // empty: not known yet
+  partition_id host_ = shared_log;
+  std::map<partition_id, std::uint64_t> turned_away_;  // the epochs of guests that wait until the own partition is back
   std::vector<move_output> ready_;
 };
 

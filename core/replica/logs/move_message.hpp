@@ -17,14 +17,15 @@ struct partition_moved {
   std::shared_ptr<moving_partition> moving;
 };
 
-// To the shared log: the partition is in its own log, in this epoch.
+// To the shared log: the partition has reached this epoch.
 struct epoch_reported {
   std::uint64_t epoch = 0;
 };
 
-// To the partition's own log: the shared log has entries of the partition in this epoch.
+// To the partition's own log: the log of `host` carries the partition in this epoch.
 struct epoch_proven {
   std::uint64_t epoch = 0;
+  partition_id host{};
 };
 
 // To the shared log: the partition is damaged, and cannot come.

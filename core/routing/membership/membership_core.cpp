@@ -79,6 +79,19 @@ bool is_held_by(const partition_map& map, node_id node) {
   });
 }
 
+void end_sharing(std::vector<partition_id>& hosts, std::uint32_t guest) {
+  hosts[guest] = partition_id{guest};
+  for (std::uint32_t p = 0; p < hosts.size(); ++p)
+    if (hosts[p].value != p) return;
+  hosts.clear();
+}
+
+// A guest returns to its own log when it is ordered to have the voters that it has.
+partition_map with_return_of(partition_map map, std::uint32_t guest) {
+  map.placements[guest].target = map.placements[guest].voters;
+  return map;
+}
+
 std::string joined(const partition_map& map, const std::vector<node_id>& nodes) {
   std::string text;
   for (const auto node : nodes) {
@@ -139,7 +152,7 @@ void membership_core::step(membership_input input, instant now) {
   } else if (const auto* load = std::get_if<leader_load>(&input)) {
     is_one_too_busy_ = load->is_one_too_busy;
   } else if (const auto* wish = std::get_if<log_wish>(&input)) {
-    is_one_log_wanted_ = wish->is_one;
+    wanted_logs_ = *wish;
   } else if (const auto* report = std::get_if<group_report>(&input)) {
     take_report(*report);
   } else if (auto* asked = std::get_if<command_asked>(&input)) {
@@ -175,6 +188,7 @@ void membership_core::take_report(const group_report& report) {
   auto& settled = later.placements[report.partition.value];
   settled.voters = std::exchange(settled.target, {});
   // It has its own log, and no order of before lets it share one again.
+  if (!later.hosts.empty()) end_sharing(later.hosts, report.partition.value);
   if (may_share_log(later, report.partition)) later.sharing = later.partitions - report.partition.value - 1;
   stepped_at_ = now_;
   refusal_.clear();
@@ -301,13 +315,12 @@ std::optional<partition_map> membership_core::next_version() {
 
 // A snapshot of a shared log has all partitions. If the log outgrows its limit while one is sent, the next one follows, and the
 // member may never catch up. Snapshots of single partitions are done sooner.
-bool membership_core::is_one_late() const {
-  return std::any_of(late_since_.begin(), late_since_.end(), [&](const auto& late) { return now_ - late.second > options_.lag_max; });
+bool membership_core::is_one_late(const std::vector<node_id>& voters) const {
+  return std::any_of(late_since_.begin(), late_since_.end(), [&](const auto& late) { return now_ - late.second > options_.lag_max && std::ranges::binary_search(voters, late.first); });
 }
 
 // Whether most members answer and have caught up. A partition whose log begins anew is led and served by such members alone.
-bool membership_core::have_most_caught_up(const partition_map& map) const {
-  const auto& voters = map.placements.front().voters;
+bool membership_core::have_most_caught_up(const std::vector<node_id>& voters) const {
   const auto has_caught_up = [&](node_id node) {
     const auto late = late_since_.find(node);
     return reachable_.contains(node) && (late == late_since_.end() || now_ - late->second <= options_.patience);
@@ -315,21 +328,42 @@ bool membership_core::have_most_caught_up(const partition_map& map) const {
   return 2 * static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), has_caught_up)) > voters.size();
 }
 
-// Before anything is moved, partitions that share a log get their own back, one by one: each is ordered to have the voters that it has.
+// The guests of unwanted hosts return first, so no partition is ever both a guest and a host.
+std::optional<partition_map> membership_core::regrouped(const partition_map& map) const {
+  if (!wanted_logs_ || wanted_logs_->version != map.version || map.level < format_level_of_hosts) return std::nullopt;
+  auto wanted = wanted_logs_->hosts;
+  for (std::uint32_t p = 0; p < wanted.size(); ++p)
+    if (is_one_late(map.placements[p].voters)) end_sharing(wanted, p);
+  bool is_complete = true;
+  for (std::uint32_t p = 0; p < map.hosts.size(); ++p) {
+    if (map.hosts[p].value == p || (!wanted.empty() && wanted[p] == map.hosts[p])) continue;
+    if (have_most_caught_up(map.placements[p].voters)) return with_return_of(map, p);
+    is_complete = false;
+  }
+  if (!is_complete || wanted == map.hosts) return std::nullopt;
+  auto later = map;
+  later.hosts = std::move(wanted);
+  return later;
+}
+
+// Before a partition is moved, it gets its log to itself. Guests return one by one.
 std::optional<partition_map> membership_core::next_placement(const partition_map& map) {
   auto step = next_step(map, usable());
+  const bool is_one_wanted = wanted_logs_ && wanted_logs_->is_one;
+  if (!step && map.sharing == 0 && (!map.hosts.empty() || !is_one_wanted)) return regrouped(map);
+  for (std::uint32_t p = 0; step && p < map.hosts.size(); ++p)
+    if (map.hosts[p].value != p && (step->partition.value == p || step->partition == map.hosts[p])) return with_return_of(map, p);
   const bool is_held_alike = std::all_of(map.placements.begin(), map.placements.end(),
                                          [&](const placement& held) { return held.voters == map.placements.front().voters; });
-  const bool may_share = !step && is_one_log_wanted_.value_or(false) && is_held_alike && !is_one_late() && map.level >= leader_setting::level_min;
-  if (may_share ? map.sharing + 1 == map.partitions : (map.sharing == 0 || !is_one_log_wanted_) && !step) return std::nullopt;
+  const bool may_share = !step && is_one_wanted && is_held_alike && !is_one_late(map.placements.front().voters) && map.level >= leader_setting::level_min;
+  if (may_share ? map.sharing + 1 == map.partitions : (map.sharing == 0 || !wanted_logs_) && !step) return std::nullopt;
   // A change of members does not wait for that: it may be what helps.
-  if (!may_share && !step && !have_most_caught_up(map)) return std::nullopt;
+  if (!may_share && !step && !have_most_caught_up(map.placements.front().voters)) return std::nullopt;
   auto later = map;
   if (may_share) {
     later.sharing = map.partitions - 1;
   } else if (map.sharing != 0) {
-    auto& first = later.placements[map.partitions - map.sharing];
-    first.target = first.voters;
+    return with_return_of(map, map.partitions - map.sharing);
   } else {
     later.placements[step->partition.value].target = std::move(step->replicas);
   }
@@ -615,7 +649,7 @@ result<evaluated> membership_core::evaluate(const set_replication_factor& comman
   if (command.factor < map.replication_factor && !silent.empty())
     return not_now("the replication factor can't be lowered while " + joined(map, silent) + (silent.size() == 1 ? " does" : " do") +
                    " not answer; bring back what can be, or remove it first");
-  if (command.factor < map.replication_factor && is_one_late())
+  if (command.factor < map.replication_factor && std::ranges::any_of(map.placements, [&](const placement& held) { return is_one_late(held.voters); }))
     return not_now("the replication factor can't be lowered while a member has not caught up; see \"status\", and wait for it or replace it");
   auto later = map;
   later.replication_factor = command.factor;

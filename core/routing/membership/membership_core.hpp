@@ -91,6 +91,9 @@ struct leader_load {
 // Whether one log is to carry all partitions, as long as their voters stay the same.
 struct log_wish {
   bool is_one = false;
+  // Otherwise: the value for partition_map::hosts, as planned for this version of the map.
+  std::vector<partition_id> hosts{};
+  std::uint64_t version = 0;
 };
 
 struct command_asked {
@@ -150,8 +153,9 @@ class membership_core {
   std::optional<partition_map> next_placement(const partition_map& map);
   std::optional<partition_map> with_news_of_leaders(const partition_map& map) const;
   bool is_drained(const partition_map& map, node_id node) const;
-  bool is_one_late() const;
-  bool have_most_caught_up(const partition_map& map) const;
+  bool is_one_late(const std::vector<node_id>& voters) const;
+  bool have_most_caught_up(const std::vector<node_id>& voters) const;
+  std::optional<partition_map> regrouped(const partition_map& map) const;
   void write(partition_map map, std::optional<command_asked> by = std::nullopt);
   std::set<node_id> answering() const;
   std::set<node_id> usable() const;
@@ -195,7 +199,7 @@ class membership_core {
   std::map<node_id, std::pair<std::string, instant>> addresses_;  // that nodes have told, and when
   std::map<node_id, member_told> told_;
   std::map<node_id, instant> late_since_;  // of those that answer and have not caught up
-  std::optional<bool> is_one_log_wanted_;
+  std::optional<log_wish> wanted_logs_;
   std::optional<bool> is_one_too_busy_;  // as it was told since this node leads partition 0
   instant ordered_at_{};
   std::uint64_t ordered_version_ = 0;

@@ -130,7 +130,8 @@ std::optional<placement_step> spread_over_zones(const view& now) {
   return std::nullopt;
 }
 
-// One replica from a member to another that holds two fewer or less, the most uneven pair first.
+// One replica from a member to another that holds two fewer or less, the most uneven pair first. Of their partitions it
+// takes the one that leaves the fewest logs: partitions with the same voters can share one, up to a leader's share of all.
 std::optional<placement_step> even_out(const view& now) {
   std::vector<std::pair<std::size_t, node_id>> by_count;
   for (const auto node : now.active) by_count.emplace_back(now.count(node), node);
@@ -140,15 +141,27 @@ std::optional<placement_step> even_out(const view& now) {
     for (const auto& [least, to] : by_count)
       if (most >= least + 2) pairs.push_back({most - least, {from, to}});
   std::stable_sort(pairs.begin(), pairs.end(), [](const auto& a, const auto& b) { return a.first > b.first; });
+  if (pairs.empty()) return std::nullopt;
+  std::map<std::vector<node_id>, std::size_t> alike;
+  for (const auto& held : now.map.placements) ++alike[held.assigned()];
+  const auto share = (now.map.partitions + now.active.size() - 1) / now.active.size();
   for (const auto& [difference, pair] : pairs) {
     const auto [from, to] = pair;
+    std::optional<placement_step> best;
+    std::pair<int, std::size_t> lowest;
     for (std::uint32_t p = 0; p < now.map.partitions; ++p) {
       const auto& replicas = now.map.placements[p].assigned();
       if (!holds(replicas, from) || holds(replicas, to)) continue;
       const auto rest = with_instead(replicas, from, no_node);
       if (now.where.crowd(rest, to) > now.where.crowd(rest, from)) continue;
-      return placement_step{partition_id{p}, with_instead(rest, no_node, to)};
+      auto next = with_instead(rest, no_node, to);
+      const auto left_in_log = (alike[replicas] - 1) % share;
+      const std::pair cost((alike[next] % share == 0) - (left_in_log == 0), left_in_log);
+      if (best && cost >= lowest) continue;
+      best = placement_step{partition_id{p}, std::move(next)};
+      lowest = cost;
     }
+    if (best) return best;
   }
   return std::nullopt;
 }
@@ -200,8 +213,8 @@ std::size_t steps_left(const partition_map& map) {
   std::size_t steps = 0;
   for (auto& held : later.placements) {
     if (held.is_settled()) continue;
-    // One that only gets its own log back is counted below.
-    steps += map.sharing == 0 || held.target != held.voters;
+    // One that only gets its own log back is counted below, if it is in the log of all partitions.
+    steps += (map.sharing == 0 && map.hosts.empty()) || held.target != held.voters;
     held.voters = std::exchange(held.target, {});
   }
   const auto usable = active_members(later);

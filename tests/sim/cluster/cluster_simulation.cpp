@@ -167,7 +167,7 @@ void cluster_simulation::inject_faults() {
 // Asked of all nodes: those that lead do it.
 void cluster_simulation::change_a_log() {
   if (world_.now() < board_.logs_rest_until) return;
-  const auto partition = nth_partition(static_cast<int>(world_.draw(1, world_.options.partitions - 1)));
+  const auto partition = nth_partition(static_cast<int>(world_.draw(world_.options.fixed_host().value + 1, world_.options.partitions - 1)));
   if (is_home(partition) && world_.options.ephemeral_percent != 0) gather(partition, world_.dice.chance(1, 2));
   change_log(partition);
 }
@@ -185,11 +185,11 @@ void cluster_simulation::change_log(partition_id partition) {
   const bool joins = is_home(partition);
   ++log_changes_;
   for (const auto& n : board_.nodes) {
-    auto* carrier = n->is_up() && !n->is_paused() ? n->find_replica(joins ? partition : kahuna::replica::shared_log) : nullptr;
+    auto* carrier = n->is_up() && !n->is_paused() ? n->find_replica(joins ? partition : world_.options.fixed_host()) : nullptr;
     if (carrier == nullptr) continue;
-    const auto& shared = n->find_replica(kahuna::replica::shared_log)->driver().role();
+    const auto& shared = n->find_replica(world_.options.fixed_host())->driver().role();
     const auto shared_term = shared.role == raft::role_kind::leader ? shared.term : term_id{};
-    joins ? carrier->join_shared_log({log_changes_, shared_term}) : carrier->return_to_own_log(partition, all);
+    joins ? carrier->join_shared_log({log_changes_, shared_term, world_.options.fixed_host()}) : carrier->return_to_own_log(partition, all);
   }
 }
 
@@ -204,7 +204,7 @@ node* cluster_simulation::leader_of_log(partition_id log) const {
 // A partition with ephemeral keys joins the shared log only where one node leads both.
 void cluster_simulation::gather(partition_id partition, bool is_optional) {
   auto* from = leader_of_log(partition);
-  auto* to = leader_of_log(kahuna::replica::shared_log);
+  auto* to = leader_of_log(world_.options.fixed_host());
   if (from != nullptr && to != nullptr && from != to) from->find_replica(partition)->transfer_leadership(to->id(), is_optional ? raft::handover_kind::optional : raft::handover_kind::forced);
 }
 

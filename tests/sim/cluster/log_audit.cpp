@@ -26,12 +26,13 @@ std::string key_in(partition_id partition, int partitions) {
 }  // namespace
 
 void cluster_simulation::audit_changes_of_logs() {
-  const partition_id partition{static_cast<std::uint32_t>(world_.draw(1, world_.options.partitions - 1))};
+  const partition_id partition{
+      static_cast<std::uint32_t>(world_.draw(world_.options.fixed_host().value + 1, world_.options.partitions - 1))};
   const auto key = key_in(partition, world_.options.partitions);
   const auto shared_role = [&]() -> std::pair<node_id, term_id> {
-    auto* leader = leader_of_log(kahuna::replica::shared_log);
+    auto* leader = leader_of_log(world_.options.fixed_host());
     if (leader == nullptr) return {};
-    return {leader->id(), leader->find_replica(kahuna::replica::shared_log)->raft().term()};
+    return {leader->id(), leader->find_replica(world_.options.fixed_host())->raft().term()};
   };
   const auto own_term = [&] {
     term_id highest{};
@@ -73,14 +74,15 @@ void cluster_simulation::audit_changes_of_logs() {
 }
 
 void cluster_simulation::audit_cut_link() {
-  const partition_id partition{static_cast<std::uint32_t>(world_.draw(1, world_.options.partitions - 1))};
+  const partition_id partition{
+      static_cast<std::uint32_t>(world_.draw(world_.options.fixed_host().value + 1, world_.options.partitions - 1))};
   const auto count = static_cast<int>(board_.nodes.size());
   for (int change = 0; change < 2; ++change) {
     run_until(world_.now() + audit_timeout_us, "a log has no leader", [&] {
       return is_everything_served() && leader_of_log(partition) != nullptr &&
-             leader_of_log(kahuna::replica::shared_log) != nullptr;
+             leader_of_log(world_.options.fixed_host()) != nullptr;
     });
-    const auto shared = static_cast<int>(leader_of_log(kahuna::replica::shared_log)->id().value) - 1;
+    const auto shared = static_cast<int>(leader_of_log(world_.options.fixed_host())->id().value) - 1;
     const auto other = (shared + static_cast<int>(world_.draw(1, count - 1))) % count;
     leader_of_log(partition)->find_replica(partition)->transfer_leadership(board_.nodes[other]->id(),
                                                                            raft::handover_kind::forced);

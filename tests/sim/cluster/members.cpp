@@ -25,6 +25,20 @@ routing::membership_options options_of(const cluster_options& given) {
   return options;
 }
 
+// Any valid value of partition_map::hosts.
+std::vector<partition_id> draw_hosts(const routing::partition_map& map, prng& dice) {
+  std::vector<partition_id> hosts;
+  bool has_guests = false;
+  for (std::uint32_t p = 0; p < map.partitions; ++p) {
+    hosts.emplace_back(p);
+    for (std::uint32_t host = 0; host < p; ++host)
+      if (hosts[host].value == host && map.placements[host].voters == map.placements[p].voters && dice.chance(host == 0 ? 1 : 3, 4))
+        hosts[p] = partition_id{host};
+    has_guests |= hosts[p].value != p;
+  }
+  return has_guests ? hosts : std::vector<partition_id>();
+}
+
 }  // namespace
 
 node_members::node_members(node& host, map_pointer known)
@@ -108,15 +122,23 @@ void node_members::tick() {
 void node_members::change_logs() {
   const auto period = world_.now() / (world_.options.log_interval_ms * 1'000);
   const bool may_share = !world_.options.disagrees_on_logs || host_.id().value % 2 != 0;
-  step(routing::log_wish{may_share && (!world_.is_faulty || period % 4 != 0)});
+  routing::log_wish wish{may_share && (!world_.is_faulty || period % 4 != 0), {}, map_->version};
+  if (world_.options.has_hosts) {
+    prng dice(world_.options.seed + (world_.is_faulty ? static_cast<std::uint64_t>(period / 2) : 0));
+    wish.is_one = may_share && dice.chance(1, 4);
+    if (may_share && !wish.is_one) wish.hosts = draw_hosts(*map_, dice);
+  }
+  step(std::move(wish));
   const auto chosen = kahuna::replica::choose_log_move(*map_, host_.id(), leaders_.all(), ++log_turn_);
   if (!chosen) return;
   const bool joins = chosen->members.voters.empty();
   // As often as it likes under faults: so that more is done in little time.
   if (joins && !world_.is_faulty && !join_attempts_.begin(*map_, chosen->partition, host_.id(), reached(), host_.steady_now())) return;
-  auto* carrier = host_.find_replica(joins ? chosen->partition : kahuna::replica::shared_log);
+  auto* carrier = host_.find_replica(chosen->partition);
+  if (carrier == nullptr || (!joins && chosen->version < carrier->raft().members().change_id)) return;
+  if (!joins) carrier = host_.find_replica(carrier->last_host());
   if (carrier == nullptr) return;
-  joins ? carrier->join_shared_log({chosen->version, chosen->shared_term}) : carrier->return_to_own_log(chosen->partition, chosen->members);
+  joins ? carrier->join_shared_log({chosen->version, chosen->shared_term, chosen->host}) : carrier->return_to_own_log(chosen->partition, chosen->members);
 }
 
 // --- who is reached, and who leads --------------------------------------------------------------------------------

@@ -400,8 +400,8 @@ void node::has_moved(partition_id partition) {
     board_.logs_rest_until = w.now() + length + 200'000;
     return w.at(length + w.draw(0, 200'000), [&board = board_, partition] {
       for (const auto& n : board.nodes)
-        if (auto* shared = n->is_paused() ? nullptr : n->find_replica(kahuna::replica::shared_log))
-          shared->return_to_own_log(partition, shared->raft().members());
+        if (auto* home = n->is_paused() ? nullptr : n->find_replica(partition))
+          if (auto* shared = n->find_replica(home->last_host())) shared->return_to_own_log(partition, shared->raft().members());
     });
   }
   auto delay = w.draw(0, 20'000);

@@ -133,7 +133,6 @@ class node {
   // Also one that is being dropped.
   replica* find_home(partition_id partition);
   // The shared log has given the partition up.
-  void stop_dropped(partition_id partition);
   void end_dropped(partition_id partition);
   std::vector<replica*> replicas();
 
@@ -191,7 +190,7 @@ class node {
   void open_replicas();
   void compare_with_map();
   // Tells the replicas of each other, as actors/partition/replica_host_actor.cpp does it.
-  void tell_logs();
+  std::int64_t tell_logs();
   void make_replica(partition_id partition);
   void drop_replica(partition_id partition);
   void take_recorded(partition_id partition, bool is_hosted);

@@ -5,7 +5,6 @@
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/base/sorted_nodes.hpp"
-#include "core/replica/logs/epoch.hpp"
 #include "tests/sim/cluster/node.hpp"
 
 namespace kahuna::testing {
@@ -30,14 +29,15 @@ void node::open_replica(partition_id partition, raft::configuration founders) {
   replicas_[partition] = std::make_unique<replica>(*this, partition, std::move(founders));
 }
 
-void node::tell_logs() {
-  if (board_.w.options.log_interval_ms == 0) return;
-  std::vector<partition_id> not_held;
-  for (std::uint32_t p = 0; p < formed_->partitions; ++p)
-    if (!replicas_.contains(partition_id{p})) not_held.push_back(partition_id{p});
-  std::optional<std::weak_ptr<replica>> shared;
-  if (const auto* r = find_replica(kahuna::replica::shared_log)) shared = r->reference();
-  for (const auto& [partition, r] : replicas_) r->take_logs(shared, not_held);
+// Returns the time by which all replicas have heard it.
+std::int64_t node::tell_logs() {
+  auto heard_at = board_.w.now();
+  if (board_.w.options.log_interval_ms == 0) return heard_at;
+  std::map<partition_id, std::weak_ptr<replica>> logs;
+  for (const auto& [partition, r] : replicas_) logs[partition] = r->reference();
+  for (const auto* all : {&replicas_, &stopping_})
+    for (const auto& [partition, r] : *all) heard_at = std::max(heard_at, r->take_logs(logs));
+  return heard_at;
 }
 
 // What was recorded counts, and where nothing was, what the cluster was formed with.
@@ -85,32 +85,18 @@ void node::make_replica(partition_id partition) {
   log_.record(partition, true);
 }
 
-// Partition 0's replica may have the partition's state in hand. Where that one stops too it gives back what it has.
+// The replica stops when all have heard that it goes, as in actors/partition/replica_host_actor.cpp.
 void node::drop_replica(partition_id partition) {
-  auto& dropped = *(stopping_[partition] = std::move(replicas_.extract(partition).mapped()));
+  stopping_.insert(replicas_.extract(partition));
   members_->take_dropped(partition);
-  auto* shared = find_replica(kahuna::replica::shared_log);
-  if (board_.w.options.log_interval_ms == 0) {
-    if (shared != nullptr) shared->take_given_up(partition);
-    return end_dropped(partition);
-  }
-  if (shared != nullptr)
-    shared->give_up(partition);
-  else if (partition == kahuna::replica::shared_log || !stopping_.contains(kahuna::replica::shared_log))
-    dropped.stop();
-  tell_logs();
-}
-
-void node::stop_dropped(partition_id partition) {
-  if (const auto found = stopping_.find(partition); found != stopping_.end()) found->second->stop();
+  if (board_.w.options.log_interval_ms == 0) return end_dropped(partition);
+  post(tell_logs() - board_.w.now(), [this, partition] { stopping_.at(partition)->stop(); });
 }
 
 // What it still had to do goes with it. What it has sent to the disk is there before the record.
 void node::end_dropped(partition_id partition) {
   if (stopping_.erase(partition) == 0) return;
   std::erase(waiting_for_flush_, partition);
-  if (partition == kahuna::replica::shared_log)
-    for (const auto& [waiting, r] : stopping_) r->stop();
   log_.record(partition, false);
 }
 

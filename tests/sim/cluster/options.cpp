@@ -45,12 +45,13 @@ class option_drawer {
     is_calm_ = choose_.has("calm", o_.move_strike_percent != 0 ? 2 : 0, 3);
     is_struck_ = choose_.has("struck", is_plain_ ? 0 : 1, 5);
     if (!changes_logs_) return;
+    o_.has_hosts = choose_.has("hosts", 1, 4);
     o_.only_replaces = kind_ == "members" && choose_.has("only_replaces", 2, 3);
   }
 
   void draw_cluster() {
     o_.nodes = choose_.number("nodes", choose_.has("five_nodes", is_struck_ ? 0 : 1, 4) ? 5 : 3);
-    o_.partitions = choose_.number("partitions", changes_logs_ ? 2 : 1, is_struck_ ? 2 : 3);
+    o_.partitions = o_.has_hosts ? choose_.number("partitions", 3, 5) : choose_.number("partitions", changes_logs_ ? 2 : 1, is_struck_ ? 2 : 3);
     o_.tick_ms = choose_.number("tick", choose_.has("short_ticks", 1, 2) ? 10 : 50, 50);
     o_.has_small_bounds = choose_.has("small_bounds", is_struck_ ? 4 : 3, 4);
     o_.checkpoint_entries = choose_.has("checkpoints", 2, 3) ? choose_.number("checkpoints", 2, 40) : 1 << 10;
@@ -139,6 +140,8 @@ class option_drawer {
     o_.lag_interval_ms = choose_.sometimes("lagging_disks", {1, 2}, 50, 600);
     if (choose_.has("short_logs", 1, 3)) o_.log_bytes_max = choose_.number("short_logs", 1'000, 5'000);
     o_.disagrees_on_logs = choose_.has("disagreement", 1, 4);
+    // A host needs many moves to become a guest, and then a host again.
+    if (o_.has_hosts) o_.faults_ms = choose_.number("duration", o_.faults_ms);
   }
 
   void draw_coordination() {
@@ -195,6 +198,7 @@ cluster_options cluster_options::drawn_from(std::uint64_t seed, std::string_view
   choices choose(seed, given);
   option_drawer(options, choose).draw();
   choose.require_all_used();
+  options.has_hosts = options.has_hosts && options.partitions > 2;
   if (options.nodes > 7 || options.nodes < options.replication)
     throw std::invalid_argument("the number of nodes is out of range; give at most 7, and at least as many as there are replicas");
   if (std::max({options.loss_percent, options.double_percent, options.late_percent, options.stall_percent, options.strike_percent,

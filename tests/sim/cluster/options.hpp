@@ -86,6 +86,7 @@ struct cluster_options {
   int pause_interval_ms = 0;
   int machine_pause_interval_ms = 0;  // a machine stands still with its clocks about so often: no lease is safe there
   int transfer_interval_ms = 0;
+  bool has_hosts = false;             // partitions also share other logs than that of partition 0
   int log_interval_ms = 0;            // a partition goes to the shared log, or returns to its own, about so often
   int strike_percent = 0;         // of new leaders are struck within the next moments: crashed, cut off or stopped
 
@@ -122,6 +123,8 @@ struct cluster_options {
   // Nodes compare by which data directories they know the others before they talk.
   bool has_introductions() const { return is_formed_anew || never_started != 0 || replaces_founder || loses_joining; }
   // Where partitions share a log, and nothing else makes it hard to say what a rescue must find.
+  // Where the members are fixed: the host of all partitions after it.
+  partition_id fixed_host() const { return partition_id{has_hosts ? 1u : 0u}; }
   bool checks_rescue() const { return log_interval_ms != 0 && !has_members() && !has_introductions() && revisions_max == 0; }
   // The cluster before this one.
   cluster_options former() const;

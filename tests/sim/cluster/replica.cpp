@@ -159,7 +159,7 @@ void replica::take_peer_messages(node_id from, const std::vector<raft::message_b
     note_second_life(body);
     raft::peer_message message{from, body};
     using kahuna::replica::log_exit;
-    if (log_exit::is_late_campaign(*raft_, message) && log_exit::is_to_take_over(message, host_.replica_states())) step_raft(raft::take_over{});
+    if (log_exit::is_late_campaign(*raft_, message) && exit_.is_to_take_over(message, host_.replica_states())) step_raft(raft::take_over{});
     step_raft(raft::receive{std::move(message)});
   }
   strike_where_old_entries_reach_a_majority();
@@ -467,7 +467,7 @@ void replica::tick() {
   if (++ticks_ % 4 != 0) return;
   send(to_partition_, [this] {
     honour(driver_->go_on_storing(host_.steady_now()));
-    moves_->tick();
+    moves_->tick(host_.steady_now());
     deliver_moves();
     const kv::sweep due{host_.stamp()};
     for (const auto carried : driver_->partitions()) driver_->find(carried)->step(due, host_.steady_now());

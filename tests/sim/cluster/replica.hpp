@@ -52,11 +52,10 @@ class replica {
   // If this replica leads.
   void join_shared_log(const kahuna::replica::leave_order& order);
   void return_to_own_log(partition_id partition, const raft::configuration& members);
-  // Which replica of this node has the shared log, if any, and the partitions that the node does not hold.
-  void take_logs(std::optional<std::weak_ptr<replica>> shared, std::vector<partition_id> not_held);
-  // The node drops the partition, which this log may carry.
-  void give_up(partition_id partition);
-  void take_given_up(partition_id partition);
+  // The log to which its partition has gone last.
+  partition_id last_host() const { return moves_->host(); }
+  // The replicas of this node, by partition. Returns the time at which this one hears of them.
+  std::int64_t take_logs(const std::map<partition_id, std::weak_ptr<replica>>& logs);
   // This replica is dropped: gives other partitions back to their own replicas, and tells the node.
   void stop();
   // Refers to this replica as long as it exists.

@@ -5,18 +5,15 @@
 
 #include "core/base/overloaded.hpp"
 #include "core/replica/logs/epoch.hpp"
-#include "core/replica/logs/joint_entry.hpp"
 #include "tests/sim/cluster/node.hpp"
 #include "tests/sim/cluster/replica.hpp"
 
 namespace kahuna::testing {
 
-using kahuna::replica::shared_log;
-
 // nullptr: the partition is on its way from one log to the other.
 replica* replica::holder() {
   if (driver_->find(id_) != nullptr) return this;
-  auto* shared = host_.find_home(shared_log);
+  auto* shared = host_.find_home(last_host());
   return shared != nullptr && shared->driver_->find(id_) != nullptr ? shared : nullptr;
 }
 
@@ -55,7 +52,7 @@ void replica::look_at_exit() {
   const auto now = host_.steady_now();
   const auto found = exit_.look(*raft_, now);
   if (found == outcome::leaves) {
-    raft_->step(raft::propose{raft_->term(), {shared_bytes(kahuna::replica::leave_payload())}}, now);
+    raft_->step(raft::propose{raft_->term(), {exit_.last_entry()}}, now);
     host_.has_moved(id_);
   } else if (found == outcome::stays) {
     send(to_partition_, [this] { take_raft_events({.stays = true}); });
@@ -64,13 +61,21 @@ void replica::look_at_exit() {
 
 // --- messages between the logs of a node ----------------------------------------------------------------------------
 
-void replica::take_logs(std::optional<std::weak_ptr<replica>> shared, std::vector<partition_id> not_held) {
-  send(to_partition_, [this, shared = std::move(shared), not_held = std::move(not_held)] {
-    if (id_ != shared_log) homes_[shared_log] = shared.value_or(std::weak_ptr<replica>());
-    moves_->take_hosted(shared.has_value(), not_held, host_.steady_now());
+std::int64_t replica::take_logs(const std::map<partition_id, std::weak_ptr<replica>>& logs) {
+  send(to_partition_, [this, logs] {
+    std::vector<bool> is_held(static_cast<std::size_t>(world_.options.partitions));
+    for (const auto& [partition, home] : logs) {
+      is_held[partition.value] = true;
+      homes_[partition] = home;
+    }
+    for (auto& given_up : moves_->take_hosted(std::move(is_held), host_.steady_now())) {
+      auto* home = host_.find_home(given_up.what.partition);
+      home->moving_ = std::make_shared<kahuna::replica::moving_partition>(std::move(given_up));
+    }
     deliver_moves();
     settle_partition();
   });
+  return to_partition_.last_at;
 }
 
 void replica::deliver_moves() {
@@ -104,22 +109,8 @@ void replica::deliver(const kahuna::replica::addressed_message& sent) {
 
 // --- dropped replicas -----------------------------------------------------------------------------------------------
 
-void replica::give_up(partition_id partition) {
-  send(to_partition_, [this, partition] {
-    take_given_up(partition);
-    host_.post(0, [&host = host_, partition] { host.stop_dropped(partition); });
-  });
-}
-
-void replica::take_given_up(partition_id partition) {
-  if (auto released = moves_->give_up(partition))
-    host_.find_home(partition)->moving_ = std::make_shared<kahuna::replica::moving_partition>(std::move(*released));
-  settle_partition();
-}
-
 void replica::stop() {
   send(to_partition_, [this] {
-    driver_->checkpoint();
     moves_->stop(host_.steady_now());
     deliver_moves();
     host_.post(0, [&host = host_, partition = id_] { host.end_dropped(partition); });

@@ -28,9 +28,7 @@ kahuna::replica::carried_partition replica::carried_settings() {
   settings.make_core = [this] {
     kv::partition_options options;
     options.bounds.is_lua_allowed = true;
-    // Partition 0 says from where its log is replayed, for all that it carries: log_driver writes that down.
-    options.checkpoint_entries = id_ == kahuna::replica::shared_log ? std::numeric_limits<std::uint32_t>::max()
-                                                                    : static_cast<std::uint32_t>(world_.options.checkpoint_entries);
+    options.checkpoint_entries = static_cast<std::uint32_t>(world_.options.checkpoint_entries);
     // In half of the runs each checkpoint drops the request window's answers from memory.
     if (world_.options.checkpoint_entries % 2 != 0) options.window_bytes_max = 0;
     options.history.revisions_max = static_cast<std::uint64_t>(world_.options.revisions_max);

@@ -142,8 +142,12 @@ class bank {
   std::thread follower_;
 };
 
-// Begins as a lone node with data of a former release.
 struct growing_cluster : cluster {
+  explicit growing_cluster(int nodes) : cluster({.nodes = nodes, .node_arguments = {"--partitions", "8", "--logs", "shared"}}) {
+    start_all_and_wait();
+  }
+
+  // Begins as a lone node with data of a former release.
   growing_cluster() : cluster({.nodes = 1}) {
     std::filesystem::create_directories(data_directory(1));
     const auto unpacked = run({"/bin/tar", "-xzf", KAHUNA_SOURCE_DIR "/tests/golden/level-4/data.tar.gz",
@@ -320,4 +324,28 @@ CAF_TEST(clients get no errors while partitions join and leave a shared log) {
   const auto copy = nodes.copy_of(1);
   CAF_CHECK_GREATER(copy.size(), 20u);
   for (const int node : {2, 3}) CAF_CHECK(nodes.copy_of(node) == copy);
+}
+
+CAF_TEST(partitions share the logs of their leaders while a larger cluster changes) {
+  growing_cluster nodes(4);
+  const std::vector staying{nodes.endpoint(1), nodes.endpoint(2), nodes.endpoint(3)};
+  register_load load(staying, {.clients = 2, .timeout = request_timeout});
+  bank accounts(staying);
+  load.start();
+  const auto serves_with_guests = [&](int guests) {
+    nodes.wait_for_logs({{"shared", guests}});
+    nodes.crash_one();
+    CAF_REQUIRE(load.wait_for_answers(100, timeout));
+    CAF_REQUIRE(accounts.wait_for_transfers(20));
+  };
+  serves_with_guests(4);
+  // The hosts become guests, and then hosts again.
+  nodes.remove(4);
+  serves_with_guests(7);
+  nodes.add_nodes(1, {});
+  serves_with_guests(4);
+  accounts.stop();
+  CAF_CHECK_EQUAL(accounts.check(), "");
+  CAF_CHECK_EQUAL(load.end_undisturbed(staying), "");
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--timeout", "20000", "-e", "cluster verify"}).status, 0);
 }

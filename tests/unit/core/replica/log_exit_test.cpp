@@ -152,9 +152,9 @@ CAF_TEST(a follower takes over a left log in which the leader of the shared log 
 
   leave();
   CAF_CHECK(log_exit::is_late_campaign(follower, campaign));
-  CAF_CHECK(log_exit::is_to_take_over(campaign, with_shared_leader(n3)));
-  CAF_CHECK(!log_exit::is_to_take_over(campaign, with_shared_leader(n1)));
-  CAF_CHECK(!log_exit::is_to_take_over(campaign, {}));
+  CAF_CHECK(log_exit().is_to_take_over(campaign, with_shared_leader(n3)));
+  CAF_CHECK(!log_exit().is_to_take_over(campaign, with_shared_leader(n1)));
+  CAF_CHECK(!log_exit().is_to_take_over(campaign, {}));
   replicas[1]->step(raft::take_over{}, now);
   settle();
   CAF_CHECK(follower.role() == raft::role_kind::leader);

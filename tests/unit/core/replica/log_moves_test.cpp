@@ -20,7 +20,7 @@ using namespace kahuna;
 
 namespace {
 
-constexpr partition_id p0{0}, p1{1};
+constexpr partition_id p0{0}, p1{1}, p2{2};
 constexpr instant now{std::chrono::seconds(100)};
 
 // One replica of a log, on a follower.
@@ -47,7 +47,7 @@ struct log_replica {
 };
 
 struct fixture {
-  log_replica& log(partition_id id) { return id == p0 ? shared : own; }
+  log_replica& log(partition_id id) { return id == p0 ? shared : id == p1 ? own : guest; }
 
   // Collects the outputs of a log, and describes its messages.
   std::string collect(partition_id id) {
@@ -90,15 +90,36 @@ struct fixture {
     std::string entry;
     replica::append_part(entry, {p1, replica::begin_of_epoch(1) + 1, messages::encode(kv::write_batch{})});
     commit(p0, entry);
-    own.moves.take_hosted(true, {}, now);
+    own.moves.take_hosted({true, true}, now);
     CAF_CHECK_EQUAL(collect(p1), "reported to 0; ");
     CAF_CHECK_EQUAL(deliver(), "");
-    shared.moves.tick();
+    shared.moves.tick(now);
     CAF_CHECK_EQUAL(collect(p0), "proven to 1; ");
   }
 
+  void settle() {
+    for (int round = 0; round < 4; ++round) {
+      for (const auto id : {p0, p1, p2}) {
+        log(id).moves.tick(now);
+        collect(id);
+      }
+      while (!under_way.empty()) deliver();
+    }
+  }
+
+  void hold_all() {
+    for (const auto id : {p0, p1, p2}) log(id).moves.take_hosted({true, true, true}, now);
+  }
+
+  // The first entry of a partition in its host's log.
+  static std::string entry_of(partition_id partition, const std::string& part = messages::encode(kv::write_batch{})) {
+    std::string entry;
+    replica::append_part(entry, {partition, replica::begin_of_epoch(1) + 1, part});
+    return entry;
+  }
+
   void leave() {
-    own.moves.take_hosted(true, {}, now);
+    own.moves.take_hosted({true, true}, now);
     commit(p1, replica::leave_payload());
     CAF_CHECK_EQUAL(collect(p1), "reported to 0; moved to 0; ");
     CAF_CHECK_EQUAL(deliver(), "");
@@ -107,6 +128,7 @@ struct fixture {
   std::shared_ptr<persistence::memory_store> disk = std::make_shared<persistence::memory_store>();
   log_replica shared{p0, disk};
   log_replica own{p1, disk};
+  log_replica guest{p2, disk};  // of partition 1
   std::deque<replica::addressed_message> under_way;
 };
 
@@ -124,13 +146,13 @@ CAF_TEST(a partition waits at home until the node has the shared log) {
   commit(p1, replica::leave_payload());
   CAF_CHECK_EQUAL(collect(p1), "");
   CAF_CHECK(own.driver.find(p1) != nullptr);
-  own.moves.take_hosted(true, {}, now);
+  own.moves.take_hosted({true, true}, now);
   CAF_CHECK_EQUAL(collect(p1), "moved to 0; ");
 }
 
 CAF_TEST(a partition that is given up on its way is not carried) {
   leave();
-  CAF_CHECK(!shared.moves.give_up(p1));
+  CAF_CHECK(shared.moves.take_hosted({true, false}, now).empty());
   CAF_CHECK_EQUAL(deliver(), "");
   CAF_CHECK(shared.driver.find(p1) == nullptr);
 }
@@ -160,6 +182,47 @@ CAF_TEST(a damaged partition takes the shared log that waits for it out of servi
   const auto fault = shared.driver.fault();
   CAF_REQUIRE(fault);
   CAF_CHECK_EQUAL(fault->message, "a record is damaged");
+}
+
+CAF_TEST(a guest remembers its host over a restart) {
+  commit(p2, replica::join_payload(p1));
+  log_replica restarted(p2, disk);
+  restarted.moves.take_hosted({true, true, true}, now);
+  CAF_CHECK(std::get<replica::addressed_message>(restarted.moves.take_ready().back()).to == p1);
+}
+
+CAF_TEST(a guest waits at home until its host has returned) {
+  hold_all();
+  commit(p1, replica::leave_payload());
+  commit(p2, replica::join_payload(p1));
+  settle();
+  CAF_CHECK(guest.driver.find(p2) != nullptr);
+  commit(p0, entry_of(p1, replica::leave_payload({{node_id{1}}, {}, {}})));
+  settle();
+  CAF_CHECK(own.driver.partitions() == (std::vector{p1, p2}));
+}
+
+CAF_TEST(a former host applies the entries of its guest before it leaves as proven) {
+  hold_all();
+  guest.entries.entries.push_back({term_id{1}, log_index{1}, raft::entry_kind::no_op, {}});
+  own.entries.entries.push_back(
+      {term_id{1}, log_index{1}, raft::entry_kind::command, entry_of(p2, replica::leave_payload({{node_id{1}}, {}, {}}))});
+  commit(p0, entry_of(p1));
+  settle();
+  CAF_CHECK(shared.driver.partitions() == (std::vector{p0, p1}));
+  CAF_CHECK(guest.driver.find(p2) != nullptr && guest.driver.own_epoch() == 2);
+}
+
+CAF_TEST(a host skips the entries of a partition that the node does not hold) {
+  own.moves.take_hosted({false, true, false}, now);
+  commit(p1, entry_of(p2));
+  settle();
+  CAF_CHECK(own.store->applied_index() == log_index{1});
+}
+
+CAF_TEST(the term of a guest rises with the epoch of its host) {
+  const auto later = replica::term_in_epoch(3, replica::term_in_epoch(2, term_id{1}));
+  CAF_CHECK(replica::term_in_epoch(3, term_id{900}) < later && replica::epoch_of(later) == 3);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

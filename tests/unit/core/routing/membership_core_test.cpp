@@ -118,6 +118,14 @@ class world {
     pass(milliseconds(500));
   }
 
+  void wish_for_hosts(const std::vector<partition_id>& hosts) {
+    for (int round = 0; round < 20; ++round) {
+      pass(milliseconds(500));
+      core_->step(log_wish{false, hosts, stored->version}, now);
+      drain();
+    }
+  }
+
   void wish_for_one_log() {
     core_->step(log_wish{true}, now);
     drain();
@@ -970,6 +978,26 @@ CAF_TEST(partitions get their own logs back before voters change) {
   CAF_REQUIRE(w.become_quiet());
   w.pass(milliseconds(500));
   CAF_CHECK_EQUAL(w.stored->sharing, 3u);
+}
+
+CAF_TEST(neither a guest nor a host changes its voters) {
+  world w(4, 8);
+  std::vector<partition_id> hosts;
+  for (std::uint32_t p = 0; p < 8; ++p) hosts.emplace_back(p % 4);
+  for (const format_level level : {format_level{6}, format_level_of_hosts}) {
+    for (std::uint32_t node = 1; node <= 5; ++node) w.speaks[node_id{node}] = level;
+    w.wish_for_hosts(hosts);
+    CAF_CHECK_EQUAL(w.stored->hosts == hosts, level == format_level_of_hosts);
+  }
+  CAF_CHECK_EQUAL(w.refusal(add_member{"n5", "h:5"}), "");
+  w.up.insert(node_id{5});
+  while (!w.is_quiet()) {
+    w.pass(milliseconds(10));
+    CAF_REQUIRE_LESS(w.now, instant(std::chrono::minutes(5)));
+    for (std::uint32_t p = 0; p < 8; ++p) CAF_REQUIRE(w.group(p) == w.group(host_of(*w.stored, partition_id{p}).value));
+  }
+  w.wish_for_hosts({});
+  CAF_CHECK(w.stored->hosts.empty());
 }
 
 CAF_TEST(partitions share no log while a member fails to catch up) {
