@@ -44,7 +44,6 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"logs.arrival_not_awaited", "an entry of the shared log is applied before a partition has come that has a part in it", "logs"},
     {"logs.left_before_all_have_the_log", "a partition leaves its log though a voter lacks some of that", "logs"},
     {"logs.checkpoint_of_one_partition", "a checkpoint of the shared log is written before those of the partitions that it carries", "logs crashes flushes"},
-    {"logs.host_checkpoints_alone", "a host other than partition 0 writes a checkpoint without its guests", "fixed plain logs hosts checkpoints crashes flushes"},
     {"logs.term_does_not_rise", "clients are told the shared log's term as that of a partition", "logs"},
     {"logs.astray_partition_served", "the shared log serves a partition that has left it, as a snapshot says", "logs"},
     {"logs.leader_lacks_its_log", "a partition leaves its log though its leader lacks some of that on disk", "fixed plain calm logs move_strikes lagging_disks=60 deaths_at_points"},

@@ -338,8 +338,7 @@ bool log_driver::store_ahead(const raft::log_entry& entry, instant now) {
 log_index log_driver::last_added(const carried& c) { return c.added.empty() ? c.core->applied_index() : c.added.back().index; }
 
 void log_driver::step_added(instant now) {
-  if (auto* core = find(settings_.log))
-    core->defer_checkpoints(KAHUNA_PLANTED("logs.host_checkpoints_alone") ? settings_.log == shared_log : is_shared());
+  if (auto* core = find(settings_.log)) core->defer_checkpoints(is_shared());
   for (auto& [partition, c] : carried_)
     if (!c.added.empty()) c.core->step(kv::committed_entries{std::exchange(c.added, {})}, now);
 }

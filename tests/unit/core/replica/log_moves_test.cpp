@@ -220,6 +220,22 @@ CAF_TEST(a host skips the entries of a partition that the node does not hold) {
   CAF_CHECK(own.store->applied_index() == log_index{1});
 }
 
+CAF_TEST(a host writes no checkpoint without its guests) {
+  const auto due = kv::partition_options{}.checkpoint_entries;
+  log_index last{};
+  const auto checkpoint_after_more_entries = [&] {
+    for (std::uint32_t i = 0; i < due; ++i)
+      own.driver.take({.committed = {{term_id{1}, ++last, raft::entry_kind::no_op, {}}}}, now);
+    own.store->write_out();
+    return log_replica(p1, disk).store->applied_index().value;
+  };
+  CAF_CHECK(checkpoint_after_more_entries() == due);
+  hold_all();
+  commit(p2, replica::join_payload(p1));
+  settle();
+  CAF_CHECK(checkpoint_after_more_entries() == due);
+}
+
 CAF_TEST(the term of a guest rises with the epoch of its host) {
   const auto later = replica::term_in_epoch(3, replica::term_in_epoch(2, term_id{1}));
   CAF_CHECK(replica::term_in_epoch(3, term_id{900}) < later && replica::epoch_of(later) == 3);
