@@ -343,4 +343,22 @@ CAF_TEST(requests of a disabled user are refused with the reason unless they may
                         {1, errc::unauthenticated}, {2, errc::unauthenticated}, {3, errc::unauthenticated}}));
 }
 
+CAF_TEST(requests for a guest go to its own replica once the replica of its host is gone) {
+  start();
+  const partition_id host{1}, guest{2};
+  const auto home = sys.spawn(silent_partition, heard);
+  for (const bool is_replaced : {false, true}) {
+    gateway_routes routes(3);
+    replicas_changed held;
+    held.partitions = {{host, partition}, {guest, home}};
+    routes.take(partition_carried{guest, partition, host});
+    routes.take(held);
+    CAF_CHECK(routes.log_of(guest) == partition);
+    held.partitions.erase(host);
+    if (is_replaced) held.partitions[host] = sys.spawn(silent_partition, heard);
+    routes.take(held);
+    CAF_CHECK(routes.log_of(guest) == home);
+  }
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

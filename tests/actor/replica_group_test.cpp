@@ -941,6 +941,22 @@ CAF_TEST(a partition does not return to its own log by a map with other voters) 
   CAF_CHECK_EQUAL(group.epoch_at(shared), 2u);
 }
 
+CAF_TEST(a late order to return does not count for a later stay in the shared log) {
+  fixture group(1, raft::read_mode::lease, true);
+  const auto shared = group.share_log();
+  const auto epoch_after_order = [&](std::uint64_t later_by, const std::vector<node_id>& voters) {
+    const auto version = group.map.version + later_by;
+    for (auto& [id, n] : group.nodes) anon_send(n.hosted[1], log_move_ordered{{partition_id{1}, version, {voters, {}, {}, version}}});
+    group.pass(std::chrono::milliseconds(1000));
+    return group.epoch_at(shared);
+  };
+  const auto& voters = group.map.placements[1].voters;
+  CAF_CHECK_EQUAL(epoch_after_order(3, voters), 2u);
+  CAF_CHECK_EQUAL(epoch_after_order(4, {}), 3u);
+  CAF_CHECK_EQUAL(epoch_after_order(2, voters), 3u);
+  CAF_CHECK_EQUAL(epoch_after_order(5, voters), 4u);
+}
+
 CAF_TEST(a damaged partition that can not join the shared log takes that out of service on its node) {
   const auto leader = await_leader(0);
   pass(std::chrono::milliseconds(200));

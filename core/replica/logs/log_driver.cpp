@@ -676,7 +676,7 @@ void log_driver::check_invariants() const {
   for (const auto& [partition, c] : carried_) {
     c.core->check_invariants();
     const bool is_own = partition == settings_.log;
-    KAHUNA_CHECK(!elsewhere_.contains(partition) && c.added.empty(), settings_.log, partition);
+    KAHUNA_CHECK(partition >= settings_.log && !elsewhere_.contains(partition) && c.added.empty(), settings_.log, partition);
     if (c.core->is_serving()) KAHUNA_CHECK(leads && belongs_here(c) && (is_own || serves_others_), settings_.log, partition);
   }
   // A committed entry waits only for its turn, or for a partition that is not here.

@@ -123,3 +123,14 @@ CAF_TEST(logs leave a slow disk and keep to the preferred zone) {
   four.regroup();
   CAF_CHECK(four.led().back() == 12);
 }
+
+CAF_TEST(ephemeral keys join a log only at its planned leader) {
+  planned_cluster four(4);
+  four.leaders[5].term = term_id{1};
+  for (const auto node : four.map.placements[5].voters) {
+    four.leaders[1].leader = four.leaders[5].leader = node;
+    const auto move = choose_log_move(four.map, node, four.leaders, 0).value();
+    CAF_CHECK(move.host == partition_id{1});
+    CAF_CHECK_EQUAL(move.shared_term != term_id{}, node == plan_leaders(four.map)[1]);
+  }
+}

@@ -1000,6 +1000,19 @@ CAF_TEST(neither a guest nor a host changes its voters) {
   CAF_CHECK(w.stored->hosts.empty());
 }
 
+CAF_TEST(only the logs of a member that fails to catch up lose their guests) {
+  world w(4, 8);
+  for (std::uint32_t node = 1; node <= 4; ++node) w.speaks[node_id{node}] = format_level_of_hosts;
+  std::vector<partition_id> hosts;
+  for (std::uint32_t p = 0; p < 8; ++p) hosts.emplace_back(p % 4);
+  w.wish_for_hosts(hosts);
+  w.says = {{node_id{3}, 1, false}};
+  w.pass(milliseconds(70'000));
+  w.wish_for_hosts(hosts);
+  for (std::uint32_t p = 4; p < 8; ++p)
+    CAF_CHECK_NOT_EQUAL(may_share_log(*w.stored, partition_id{p}), std::ranges::binary_search(w.stored->placements[p].voters, node_id{3}));
+}
+
 CAF_TEST(partitions share no log while a member fails to catch up) {
   world w(3, 4);
   w.speaks = {{node_id{1}, 5}, {node_id{2}, 5}, {node_id{3}, 5}};
