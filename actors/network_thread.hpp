@@ -2,9 +2,9 @@
 //
 // Every message between a broker and an actor of the scheduler wakes a thread up, which costs more than what most of them ask for.
 // On the thread of the brokers, a message is only an entry in its list of what to do next. So Raft's peers, the tick and the log's
-// writer always run there, and no partition stands between them and the network for longer than one of its turns. Partitions and
-// their managers run there too, unless the machine has cores for threads of their own. The log's thread, which waits for the disk,
-// is never the network's.
+// writer always run there. Partitions and their managers run there too, unless the machine has cores for threads of their own; a
+// spare thread serves the network during their long turns (spare_thread.hpp). The log's thread, which waits for the disk, is never
+// the network's.
 #pragma once
 
 #include <algorithm>
@@ -19,9 +19,6 @@
 #include "messages/connection/network_turns.hpp"
 
 namespace kahuna::actors {
-
-// The configuration's entry that puts partitions on the network's thread; missing: on the scheduler's threads.
-inline constexpr char on_network_thread_option[] = "kahuna.partitions-on-network-thread";
 
 // The base of an actor on the network's thread. It does what CAF's abstract_broker does to stay there.
 template <class Base>
@@ -54,7 +51,7 @@ template <class Base>
 class evaluating : public on_network_thread<Base> {
  public:
   explicit evaluating(caf::actor_config& config)
-      : on_network_thread<Base>(config, caf::get_or(config.host->system().config(), on_network_thread_option, false), messages::turn_length::lengthy) {}
+      : on_network_thread<Base>(config, messages::shared_turns_of(config.host->system()) != nullptr, messages::turn_length::lengthy) {}
 
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t messages_max) override {
     const auto began = messages::turn_list::coarse_time();

@@ -40,6 +40,7 @@
 #include "actors/shared_damage_report.hpp"
 #include "actors/shared_memory_budget.hpp"
 #include "actors/shared_permits.hpp"
+#include "actors/spare_thread.hpp"
 #include "config/machine.hpp"
 #include "config/memory_plan.hpp"
 #include "core/replica/automatic_rejoin.hpp"
@@ -77,7 +78,7 @@ inline constexpr int out_of_room = static_cast<int>(actors::fatal_status::out_of
 // Snapshots sent at a time: each may put up to 1 MiB ahead of the heartbeats on its link.
 inline constexpr int snapshots_sent_max = 2;
 
-struct system_config : caf::actor_system_config {
+struct system_config : messages::network_config {
   explicit system_config(std::uint32_t partition_threads) {
     load<caf::io::middleman>();
     set("scheduler.policy", caf::atom("sharing"));
@@ -87,7 +88,7 @@ struct system_config : caf::actor_system_config {
     // Unread data is reported again, while asking for it would cost a system call each time. The gateway also relies on this
     // when it hands a socket to another thread.
     set("middleman.max-consecutive-reads", 1);
-    put(content, actors::on_network_thread_option, partition_threads == 0);
+    if (partition_threads == 0) shared_turns = caf::make_counted<messages::turn_list>();
   }
 };
 
@@ -183,6 +184,7 @@ struct running_node::implementation {
   std::shared_ptr<messages::gateway_inbox> inbox = std::make_shared<messages::gateway_inbox>();
   std::vector<std::unique_ptr<messages::broker_system>> connection_systems;
   caf::actor_system system;  // destroyed before all objects to which its actors point
+  std::jthread spare = actors::start_spare_thread(system);
   actors::cluster_handle cluster;
   actors::gateway_handle gateway;
   actors::data_keeper_handle data_keeper;

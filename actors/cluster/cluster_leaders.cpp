@@ -1,5 +1,6 @@
 // Hands over leaderships that belong elsewhere (core/replica/leaders/leader_spread.hpp), or all while this node is drained.
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "actors/cluster/cluster_actor.hpp"
@@ -153,7 +154,9 @@ void cluster_leaders::hand_over_if_drained() {
 void cluster_leaders::watch_load() {
   const auto& state = self_->state;
   const auto& map = state.members->map();
-  if (state.settings.threads) busy_percent_ = state.settings.threads->busiest_percent();
+  // The spare thread would measure its own thread.
+  if (state.settings.threads && std::this_thread::get_id() == self_->home_system().middleman().backend().thread_id())
+    busy_percent_ = state.settings.threads->busiest_percent();
   const auto& leaders = all();
   if (state.settings.meter) state.settings.meter->look(state.settings.self, leaders, now_of(*self_));
   std::map<node_id, bool> may_share_logs{{state.settings.self, state.settings.may_share_logs}};

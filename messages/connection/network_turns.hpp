@@ -12,9 +12,12 @@
 
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <mutex>
+#include <optional>
 
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
@@ -45,22 +48,41 @@ class turn_list final : public caf::ref_counted, public caf::resumable {
   resume_result resume(caf::execution_unit* unit, std::size_t throughput_max) override;
   subtype_t subtype() const override { return function_object; }
 
+  // For another thread (actors/spare_thread.hpp). If a lengthy turn has taken twice time_max, this calls `poll`, gives the brief
+  // turns and returns true. resume() does not continue meanwhile.
+  bool stand_in(caf::execution_unit* unit, const std::function<void()>& poll);
+
   void intrusive_ptr_add_ref_impl() override { ref(); }
   void intrusive_ptr_release_impl() override { deref(); }
 
  private:
+  using queue = std::deque<caf::intrusive_ptr<caf::resumable>>;
+
+  void give_turn(queue& waiting, caf::execution_unit* unit, std::unique_lock<std::mutex>& lock);
+
   clock* now_;
   std::mutex mutex_;
-  std::deque<caf::intrusive_ptr<caf::resumable>> brief_, lengthy_;
+  queue brief_, lengthy_;
+  std::size_t throughput_max_ = 1;
+  std::optional<std::chrono::milliseconds> lengthy_since_;  // set during a lengthy turn
+  bool has_stand_in_ = false;
+  std::condition_variable stand_in_left_;
   int overtakers_ = 0;  // short turns that the first of lengthy_ has waited for
   bool is_to_be_resumed_ = false;
 };
 
+struct network_config : caf::actor_system_config {
+  // Set if partitions share the network's thread. It then has all their turns, including the first.
+  caf::intrusive_ptr<turn_list> shared_turns;
+};
+
+// nullptr: the system runs no partitions on the network's thread.
+turn_list* shared_turns_of(const caf::actor_system& system);
+
 // Given to CAF in place of the multiplexer wherever an actor of that thread is to have a turn.
 class network_turns : public caf::execution_unit {
  public:
-  explicit network_turns(caf::io::network::multiplexer& network, turn_length length = turn_length::brief)
-      : caf::execution_unit(&network.system()), network_(&network), length_(length) {}
+  explicit network_turns(caf::io::network::multiplexer& network, turn_length length = turn_length::brief);
   ~network_turns() override;
 
   // From any thread; on others the multiplexer is woken up. Takes over the reference that the caller has added.
@@ -71,7 +93,8 @@ class network_turns : public caf::execution_unit {
  private:
   caf::io::network::multiplexer* network_;
   const turn_length length_;
-  std::atomic<turn_list*> list_{nullptr};  // of the multiplexer's thread, once this was called there; holds a reference
+  std::atomic<turn_list*> list_;  // of the multiplexer's thread, once it is known; holds a reference
+  const bool is_shared_;          // with partitions
 };
 
 // A broker whose messages are handled so.

@@ -2,9 +2,15 @@
 #define CAF_SUITE network_thread
 #include "actors/network_thread.hpp"
 
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
 #include <ctime>
+#include <future>
 #include <thread>
 
+#include "actors/spare_thread.hpp"
 #include "caf/test/unit_test.hpp"
 #include "tests/support/eventually.hpp"
 
@@ -23,12 +29,12 @@ void compute_for(std::chrono::milliseconds time) {
   }
 }
 
-struct machine : caf::actor_system_config {
+struct machine : kahuna::messages::network_config {
   explicit machine(int partition_threads) {
     load<caf::io::middleman>();
     set("scheduler.policy", caf::atom("sharing"));
     set("scheduler.max-threads", std::max(partition_threads, 1));
-    put(content, on_network_thread_option, partition_threads == 0);
+    if (partition_threads == 0) shared_turns = caf::make_counted<kahuna::messages::turn_list>();
   }
 };
 
@@ -51,6 +57,25 @@ busy_handle::behavior_type like_a_partition(evaluating_pointer<busy_handle, busy
   return computing(self->home_system());
 }
 
+busy_handle::behavior_type like_a_disk_read(evaluating_pointer<busy_handle, busy_state>, std::promise<void>* begun,
+                                            std::promise<void>* ended) {
+  begun->set_value();
+  ended->get_future().wait();
+  return {[](int) { return true; }};
+}
+
+// Answers each byte after a turn of the peer.
+caf::behavior like_a_link(kahuna::messages::turn_taking_broker* self, int socket, busy_handle peer) {
+  const auto connection = self->add_tcp_scribe(socket);
+  self->configure_read(connection, caf::io::receive_policy::exactly(1));
+  return {[=](const caf::io::new_data_msg&) { self->send(peer, 0); },
+          [=](bool) {
+            self->write(connection, 1, "a");
+            self->flush(connection);
+          },
+          [=](const caf::io::connection_closed_msg&) { self->quit(); }};
+}
+
 }  // namespace
 
 CAF_TEST(peers run on the network thread and partitions only without threads of their own) {
@@ -67,6 +92,35 @@ CAF_TEST(peers run on the network thread and partitions only without threads of 
     CAF_CHECK(kahuna::testing::eventually(20s, [&] { return load->longest_turn() >= 30ms; }));
     for (const auto& actor : {peer, partition}) caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
   }
+}
+
+CAF_TEST(heartbeats go on while a partition blocks the network thread) {
+  machine config(0);
+  caf::actor_system system(config);
+  const auto spare = start_spare_thread(system);
+  std::array<int, 2> sockets{};
+  CAF_REQUIRE_EQUAL(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, sockets.data()), 0);
+  const auto peer = system.spawn(like_a_peer);
+  system.middleman().spawn_broker(like_a_link, sockets[0], peer);
+  const auto is_answered = [&] {
+    char byte = 'h';
+    return ::write(sockets[1], &byte, 1) == 1 &&
+           kahuna::testing::eventually(5s, [&] { return ::read(sockets[1], &byte, 1) == 1; });
+  };
+  for (int round = 0; round < 3; ++round) {
+    CAF_CHECK(is_answered());
+    std::promise<void> begun, ended;
+    const auto blocked = system.spawn(like_a_disk_read, &begun, &ended);
+    begun.get_future().wait();
+    const auto other = system.spawn(like_a_partition, std::shared_ptr<thread_load>());
+    auto is_on_network = std::async(std::launch::async, [&] { return *caf::make_function_view(other)(0); });
+    CAF_CHECK(is_answered() && is_answered());
+    // The partitions of one thread share state without a lock.
+    CAF_CHECK(is_on_network.wait_for(20ms) == std::future_status::timeout);
+    ended.set_value();
+    CAF_CHECK(is_on_network.get());
+  }
+  ::close(sockets[1]);
 }
 
 CAF_TEST(an actor is as busy as its turns on all threads together) {

@@ -138,4 +138,21 @@ CAF_TEST(what waits is released with the list) {
   CAF_CHECK_EQUAL(order, "");
 }
 
+CAF_TEST(a spare thread acts only during a lengthy turn that is overdue) {
+  const auto stand_in = [&] { return list->stand_in(nullptr, [&] { order += "poll "; }); };
+  for (const auto length : {turn_length::brief, turn_length::lengthy}) {
+    const auto work = [&] {
+      CAF_CHECK(!list->add(make("lengthy "), turn_length::lengthy) && !list->add(make("brief ")));
+      CAF_CHECK(!stand_in());
+      now += 2 * turn_list::time_max;
+      CAF_CHECK_EQUAL(stand_in(), length == turn_length::lengthy);
+      order += "end ";
+      return result::awaiting_message;
+    };
+    CAF_CHECK(list->add(make(work), length));
+    while (resume() != result::done) CAF_CHECK(!stand_in());
+  }
+  CAF_CHECK_EQUAL(order, "end brief lengthy poll brief end lengthy ");
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
