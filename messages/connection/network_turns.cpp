@@ -61,7 +61,8 @@ caf::resumable::resume_result turn_list::resume(caf::execution_unit* unit, std::
 
 bool turn_list::stand_in(caf::execution_unit* unit, const std::function<void()>& poll) {
   std::unique_lock lock(mutex_);
-  if (!lengthy_since_ || now_() - *lengthy_since_ < 2 * time_max) return false;
+  if (!lengthy_since_) return false;
+  if (const auto taken = now_() - *lengthy_since_; taken < 2 * time_max || taken >= stand_in_max) return false;
   has_stand_in_ = true;
   lock.unlock();
   poll();

@@ -34,6 +34,8 @@ class turn_list final : public caf::ref_counted, public caf::resumable {
   static constexpr int turns_max = 512;
   // Likewise after this time: a turn that deals with a large value may take long, and heartbeats are not to wait for several.
   static constexpr std::chrono::milliseconds time_max{10};
+  // A turn that takes so long may never end. Nobody stands in then, so the node falls silent and others take its leaderships.
+  static constexpr std::chrono::seconds stand_in_max{1};
 
   using clock = std::chrono::milliseconds();
   // The system's, precise to some milliseconds, and cheap enough to be asked after each turn.
@@ -49,7 +51,8 @@ class turn_list final : public caf::ref_counted, public caf::resumable {
   subtype_t subtype() const override { return function_object; }
 
   // For another thread (actors/spare_thread.hpp). If a lengthy turn has taken twice time_max, this calls `poll`, gives the brief
-  // turns and returns true. resume() does not continue meanwhile.
+  // turns and returns true. resume() does not continue meanwhile. A lengthy turn must therefore not use the multiplexer, and may
+  // send to a broker only if that is a turn_taking_broker.
   bool stand_in(caf::execution_unit* unit, const std::function<void()>& poll);
 
   void intrusive_ptr_add_ref_impl() override { ref(); }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <ctime>
 #include <future>
 #include <thread>
@@ -95,7 +96,10 @@ CAF_TEST(peers run on the network thread and partitions only without threads of 
 }
 
 CAF_TEST(heartbeats go on while a partition blocks the network thread) {
+  // The test sets the length of the turn, which a busy machine could stretch beyond the limit.
+  static std::atomic<int> now_ms{0};
   machine config(0);
+  config.shared_turns = caf::make_counted<kahuna::messages::turn_list>([] { return std::chrono::milliseconds(now_ms.load()); });
   caf::actor_system system(config);
   const auto spare = start_spare_thread(system);
   std::array<int, 2> sockets{};
@@ -112,6 +116,7 @@ CAF_TEST(heartbeats go on while a partition blocks the network thread) {
     std::promise<void> begun, ended;
     const auto blocked = system.spawn(like_a_disk_read, &begun, &ended);
     begun.get_future().wait();
+    now_ms += 100;
     const auto other = system.spawn(like_a_partition, std::shared_ptr<thread_load>());
     auto is_on_network = std::async(std::launch::async, [&] { return *caf::make_function_view(other)(0); });
     CAF_CHECK(is_answered() && is_answered());

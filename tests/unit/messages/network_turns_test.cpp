@@ -146,6 +146,8 @@ CAF_TEST(a spare thread acts only during a lengthy turn that is overdue) {
       CAF_CHECK(!stand_in());
       now += 2 * turn_list::time_max;
       CAF_CHECK_EQUAL(stand_in(), length == turn_length::lengthy);
+      now += turn_list::stand_in_max;
+      CAF_CHECK(!stand_in());
       order += "end ";
       return result::awaiting_message;
     };
