@@ -65,6 +65,12 @@ def disk_bytes(cluster: Cluster) -> int:
     return int(subprocess.run(["du", "-sk", cluster.folder], capture_output=True).stdout.split()[0]) << 10
 
 
+def stolen_seconds() -> float:
+    """The CPU time that a virtual machine's host has given to others. A run with much of it says little about the nodes."""
+    with open("/proc/stat") as stat:
+        return int(stat.readline().split()[8]) / os.sysconf("SC_CLK_TCK")
+
+
 def small_set(number: int) -> bytes:
     """The request of each interface of the http port in turn, at each node."""
     key, value = f"modest{number % 100}/k", b"%d" % number
@@ -205,7 +211,7 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
         ports = [node.http_port for node in cluster.nodes]
         wait_for("the leaders to come to rest", lambda: all(is_settled(f"http://127.0.0.1:{port}") for port in ports))
         expensive.fill(ports[0])
-        changes_before, disk = election_count(cluster), 0
+        changes_before, stolen_before, disk = election_count(cluster), stolen_seconds(), 0
         log_sizes = [node.log.stat().st_size for node in cluster.nodes]
         processes = multiprocessing.get_context("spawn")
         stop, results = processes.Event(), processes.Queue()
@@ -234,6 +240,7 @@ def flood_with_requests(options: argparse.Namespace) -> list[str]:
             print(f"longest turn of a partition: {1000 * turn:.0f} ms of CPU time")
         print_events(cluster, log_sizes)
     print(f"disk: at most {disk // MIB} MiB for all nodes; the native sets paused for {flood.paused_seconds} s")
+    print(f"CPU time stolen from this machine: {stolen_seconds() - stolen_before:.0f} s")
     print(f"new leaders and terms, over all partitions: {'unknown' if changes is None else changes}")
     p50, p99, longest = (1000 * sets[int(share * (len(sets) - 1))].seconds for share in (0.5, 0.99, 1))
     print(f"small sets: {len(sets)}, of which {sum(failures.values())} failed; p50 {p50:.1f} ms, p99 {p99:.1f} ms, max {longest:.1f} ms")

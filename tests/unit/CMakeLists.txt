@@ -45,6 +45,7 @@ unit_test(cli FOLDERS cli cli/bench cli/run client/shell cli/transfer cli/transf
 unit_test(config FOLDERS config SOURCES ${support}/process.cpp DEPENDS config)
 target_compile_definitions(unit_config PRIVATE KAHUNA_PROJECT_VERSION="${PROJECT_VERSION}")
 unit_test(node FOLDERS actors node SOURCES ${support}/process.cpp DEPENDS node)
+set_property(TEST unit_node APPEND PROPERTY LABELS threads)
 unit_test(web FOLDERS web web/api web/etcd web/original DEPENDS web_api web_etcd web_original core_script)
 
 # Each must catch the defects that are planted in its subject.
