@@ -67,7 +67,7 @@ busy_handle::behavior_type like_a_disk_read(evaluating_pointer<busy_handle, busy
 
 // Answers each byte after a turn of the peer.
 caf::behavior like_a_link(kahuna::messages::turn_taking_broker* self, int socket, busy_handle peer) {
-  const auto connection = self->add_tcp_scribe(socket);
+  const auto connection = self->add_scribe(socket);
   self->configure_read(connection, caf::io::receive_policy::exactly(1));
   return {[=](const caf::io::new_data_msg&) { self->send(peer, 0); },
           [=](bool) {
