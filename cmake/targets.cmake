@@ -32,7 +32,7 @@ else()
   target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-fpch-preprocess>)
   # With -O2, gcc 12 and 14 wrongly report inlined code of std::optional, std::variant and std::string. Debug builds keep these warnings.
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-    target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Wno-maybe-uninitialized;-Wno-array-bounds>)
+    target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Wno-maybe-uninitialized;-Wno-array-bounds;-Wno-stringop-overflow>)
   endif()
 endif()
 # Half of the programs are tests, which mold links in a quarter of the time.
