@@ -116,7 +116,7 @@ const char* const rare_cases[] = {
     "store.absent_keys_jumped_over",
     "store.walk_cut",
     "time.steady_clock_stood_still",
-    "transaction.run_in_one_turn",
+    "transaction.run_in_one_request",
     "transaction.script_yields",
     "transaction.whole_takes_locks",
     "transaction.whole_waits",

@@ -111,10 +111,10 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
   auto answer = whole.take_answer();
   if (payload_bytes(answer) > runner_bytes_max) return false;
 
-  KAHUNA_SOMETIMES("transaction.run_in_one_turn");
+  KAHUNA_SOMETIMES("transaction.run_in_one_request");
   ++(std::holds_alternative<error>(answer) || is_refusal(answer) ? ended_.given_up : ended_.committed);
   for (const auto& [partition, core] : all) core->next_stamp(stamp - 1);
-  if (!whole.may_write() && (found == reading::applied || KAHUNA_PLANTED("transaction.one_turn_answers_early"))) {
+  if (!whole.may_write() && (found == reading::applied || KAHUNA_PLANTED("transaction.one_request_answers_early"))) {
     anchor.answer_when_certain(0, request.origin, with_commit_stamp(std::move(answer), stamp), now_);
     return true;
   }

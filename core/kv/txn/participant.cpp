@@ -218,11 +218,11 @@ bool participant::pass_key(const partition_request& request, const std::string& 
   if (!is_written) {
     auto promised = locks_.promised_writer(resource_of_key(durability::persistent, key));
     if (!promised) promised = reader_past_expiry(key, {});
-    if (!promised || KAHUNA_PLANTED("transaction.one_turn_reads_past_promise")) return true;
+    if (!promised || KAHUNA_PLANTED("transaction.one_request_reads_past_promise")) return true;
     await_outcome(*promised, request, now);
     return false;
   }
-  if (KAHUNA_PLANTED("transaction.one_turn_ignores_locks")) return true;
+  if (KAHUNA_PLANTED("transaction.one_request_ignores_locks")) return true;
   const auto holder = single_holder(request);
   const bool is_free = acquire_for_write(request, holder, durability::persistent, key, now);
   is_free ? locks_.release(holder) : locks_.release_held(holder);
