@@ -164,7 +164,9 @@ CAF_TEST(five replicas survive two failures after the factor was raised under lo
 }
 
 CAF_TEST(ephemeral keys outlast every change that takes a replica from its leader) {
-  members_cluster nodes({.node_arguments = {"--partitions", std::to_string(partitions), "--election-timeout", "1000"}});
+  // A failover ends ephemeral keys, and ThreadSanitizer stops a node for seconds when it first looks up a suppression.
+  const auto* election_timeout = is_sanitized ? "8000" : "1000";
+  members_cluster nodes({.node_arguments = {"--partitions", std::to_string(partitions), "--election-timeout", election_timeout}});
   nodes.start_all_and_wait();
   std::vector<std::string> writes;
   for (int i = 0; i < 100; ++i) writes.insert(writes.end(), {"-e", "eset cache" + std::to_string(i) + "/x 1"});
