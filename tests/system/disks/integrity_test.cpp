@@ -127,7 +127,9 @@ CAF_TEST(a verification under load names the replica that differs) {
   CAF_CHECK(says(ran, ": " + name + " differs from "));
   CAF_CHECK(eventually(patience, [&] { return nodes.metric(nodes.follower, "kahuna_replica_differs") == 1; }));
   CAF_CHECK_EQUAL(nodes.metric(nodes.follower % 3 + 1, "kahuna_replica_differs"), 0.0);
-  CAF_CHECK(says(nodes.run_cli(1, {"status"}), "degraded: " + name + ": its data differs"));
+  // The verdict names only the first trouble, which is a slow disk for a moment if the machine is busy.
+  CAF_CHECK(
+      eventually(patience, [&] { return says(nodes.run_cli(1, {"status"}), "degraded: " + name + ": its data differs"); }));
 
   // As the message says.
   CAF_REQUIRE(nodes.stop(nodes.follower).has_value());
