@@ -19,6 +19,7 @@
 #include "client/shell/language/moment.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/undo_command.hpp"
+#include "core/kv/mvcc/request_age.hpp"
 #include "core/routing/partition_map.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
@@ -26,8 +27,6 @@ namespace kahuna::cli {
 
 namespace {
 
-// The longest time that a request lasts: after it, no request meant for the former cluster can arrive.
-constexpr std::uint64_t request_ms_max = 60'000;
 constexpr int rounds_max = 5;
 const key_selection all_of_etcd{kv::watched_kind::prefix, {}, kv::durability::etcd};
 
@@ -262,12 +261,13 @@ class full_restore {
     return done;
   }
 
+  // The new cluster does not remember the requests whose writes are in the backup, so it would apply their retries again.
   void wait_for_late_requests() {
     if (from_.last().is_read_only || order_.is_without_waiting) return;
     const auto now = connection_.read_clock();
     const auto passed_ms = now ? unix_ms(*now) - std::min(unix_ms(*now), unix_ms(from_.moment())) : 0;
-    if (passed_ms >= request_ms_max) return;
-    const auto left_ms = request_ms_max - passed_ms;
+    if (passed_ms >= kv::request_age_ms_max) return;
+    const auto left_ms = kv::request_age_ms_max - passed_ms;
     say("waits " + std::to_string(left_ms / 1000 + 1) + " s, until no request meant for the former cluster can arrive");
     std::this_thread::sleep_for(std::chrono::milliseconds(left_ms));
   }

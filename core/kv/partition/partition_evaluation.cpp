@@ -12,6 +12,7 @@
 #include "core/kv/coordination/paused_clock.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
+#include "core/kv/mvcc/request_age.hpp"
 #include "core/kv/partition/partition_core.hpp"
 #include "core/kv/txn/kept_answer.hpp"
 
@@ -20,7 +21,7 @@ namespace kahuna::kv {
 namespace {
 
 // Older requests are refused, since the window may soon forget them. Half the retention, since clocks differ.
-constexpr std::uint64_t request_age_ms_max = request_window::retention_ms / 2;
+static_assert(request_age_ms_max <= request_window::retention_ms / 2);
 static_assert(request_lead_ms_max + request_age_ms_max < request_window::retention_ms);
 
 // Of answers that were built in vain in one turn. Further reads are refused unseen, so that the turn ends.

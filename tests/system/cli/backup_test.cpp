@@ -14,6 +14,7 @@
 
 #include "caf/test/unit_test.hpp"
 #include "core/base/prng.hpp"
+#include "tests/support/callers/curl.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/cluster/small_disk.hpp"
@@ -299,6 +300,34 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
   CAF_CHECK(here.keys() == all);
   CAF_CHECK_EQUAL(ready(), 200);
   CAF_CHECK_EQUAL(modes(), 0.0);
+}
+
+CAF_TEST(a restore waits until retries of the saved writes are too old) {
+  const temporary_directory folder;
+  const auto file = (folder.path() / "all.zst").string();
+  const auto said = folder.path() / "said";
+  served old(one_node);
+  served here(one_node);
+  const auto add = [&](const std::string& attempt) {
+    const auto header = "Kahuna-Request: client=7f3a90b2c4d5e6f7, number=1, " + attempt;
+    return curl(old.nodes.http_port(1), "-X PATCH -H '" + header + "' h/v1/keys/orders?add=1").status;
+  };
+  const auto began = std::chrono::steady_clock::now();
+  CAF_REQUIRE_EQUAL(add("try=1"), 200);
+  old.cli({"backup", file});
+
+  process restoring({cli_program(), "--connect", here.nodes.endpoint(1), "restore", file},
+                    {.input = {}, .output = {}, .error = said});
+  std::string text;
+  std::smatch seconds;
+  CAF_REQUIRE(eventually(milliseconds(20'000), [&] {
+    text = read_file(said);
+    return std::regex_search(text, seconds, std::regex("waits ([0-9]+) s"));
+  }));
+  CAF_CHECK_EQUAL(here.status().value("mode", ""), "restoring");
+  // The age that a retry has when the restore opens the cluster.
+  const auto age = std::chrono::steady_clock::now() - began + std::chrono::seconds(std::stoi(seconds[1].str()));
+  CAF_CHECK_EQUAL(add("try=2, age=" + std::to_string(age / milliseconds(1))), 504);
 }
 
 CAF_TEST(users and roles come with the keys) {
