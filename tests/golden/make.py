@@ -41,6 +41,7 @@ COMMANDS_OF_LEVEL[5] = COMMANDS_OF_LEVEL[4] + ["lock job ex 1h", "set instance 1
                                                "begin", "require job 1", "set plain required", "commit"]
 COMMANDS_OF_LEVEL[6] = ['eval "LET n = GET @key SET copy n RETURN n" key=plain', 'atomic "add one 1" "add other -1"', "top once",
                         "buckets", "cluster verify", *COMMANDS_OF_LEVEL[5], "user limit ann 500/s 5MiB/s", "user show ann"]
+COMMANDS_OF_LEVEL[7] = ["keys '' before plain reverse", 'eval "STRICT RETURN 7 % 2"', "cluster set leader-zone off", *COMMANDS_OF_LEVEL[6]]
 # Data that a level has in addition to older ones, and the commands that show it.
 WRITES_OF_LEVEL = {4: ["lock job ex 876000h note 'night run'"]}
 READS_OF_LEVEL = {4: ["holders job", "watch by bucket bucket from 1 limit 4", "watch plain from 1 previous limit 3"]}
@@ -51,6 +52,9 @@ READS_OF_LEVEL[5] = READS_OF_LEVEL[4] + ["get instance at 0", "get instances"]
 WRITES_OF_LEVEL[6] = WRITES_OF_LEVEL[5] + ['eval "SET scripted @text RETURN [1, @text]" text=yes', 'atomic "add one 1" "add other -1"',
                                            "user add ann with secret", "user limit ann 500/s 5MiB/s", "cluster verify"]
 READS_OF_LEVEL[6] = READS_OF_LEVEL[5] + ["get scripted", "get other", "user show ann"]
+# The same writes, in the log entries and receipts of this level.
+WRITES_OF_LEVEL[7] = WRITES_OF_LEVEL[6]
+READS_OF_LEVEL[7] = READS_OF_LEVEL[6] + ["get by bucket bucket reverse"]
 
 PEER_MESSAGES = 20
 LARGEST_KEPT = 6000

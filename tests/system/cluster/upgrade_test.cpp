@@ -266,6 +266,7 @@ CAF_TEST(data directories of released programs open without loss) {
   check_golden_data(4, 18);
   check_golden_data(5, 20);
   check_golden_data(6, 23);
+  check_golden_data(7, 24);
 }
 
 CAF_TEST(a released cluster is upgraded node by node under load) { check_upgrade(1); }

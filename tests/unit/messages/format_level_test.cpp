@@ -181,6 +181,7 @@ CAF_TEST(frames of released programs are read and written as they were) {
   check_golden_frames(4, 24, 2);
   check_golden_frames(5, 27, 2);
   check_golden_frames(6, 26, 3);
+  check_golden_frames(7, 26, 3);
 }
 
 CAF_TEST(fields that a format level lacks are left out or converted) {
