@@ -221,6 +221,9 @@ def make_frames(programs, out, level):
         nodes.start(name, ports[name], *options)
     through = ports["n1"]
     nodes.wait_for_level(through, level, host="127.0.0.2")
+    # The log entries so far were written at a lower level.
+    with recorder.lock:
+        recorder.frames[PEER_MESSAGES].clear()
 
     def ask(commands, *given):
         nodes.ask(through, commands, *given, host="127.0.0.2")
@@ -231,6 +234,7 @@ def make_frames(programs, out, level):
     for command in WRITES[:14] + READS:
         ask([command])
         ask(["e" + command] if not command.startswith("begin") else [command])
+    recorder.peer_messages_kept += kept + 10
     ask(WRITES[14:])
     ask(["begin as of now", "get plain", "get by bucket bucket", "commit", "begin", "get plain", "rollback"])
     ask(["cluster", "status", "describe partition 1", "cluster transfer-leader 1 n2", "cluster transfer-leader 2 n3"])

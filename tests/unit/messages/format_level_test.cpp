@@ -122,6 +122,10 @@ void check_command(std::string_view payload, format_level level, std::map<std::s
   } else if (replica::is_leave(payload)) {
     CAF_CHECK(replica::leave_payload(replica::members_of_leave(payload), replica::is_leave_with_keys(payload)) == payload);
     ++seen["leaves"];
+  } else if (replica::is_copy(payload)) {
+    // A withdrawal has no keys.
+    if (payload != replica::withdrawal_payload()) check_command(replica::part_of_copy(payload).batch, level, seen);
+    ++seen["copies of ephemeral keys"];
   } else {
     CAF_CHECK(comes_back<kv::write_batch>(payload, level));
     ++seen["commands"];
@@ -181,7 +185,7 @@ CAF_TEST(frames of released programs are read and written as they were) {
   check_golden_frames(4, 24, 2);
   check_golden_frames(5, 27, 2);
   check_golden_frames(6, 26, 3);
-  check_golden_frames(7, 26, 3);
+  check_golden_frames(7, 28, 4);
 }
 
 CAF_TEST(fields that a format level lacks are left out or converted) {
