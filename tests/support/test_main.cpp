@@ -13,6 +13,7 @@
 #endif
 #define CAF_TEST_NO_MAIN
 #include "caf/test/unit_test_impl.hpp"
+#include "tests/support/forked_child.hpp"
 
 namespace {
 
@@ -24,6 +25,8 @@ namespace {
 }();
 
 }  // namespace
+
+extern "C" int __lsan_is_turned_off() { return kahuna::testing::skips_leak_check; }
 
 // A program that is called by the name of one of its suites runs that suite alone: programs with several names hold the suites of all.
 int main(int argc, char** argv) {

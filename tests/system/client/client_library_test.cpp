@@ -20,6 +20,7 @@
 #include "client/sequence.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/eventually.hpp"
+#include "tests/support/forked_child.hpp"
 
 using namespace kahuna::testing;
 
@@ -427,9 +428,7 @@ CAF_TEST(a forked child is answered at once and does its parent no harm) {
     of_the_program.reset();
     return 0;
   }), 0);
-  const int exited = status_of_child([]() -> int { std::exit(0); });
-  constexpr int leaks_found = 23;  // the parent's threads held what is reported
-  CAF_CHECK(exited == 0 || (is_sanitized && exited == leaks_found));
+  CAF_CHECK_EQUAL(status_of_child([]() -> int { exit_without_leak_check(); }), 0);
   // A program that it becomes has none of the parent's connections.
   CAF_CHECK_EQUAL(status_of_child([]() -> int {
     ::execl("/bin/sh", "sh", "-c", "! ls -l /proc/self/fd | grep -q 'socket:\\|eventpoll'", nullptr);

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <cstdlib>
+#include <ctime>
 #include <string>
 #include <thread>
 #include <vector>
@@ -14,6 +14,7 @@
 #include "messages/connection/accepted_login.hpp"
 #include "messages/connection/login_exchange.hpp"
 #include "messages/security/scram.hpp"
+#include "tests/support/forked_child.hpp"
 
 using namespace kahuna;
 using namespace kahuna::messages;
@@ -253,18 +254,22 @@ CAF_TEST(a login fails if the password changed after the challenge) {
 CAF_TEST(a forked process repeats the unfinished computation of its parent) {
   const security::login_secret parents("ann", "correct horse battery");
   const std::string salt(16, 's');
+  const auto began = std::clock();
   const auto under_way = parents.stretch(salt, security::password_cost);
+  // The child could not use OpenSSL if the parent's thread held one of its locks. That thread holds none in the middle of scrypt.
+  while (under_way->keys() == nullptr && std::clock() - began < CLOCKS_PER_SEC / 40)
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
   const pid_t child = ::fork();
   if (child == 0) {
     ::alarm(60);
     const security::login_secret own("ann", "correct horse battery");
     const auto stretched = own.stretch(salt, security::password_cost);
     while (stretched->keys() == nullptr) std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    std::exit(0);  // waits for running computations
+    testing::exit_without_leak_check();  // waits for running computations
   }
   int status = 0;
   ::waitpid(child, &status, 0);
-  CAF_CHECK(WIFEXITED(status));
+  CAF_CHECK(WIFEXITED(status) && WEXITSTATUS(status) == 0);
   while (under_way->keys() == nullptr) std::this_thread::sleep_for(std::chrono::milliseconds(1));
 }
 
