@@ -1,5 +1,6 @@
 #include "messages/security/login_secret.hpp"
 
+#include <openssl/crypto.h>
 #include <pthread.h>
 
 #include <condition_variable>
@@ -119,6 +120,8 @@ std::shared_ptr<const stretched_password> login_secret::find_or_begin(const std:
   try {
     std::thread([begun, password, salt, cost, &all] {
       begun->finish(keys_of(password->view(), salt, cost));
+      // Otherwise the thread would free its data in OpenSSL only as it ends, when the program's end may be freeing it too.
+      OPENSSL_thread_stop();
       const std::lock_guard done(all.mutex);
       --all.running;
       all.ended.notify_all();
