@@ -31,8 +31,12 @@ void level0_files::relieve(const std::vector<rocksdb::ColumnFamilyHandle*>& fami
 bool level0_files::relieve(rocksdb::ColumnFamilyHandle* family, std::uint64_t room) {
   const auto options = db_.GetOptions(family);
   rocksdb::ColumnFamilyMetaData found;
-  const bool is_due = count(family) >= static_cast<std::uint64_t>(options.level0_file_num_compaction_trigger);
-  if (is_due) db_.GetColumnFamilyMetaData(family, &found);
+  const bool has_many = count(family) >= static_cast<std::uint64_t>(options.level0_file_num_compaction_trigger);
+  std::uint64_t pending = 0;
+  db_.GetIntProperty(family, rocksdb::DB::Properties::kCompactionPending, &pending);
+  if (has_many || pending != 0) db_.GetColumnFamilyMetaData(family, &found);
+  // RocksDB may merge the files of level 0 into a few large ones, which are then due because of their size.
+  const bool is_due = has_many || (pending != 0 && found.levels.at(0).size >= options.max_bytes_for_level_base);
   const bool fits = !is_due || found.levels.at(0).size + found.levels.at(1).size <= room;
   if (family->GetID() == db_.DefaultColumnFamily()->GetID()) lack_room_ = !fits;
   if (fits || found.levels.at(0).files.empty() || found.levels.at(0).files.back().being_compacted) return false;

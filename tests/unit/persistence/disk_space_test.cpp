@@ -266,6 +266,42 @@ CAF_TEST(files are compressed step by step where the first two levels do not fit
   }
 }
 
+CAF_TEST(one large file of level 0 is compressed where it fits into the room only without level 1) {
+  const kahuna::testing::temporary_directory directory;
+  const auto room = std::make_shared<compaction_room>();
+  auto opened = open_rocksdb({.path = directory.path().string(),
+                              .kept = journal::none,
+                              .may_create = true,
+                              .write_buffer_bytes = 256 << 10,
+                              .room = room});
+  CAF_REQUIRE(opened.has_value());
+  auto& store = **opened;
+  const std::string value(100'000, 'v');
+  int keys = 0;
+  const auto add_file = [&](int values) {
+    const auto batch = store.make_batch();
+    for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
+    for (int i = 0; i < values; ++i) batch->put(family::main, "key" + std::to_string(keys++), value);
+    CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
+  };
+  // RocksDB merges these four files into level 1.
+  add_file(4);
+  const auto first = store.table_files().at(0);
+  for (int file = 1; file < 4; ++file) add_file(4);
+  CAF_REQUIRE(kahuna::testing::eventually(std::chrono::seconds(20), [&] { return !std::filesystem::exists(first); }));
+  room->allow(7 * mib, mib);
+  add_file(52);
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] {
+    room->allow(7 * mib, mib);
+    store.compact_what_fits();
+    return store.file_bytes() < 3 * mib;
+  }));
+  for (int key = 0; key < keys; ++key) {
+    const auto found = store.get(family::main, "key" + std::to_string(key));
+    CAF_CHECK(found.has_value() && *found == value);
+  }
+}
+
 CAF_TEST(writes do not wait for files that there is no room to merge) {
   const kahuna::testing::temporary_directory directory;
   const auto room = std::make_shared<compaction_room>();
