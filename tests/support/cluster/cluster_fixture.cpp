@@ -439,8 +439,10 @@ std::optional<cluster::index_by_partition> cluster::committed_beside(int node) {
     if (other == node || !is_running(other)) continue;
     const auto seen = view(other);
     if (!seen) return std::nullopt;
+    // A node without a replica knows the partition's term, but no index. The term alone would give a goal that no log reaches.
     for (const auto& partition : seen->partitions)
-      committed[partition.id] = std::max(committed[partition.id], index_over_logs(partition, partition.commit_index));
+      if (partition.commit_index != 0)
+        committed[partition.id] = std::max(committed[partition.id], index_over_logs(partition, partition.commit_index));
   }
   return committed;
 }
