@@ -1,5 +1,5 @@
-// Ends the forked child of a test that has several threads. The child lacks those threads, so LeakSanitizer would report the memory
-// to which only they refer. test_main.cpp passes the flag on to LeakSanitizer.
+// Ends the forked child of a test that has several threads. The child lacks those threads, so LeakSanitizer would report the
+// memory to which only they refer. test_main.cpp passes the flag on to LeakSanitizer.
 #pragma once
 
 #include <cstdlib>

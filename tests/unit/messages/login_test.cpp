@@ -256,7 +256,7 @@ CAF_TEST(a forked process repeats the unfinished computation of its parent) {
   const std::string salt(16, 's');
   const auto began = std::clock();
   const auto under_way = parents.stretch(salt, security::password_cost);
-  // The child could not use OpenSSL if the parent's thread held one of its locks. That thread holds none in the middle of scrypt.
+  // The child could not use OpenSSL if the parent's thread held one of its locks. In the middle of scrypt, it holds none.
   while (under_way->keys() == nullptr && std::clock() - began < CLOCKS_PER_SEC / 40)
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
   const pid_t child = ::fork();
