@@ -14,6 +14,7 @@
 #include "messages/connection/accepted_login.hpp"
 #include "messages/connection/login_exchange.hpp"
 #include "messages/security/scram.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/support/forked_child.hpp"
 
 using namespace kahuna;
@@ -257,8 +258,8 @@ CAF_TEST(a forked process repeats the unfinished computation of its parent) {
   const auto began = std::clock();
   const auto under_way = parents.stretch(salt, security::password_cost);
   // The child could not use OpenSSL if the parent's thread held one of its locks. In the middle of scrypt, it holds none.
-  while (under_way->keys() == nullptr && std::clock() - began < CLOCKS_PER_SEC / 40)
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  const auto is_past_start = [&] { return under_way->keys() != nullptr || std::clock() - began >= CLOCKS_PER_SEC / 40; };
+  CAF_REQUIRE(testing::eventually(std::chrono::seconds(60), is_past_start));
   const pid_t child = ::fork();
   if (child == 0) {
     ::alarm(60);

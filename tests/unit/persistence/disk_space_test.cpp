@@ -28,6 +28,15 @@ tombstone_space::measure all_take(std::uint64_t bytes) {
   return [=](const key_range&) { return bytes; };
 }
 
+auto open_data(const kahuna::testing::temporary_directory& directory, std::size_t write_buffer_bytes,
+               const std::shared_ptr<compaction_room>& room) {
+  return open_rocksdb({.path = directory.path().string(),
+                       .kept = journal::none,
+                       .may_create = true,
+                       .write_buffer_bytes = write_buffer_bytes,
+                       .room = room});
+}
+
 }  // namespace
 
 CAF_TEST(a part is due for merging when much of it was erased and it is idle) {
@@ -237,11 +246,7 @@ CAF_TEST(files are compressed step by step where the first two levels do not fit
   for (const auto room_bytes : {3 * mib / 2, 6 * mib}) {
     const kahuna::testing::temporary_directory directory;
     const auto room = std::make_shared<compaction_room>();
-    auto opened = open_rocksdb({.path = directory.path().string(),
-                                .kept = journal::none,
-                                .may_create = true,
-                                .write_buffer_bytes = 256 << 10,
-                                .room = room});
+    auto opened = open_data(directory, 256 << 10, room);
     CAF_REQUIRE(opened.has_value());
     auto& store = **opened;
     const std::string value(100'000, 'v');
@@ -269,11 +274,7 @@ CAF_TEST(files are compressed step by step where the first two levels do not fit
 CAF_TEST(one large file of level 0 is compressed where it fits into the room only without level 1) {
   const kahuna::testing::temporary_directory directory;
   const auto room = std::make_shared<compaction_room>();
-  auto opened = open_rocksdb({.path = directory.path().string(),
-                              .kept = journal::none,
-                              .may_create = true,
-                              .write_buffer_bytes = 256 << 10,
-                              .room = room});
+  auto opened = open_data(directory, 256 << 10, room);
   CAF_REQUIRE(opened.has_value());
   auto& store = **opened;
   const std::string value(100'000, 'v');
@@ -305,11 +306,7 @@ CAF_TEST(one large file of level 0 is compressed where it fits into the room onl
 CAF_TEST(writes do not wait for files that there is no room to merge) {
   const kahuna::testing::temporary_directory directory;
   const auto room = std::make_shared<compaction_room>();
-  auto opened = open_rocksdb({.path = directory.path().string(),
-                              .kept = journal::none,
-                              .may_create = true,
-                              .write_buffer_bytes = 1 << 20,
-                              .room = room});
+  auto opened = open_data(directory, 1 << 20, room);
   CAF_REQUIRE(opened.has_value());
   auto& store = **opened;
   prng dice(1);
