@@ -2,6 +2,7 @@
 #define CAF_SUITE disk_space
 #include "caf/test/unit_test.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <utility>
@@ -35,6 +36,17 @@ auto open_data(const kahuna::testing::temporary_directory& directory, std::size_
                        .may_create = true,
                        .write_buffer_bytes = write_buffer_bytes,
                        .room = room});
+}
+
+// Returns whether the files shrink below `bytes_max` on a disk that has `room_bytes` for compactions at first. Freed space must
+// stay free, because RocksDB uses it at once, and may write a file that is larger than the first room.
+bool shrinks_below(std::uint64_t bytes_max, ordered_store& store, compaction_room& room, std::uint64_t room_bytes) {
+  const auto disk_bytes = store.file_bytes() + room_bytes + mib;
+  return kahuna::testing::eventually(std::chrono::seconds(20), [&] {
+    room.allow(disk_bytes - std::min(disk_bytes, store.file_bytes()), mib);
+    store.compact_what_fits();
+    return store.file_bytes() < bytes_max;
+  });
 }
 
 }  // namespace
@@ -259,11 +271,7 @@ CAF_TEST(files are compressed step by step where the first two levels do not fit
       store.compact_what_fits();
     }
     CAF_CHECK_GREATER(store.file_bytes(), 12 * mib);
-    CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] {
-      room->allow(room_bytes + mib, mib);
-      store.compact_what_fits();
-      return store.file_bytes() < 3 * mib;
-    }));
+    CAF_CHECK(shrinks_below(3 * mib, store, *room, room_bytes));
     for (int file = 0; file < 130; ++file) {
       const auto found = store.get(family::main, "key" + std::to_string(file));
       CAF_CHECK(found.has_value() && *found == value);
@@ -292,11 +300,7 @@ CAF_TEST(one large file of level 0 is compressed where it fits into the room onl
   CAF_REQUIRE(kahuna::testing::eventually(std::chrono::seconds(20), [&] { return !std::filesystem::exists(first); }));
   room->allow(7 * mib, mib);
   add_file(52);
-  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] {
-    room->allow(7 * mib, mib);
-    store.compact_what_fits();
-    return store.file_bytes() < 3 * mib;
-  }));
+  CAF_CHECK(shrinks_below(3 * mib, store, *room, 6 * mib));
   for (int key = 0; key < keys; ++key) {
     const auto found = store.get(family::main, "key" + std::to_string(key));
     CAF_CHECK(found.has_value() && *found == value);
@@ -329,11 +333,7 @@ CAF_TEST(writes do not wait for files that there is no room to merge) {
   CAF_CHECK(store.write_pressure() == store_pressure::none);
   CAF_CHECK_GREATER(store.file_bytes(), 5'900'000u);
   // Too little to merge all at once.
-  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(20), [&] {
-    room->allow(4 * mib, mib);
-    store.compact_what_fits();
-    return store.file_bytes() < 3'000'000u;
-  }));
+  CAF_CHECK(shrinks_below(3'000'000u, store, *room, 3 * mib));
   const auto last = store.get(family::main, "key19");
   CAF_CHECK(last.has_value() && *last == noise);
 }
