@@ -87,7 +87,10 @@ CAF_TEST(leaders gather on one node under load and go with partition zero) {
   nodes.spread_leaders();
   const auto terms = nodes.settled_terms();
   CAF_REQUIRE(load.wait_for_answers(500, milliseconds(10'000)));
-  CAF_CHECK(nodes.settled_terms() == terms);
+  const auto later_terms = nodes.settled_terms();
+  CAF_CHECK_EQUAL(later_terms, terms);
+  if (later_terms != terms)
+    for (int node = 1; node <= nodes.size(); ++node) CAF_MESSAGE(nodes.log(node));
   CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
 }
 
