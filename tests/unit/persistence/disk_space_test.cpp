@@ -271,7 +271,14 @@ CAF_TEST(files are compressed step by step where the first two levels do not fit
       store.compact_what_fits();
     }
     CAF_CHECK_GREATER(store.file_bytes(), 12 * mib);
-    CAF_CHECK(shrinks_below(3 * mib, store, *room, room_bytes));
+    // Levels 0 and 1 may each rest just below 2 MiB. Four more files make level 0 due, and by then 8 MiB are free.
+    CAF_CHECK(shrinks_below(4 * mib + mib / 8, store, *room, room_bytes));
+    for (int file = 0; file < 4; ++file) {
+      const auto batch = store.make_batch();
+      for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
+      CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
+    }
+    CAF_CHECK(shrinks_below(3 * mib, store, *room, 8 * mib));
     for (int file = 0; file < 130; ++file) {
       const auto found = store.get(family::main, "key" + std::to_string(file));
       CAF_CHECK(found.has_value() && *found == value);
