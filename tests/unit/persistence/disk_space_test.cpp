@@ -38,6 +38,14 @@ auto open_data(const kahuna::testing::temporary_directory& directory, std::size_
                        .room = room});
 }
 
+// Writes a file with `count` numbered keys. All such files overlap, and so are merged together.
+void add_overlapping_file(ordered_store& store, int first_key, int count, const std::string& value) {
+  const auto batch = store.make_batch();
+  for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
+  for (int i = 0; i < count; ++i) batch->put(family::main, "key" + std::to_string(first_key + i), value);
+  CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
+}
+
 // Returns whether the files shrink below `bytes_max` on a disk that has `room_bytes` for compactions at first. Freed space must
 // stay free, because RocksDB uses it at once, and may write a file that is larger than the first room.
 bool shrinks_below(std::uint64_t bytes_max, ordered_store& store, compaction_room& room, std::uint64_t room_bytes) {
@@ -264,20 +272,13 @@ CAF_TEST(files are compressed step by step where the first two levels do not fit
     const std::string value(100'000, 'v');
     for (int file = 0; file < 130; ++file) {
       room->allow(mib, mib);
-      const auto batch = store.make_batch();
-      for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
-      batch->put(family::main, "key" + std::to_string(file), value);
-      CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
+      add_overlapping_file(store, file, 1, value);
       store.compact_what_fits();
     }
     CAF_CHECK_GREATER(store.file_bytes(), 12 * mib);
     // Levels 0 and 1 may each rest just below 2 MiB. Four more files make level 0 due, and by then 8 MiB are free.
     CAF_CHECK(shrinks_below(4 * mib + mib / 8, store, *room, room_bytes));
-    for (int file = 0; file < 4; ++file) {
-      const auto batch = store.make_batch();
-      for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
-      CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
-    }
+    for (int file = 0; file < 4; ++file) add_overlapping_file(store, 0, 0, "");
     CAF_CHECK(shrinks_below(3 * mib, store, *room, 8 * mib));
     for (int file = 0; file < 130; ++file) {
       const auto found = store.get(family::main, "key" + std::to_string(file));
@@ -295,10 +296,8 @@ CAF_TEST(one large file of level 0 is compressed where it fits into the room onl
   const std::string value(100'000, 'v');
   int keys = 0;
   const auto add_file = [&](int values) {
-    const auto batch = store.make_batch();
-    for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
-    for (int i = 0; i < values; ++i) batch->put(family::main, "key" + std::to_string(keys++), value);
-    CAF_REQUIRE(!store.write(*batch, sync::no) && !store.flush());
+    add_overlapping_file(store, keys, values, value);
+    keys += values;
   };
   // RocksDB merges these four files into level 1.
   add_file(4);
@@ -323,13 +322,8 @@ CAF_TEST(writes do not wait for files that there is no room to merge) {
   prng dice(1);
   std::string noise(100'000, '\0');
   const auto add_file = [&](int number) {
-    const auto batch = store.make_batch();
     for (auto& byte : noise) byte = static_cast<char>(dice.below(256));
-    // All overlap, and so are merged together.
-    for (const auto* key : {"a", "z"}) batch->put(family::main, key, "");
-    batch->put(family::main, "key" + std::to_string(number % 20), noise);
-    CAF_REQUIRE(!store.write(*batch, sync::no));
-    CAF_REQUIRE(!store.flush());
+    add_overlapping_file(store, number % 20, 1, noise);
   };
   // The store would lag from 20 files on its first level on.
   for (int file = 0; file < 60; ++file) {
