@@ -6,17 +6,20 @@ find_package(absl REQUIRED)
 
 # RocksDB and the allocator are linked statically: without jump tables for calls and thread-local variables a write takes 0.95
 # of the time.
-# The linker redirects RocksDB's calls of crc32c::Extend() to persistence/rocksdb/fast_checksum.cpp.
+# The linker redirects RocksDB's calls of crc32c::Extend() to persistence/rocksdb/fast_checksum.cpp, and those of Status::CopyState() to
+# persistence/rocksdb/dropped_errors.cpp. Without the latter, versions before 8.7 would hide damaged blocks.
 set(rocksdb_crc32c _ZN7rocksdb6crc32c6ExtendEjPKcm)
+set(rocksdb_copy_state _ZN7rocksdb6Status9CopyStateEPKc)
 kahuna_import(rocksdb rocksdb/db.h LIBRARIES -l:librocksdb.a -lsnappy -lz -lbz2 -llz4 -lzstd Threads::Threads
-  -Wl,--wrap=${rocksdb_crc32c},--undefined=__wrap_${rocksdb_crc32c})
+  -Wl,--wrap=${rocksdb_crc32c},--undefined=__wrap_${rocksdb_crc32c}
+  -Wl,--wrap=${rocksdb_copy_state},--undefined=__wrap_${rocksdb_copy_state})
 # end_of_journal() reads RocksDB's write-ahead log itself. Before accepting a later version, compare its db/log_format.h and
-# db/write_batch.cc, and check that 7.8 still opens what it writes.
+# db/write_batch.cc, and read its history for the table in docs/internals/storage.md. That table also says why some are refused.
 if(rocksdb_INCLUDE_DIR)
   file(READ ${rocksdb_INCLUDE_DIR}/rocksdb/version.h rocksdb_version)
   string(REGEX REPLACE ".*#define ROCKSDB_MAJOR ([0-9]+)\n#define ROCKSDB_MINOR ([0-9]+).*" "\\1.\\2" rocksdb_version "${rocksdb_version}")
-  if(rocksdb_version VERSION_LESS 7.8 OR rocksdb_version VERSION_GREATER 9.10)
-    set(kahuna_missing "RocksDB ${rocksdb_version} is not supported. Install a version from 7.8 to 9.10.")
+  if(rocksdb_version VERSION_LESS 7.8 OR rocksdb_version VERSION_GREATER 9.10 OR rocksdb_version MATCHES "^8\\.[1-6]$")
+    set(kahuna_missing "RocksDB ${rocksdb_version} is not supported. Install a version from 7.8 to 8.0, or from 8.7 to 9.10.")
   endif()
 endif()
 kahuna_import(isal isa-l/crc.h LIBRARIES -lisal)

@@ -81,7 +81,7 @@ bool data_store::is_empty_place(bool is_second) const {
   for (const auto f : replicated_families) {
     const auto cursor = store_->cursor(f, range_of_prefix(from), reading::once);
     cursor->seek(from);
-    if (cursor->is_valid()) return false;
+    if (cursor->is_valid() || cursor->damage()) return false;
   }
   return true;
 }

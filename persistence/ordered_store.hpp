@@ -60,7 +60,7 @@ class store_cursor {
   virtual ~store_cursor() = default;
   // To the first key >= `key`.
   virtual void seek(std::string_view key) = 0;
-  // To the last key < `key`. next() may follow only if that is no gap.
+  // To the last key < `key`. next() may follow only if that is no gap. Requires that the range is not within one of the key_groups.
   virtual void seek_before(std::string_view key) = 0;
   virtual void next() = 0;
   virtual bool is_valid() const = 0;

@@ -273,6 +273,7 @@ result<raft::initial_state> raft_log_store::load(partition_id partition, log_ind
   const auto cursor = store_->cursor(family::main, entries_of(partition));
   for (cursor->seek(entry_key(partition, found.start.index + 1)); cursor->is_valid(); cursor->next())
     found.log_bytes += cursor->value().size();
+  if (const auto damage = cursor->damage()) return *damage;
   if (auto failure = check_entries(partition, std::max(applied_index, found.start.index + 1), found)) return *failure;
   return found;
 }
@@ -301,6 +302,7 @@ std::optional<error> raft_log_store::check_entries(partition_id partition, log_i
   cursor->seek(entry_key(partition, from));
   for (auto index = from; index <= found.last_index; ++index, cursor->next()) {
     const auto key = entry_key(partition, index);
+    if (const auto damage = cursor->damage()) return damaged_entry(partition, index, damage->message);
     if (!cursor->is_valid() || cursor->key() != key) return damaged_entry(partition, index, "it is missing");
     const auto entry = decode_record<raft::log_entry>(key, cursor->value());
     if (!entry) return damaged_entry(partition, index, entry.error().message);

@@ -38,7 +38,7 @@ tell_requirements() {
 Kahuna builds on Debian 12 and Debian 13. The versions of Ubuntu 24.04 are accepted, but untested.
 On another system, install these yourself, and run this command again:
   - gcc 12 or later, CMake 3.25 or later, and Ninja
-  - CAF (the C++ Actor Framework) 0.17.6, RocksDB 7.8 to 9.10, Boost 1.74 or later, and OpenSSL 3
+  - CAF (the C++ Actor Framework) 0.17.6, RocksDB 7.8 to 9.10 (but not 8.1 to 8.6), Boost 1.74 or later, and OpenSSL 3
   - Abseil, ISA-L, jemalloc, Lua 5.4 compiled as C++, nghttp2, nlohmann's JSON, prometheus-cpp, readline, spdlog, xxHash and zstd
   - the JavaScript libraries mithril 1 and diff 5; cmake/console.cmake says where they are looked for
 Or run these commands in a container of Debian 13:

@@ -72,24 +72,45 @@ std::optional<manifest_mark> read_mark(const std::filesystem::path& path) {
   return manifest_mark{read_be64(bytes.data()), read_be64(bytes.data() + sizeof(std::uint64_t))};
 }
 
+using failure_listener = std::function<void(const error&)>;
+
+rocksdb::IOStatus reported(rocksdb::IOStatus status, const failure_listener& failed) {
+  if (!status.ok()) failed({status.IsNoSpace() ? errc::read_only : errc::unavailable, status.ToString()});
+  return status;
+}
+
 class manifest_file final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  manifest_file(std::unique_ptr<rocksdb::FSWritableFile> file, std::filesystem::path mark_path, std::uint64_t number)
-      : FSWritableFileOwnerWrapper(std::move(file)), mark_path_(std::move(mark_path)), number_(number) {}
+  manifest_file(std::unique_ptr<rocksdb::FSWritableFile> file, std::filesystem::path mark_path, std::uint64_t number,
+                failure_listener failed)
+      : FSWritableFileOwnerWrapper(std::move(file)),
+        mark_path_(std::move(mark_path)),
+        number_(number),
+        failed_(std::move(failed)) {}
 
+  rocksdb::IOStatus Append(const rocksdb::Slice& bytes, const rocksdb::IOOptions& options,
+                           rocksdb::IODebugContext* debug) override {
+    return reported(FSWritableFileOwnerWrapper::Append(bytes, options, debug), failed_);
+  }
+  rocksdb::IOStatus Append(const rocksdb::Slice& bytes, const rocksdb::IOOptions& options,
+                           const rocksdb::DataVerificationInfo& checksum, rocksdb::IODebugContext* debug) override {
+    return reported(FSWritableFileOwnerWrapper::Append(bytes, options, checksum, debug), failed_);
+  }
   rocksdb::IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
     const auto status = FSWritableFileOwnerWrapper::Sync(options, debug);
-    return status.ok() ? write_mark(mark_path_, {number_, GetFileSize(options, debug)}) : status;
+    return reported(status.ok() ? write_mark(mark_path_, {number_, GetFileSize(options, debug)}) : status, failed_);
   }
 
  private:
   std::filesystem::path mark_path_;
   std::uint64_t number_;
+  failure_listener failed_;
 };
 
 class marking_file_system final : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  marking_file_system(const std::shared_ptr<rocksdb::FileSystem>& base, failure_listener failed)
+      : FileSystemWrapper(base), failed_(std::move(failed)) {}
   const char* Name() const override { return "kahuna.manifest_files"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
@@ -97,19 +118,24 @@ class marking_file_system final : public rocksdb::FileSystemWrapper {
     auto status = FileSystemWrapper::NewWritableFile(name, options, file, debug);
     const std::filesystem::path path(name);
     const auto number = manifest_number(path.filename().string());
-    if (!number || !status.ok()) return status;
+    if (!number) return status;
+    if (!status.ok()) return reported(std::move(status), failed_);
     // The former MANIFEST needs its mark no longer, and that file may belong to another user.
     const auto mark_path = path.parent_path() / manifest_mark_name;
     ::unlink(mark_path.c_str());
-    *file = std::make_unique<manifest_file>(std::move(*file), mark_path, *number);
+    *file = std::make_unique<manifest_file>(std::move(*file), mark_path, *number, failed_);
     return status;
   }
+
+ private:
+  failure_listener failed_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> manifest_file_system(const std::shared_ptr<rocksdb::FileSystem>& base) {
-  return std::make_shared<marking_file_system>(base);
+std::shared_ptr<rocksdb::FileSystem> manifest_file_system(const std::shared_ptr<rocksdb::FileSystem>& base,
+                                                          std::function<void(const error&)> failed) {
+  return std::make_shared<marking_file_system>(base, std::move(failed));
 }
 
 std::optional<error> cut_manifest(const std::string& store_path) {

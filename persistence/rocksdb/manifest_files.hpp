@@ -12,6 +12,7 @@
 // the store, so an earlier mark then names another file.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,8 +25,10 @@ class FileSystem;
 
 namespace kahuna::persistence {
 
-// Behaves like `base`, and writes the mark after each sync of a MANIFEST.
-std::shared_ptr<rocksdb::FileSystem> manifest_file_system(const std::shared_ptr<rocksdb::FileSystem>& base);
+// Behaves like `base`, and writes the mark after each sync of a MANIFEST. If a MANIFEST cannot be written, `failed` is called
+// before RocksDB learns of it, on RocksDB's thread.
+std::shared_ptr<rocksdb::FileSystem> manifest_file_system(const std::shared_ptr<rocksdb::FileSystem>& base,
+                                                          std::function<void(const error&)> failed);
 
 // Cuts a torn end off the current MANIFEST of a store that is not open. A MANIFEST without a mark is left as it is.
 // Errors: data_corrupted (a synced record is damaged or missing, and the file is left as it is), unavailable.

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "core/base/check.hpp"
+#include "persistence/rocksdb/dropped_errors.hpp"
 #include "persistence/steady_now.hpp"
 
 namespace kahuna::persistence {
@@ -33,7 +35,8 @@ class rocksdb_cursor final : public store_cursor {
     if (!range_.to.empty()) options.iterate_upper_bound = &to_;
     if (steps == stepping::with_gaps) options.max_skippable_internal_keys = skipped_entries_max;
     const auto group = settings.groups ? settings.groups->of(range_.from) : std::string_view();
-    options.total_order_seek = group.empty() || !range_.to.starts_with(group);
+    uses_filters_ = !group.empty() && range_.to.starts_with(group);
+    options.total_order_seek = !uses_filters_;
     iterator_.reset(db.NewIterator(options, family));
   }
 
@@ -41,6 +44,8 @@ class rocksdb_cursor final : public store_cursor {
     move_if(range_.to.empty() || key < range_.to, [&] { iterator_->Seek(std::max<std::string_view>(key, range_.from)); });
   }
   void seek_before(std::string_view key) override {
+    // Before RocksDB 9.5, a backward seek can miss keys if it consults a partitioned filter.
+    KAHUNA_CHECK(!uses_filters_, key);
     move_if(key > range_.from, [&] {
       iterator_->SeekForPrev(key);
       if (iterator_->Valid() && iterator_->key() == key) iterator_->Prev();
@@ -57,7 +62,7 @@ class rocksdb_cursor final : public store_cursor {
   bool is_spent() const override { return is_spent_; }
   std::optional<error> damage() const override {
     if (place_ != place::damage) return std::nullopt;
-    return error{errc::data_corrupted, settings_.path + ": " + iterator_->status().ToString()};
+    return error{errc::data_corrupted, settings_.path + ": " + damage_};
   }
 
  private:
@@ -68,12 +73,10 @@ class rocksdb_cursor final : public store_cursor {
     place_ = place::end;
     if (!is_in_range || iterator_ == nullptr) return;
     const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
-    move();
-    if (iterator_->Valid()) {
-      place_ = place::key;
-    } else if (const auto status = iterator_->status(); !status.ok()) {
-      place_ = status.IsIncomplete() && iterator_->GetProperty("rocksdb.iterator.internal-key", &gap_).ok() ? place::gap
-                                                                                                            : place::damage;
+    {
+      const dropped_errors dropped;
+      move();
+      place_ = iterator_->Valid() && !dropped.has_any() ? place::key : place_of_stop(dropped);
     }
     if (place_ != place::gap && ++moves_ % moves_per_reading != 0) return;
     const auto now = steady_now();
@@ -81,12 +84,25 @@ class rocksdb_cursor final : public store_cursor {
     is_spent_ = now - *first_reading_ >= walking_time_max;
   }
 
+  // After a move that has found no key, or has met an error on its way.
+  place place_of_stop(const dropped_errors& dropped) {
+    const auto status = iterator_->status();
+    const bool is_whole = !dropped.has_other_than(status);
+    if (is_whole && status.ok()) return place::end;
+    if (is_whole && status.IsIncomplete() && iterator_->GetProperty("rocksdb.iterator.internal-key", &gap_).ok())
+      return place::gap;
+    damage_ = is_whole ? status.ToString() : dropped.message();
+    return place::damage;
+  }
+
   const rocksdb_settings& settings_;
   const key_range range_;
   const rocksdb::Slice from_, to_;  // the iterator points to them
   std::unique_ptr<rocksdb::Iterator> iterator_;
   place place_ = place::end;
+  bool uses_filters_ = false;
   std::string gap_;
+  std::string damage_;
   std::uint64_t moves_ = 0;
   std::optional<instant> first_reading_;
   bool is_spent_ = false;

@@ -509,7 +509,7 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
   table.pin_top_level_index_and_filter = true;
   table.metadata_block_size = 16 << 10;  // has several of the longest keys
   rocksdb::ColumnFamilyOptions options;
-  // The defaults of RocksDB 7.8, which cannot read the tables that version 9 writes by default. So a data directory opens with either.
+  // The defaults of RocksDB 7.8, which cannot read the tables that version 9 writes by default.
   table.format_version = 5;
   options.level_compaction_dynamic_level_bytes = false;
   // With fast_checksum.cpp, this is faster than the default. Each table names its own kind of checksum.
@@ -581,8 +581,12 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   if (auto failure = cut_manifest(settings.path)) return *failure;
   if (settings.kept == journal::own)
     if (auto failure = cut_journals(settings.path)) return *failure;
+  const auto is_open = std::make_shared<std::atomic<bool>>(false);
+  const auto manifest_failed = [is_open, fatal = settings.fatal, path = settings.path](const error& why) {
+    if (*is_open && fatal) fatal({why.code, path + ": the list of its files can't be written: " + why.message});
+  };
   auto environment = rocksdb::NewCompositeEnv(
-      manifest_file_system(settings.kept == journal::own ? journal_file_system() : rocksdb::FileSystem::Default()));
+      manifest_file_system(settings.kept == journal::own ? journal_file_system() : rocksdb::FileSystem::Default(), manifest_failed));
   options.env = environment.get();
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {
@@ -603,6 +607,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
       return error{errc::data_corrupted, settings.path + ": " + status.ToString()};
     return error_of(status, settings.path);
   }
+  *is_open = true;
   std::vector<rocksdb::ColumnFamilyHandle*> handles(family_count);
   for (std::size_t i = 0; i < families.size(); ++i) handles[families[i]] = opened[i];
   return std::unique_ptr<ordered_store>(

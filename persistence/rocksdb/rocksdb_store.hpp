@@ -45,6 +45,9 @@ struct rocksdb_settings {
   std::shared_ptr<compaction_room> room = nullptr;
   disk_calls* calls = nullptr;  // told whenever somebody may wait for the disk; outlives the store
   damage_handler damaged = nullptr;  // none: the store takes no writes after such damage
+  // Ends the process if the MANIFEST of the open store cannot be written. Before version 9.5, RocksDB would go on to delete
+  // files that the store needs at its next start.
+  fatal_handler fatal = nullptr;
 };
 
 // Opens the store, which nobody else may do at the time. It accepts a torn last batch of a journal, and a torn end of the MANIFEST

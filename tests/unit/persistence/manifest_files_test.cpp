@@ -146,3 +146,30 @@ CAF_TEST(a torn mark does not keep a store from opening) {
   for (std::size_t length = 1; length <= after.size(); ++length)
     CAF_CHECK_EQUAL(store.found_with(store.synced + store.last, after.substr(0, length) + before.substr(length)), "last");
 }
+
+// RocksDB before 9.5 would go on to delete the compaction's new file, which the MANIFEST names.
+CAF_TEST(the process ends before RocksDB learns that a MANIFEST was not written) {
+  const testing::temporary_directory folder;
+  const auto live = folder.path() / "live", left = folder.path() / "left";
+  rocksdb_settings settings{.path = live.string(), .kept = journal::none, .may_create = true};
+  // The copy is what the end of the process would leave.
+  settings.fatal = [&](const error&) {
+    if (!fs::exists(left)) fs::copy(live, left);
+  };
+  const auto store = *open_rocksdb(settings);
+  for (const auto* value : {"first", "last"}) {
+    const auto batch = store->make_batch();
+    batch->put(family::main, "key", value);
+    CAF_REQUIRE(!store->write(*batch, sync::no));
+    CAF_REQUIRE(!store->flush());
+  }
+  fs::remove(live / "manifest.synced");
+  fs::create_directory(live / "manifest.synced");
+  CAF_CHECK(store->merge(merging::everything).has_value());
+
+  CAF_REQUIRE(fs::exists(left));
+  const auto again = open_rocksdb({.path = left.string(), .kept = journal::none});
+  CAF_REQUIRE(again.has_value());
+  const auto found = (*again)->get(family::main, "key");
+  CAF_CHECK(found && *found == "last");
+}
