@@ -75,7 +75,8 @@ struct etcd_read_request {
   KAHUNA_FIELDS(etcd_read_request, method, message, revision, after)
 };
 
-// Returns the events of a range from a revision on; waits for the first one.
+// Returns the events of a range from a revision on; waits for the first one. A compacted revision is refused if the request
+// does not wait, or if its events have been removed.
 struct etcd_watch_request {
   using response_type = etcd_response;
   static constexpr operation_row row{.name = "etcd_watch", .level = format_level_of_etcd};

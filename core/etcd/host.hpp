@@ -23,6 +23,7 @@ class host : public kv::participant_host {
     std::size_t value_bytes_max = 0;
     std::size_t slice_keys = 0;  // see partition_options
     bool is_busy = false;        // nothing else may be evaluated now
+    bool holds_history = false;  // see kv::history_hold::holds_all()
   };
   virtual replica_view view() const = 0;
   // Takes the replica out of service.

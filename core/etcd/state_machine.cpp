@@ -489,7 +489,10 @@ void state_machine::replace_earlier(std::uint64_t client, std::uint64_t watch) {
 void state_machine::evaluate(const kv::partition_request& request, const kv::etcd_watch_request& asked, instant now) {
   replace_earlier(request.client, asked.watch);
   if (asked.from == 0) return host_.answer_when_certain(0, request.origin, response({}, applied_revision_), now);
-  if (asked.from < applied_compacted_.revision) {
+  // A request that waits continues a watch, which a compaction need not end while its events are still stored.
+  const bool is_continued = asked.wait_ms != 0 && std::max<std::int64_t>(asked.from, 2) > applied_compacted_.oldest_whole() &&
+                            !KAHUNA_PLANTED("etcd.compaction_ends_watches");
+  if (asked.from < applied_compacted_.revision && !is_continued) {
     auto told = response({}, applied_revision_);
     told.compacted = applied_compacted_.revision;
     return host_.reply_now(request.origin, std::move(told));

@@ -44,6 +44,7 @@ class state_machine {
   // This replica begins or ceases to serve the partition.
   void begin(instant now);
   void end(const error& why);
+  void refuse_watches(const error& why);
 
   // Requires an operation on etcd's key space.
   void evaluate(const kv::partition_request& request, instant now);
@@ -221,7 +222,6 @@ class state_machine {
 
   void answer_due();
   void end_waits(instant now);
-  void refuse_watches(const error& why);
 
   host& host_;
   const kv::partition_store& store_;

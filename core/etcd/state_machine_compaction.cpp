@@ -59,18 +59,23 @@ void state_machine::move_floor(std::uint64_t now_ms) {
 }
 
 // Follows the log up to the compacted revision. Each change of a key has replaced an older version, which is removed; so is a
-// tombstone that hides nothing older any more. The record with the compacted revision stays.
+// tombstone that hides nothing older any more. The record with the last swept revision stays: its stamp shows that a watch or
+// a backup from a later moment has missed nothing.
 void state_machine::sweep_history(std::uint64_t now_ms) {
   auto done = compacted_.swept_changes;  // of the present revision
   const auto from = std::max<std::int64_t>(compacted_.swept, 1) + 1;
   const auto upto = std::min(compacted_.revision, applied_revision_);
   // The removals of the last sweep must be applied first, or they would be found again.
-  if (from > upto || sweep_under_way_ > host_.view().applied_proposals) return;
+  if (from > upto || sweep_under_way_ > host_.view().applied_proposals || host_.view().holds_history) return;
   const change_log log(store_);
   std::vector<kv::removal> removals;
   std::size_t looked_at = 0, bytes = 0;
   auto revision = from;
   auto record = log.containing(from);
+  const auto last_swept = log.containing(from - 1);
+  if (!last_swept) return host_.fail(last_swept.error());
+  // The first revision of a record that is swept to its end; 0: there is none.
+  auto spent = *last_swept && (*last_swept)->next() == from ? (*last_swept)->first : 0;
   const auto is_due = [&](const log_revision& changed) {
     return looked_at < changes_per_sweep_max && bytes < swept_bytes_max &&
            unix_ms(timestamp{changed.stamp}) + kept_for_repeats_ms <= now_ms;
@@ -101,9 +106,10 @@ void state_machine::sweep_history(std::uint64_t now_ms) {
       goes_on = done >= changed.changes.size();
       if (!goes_on) break;
       done = 0;
+      if (spent != 0) removals.push_back({std::string(log_name), std::exchange(spent, 0), false});
     }
-    if (revision != (*record)->next() || revision > compacted_.revision) break;
-    removals.push_back({std::string(log_name), first, false});
+    if (revision != (*record)->next()) break;
+    spent = first;
     record = log.beginning_at(revision);
   }
   if (revision == from && done == compacted_.swept_changes) return;

@@ -247,7 +247,8 @@ void etcd_checker::judge_watch(const etcd_call& call, const kv::etcd_watch_reque
   if (asked.from == 0) return seen_.push_back({call.who, call.began, call.ended, told.revision, false});
   const auto watched = call.who + ", which watches from revision " + std::to_string(asked.from) + ", ";
   if (told.compacted != 0) {
-    if (told.compacted <= asked.from || told.compacted > compaction_asked_)
+    // No run is long enough for events to be removed, so a watch that waits goes on.
+    if (asked.wait_ms != 0 || told.compacted <= asked.from || told.compacted > compaction_asked_)
       note(watched + "is told that " + std::to_string(told.compacted) + " was compacted");
     return;
   }

@@ -87,6 +87,7 @@ struct watched {
   std::unique_ptr<memory_claim> held{};
   std::int64_t id = 0;
   kv::etcd_watch_request asked{};  // everything before `from` was reported
+  bool is_accepted = false;        // its first revision was not compacted when it began
   bool is_notified = false;
   bool is_fragmented = false;
   // The pages so far of a revision that has several. It is sent at once: fragments of two watches must not alternate.
@@ -185,6 +186,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     watched made;
     made.held = std::move(held);
     made.id = wanted.watch_id;
+    made.is_accepted = wanted.start_revision == 0 || wanted.start_revision >= now->revision;
     made.is_notified = wanted.progress_notify;
     made.is_fragmented = wanted.fragment;
     made.asked.first = std::move(wanted.key);
@@ -241,7 +243,10 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     const auto found = all_.find(id);
     if (is_over_ || found == all_.end()) return;
     const auto question = found->second.question = ++questions_;
-    ask(found->second.asked,
+    auto asked = found->second.asked;
+    // The leader refuses a compacted revision only if the request does not wait.
+    if (!found->second.is_accepted) asked.wait_ms = 0;
+    ask(std::move(asked),
         [id, question](watch_stream& self, const result<kv::etcd_response>& told) { self.take(id, question, told); });
   }
 
@@ -261,6 +266,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     if (told->compacted != 0) return drop(id, told->compacted, {});
     // A watch from a future revision is told no progress.
     const bool is_reached = told->revision >= one.asked.from - 1;
+    const bool has_waited = std::exchange(one.is_accepted, true);
     std::uint32_t position = 0;
     std::from_chars(told->next.data(), told->next.data() + told->next.size(), position);
     // A leader that was replaced may lack the revision.
@@ -275,7 +281,7 @@ class watch_stream : public std::enable_shared_from_this<watch_stream> {
     const auto events = is_joined ? std::string_view(joined) : told->message.view();
     one.asked.until = 0;
     const auto go_on = [self = shared_from_this(), id] { self->read(id); };
-    if (events.empty() && !(one.is_notified && is_reached && told->next.empty() && !progress_)) {
+    if (events.empty() && !(one.is_notified && has_waited && is_reached && told->next.empty() && !progress_)) {
       go_on();
     } else {
       messages::watch_response said;

@@ -25,6 +25,12 @@ class change_feed {
     persistent_.end(why);
   }
 
+  // The same, but this replica goes on serving.
+  void refuse_all(const error& why) {
+    ephemeral_.refuse_all(why);
+    persistent_.refuse_all(why);
+  }
+
   // Requires a changes_request, and that this replica serves.
   void evaluate(const partition_request& request, instant now) {
     if (std::get<changes_request>(request.op).space == durability::ephemeral) return ephemeral_.evaluate(request, now);
@@ -52,6 +58,8 @@ class change_feed {
   }
 
   std::size_t waiting() const { return persistent_.waiting() + ephemeral_.waiting(); }
+  // The history after this position has to stay, since a waiting watch returns with it if the leader changes.
+  timestamp oldest_position() const { return persistent_.oldest_position(); }
   // Number of changes sent.
   std::uint64_t told() const { return persistent_.told() + ephemeral_.told(); }
   void check_invariants() const {

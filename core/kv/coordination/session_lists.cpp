@@ -1,6 +1,7 @@
 // Lists locks and sessions by applied state, with the claims that wait in the leader's memory.
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -53,21 +54,10 @@ void session_manager::evaluate(const partition_request& request, const locks_req
   std::size_t examined = 0;
   std::uint64_t expired_ms = 0;
 
-  const auto offer = [&](std::string_view key, const version* newest) -> version_reader::step {
-    const version_reader::step stop{version_reader::walk::stop, {}};
-    const auto go_on = [&]() -> version_reader::step {
-      if (++examined < page_keys_examined_max) return {};
-      page.continue_after = lock_name(key);
-      return stop;
-    };
-    if (newest == nullptr || newest->is_tombstone) return go_on();
-    auto record = lock_record_of(*newest);
-    if (!record) {
-      damage = record.error();
-      return stop;
-    }
+  // Returns false if the page has ended.
+  const auto list = [&](std::string_view key, lock_record record) {
     listed_lock row{.name = std::string(lock_name(key))};
-    for (auto& holder : record->holders) {
+    for (auto& holder : record.holders) {
       if (holder.seen.expires_at_ms != 0 && holder.seen.expires_at_ms <= now_ms) {
         expired_ms = std::max(expired_ms, holder.seen.expires_at_ms);
         continue;
@@ -75,24 +65,49 @@ void session_manager::evaluate(const partition_request& request, const locks_req
       row.sessions.push_back(holder.claim.session);
       row.holders.push_back(std::move(holder.seen));
     }
-    if (record->free_from_ms > now_ms) row.free_from_ms = record->free_from_ms;
+    if (record.free_from_ms > now_ms) row.free_from_ms = record.free_from_ms;
     add_claims(std::string(key), row);
-    if (row.holders.empty() && row.free_from_ms == 0 && row.waiting == 0) return go_on();
+    if (row.holders.empty() && row.free_from_ms == 0 && row.waiting == 0) return true;
     const auto more = bytes_of(row);
     if (page.locks.size() >= rows_max || (!page.locks.empty() && bytes + more > page_bytes_max)) {
       page.continue_after = page.locks.back().name;
-      return stop;
+      return false;
     }
     bytes += more;
     page.locks.push_back(std::move(row));
-    return go_on();
+    return true;
   };
-  const auto after = asked.after.empty() ? std::string() : lock_key(asked.after);
+
+  // Claims also wait for a lock that is free, while the first in line keeps its place. The walk may skip its deleted record.
+  const auto range = keys_between(lock_key(asked.prefix), asked.after.empty() ? std::string() : lock_key(asked.after));
+  std::set<std::string_view> awaited;
+  for (const auto& [key, queue] : queues_)
+    if (range.contains(key)) awaited.insert(key);
+  // An empty `end` is after all keys.
+  const auto list_awaited_upto = [&](std::string_view end) {
+    while (!awaited.empty() && (end.empty() || *awaited.begin() <= end))
+      if (!list(awaited.extract(awaited.begin()).value(), {})) return false;
+    return true;
+  };
+
+  const auto offer = [&](std::string_view key, const version* newest) -> version_reader::step {
+    const version_reader::step stop{version_reader::walk::stop, {}};
+    const bool has_record = newest != nullptr && !newest->is_tombstone;
+    if (has_record) awaited.erase(key);
+    if (!list_awaited_upto(key)) return stop;
+    if (has_record) {
+      auto record = lock_record_of(*newest);
+      if (!record) damage = record.error();
+      if (!record || !list(key, std::move(*record))) return stop;
+    }
+    if (++examined < page_keys_examined_max) return {};
+    page.continue_after = lock_name(key);
+    return stop;
+  };
   std::string cut;
-  if (auto failure = keys.versions().walk_range(
-          {.range = keys_between(lock_key(asked.prefix), after), .visible = keys.visible(), .cut = &cut}, offer))
+  if (auto failure = keys.versions().walk_range({.range = range, .visible = keys.visible(), .cut = &cut}, offer))
     damage = std::move(failure);
-  if (!cut.empty()) page.continue_after = lock_name(cut);
+  if (!damage && page.continue_after.empty() && list_awaited_upto(cut) && !cut.empty()) page.continue_after = lock_name(cut);
   if (damage) return host_.reply_now(request.origin, std::move(*damage));
   host_.note_expiry(expired_ms);
   host_.answer_when_certain(0, request.origin, std::move(page), now);

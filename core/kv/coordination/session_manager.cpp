@@ -36,9 +36,18 @@ void session_manager::begin(instant now) {
   }
 }
 
-void session_manager::end(const error& why) {
+void session_manager::refuse_claims(const error& why) {
   for (const auto& [origin, place] : waiting_at_)
     if (!place.is_answered) host_.reply_now(origin, why);
+  queues_.clear();
+  waiting_at_.clear();
+  waiting_of_.clear();
+  waits_until_.clear();
+  looks_.clear();
+}
+
+void session_manager::end(const error& why) {
+  refuse_claims(why);
   for (const auto& waiting : waiting_ends_) host_.reply_now(waiting.origin, why);
   ahead_ = {};
   under_way_.clear();
@@ -52,11 +61,6 @@ void session_manager::end(const error& why) {
   waiting_ends_.clear();
   ending_.clear();
   read_ahead_.clear();
-  queues_.clear();
-  waiting_at_.clear();
-  waiting_of_.clear();
-  waits_until_.clear();
-  looks_.clear();
 }
 
 void session_manager::evaluate(const partition_request& request, instant now) {

@@ -48,6 +48,8 @@ class session_manager {
   void begin(instant now);
   // Refuses the waiting requests.
   void end(const error& why);
+  // Refuses the claims that wait, and forgets the places that are kept for answered ones.
+  void refuse_claims(const error& why);
 
   // Evaluates all requests about sessions and locks, except attaching a key.
   void evaluate(const partition_request& request, instant now);

@@ -34,10 +34,12 @@ class watch_feed {
   void evaluate(const partition_request& request, instant now);
   // The client disconnected or lost the right to read.
   void forget(std::uint64_t origin) { waits_.take(origin); }
+  void refuse_all(const error& why);
 
   // Whether answer_due() has left requests for its next call.
   bool has_slice() const { return is_settled_ && !waits_.is_empty(); }
   std::size_t waiting() const { return waits_.size(); }
+  timestamp oldest_position() const { return waits_.oldest_position(); }
   std::uint64_t told() const { return told_; }  // changes
 
  protected:
@@ -65,7 +67,6 @@ class watch_feed {
   static changes_response nothing_upto(timestamp upto);
   // Refuses a position or `until` in the future.
   std::optional<error> refuse_future(const changes_request& asked) const;
-  void refuse_all(const error& why);
   // Sends what is new to due ranges; if `is_settled_`, also answers requests that waited for a stamp or a transaction.
   void answer_due(instant now);
   // Answers requests whose time is over.

@@ -22,7 +22,7 @@ void history_hold::hold_all() {
 }
 
 std::uint64_t history_hold::held_from_ms(bool is_disk_tight) {
-  if (now_ < all_held_until_ && !is_disk_tight) return 0;
+  if (holds_all(is_disk_tight)) return 0;
   advance();
   return *std::min_element(held_.begin(), held_.end());
 }

@@ -31,6 +31,8 @@ class history_hold {
   // Keeps the state at this Unix time readable for `held_for`.
   void hold(std::uint64_t from_ms);
   void hold_all();
+  // Whether this leader is so new that it keeps all history.
+  bool holds_all(bool is_disk_tight) const { return now_ < all_held_until_ && !is_disk_tight; }
   // Versions superseded from this Unix time on must stay. `nothing`: none.
   std::uint64_t held_from_ms(bool is_disk_tight = false);
 

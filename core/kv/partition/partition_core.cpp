@@ -383,7 +383,7 @@ void partition_core::sweep(timestamp stamp, instant now) {
 void partition_core::sweep_history() {
   // One piece at a time: the last one must be applied first, or its versions would be found again.
   if (sweep_under_way_ > applied_proposals_) return;
-  history_.hold(held_.held_from_ms(room_.tightest != routing::disk_room::enough));
+  history_.hold(std::min(held_.held_from_ms(is_disk_tight()), unix_ms(feed_.oldest_position())));
   auto found = history_.step(store_, unix_ms(clock_.last()), [&](std::string_view key) {
     return persistent_.is_under_way(std::string(key)) || participant_.is_promised(durability::persistent, key);
   });

@@ -180,6 +180,7 @@ class partition_core final : private etcd::host {
   bool is_leader() const { return role_.role == raft::role_kind::leader; }
   bool may_evaluate() const { return is_in_charge() && !is_storing_ahead(); }
   bool is_busy() const { return is_unfinished_ || paused_for_ > applied_proposals_; }
+  bool is_disk_tight() const { return room_.tightest != routing::disk_room::enough; }
   bool is_own(const raft::log_entry& entry) const { return is_leader() && entry.term == role_.term; }
   std::size_t pending_requests() const { return pending_requests_ + participant_.waiting_requests(); }
   std::size_t pending_bytes() const { return pending_bytes_ + participant_.waiting_bytes(); }

@@ -5,6 +5,7 @@
 #include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
+#include "core/etcd/state_machine.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/kv/partition/partition_core.hpp"
@@ -33,6 +34,14 @@ bool is_for_every_mode(const partition_request& request) {
          std::holds_alternative<participant_request>(request.op);
 }
 
+// Requires a mode that has a guest.
+error refusal_of_others(const mode_record& record) {
+  if (record.mode == partition_mode::closed) return closed_for_move();
+  if (record.standby.is_standby) return closed_as_standby();
+  return {errc::unavailable,
+          "a backup is being restored; retry when that is done. If the restore was abandoned: \"cluster set mode open\""};
+}
+
 mode_response mode_answer_of(const mode_record& record, const partition_options& options) {
   return {record.mode, record.backups, options.bounds.value_bytes_max, record.verification, record.standby};
 }
@@ -47,17 +56,11 @@ result<mode_record> partition_core::read_mode() const {
 
 std::optional<error> partition_core::refuse_guests(const partition_request& request) const {
   if (!has_guest(mode_.mode) || request.client == mode_.guest || is_for_every_mode(request)) return std::nullopt;
-  if (mode_.mode == partition_mode::closed) {
-    // The move waits for these.
-    const bool is_end =
-        std::holds_alternative<release_request>(request.op) || std::holds_alternative<end_session_request>(request.op);
-    return is_end ? std::nullopt : std::optional(closed_for_move());
-  }
-  KAHUNA_SOMETIMES("partition.refuses_while_restoring");
-  if (mode_.standby.is_standby) return closed_as_standby();
-  return error{errc::unavailable,
-               "a backup is being restored; retry when that is done. If the restore was abandoned: "
-               "\"cluster set mode open\""};
+  if (mode_.mode != partition_mode::closed) KAHUNA_SOMETIMES("partition.refuses_while_restoring");
+  // The move waits for these.
+  const bool is_end =
+      std::holds_alternative<release_request>(request.op) || std::holds_alternative<end_session_request>(request.op);
+  return is_end && mode_.mode == partition_mode::closed ? std::nullopt : std::optional(refusal_of_others(mode_));
 }
 
 std::optional<error> partition_core::refuse_write(const partition_request& request) const {
@@ -98,6 +101,13 @@ void partition_core::evaluate_mode(const partition_request& request, instant now
   if (asked.forgets_history) {
     entry.batch->collected_below_ms = std::max(entry.batch->collected_below_ms, unix_ms(stamp));
     held_.note_removing(unix_ms(stamp));
+  }
+  // Other requests that wait are evaluated again when their turn comes, and meet the new mode then. These are not.
+  if (has_guest(next.mode) && !has_guest(mode_.mode)) {
+    const auto why = refusal_of_others(next);
+    session_manager_.refuse_claims(why);
+    feed_.refuse_all(why);
+    etcd_->refuse_watches(why);
   }
   if (!KAHUNA_PLANTED("mode.write_after_answer")) mode_ = next;
   answer_when_applied(entry.number, request.origin, mode_answer_of(next, options_));

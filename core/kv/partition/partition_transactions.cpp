@@ -147,7 +147,8 @@ etcd::host::replica_view partition_core::view() const {
           room_.tightest,
           options_.bounds.value_bytes_max,
           options_.slice_keys,
-          is_busy()};
+          is_busy(),
+          held_.holds_all(is_disk_tight())};
 }
 
 proposal_number partition_core::proposal_with(const partition_request& request) const {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <filesystem>
 #include <future>
 #include <map>
 #include <memory>
@@ -109,6 +110,46 @@ CAF_TEST(writes are applied once while leaders are killed) {
   }
   CAF_CHECK_EQUAL(heard.size(), static_cast<std::size_t>(writers));
   for (const auto& [key, count] : heard) CAF_CHECK_EQUAL(count, writes);
+}
+
+CAF_TEST(a quiet watch outlasts a compaction and the loss of its leader) {
+  cluster nodes({.nodes = 3, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  auto connection = connect(nodes);
+  const auto write = [&](kv::etcd_method method, const auto& message) {
+    const auto told = ask(connection, kv::etcd_write_request{method, protobuf::encode(message)});
+    CAF_REQUIRE(told.has_value());
+    return told->revision;
+  };
+  const auto put = [&](const std::string& key, const std::string& value) {
+    return write(kv::etcd_method::put, etcd::put_request{.key = key, .value = value});
+  };
+  const auto first = put("quiet", "first");
+  put("busy", "");
+  const int leader = nodes.busiest_leader();
+  std::vector<process> watches;
+  const auto watch = [&](std::int64_t from) {
+    const auto output = nodes.directory() / ("watch" + std::to_string(watches.size()));
+    const auto body =
+        R"({"create_request":{"key":")" + base64("quiet") + R"(","start_revision":)" + std::to_string(from) + "}}";
+    const auto url = "http://127.0.0.1:" + std::to_string(nodes.http_port(leader % 3 + 1)) + "/v3/watch";
+    watches.emplace_back(std::vector<std::string>{"/usr/bin/curl", "-sN", "-m", "100", "-d", body, url},
+                         process_files{{}, output, {}});
+    return output;
+  };
+  const auto shows = [](const std::filesystem::path& output, const std::string& text) {
+    return eventually(milliseconds(30'000), [&] { return read_file(output).find(text) != std::string::npos; });
+  };
+  const auto from_now = watch(0), from_before = watch(first);
+  CAF_REQUIRE(shows(from_now, "\"created\":true") && shows(from_before, base64("first")));
+
+  put("busy", "");
+  write(kv::etcd_method::compact, etcd::compaction_request{put("busy", ""), false});
+  nodes.kill(leader);
+  put("quiet", "last");
+  CAF_CHECK(shows(from_now, base64("last")));
+  CAF_CHECK(shows(from_before, base64("last")));
+  CAF_CHECK(shows(watch(first), "\"compact_revision\""));
 }
 
 CAF_TEST(every node answers by JSON and a lease ends with its keys) {

@@ -353,6 +353,9 @@ CAF_TEST(a large revision is swept in steps that outlast a leader) {
   follow(2);
   lead(3);
   commit();
+  // A new leader removes nothing for three minutes.
+  pass(milliseconds(179'000));
+  CAF_CHECK_EQUAL(stored(etcd::key_prefix), left);
   pass(milliseconds(4000));
   CAF_CHECK_EQUAL(stored(etcd::key_prefix), 1u);
   CAF_CHECK_EQUAL(everything(), "a=1 c1003 m1003 v1");
@@ -489,7 +492,7 @@ CAF_TEST(compaction removes what no revision above it shows) {
   CAF_CHECK_EQUAL(said(done(compaction(5))), "etcdserver: mvcc: required revision has been compacted");
   CAF_CHECK_EQUAL(everything(4), "etcdserver: mvcc: required revision has been compacted");
   CAF_CHECK_EQUAL(everything(5), "a=2 c2 m3 v2");
-  CAF_CHECK_EQUAL(response(ask(watch(2))).compacted, 5);
+  CAF_CHECK_EQUAL(response(ask(watch(2, 0))).compacted, 5);
   CAF_CHECK_EQUAL(events(ask(watch(5))), "b deleted m5 was 1, a=3 c2 m6 v3 was 2");
   CAF_CHECK_EQUAL(stored(etcd::key_prefix), 5u);
   // Repeated writes may need it for five minutes.
@@ -520,6 +523,7 @@ CAF_TEST(a long history is removed in short steps that do not wait for the timer
   CAF_CHECK_GREATER(stored(etcd::key_prefix), 800u);
   for (int steps = 0; steps < 10; ++steps) commit();
   CAF_CHECK_EQUAL(stored(etcd::key_prefix), 1u);
+  CAF_CHECK_EQUAL(stored(etcd::log_name), 1u);
 }
 
 // etcd refuses a txn that writes a key twice, but for one that deletes all keys from some key on.

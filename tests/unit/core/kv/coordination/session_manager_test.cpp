@@ -922,6 +922,49 @@ CAF_TEST(locks are listed by name with their holders and waiting claims) {
   CAF_CHECK_EQUAL(names({.prefix = "l/c"}), "");
 }
 
+CAF_TEST(a free lock is listed while claims wait for it) {
+  for (const auto* name : {"a", "c", "e"}) done(claim(name, session(9), static_cast<std::uint64_t>(*name)));
+  std::uint64_t number = 0;
+  for (const auto* name : {"b", "d", "f"}) {
+    const auto held = token(done(claim(name, session(1), ++number)));
+    ask(patient(claim(name, session(20 + number), 1), wall_ms - 20));
+    ask(waiting(claim(name, session(3), number), 20'000, wall_ms - 10));
+    pass(milliseconds(1'000));
+    done(release(name, held));
+  }
+  // The second round meets what the first has remembered of absent keys.
+  for (const std::uint32_t limit : {0, 0, 1, 2}) {
+    std::string names;
+    locks_request asked{.limit = limit};
+    do {
+      const auto page = as<locks_response>(done(asked));
+      for (const auto& lock : page.locks)
+        names += lock.name + std::to_string(lock.holders.size()) + std::to_string(lock.waiting) + ' ';
+      asked.after = page.continue_after;
+    } while (!asked.after.empty());
+    CAF_CHECK_EQUAL(names, "a10 b02 c10 d02 e10 f02 ");
+  }
+}
+
+CAF_TEST(a partition that closes refuses the claims that wait and grants nothing afterwards) {
+  std::uint64_t number = 0;
+  for (const auto mode : {partition_mode::closed, partition_mode::restoring}) {
+    const auto name = "l" + std::to_string(++number);
+    const auto held = token(done(claim(name, session(1), number)));
+    ask(patient(claim(name, session(20 + number), 1), wall_ms - 20));
+    const auto next = ask(waiting(claim(name, session(3), number), 20'000, wall_ms - 10));
+    pass(milliseconds(1'000));
+    done(mode_request{.mode = partition_mode::read_only});
+    CAF_CHECK_EQUAL(core->look().waiting_claims, 2u);
+    done(mode_request{.mode = mode});
+    CAF_CHECK_EQUAL(answer(next), "unavailable");
+    done(release(name, held));
+    pass(milliseconds(3'400));
+    CAF_CHECK(as<locks_response>(done(locks_request{})).locks.empty());
+    done(mode_request{.mode = partition_mode::open});
+  }
+}
+
 CAF_TEST(a lock that is not free yet after its holder is listed) {
   auto careful = claim("l", session(7), 1);
   careful.delay_ms = 5'000;

@@ -87,6 +87,48 @@ CAF_TEST(a closed partition serves only the reads of the client that has closed 
   CAF_CHECK_EQUAL(set_mode(partition_mode::open, restorer), "open");
 }
 
+CAF_TEST(watches that wait are refused when a mode admits only one client) {
+  for (const auto mode : {partition_mode::closed, partition_mode::restoring}) {
+    done(set("k", "v"));
+    std::vector<std::uint64_t> watches{ask(etcd_watch_request{.first = "k", .from = 2, .wait_ms = 10'000}, 2)};
+    for (const auto space : {durability::persistent, durability::ephemeral, durability::etcd}) {
+      changes_request asked;
+      asked.name = "k";
+      asked.space = space;
+      const auto begun = ask(asked, 2);
+      commit();
+      const auto& first = std::get<changes_response>(replies.at(begun));
+      asked.after = first.upto;
+      asked.term = first.term;
+      asked.wait_ms = 10'000;
+      watches.push_back(ask(asked, 2));
+    }
+    set_mode(partition_mode::read_only);
+    for (const auto watch : watches) CAF_CHECK_EQUAL(answer(watch), "none");
+    set_mode(mode, restorer);
+    for (const auto watch : watches) CAF_CHECK_EQUAL(answer(watch), "unavailable");
+    set_mode(partition_mode::open, restorer);
+  }
+}
+
+CAF_TEST(a write that waits for a transaction meets the mode that was set meanwhile) {
+  for (const auto mode : {partition_mode::read_only, partition_mode::closed}) {
+    const auto key = std::string(to_string(mode));
+    commit_by_transaction(key);
+    const auto waits = ask(set(key, "late"));
+    CAF_CHECK_EQUAL(answer(waits), "none");
+    set_mode(mode, restorer);
+    participant_request rollback;
+    rollback.id = {timestamp_at(wall_ms), 7, transactions};
+    rollback.term = term;
+    rollback.body = participant_resolve{};
+    done(rollback, 7);
+    commit();
+    CAF_CHECK_EQUAL(answer(waits), mode == partition_mode::closed ? "unavailable" : "read_only");
+    set_mode(partition_mode::open, restorer);
+  }
+}
+
 CAF_TEST(no write is acknowledged after the answer that a partition is read only) {
   const auto before = ask(set("a", "1"));
   const auto closing = ask(mode_request{.mode = partition_mode::read_only});
