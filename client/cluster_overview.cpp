@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/membership/placement.hpp"
 
 namespace kahuna::client {
@@ -38,6 +39,15 @@ const messages::replica_report* report_of(const heard& all, node_id node, partit
   return report == reports.end() ? nullptr : &*report;
 }
 
+// Whether this node knows of the term, and says that the partition has no leader. Others hear of that only seconds later.
+bool has_stepped_down(const heard& all, const messages::partition_leader& named) {
+  const auto found = all.answered.find(named.leader);
+  if (found == all.answered.end() || KAHUNA_PLANTED("leaders.old_news_believed")) return false;
+  return std::ranges::any_of(found->second->leaders, [&](const auto& own) {
+    return own.partition == named.partition && own.term >= named.term && own.leader == no_node;
+  });
+}
+
 // The highest term of which a leader is known, and who that is. A later one counts where so many replicas are in it that the
 // others are no majority: a replica that is cut off from its group campaigns in terms of its own, and keeps nobody from leading.
 // What a replica says of itself counts like what nodes have heard of others.
@@ -56,6 +66,7 @@ messages::partition_leader leader_of(const heard& all, const std::vector<node_id
       consider(replica, report->term, report->role == raft::role_kind::leader ? replica : no_node);
   // The last leader of a term may be gone, and those whom it left behind not know yet.
   if (!all.answered.contains(best.leader) && !all.reached.contains(best.leader)) best.leader = no_node;
+  if (has_stepped_down(all, best)) best.leader = no_node;
   auto highest = best.term;
   std::size_t later = 0;
   for (const auto replica : replicas)

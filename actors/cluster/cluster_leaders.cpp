@@ -82,6 +82,11 @@ void cluster_leaders::take_heard(const leaders_heard& news) {
 
 void cluster_leaders::forget_own(partition_id partition) { table_.forget_own(partition, self_->state.settings.self); }
 
+void cluster_leaders::forget_silent() {
+  leaders_changed changed{table_.forget_silent(self_->state.settings.self)};
+  if (!changed.partitions.empty()) self_->send(self_->state.members->wiring().gateway, std::move(changed));
+}
+
 void cluster_leaders::tell(const leaders_changed& led_here) {
   if (!led_here.partitions.empty()) self_->state.members->send_to_all(led_here);
 }

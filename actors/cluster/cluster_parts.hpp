@@ -193,6 +193,8 @@ class cluster_leaders {
   void forget_own(partition_id partition);
   // Tells all other nodes what this one leads: a node without a replica has no other way to know.
   void tell();
+  // As often as tell(): forgets the leaders that no longer say so.
+  void forget_silent();
 
   // An optional handover is declined by a partition that would lose ephemeral keys.
   void hand_over(const replica::chosen_handover& chosen, raft::handover_kind kind);

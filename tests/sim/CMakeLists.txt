@@ -20,6 +20,7 @@ file(GLOB cluster_simulation_sources CONFIGURE_DEPENDS cluster/*.cpp cluster/cli
 add_library(kahuna_cluster_simulation STATIC ${cluster_simulation_sources}
   # Parts of the client library, which itself links no planted bugs.
   ${PROJECT_SOURCE_DIR}/client/history_pin.cpp ${PROJECT_SOURCE_DIR}/client/internal/watch_core.cpp
+  ${PROJECT_SOURCE_DIR}/client/cluster_overview.cpp ${PROJECT_SOURCE_DIR}/client/shell/output/cluster_verdict.cpp
   # Likewise of the node.
   ${PROJECT_SOURCE_DIR}/node/recovery/applied_logs.cpp)
 target_link_libraries(kahuna_cluster_simulation PUBLIC kahuna_checkers kahuna_simulation kahuna_planted_core_replica kahuna_planted_backup)
@@ -28,6 +29,7 @@ if(KAHUNA_UNITY)
   set_source_files_properties(
     cluster/cluster_simulation.cpp cluster/clients/lock_client.cpp cluster/replica.cpp
     ${PROJECT_SOURCE_DIR}/client/history_pin.cpp ${PROJECT_SOURCE_DIR}/client/internal/watch_core.cpp
+    ${PROJECT_SOURCE_DIR}/client/cluster_overview.cpp ${PROJECT_SOURCE_DIR}/client/shell/output/cluster_verdict.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
 set_source_files_properties(first_seeds.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_FIRST_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/first_seeds.txt")

@@ -108,6 +108,7 @@ const char* const rare_cases[] = {
     "replica.made",
     "replica.taken_in_again_within_a_term",
     "routing.driver_finds_a_change_under_way",
+    "status.quorum_lost",
     "routing.target_changed_under_way",
     "sessions.away_for_too_long",
     "sessions.ended_by_silence",

@@ -7,6 +7,7 @@
 #include "core/base/text/units.hpp"
 #include "messages/json/cluster.hpp"
 #include "client/shell/language/text_lists.hpp"
+#include "client/shell/output/cluster_verdict.hpp"
 #include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
@@ -60,25 +61,6 @@ std::string mode_of(const client::cluster_overview& overview) {
   return {};
 }
 
-bool is_restoring(const client::cluster_overview& overview) {
-  return std::any_of(overview.partitions.begin(), overview.partitions.end(),
-                     [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
-}
-
-// "": the cluster does not move.
-std::string move_of(const client::cluster_overview& overview) {
-  if (overview.move.is_decided) return overview.move.text() + "; if that is still a standby, run \"cluster move\" again";
-  if (overview.move.has_begun()) return overview.move.text() + "; if \"cluster move\" was interrupted, run it again";
-  const bool is_closed = std::ranges::count(overview.partitions, kv::partition_mode::closed, &client::partition_overview::mode) != 0;
-  return is_closed ? "a cancelled move has left partitions closed; run \"cluster move cancel\" again" : "";
-}
-
-// A standby that can be promoted once it has written its present backup.
-bool is_working_standby(const client::cluster_overview& overview) {
-  return overview.standby.reached != timestamp{} &&
-         std::ranges::all_of(overview.partitions, [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
-}
-
 // "as of 2026-05-01 12:00:03 UTC, 42.0s behind".
 std::string standby_of(const client::cluster_overview& overview) {
   const auto& standby = overview.standby;
@@ -86,6 +68,14 @@ std::string standby_of(const client::cluster_overview& overview) {
   if (!is_working_standby(overview)) return "its promotion has not finished; run \"cluster promote\" again";
   return "as of " + date_of(unix_ms(standby.reached)) + ", " + format_duration(overview.standby_lag_ms) + " behind" +
          (standby.is_complete() ? "" : "; a later backup is written in part") + (standby.is_promotion_wanted ? "; it is to be promoted" : "");
+}
+
+// Whether moments since the last backup, or between two backups at the present pace, can be restored from none of them.
+bool are_backups_too_rare(const client::cluster_overview& overview) {
+  const auto last_ms = unix_ms(overview.backups.saved_until), before_ms = unix_ms(overview.backups.saved_before);
+  const auto age_ms_max = overview.history.age_ms_max.value_or(0);
+  if (last_ms == 0 || overview.standby.is_standby) return false;
+  return overview.history_since_ms > last_ms || (age_ms_max != 0 && before_ms != 0 && last_ms > before_ms + age_ms_max);
 }
 
 // The Unix time since which all partitions were verified; 0: some never were.
@@ -123,15 +113,6 @@ const client::member_overview* first_to_expire(const client::cluster_overview& o
   return first;
 }
 
-std::vector<std::string> down_members(const client::cluster_overview& overview) {
-  std::vector<std::string> names;
-  for (const auto& member : overview.members)
-    // One that was never started is not missed, nor one that has left and holds nothing any more.
-    if (!member.is_alive && (member.state == routing::member_state::active || (member.state == routing::member_state::leaving && member.replicas > 0)))
-      names.push_back(member.name);
-  return names;
-}
-
 std::size_t alive_members(const client::cluster_overview& overview) {
   return static_cast<std::size_t>(std::count_if(overview.members.begin(), overview.members.end(), [](const auto& member) { return member.is_alive; }));
 }
@@ -143,14 +124,6 @@ std::vector<std::string> awaited_members(const client::cluster_overview& overvie
   return names;
 }
 
-// "n2: the disk is full: …", a text for each.
-std::vector<std::string> troubles_of(const client::cluster_overview& overview) {
-  std::vector<std::string> texts;
-  for (const auto& member : overview.members)
-    for (const auto& trouble : member.troubles) texts.push_back(member.name + ": " + trouble);
-  return texts;
-}
-
 // "2", or "1; 2 waits for n3", where some nodes run a newer release than others.
 std::string levels(const client::cluster_overview& overview) {
   auto newest = overview.level;
@@ -159,11 +132,6 @@ std::string levels(const client::cluster_overview& overview) {
   for (const auto& member : overview.members)
     if (member.level < newest && member.state != routing::member_state::joining) missing.push_back(member.name);
   return decimal(overview.level) + (newest > overview.level && !missing.empty() ? "; " + decimal(newest) + " waits for " + joined(missing) : "");
-}
-
-std::size_t partitions_without_leader(const client::cluster_overview& overview) {
-  return static_cast<std::size_t>(std::count_if(overview.partitions.begin(), overview.partitions.end(),
-                                                [](const auto& partition) { return !partition.leader; }));
 }
 
 std::size_t staying_members(const client::cluster_overview& overview) {
@@ -276,25 +244,6 @@ std::vector<cell> heading(std::vector<std::string> titles) {
   return row;
 }
 
-verdict judge(const client::cluster_overview& overview) {
-  const auto down = down_members(overview);
-  const auto leaderless = partitions_without_leader(overview);
-  const auto down_text = down.empty() ? std::string() : joined(down) + (down.size() == 1 ? " does" : " do") + " not answer";
-  if (leaderless > 0)
-    return {tone::bad, "impaired",
-            "impaired: " + counted(leaderless, "partition") + (leaderless == 1 ? " has" : " have") + " no leader" +
-                (down.empty() ? "" : "; " + down_text)};
-  if (const auto move = move_of(overview); !move.empty()) return {tone::bad, "impaired", "impaired: clients are refused, because " + move};
-  if (is_restoring(overview) && !is_working_standby(overview))
-    return {tone::bad, "impaired",
-            "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
-  if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; every partition has a leader"};
-  if (const auto troubles = troubles_of(overview); !troubles.empty())
-    return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};
-  if (is_working_standby(overview)) return {tone::good, "healthy", "healthy: a standby, which refuses clients until \"cluster promote\""};
-  return {tone::good, "healthy", "healthy: every node answers and every partition has a leader"};
-}
-
 std::optional<admission> admission_of(const client::cluster_overview& overview) {
   using messages::openness;
   const auto who = [&](openness wanted) {
@@ -362,6 +311,10 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
                      tone::warning}});
   if (const auto saved = overview.backups.saved_until; saved != timestamp{})
     rows.push_back({{"last backup", tone::faint}, {date_of(unix_ms(saved))}});
+  if (are_backups_too_rare(overview))
+    rows.push_back({{"backups", tone::faint},
+                    {"they are further apart than the history reaches, so the moments between them are lost; back up more often, or keep more history",
+                     tone::warning}});
   if (const auto verified = verified_ms(overview); verified != 0) rows.push_back({{"last verify", tone::faint}, {date_of(verified)}});
   for (const auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, {trouble, tone::warning}});
   return table(rows, is_coloured);
@@ -437,6 +390,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
     }
   }
   if (overview.backups.saved_until != timestamp{}) object["last_backup"] = unix_ms(overview.backups.saved_until);
+  if (are_backups_too_rare(overview)) object["backups_too_rare"] = true;
   if (const auto verified = verified_ms(overview); verified != 0) object["last_verify"] = verified;
   if (const auto troubles = troubles_of(overview); !troubles.empty()) object["troubles"] = troubles;
   object["health"] = opinion.word;

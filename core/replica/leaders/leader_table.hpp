@@ -21,6 +21,9 @@ class leader_table {
   // Takes another node's report that it leads, if its term is newer or no leader is known. Then the term may be older: a
   // replica removed from its group may have begun a term that the group never reaches.
   change take_heard(const routing::partition_leader& word);
+  // To be called as often as leaders repeat their reports. Forgets the other nodes that have missed several rounds, since one
+  // that stops leading may have no successor to say so. Returns what has changed.
+  std::vector<routing::partition_leader> forget_silent(node_id self);
   // A replica of `self` was dropped, and can no longer say that it does not lead.
   void forget_own(partition_id partition, node_id self);
 
@@ -33,6 +36,7 @@ class leader_table {
 
   std::vector<routing::partition_leader> leaders_;
   std::vector<routing::partition_leader> last_named_;  // also while no leader is known
+  std::vector<int> silent_rounds_;                     // since the known leader was last named
 };
 
 }  // namespace kahuna::replica

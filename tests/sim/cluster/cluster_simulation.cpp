@@ -426,6 +426,7 @@ void cluster_simulation::settle(std::int64_t patience) {
   if (world_.options.checks_rescue() && world_.options.ephemeral_percent != 0) audit_changes_of_logs();
   if (world_.options.checks_rescue() && world_.options.nodes >= 3) audit_cut_link();
   for (int p = 0; p < world_.options.partitions; ++p) compare_replicas(nth_partition(p), patience);
+  if (world_.options.ends_in_outage) audit_status();
 }
 
 void cluster_simulation::audit_coordination() {

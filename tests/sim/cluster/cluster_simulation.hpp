@@ -81,6 +81,10 @@ class cluster_simulation {
   void audit_changes_of_logs();
   // Every partition is served while one link is cut, also if that begins during a change of its log.
   void audit_cut_link();
+  // Ends the run with a lasting outage, and checks what `status` says of it.
+  void audit_status();
+  // Returns whether links may have been cut.
+  bool begin_outage();
   // nullptr: no running node leads it.
   node* leader_of_log(partition_id log) const;
 

@@ -13,6 +13,7 @@ namespace kahuna::testing {
 namespace {
 
 constexpr std::int64_t told_every_us = 200'000;
+constexpr std::int64_t silence_judged_every_us = 1'000'000;
 constexpr std::int64_t reached_for_us = 700'000;
 
 routing::membership_options options_of(const cluster_options& given) {
@@ -115,6 +116,9 @@ void node_members::tick() {
   step(routing::membership_tick{});
   if (!host_.zone().empty()) step(routing::zone_told{host_.id(), host_.zone()});
   if (world_.now() - told_at_ >= told_every_us) tell_everybody(false);
+  if (world_.now() - silence_judged_at_ < silence_judged_every_us) return;
+  silence_judged_at_ = world_.now();
+  leaders_.forget_silent(host_.id());
 }
 
 // As actors/cluster/cluster_leaders.cpp does it. Whether partitions are to share a log changes now and then, for all nodes at once; and with

@@ -56,6 +56,8 @@ class node_members {
 
   const map_pointer& map() const { return map_; }
   const routing::partition_leader& leader_of(partition_id partition) const { return leaders_.of(partition); }
+  const std::vector<routing::partition_leader>& leaders() const { return leaders_.all(); }
+  std::set<node_id> reached() const;
   // Whether there is a way to it.
   bool is_peer(node_id node) const;
   // Tells it the newest map, whatever it is to the cluster.
@@ -67,7 +69,6 @@ class node_members {
   void adopt(routing::partition_map map);
   void send_order(const routing::group_order& order);
   void ask_system(kahuna::replica::system_question asked);
-  std::set<node_id> reached() const;
   void tell_reachable();
   void change_logs();
   void tell_everybody(bool is_map_told);
@@ -84,6 +85,7 @@ class node_members {
   std::uint64_t last_command_token_ = 0;
   std::map<std::uint64_t, answer_handler> commands_;
   std::int64_t told_at_ = 0;
+  std::int64_t silence_judged_at_ = 0;
   std::uint64_t log_turn_ = 0;
   kahuna::replica::join_attempts join_attempts_;
 };

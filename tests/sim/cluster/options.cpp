@@ -130,6 +130,7 @@ class option_drawer {
       o_.zone_interval_ms = choose_.sometimes("zones", {o_.member_interval_ms == 0 ? 3 : 2, 3}, 30, 500);
     }
     o_.silence_ms = choose_.has("impatient", 1, 2) ? choose_.number("impatient", 100, 1'000) : 10'000;
+    o_.ends_in_outage = choose_.has("outage", is_plain_ ? 0 : 1, 2);
     if (o_.member_interval_ms == 0) return;
     o_.loses_joining = choose_.has("lost_joiners", 1, 8);
     o_.changes_factor = choose_.has("factor", 1, 6);
@@ -243,6 +244,7 @@ std::string cluster_options::describe() const {
         << faults_ms << " ms";
   if (etcd_writers != 0)
     out << "; etcd's clients: " << etcd_writers << " write, " << etcd_lease_holders << " hold leases, " << etcd_watchers << " watch";
+  if (ends_in_outage) out << "; ends in an outage";
   if (verifies) out << "; replicas are verified";
   if (changes_factor) out << "; the replication factor changes";
   if (is_formed_anew) out << "; formed anew";

@@ -62,6 +62,21 @@ CAF_TEST(a node that does not answer is down and its replica unknown) {
   CAF_CHECK_EQUAL(overview.partitions[0].replicas[1].state->lag.value_or(99), 1u);
 }
 
+CAF_TEST(a leader that has stepped down is believed before those that have only heard of it) {
+  const auto map = routing::form_cluster({{"n1", "h:1"}, {"n2", "h:2"}, {"n3", "h:3"}, {"n4", "h:4"}}, 1, 3);
+  const auto former = map.placements[0].voters.front();
+  auto other = n1;
+  while (std::ranges::count(map.placements[0].voters, other) != 0) other = node_id{other.value + 1};
+  const cluster_reply heard{0, other, {former, other}, {{partition_id{0}, term_id{4}, former}}, {}};
+  const auto leader_if_in = [&](std::uint64_t term) {
+    const auto own = said(former, {former, other}, term, no_node, role_kind::follower, 5, 5);
+    return merge_views(map, {heard, own}).partitions[0].leader;
+  };
+  CAF_CHECK(!leader_if_in(4));
+  // It was asked before its election.
+  CAF_CHECK(leader_if_in(3));
+}
+
 CAF_TEST(the highest term says who leads) {
   // n3 was cut off as leader of term 4, and does not know of term 5 yet.
   const auto overview = merge_views(

@@ -394,3 +394,22 @@ CAF_TEST(a cluster is not healthy while a restore has closed it) {
   CAF_CHECK_EQUAL(judge(overview).word, "impaired");
   CAF_CHECK(status_lines(overview, false).find("if the restore was interrupted, run it again") != std::string::npos);
 }
+
+CAF_TEST(status warns if backups are further apart than the history reaches) {
+  constexpr std::uint64_t hour_ms = 3'600'000, last_ms = 1'700'000'000'000;
+  const auto warns = [&](std::uint64_t apart_ms, std::optional<std::uint64_t> age_ms_max, std::uint64_t history_since_ms) {
+    auto overview = two_nodes(false, false);
+    overview.backups = {timestamp_at(last_ms), timestamp_at(last_ms - apart_ms)};
+    overview.history.age_ms_max = age_ms_max;
+    overview.history_since_ms = history_since_ms;
+    json::value status;
+    put_status(status, overview);
+    const bool is_shown = status_lines(overview, false).find("further apart than the history") != std::string::npos;
+    CAF_CHECK_EQUAL(status.contains("backups_too_rare"), is_shown);
+    return is_shown;
+  };
+  CAF_CHECK(warns(24 * hour_ms, hour_ms, 0));
+  CAF_CHECK(warns(hour_ms, std::nullopt, last_ms + 1));
+  CAF_CHECK(!warns(hour_ms / 2, hour_ms, last_ms - hour_ms));
+  CAF_CHECK(!warns(24 * hour_ms, 0, 0));
+}

@@ -56,3 +56,23 @@ CAF_TEST(a replica that is gone does not lead any more) {
   CAF_CHECK(table.led_by(n1).empty());
   CAF_CHECK(table.take_heard(word(1, n2)).is_leader);
 }
+
+CAF_TEST(a leader that no longer says so is forgotten until it does again) {
+  replica::leader_table table(2);
+  table.take_own({partition_id{0}, term_id{2}, n1});
+  for (int round = 0; round < 10; ++round) {
+    table.take_heard(word(5, n2));
+    CAF_CHECK(table.forget_silent(n1).empty());
+  }
+  for (int round = 0; round < 3; ++round) {
+    // The word of a former leader does not keep its successor in the table.
+    table.take_heard(word(4, n3));
+    CAF_CHECK(table.forget_silent(n1).empty());
+  }
+  CAF_CHECK(table.forget_silent(n1) == std::vector{word(5, no_node)});
+  CAF_CHECK(table.forget_silent(n1).empty());
+  CAF_CHECK_EQUAL(table.led_by(n1).size(), 1u);
+  const auto again = table.take_heard(word(5, n2));
+  CAF_CHECK(again.is_any && !again.is_leader);
+  CAF_CHECK(table.forget_silent(n1).empty());
+}

@@ -1,0 +1,71 @@
+#include "client/shell/output/cluster_verdict.hpp"
+
+#include <algorithm>
+
+#include "client/shell/language/text_lists.hpp"
+
+namespace kahuna::cli {
+
+bool is_restoring(const client::cluster_overview& overview) {
+  return std::any_of(overview.partitions.begin(), overview.partitions.end(),
+                     [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
+}
+
+std::string move_of(const client::cluster_overview& overview) {
+  if (overview.move.is_decided) return overview.move.text() + "; if that is still a standby, run \"cluster move\" again";
+  if (overview.move.has_begun()) return overview.move.text() + "; if \"cluster move\" was interrupted, run it again";
+  const bool is_closed =
+      std::ranges::count(overview.partitions, kv::partition_mode::closed, &client::partition_overview::mode) != 0;
+  return is_closed ? "a cancelled move has left partitions closed; run \"cluster move cancel\" again" : "";
+}
+
+bool is_working_standby(const client::cluster_overview& overview) {
+  return overview.standby.reached != timestamp{} && std::ranges::all_of(overview.partitions, [](const auto& partition) {
+           return partition.mode == kv::partition_mode::restoring;
+         });
+}
+
+std::vector<std::string> down_members(const client::cluster_overview& overview) {
+  std::vector<std::string> names;
+  for (const auto& member : overview.members)
+    // One that was never started is not missed, nor one that has left and holds nothing any more.
+    if (!member.is_alive && (member.state == routing::member_state::active ||
+                             (member.state == routing::member_state::leaving && member.replicas > 0)))
+      names.push_back(member.name);
+  return names;
+}
+
+std::vector<std::string> troubles_of(const client::cluster_overview& overview) {
+  std::vector<std::string> texts;
+  for (const auto& member : overview.members)
+    for (const auto& trouble : member.troubles) texts.push_back(member.name + ": " + trouble);
+  return texts;
+}
+
+std::size_t partitions_without_leader(const client::cluster_overview& overview) {
+  return static_cast<std::size_t>(std::count_if(overview.partitions.begin(), overview.partitions.end(),
+                                                [](const auto& partition) { return !partition.leader; }));
+}
+
+verdict judge(const client::cluster_overview& overview) {
+  const auto down = down_members(overview);
+  const auto leaderless = partitions_without_leader(overview);
+  const auto down_text = down.empty() ? std::string() : joined(down) + (down.size() == 1 ? " does" : " do") + " not answer";
+  if (leaderless > 0)
+    return {tone::bad, "impaired",
+            "impaired: " + counted(leaderless, "partition") + (leaderless == 1 ? " has" : " have") + " no leader" +
+                (down.empty() ? "" : "; " + down_text)};
+  if (const auto move = move_of(overview); !move.empty())
+    return {tone::bad, "impaired", "impaired: clients are refused, because " + move};
+  if (is_restoring(overview) && !is_working_standby(overview))
+    return {tone::bad, "impaired",
+            "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
+  if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; every partition has a leader"};
+  if (const auto troubles = troubles_of(overview); !troubles.empty())
+    return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};
+  if (is_working_standby(overview))
+    return {tone::good, "healthy", "healthy: a standby, which refuses clients until \"cluster promote\""};
+  return {tone::good, "healthy", "healthy: every node answers and every partition has a leader"};
+}
+
+}  // namespace kahuna::cli
