@@ -69,6 +69,8 @@ struct client_options {
   bool is_pinned = false;
   // The zone in which this program runs, as the nodes' --zone names it. Reads then go to a replica in that zone.
   std::string zone{};
+  // false: the client connects only to the endpoints, which forward its requests.
+  bool dials_members = true;
 };
 
 struct access_report;

@@ -549,10 +549,11 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
   core_options.endpoints = std::move(options.endpoints);
   core_options.is_pinned = options.is_pinned;
   core_options.zone = std::move(options.zone);
+  core_options.dials_members = options.dials_members;
   core_options.are_nodes_certified = state.certificates != nullptr;
   if (const auto* host = messages::host_of(self->system())) {
     core_options.is_hosted = true;
-    core_options.dials_members = host->dialing.use_count() <= host->dialing_clients_max;
+    core_options.dials_members &= host->dialing.use_count() <= host->dialing_clients_max;
     if (core_options.dials_members) state.dialing = host->dialing;
   }
   state.core = std::make_unique<client_core>(std::move(core_options), prng(state.seed), now_of(self));

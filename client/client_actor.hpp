@@ -44,6 +44,7 @@ struct client_actor_options {
   bool is_relay = false;  // it has a client_options::relay_budget
   bool is_pinned = false;
   std::string zone{};
+  bool dials_members = true;
 };
 
 // Answered once a node has said welcome; with an error once all that answer refuse, or where none did within `patience`.

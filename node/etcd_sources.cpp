@@ -34,9 +34,7 @@ etcd::status_response etcd_status_of(const actors::node_status& known) {
 
 std::optional<error> judge_etcd_caller(const access::access_record& users, const messages::act_for& who,
                                        const access::needs& wanted, std::string_view deed, audit& audited) {
-  actors::peer_identity caller{{security::owner_kind::user, who.user}};
-  if (who.shown_by == messages::shown_by::password) caller.means = actors::login_means::password;
-  caller.since_ms = caller.certificate_since_ms = who.since_ms;
+  const auto caller = actors::identity_of(who);
   auto why = actors::why_out(users, caller);
   const auto kind = why ? audit_kind::refusal : audit_kind::denial;
   if (!why && !wanted.empty()) why = access::rights::of(users, who.user).refusal(wanted);

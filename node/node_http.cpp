@@ -3,6 +3,7 @@
 #include <climits>
 #include <utility>
 
+#include "actors/gateway/client_rights.hpp"
 #include "config/version.hpp"
 #include "node/etcd_sources.hpp"
 #include "node/monitoring/http_load.hpp"
@@ -66,6 +67,9 @@ web::common::front_settings running_node::implementation::front_settings() const
   settings.users = [users = access] {
     const bool is_compared = users->is_compared();
     return web::common::known_users{users->newest(), is_compared};
+  };
+  settings.is_login_valid = [](const access::access_record& users, const messages::act_for& who) {
+    return !actors::why_out(users, actors::identity_of(who));
   };
   settings.places = [places = http_places] {
     std::vector<web::common::node_place> reached;

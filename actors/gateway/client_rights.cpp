@@ -45,6 +45,18 @@ std::optional<error> why_out(const access::access_record& record, const peer_ide
   return std::nullopt;
 }
 
+peer_identity identity_of(const messages::act_for& who) {
+  peer_identity user{{security::owner_kind::user, who.user}};
+  if (who.shown_by == messages::shown_by::password) {
+    user.means = login_means::password;
+    user.since_ms = who.since_ms;
+  } else {
+    user.certificate_since_ms = who.since_ms;
+    user.certificate_serial = who.certificate;
+  }
+  return user;
+}
+
 error not_known_yet() {
   return {errc::unavailable,
           "this node's users and rights may be old, and do not let you in: it has reached too few other nodes since its start; "

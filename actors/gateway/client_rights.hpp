@@ -11,12 +11,15 @@
 #include "core/access/access_record.hpp"
 #include "core/access/rights.hpp"
 #include "core/api/operation.hpp"
+#include "messages/access_messages.hpp"
 
 namespace kahuna::actors {
 
 // Returns unauthenticated, with what to do, if the user is unknown or disabled, its certificate was revoked, or its password
 // was changed.
 std::optional<error> why_out(const access::access_record& record, const peer_identity& owner);
+// The user for whom a node acts.
+peer_identity identity_of(const messages::act_for& who);
 // Answers a user that is refused before this node has compared its record with other nodes. The record may be old: the node may
 // have been down when the user was added, and have started again before the others.
 error not_known_yet();

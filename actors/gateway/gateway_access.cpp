@@ -172,15 +172,7 @@ std::optional<std::string> begin_acting(gateway_pointer self, gateway_connection
   const bool is_members = owner != nullptr && owner->identity.kind == security::owner_kind::node &&
                           routing::find_member(self->state.settings.map, owner->identity.name) != nullptr;
   if (!is_members || asked.user.empty()) return "acts for a user without a member's certificate, or without the user's name";
-  peer_identity user{{security::owner_kind::user, std::move(asked.user)}};
-  if (asked.shown_by == messages::shown_by::password) {
-    user.means = login_means::password;
-    user.since_ms = asked.since_ms;
-  } else {
-    user.certificate_since_ms = asked.since_ms;
-    user.certificate_serial = std::move(asked.certificate);
-  }
-  connection.logged_in = std::move(user);
+  connection.logged_in = identity_of(asked);
   connection.acts_from = std::move(asked.address);
   return std::nullopt;
 }

@@ -67,7 +67,7 @@ result<std::shared_ptr<client::implementation>> client::implementation::start(cl
     begun->lanes.emplace_back().actor =
         spawn_client(system, {options.endpoints, options.timeout, std::move(listener), options.certs, options.user,
                               std::string(secret.view()), options.act_for, options.relay_budget != nullptr, options.is_pinned,
-                              options.zone});
+                              options.zone, options.dials_members});
   }
   begun->options = std::move(options);
   return begun;

@@ -213,6 +213,7 @@ rights rights::of_node(std::string_view name) {
   auto found = std::make_shared<contents>();
   found->user = "node " + std::string(name);
   found->may_observe = true;
+  for (const auto what : {right::read, right::write}) found->add({what, range_kind::prefix, std::string(cursor_prefix)});
   rights made;
   made.contents_ = std::move(found);
   return made;

@@ -15,6 +15,9 @@
 
 namespace kahuna::access {
 
+// Nodes keep the cursors of their Redis ports under this prefix. A grant that covers it by accident covers all Redis keys too.
+inline constexpr std::string_view cursor_prefix = "redis#cursor:";
+
 // Returns permission_denied; the text names the `grant` that would allow it.
 error refusal_of(std::string_view user, const need& wanted);
 
@@ -22,7 +25,7 @@ class rights {
  public:
   // An unknown or disabled user has none.
   static rights of(const access_record& record, std::string_view user);
-  // For a node that connects like a client: it may observe.
+  // For a node that connects like a client: it may observe, and use the keys of cursors.
   static rights of_node(std::string_view name);
   // For clients of an open node.
   static rights all();

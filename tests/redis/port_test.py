@@ -171,6 +171,10 @@ class Keys(WithCluster):
                          [OK, b"\0\xff", -1, [b"f", b"v"], 0])
         self.assertAlmostEqual(self.client.ask("TTL", "hash"), 3600, delta=PATIENCE_SECONDS)
 
+    def test_the_timeout_of_a_read_does_not_speak_of_a_write(self) -> None:
+        busy = ["EVAL", "local sum = 0 for i = 1, 300000 do sum = sum + i end return 1", 0]
+        self.refused(self.client.ask_all([["MULTI"], *[busy] * 9000, ["EXEC"]])[-1], "[A-Z]+ (?!.*may have been applied)")
+
 
 class Secured(WithCluster):
     settings = {"options": ["--audit-log", "audit.log", "--audit-writes"], "is_secured": True}
@@ -229,6 +233,28 @@ class Secured(WithCluster):
         self.assertEqual(self.client.ask_all([["FLUSHDB"], ["KEYS", "*"], ["SELECT", 1]]), [OK, [], OK])
         for command in ("GET k", "SET k v", "INCR k", "WATCH k", "SCAN 0", "KEYS *", "FLUSHDB", "EVAL return 1 k", "SCRIPT LOAD return"):
             self.refused(self.client.ask(*command.split()), "NOPERM")
+
+    def test_a_reader_can_scan_and_its_cursor_is_its_own(self) -> None:
+        self.log_in()
+        keys = self.fill(self.client, 2500)
+        reader, neighbour = self.connect(), self.connect()
+        self.assertEqual(reader.ask("AUTH", *self.add_user(f"read on prefix redis0:{self.key}:")), OK)
+        self.assertEqual(reader.scan("MATCH", f"{self.key}:*"), keys)
+        # Another user can neither use a cursor, nor find it under the prefix that users share for scripts.
+        cursor, _ = reader.ask("SCAN", 0, "MATCH", f"{self.key}:*")
+        self.assertEqual(neighbour.ask("AUTH", *self.add_user()), OK)
+        self.refused(neighbour.ask("SCAN", cursor), "ERR invalid cursor")
+        self.assertNotIn(self.key, self.cluster.run("scan", "by", "prefix", "redis0:__kahuna:"))
+        self.assertTrue(reader.ask("SCAN", cursor, "MATCH", f"{self.key}:*")[1])
+
+    def test_an_idle_connection_ends_with_its_login(self) -> None:
+        self.log_in()
+        for change in ("disable", "remove", "secret"):
+            (name, secret), idle = self.add_user(), self.connect()
+            self.assertEqual(idle.ask("AUTH", name, secret), OK)
+            self.cluster.run("user", change, name)
+            self.assertEqual(idle.read_until_closed(), [])
+        self.assertEqual(self.client.ask("PING"), PONG)
 
     def test_a_denial_spares_a_pipeline_and_undoes_a_transaction(self) -> None:
         self.log_in(f"read, write on key redis0:{self.key}")

@@ -20,7 +20,8 @@ front::front(front_settings settings, executor& thread)
       context_(new call_context{thread, settings_.memory, share_of_reserve(settings_.memory, 8 * settings_.threads),
                                 settings_.calls_with_items}),
       logins_(relaying(settings_), settings_.certs, thread),
-      callers_(settings_.users, thread, settings_.audited, settings_.passwords) {}
+      callers_(settings_.users, thread, settings_.audited, settings_.passwords),
+      guard_(settings_.users, settings_.is_login_valid, thread) {}
 
 void front::identify(const request& asked, call_record& record, logins::found then) {
   if (asked.from.is_trusted) return logins_.find(std::nullopt, 0, std::move(then));

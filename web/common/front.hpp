@@ -17,6 +17,7 @@
 #include "core/base/format_level.hpp"
 #include "web/common/callers.hpp"
 #include "web/common/cluster_call.hpp"
+#include "web/common/login_guard.hpp"
 #include "web/common/logins.hpp"
 #include "web/executor.hpp"
 #include "web/served_call.hpp"
@@ -49,6 +50,7 @@ struct front_settings {
   std::uint32_t value_bytes_max = 1 << 20;
   std::shared_ptr<memory_budget> memory{};  // the same as the server's; nullptr: there is no bound
   audit* audited = nullptr;                 // hears of wrong passwords
+  login_judge is_login_valid{};             // empty: logins never end
 
   // The fronts of all threads are made from copies of these settings, so they share the following.
   std::size_t threads = 1;
@@ -70,6 +72,9 @@ class front {
   void identify(const caller& from, std::string user, security::secret_bytes password, call_record& record, logins::found then);
   // The same for a caller whose user is known.
   void act_for(const messages::act_for& who, call_record& record, logins::found then);
+  // Finds the client that has the rights of this node itself. Requires that the node has a certificate.
+  void act_as_node(logins::found then) { logins_.find_own(std::move(then)); }
+  login_guard& guard() { return guard_; }
   void log_in(const request& asked, std::string body, callers::made then) {
     callers_.log_in(asked, std::move(body), std::move(then));
   }
@@ -84,6 +89,7 @@ class front {
   const std::shared_ptr<call_context> context_;
   logins logins_;
   callers callers_;
+  login_guard guard_;
 };
 
 }  // namespace kahuna::web::common

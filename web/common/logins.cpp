@@ -26,7 +26,10 @@ void logins::find(const std::optional<messages::act_for>& who, std::uint64_t los
 
 void logins::connect(const login_name& name, const std::optional<messages::act_for>& who) {
   auto options = usual_;
-  options.act_for = who;
+  const bool is_own = who && who->user.empty();
+  if (!is_own) options.act_for = who;
+  // Nodes of earlier releases give a node's client no rights on keys, but they accept what this node forwards.
+  options.dials_members = !is_own;
   if (who) options.certs = certs_;
   client::client::submit_connect(std::move(options),
                                  [this, name, who, life = std::weak_ptr(life_)](result<client::client> opened) {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "client/client.hpp"
@@ -40,6 +41,8 @@ class logins {
   // `who`: empty if everything is allowed. `then` runs once, now or after connecting. Errors: those of connecting, overloaded.
   // `lost_at_ms` is that of the user's record.
   void find(const std::optional<messages::act_for>& who, std::uint64_t lost_at_ms, found then);
+  // The same for the client that has the rights of this node itself.
+  void find_own(found then) { find(messages::act_for{.user = {}, .address = "node"}, 0, std::move(then)); }
 
  private:
   // Logins of one user differ in their credentials, and in the address for the audit log.

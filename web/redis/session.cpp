@@ -12,6 +12,9 @@ constexpr std::size_t portion_bytes = 64 << 10;
 // A step of this size runs in one turn of its leader (core/kv/partition/whole_transaction_runner.cpp).
 constexpr std::size_t pipeline_keys_max = 64, pipeline_bytes_max = 128 << 10;
 
+constexpr std::string_view timeout_text =
+    "the cluster did not answer in time, and no key was changed; repeat the command, or give it less work";
+
 std::string code_of(errc code) {
   if (code == errc::permission_denied) return "NOPERM";
   if (code == errc::unauthenticated) return "NOAUTH";
@@ -21,7 +24,11 @@ std::string code_of(errc code) {
 
 }  // namespace
 
-reply reply_to(const error& why) { return failure(code_of(why.code) + ' ' + why.message); }
+reply reply_to(const error& why) {
+  // The client cannot tell a step without writes from one with them, so its text may speak of a write.
+  const std::string_view text = why.code == errc::timeout ? timeout_text : why.message;
+  return failure(code_of(why.code) + ' ' + std::string(text));
+}
 
 std::vector<conversation_maker> make_port(const std::vector<std::shared_ptr<common::front>>& fronts, port_settings settings) {
   const auto shared = std::make_shared<port>();
@@ -67,19 +74,20 @@ std::string session::own_key(const std::string& name) const {
 }
 
 // A full disk must not stop the scans by which programs find keys to delete. So the key is ephemeral if it has to be.
-void session::store_own(kv::set_request request, const std::function<void()>& then) {
-  ask(request, [this, request, then](const result<kv::set_response>& set) {
+void session::store_own(const principal_pointer& by, kv::set_request request, const std::function<void()>& then) {
+  ask(by->cluster, request, [this, by, request, then](const result<kv::set_response>& set) {
     if (set) return then();
     if (set.error().code != errc::read_only || request.space == kv::durability::ephemeral) return fail(set.error());
-    store_own({.key = request.key, .value = request.value, .space = kv::durability::ephemeral, .expires = request.expires},
+    store_own(by, {.key = request.key, .value = request.value, .space = kv::durability::ephemeral, .expires = request.expires},
               then);
   });
 }
 
-void session::load_own(kv::get_request request, const std::function<void(const result<kv::get_response>&)>& then) {
-  ask(request, [this, request, then](const result<kv::get_response>& found) {
+void session::load_own(const principal_pointer& by, kv::get_request request,
+                       const std::function<void(const result<kv::get_response>&)>& then) {
+  ask(by->cluster, request, [this, by, request, then](const result<kv::get_response>& found) {
     if (!found || found->is_found || request.space == kv::durability::ephemeral) return then(found);
-    load_own({request.key, kv::durability::ephemeral}, then);
+    load_own(by, {request.key, kv::durability::ephemeral}, then);
   });
 }
 
@@ -104,6 +112,7 @@ void session::end(std::string_view reason) {
 void session::detach() {
   carrier_ = nullptr;
   login_pause_.reset();
+  guarded_.reset();
   left_claim_.force(held_bytes());
 }
 

@@ -76,6 +76,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
     bool is_refused = false;
   };
   struct scan;
+  using principal_pointer = std::shared_ptr<common::principal>;
 
   // Returns a callback that continues this session on the server's thread, unless its connection has closed. The session
   // serves nothing else until then.
@@ -97,21 +98,27 @@ class session final : public conversation, public std::enable_shared_from_this<s
     thread().work(std::move(job), done, executor::lane::usual, [done] { done(std::nullopt); });
   }
   template <class Request, class Then>
-  void ask(Request request, Then then) {
+  void ask(client::client& by, Request request, Then then) {
     using response = typename Request::response_type;
-    cluster().submit(std::move(request), await<kv::operation_response>([then = std::move(then)](kv::operation_response answer) {
-                       then(client::answer_as<response>(std::move(answer)));
-                     }));
+    by.submit(std::move(request), await<kv::operation_response>([then = std::move(then)](kv::operation_response answer) {
+                then(client::answer_as<response>(std::move(answer)));
+              }));
+  }
+  template <class Request, class Then>
+  void ask(Request request, Then then) {
+    ask(cluster(), std::move(request), std::move(then));
   }
 
   // --- session
   static const own_command* find_own(const shared_bytes& name);
   kv::limits bounds() const { return {front_.settings().value_bytes_max}; }
   const std::vector<shared_bytes>& words() const { return command_.words; }
-  // Returns the key of a script or cursor. It is in the database, so that the rights on the database cover it.
+  // Returns the key of a script. It is in the database, so that the rights on the database cover it.
   std::string own_key(const std::string& name) const;
-  void store_own(kv::set_request request, const std::function<void()>& then);
-  void load_own(kv::get_request request, const std::function<void(const result<kv::get_response>&)>& then);
+  // These store and load a script or a cursor with the rights of `by`.
+  void store_own(const principal_pointer& by, kv::set_request request, const std::function<void()>& then);
+  void load_own(const principal_pointer& by, kv::get_request request,
+                const std::function<void(const result<kv::get_response>&)>& then);
   bool is_cluster_upgraded() const { return front_.settings().level() >= kv::format_level_of_redis; }
   read_command* peek();
   void serve_next();
@@ -146,6 +153,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void forget_watched();
 
   // --- session_login
+  void take_login(const principal_pointer& by);
   void identify();
   void log_in(const std::string& user, const shared_bytes& password, std::function<void()> then);
   void serve_auth();
@@ -164,6 +172,9 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_script();
 
   // --- session_scans
+  std::string cursor_key(std::uint64_t cursor) const;
+  // Continues with the client that may use the keys of cursors, or answers the command with an error.
+  void find_cursor_keeper(std::function<void(const principal_pointer&)> then);
   void begin_scan(const std::shared_ptr<scan>& walk);
   void continue_scan(const std::shared_ptr<scan>& walk);
   void collect(const std::shared_ptr<scan>& walk);
@@ -189,7 +200,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   std::string out_;
   bool is_ending_ = false;
   std::optional<messages::act_for> login_;  // an idle session keeps this instead of its client, since those are limited
-  bool has_sent_password_ = false;          // its certificate does not count then
+  common::login_guard::ticket guarded_;
+  bool has_sent_password_ = false;  // its certificate does not count then
   bool is_resp3_ = false;
   std::uint8_t database_ = 0;
   std::optional<transaction> multi_;

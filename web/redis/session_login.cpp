@@ -21,6 +21,17 @@ std::optional<reply> check_label(const shared_bytes& label) {
 
 }  // namespace
 
+// A connection that has logged in has no idle timeout, so it has to end with its login.
+void session::take_login(const principal_pointer& by) {
+  by_ = by;
+  if (!by->login) return;
+  guarded_ = front_.guard().add(*by->login, [this] {
+    const auto self = shared_from_this();
+    end({});
+    if (awaited_ == 0) carrier_->wake();
+  });
+}
+
 // A pipeline goes on after an error. If the refused command is MULTI or SELECT, the following ones would do something else
 // than was meant. So a failure that may pass by itself ends the connection.
 void session::identify() {
@@ -31,7 +42,11 @@ void session::identify() {
                           (asked.from.distrust.empty() ? "Send AUTH with a user and a password." : asked.from.distrust)));
   auto then = await<found_principal>([this](const found_principal& by) {
     if (by) {
-      by_ = *by;
+      // A session that had given its client back is guarded already.
+      if (login_)
+        by_ = *by;
+      else
+        take_login(*by);
       return dispatch();
     }
     fail(by.error());
@@ -47,7 +62,7 @@ void session::log_in(const std::string& user, const shared_bytes& password, std:
   }
   auto checked = await<found_principal>([this, user, password, then = std::move(then)](const found_principal& by) {
     if (by) {
-      by_ = *by;
+      take_login(*by);
       has_sent_password_ = true;
       return then();
     }

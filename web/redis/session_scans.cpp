@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "client/internal/machine.hpp"
+#include "core/access/rights.hpp"
 #include "web/redis/session.hpp"
 
 namespace kahuna::web::redis {
@@ -53,6 +54,19 @@ struct session::scan {
   bool may_have_deleted = false;
 };
 
+// Another user, or another database, does not find the cursor.
+std::string session::cursor_key(std::uint64_t cursor) const {
+  return std::string(access::cursor_prefix) + std::to_string(cursor) + ':' + std::to_string(database_) + ':' + user();
+}
+
+// A cursor holds the name of a key, so no user gets a right on cursors. The node stores them for its users.
+void session::find_cursor_keeper(std::function<void(const principal_pointer&)> then) {
+  if (!by_->login) return then(by_);
+  front_.act_as_node(await<result<principal_pointer>>([this, then = std::move(then)](const result<principal_pointer>& node) {
+    node ? then(*node) : fail({errc::unavailable, "the cursor cannot be stored or read now; retry: " + node.error().message});
+  }));
+}
+
 void session::begin_scan(const std::shared_ptr<scan>& walk) {
   const auto pattern = walk->filter.pattern.view();
   const auto literal = pattern.substr(0, pattern.find_first_of("*?[\\"));
@@ -89,9 +103,10 @@ void session::collect(const std::shared_ptr<scan>& walk) {
   if (walk->found.size() > result_meter::bytes_max) return answer(failure("ERR the keys take more than 64 MiB; use SCAN"));
   if (const auto wrong = walk->meter.add(walk->found.size() - before)) return fail(*wrong);
   if (walk->to_examine.value_or(1) > 0) return continue_scan(walk);
-  const auto cursor = new_cursor();
-  store_own({.key = own_key("cursor:" + std::to_string(cursor)), .value = walk->position, .expires = cursor_lifetime},
-            [this, walk, cursor] { end_scan(*walk, cursor); });
+  find_cursor_keeper([this, walk, cursor = new_cursor()](const principal_pointer& keeper) {
+    store_own(keeper, {.key = cursor_key(cursor), .value = walk->position, .expires = cursor_lifetime},
+              [this, walk, cursor] { end_scan(*walk, cursor); });
+  });
 }
 
 void session::flush(const std::shared_ptr<scan>& walk) {
@@ -136,11 +151,13 @@ void session::serve_scan() {
     }
   }
   if (cursor == 0) return begin_scan(walk);
-  load_own({own_key("cursor:" + std::to_string(*cursor))}, [this, walk, invalid](const result<kv::get_response>& found) {
-    if (!found) return fail(found.error());
-    if (!found->is_found) return answer(invalid());
-    walk->position = found->value.str();
-    begin_scan(walk);
+  find_cursor_keeper([this, walk, invalid, key = cursor_key(*cursor)](const principal_pointer& keeper) {
+    load_own(keeper, {key}, [this, walk, invalid](const result<kv::get_response>& found) {
+      if (!found) return fail(found.error());
+      if (!found->is_found) return answer(invalid());
+      walk->position = found->value.str();
+      begin_scan(walk);
+    });
   });
 }
 

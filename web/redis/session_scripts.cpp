@@ -44,7 +44,7 @@ void session::find_script(const shared_bytes& given, std::function<void(std::opt
   for (auto& c : digest) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
   if (digest.empty() || digest.find_first_not_of(hex_digits) != std::string::npos) return then(std::nullopt);
   if (auto text = port_.scripts.find(digest)) return then(std::move(text));
-  load_own({own_key("script:" + digest)}, [this, digest, then = std::move(then)](const result<kv::get_response>& found) {
+  load_own(by_, {own_key("script:" + digest)}, [this, digest, then = std::move(then)](const result<kv::get_response>& found) {
     if (!found && found.error().code != errc::permission_denied) return fail(found.error());
     if (!found || !found->is_found || found->value.size() > lua_text_bytes_max || sha1_of(found->value) != digest)
       return then(std::nullopt);
@@ -89,7 +89,7 @@ void session::serve_script() {
   if (!has_arity(command_, is_load ? 3 : -3)) return answer(failure(wrong_arity(is_load ? "script|load" : "script|exists")));
   if (!is_load) return tell_scripts(std::make_shared<reply>(reply{reply_kind::array}));
   learn_script(words()[2], [this](const std::string& digest) {
-    store_own({.key = own_key("script:" + digest), .value = words()[2], .expires = script_lifetime},
+    store_own(by_, {.key = own_key("script:" + digest), .value = words()[2], .expires = script_lifetime},
               [this, digest] { answer(bulk(digest)); });
   });
 }

@@ -161,6 +161,16 @@ CAF_TEST(an open node allows every request) {
   CAF_CHECK(!all.may_write_nothing());
 }
 
+CAF_TEST(a node may use the keys of cursors and no others) {
+  const auto node = rights::of_node("n1");
+  const auto cursor = std::string(cursor_prefix) + "7:0:ann";
+  for (const auto what : {right::read, right::write}) {
+    CAF_CHECK(node.may({what, range_kind::key, cursor}));
+    CAF_CHECK(!node.may({what, range_kind::key, "redis0:k"}));
+    CAF_CHECK(!node.may({what, range_kind::prefix, "redis"}));
+  }
+}
+
 CAF_TEST(a record with repeated or unsorted names is malformed) {
   auto record = record_of({{right::observe}});
   CAF_CHECK(is_well_formed(record));
