@@ -193,7 +193,7 @@ void check_upgrade(int level) {
   CAF_CHECK(after.output.find("r-1 not found") != std::string::npos);
   CAF_CHECK(after.output.find("0 events") != std::string::npos);
   serves();
-  // Released clients still work; a released node does not start.
+  // Released clients still work.
   const auto asked = run({old + "/kahuna-cli", "-c", nodes.endpoint(3), "--timeout", "5000"},
                          "set released \"client\"\nget released\ndelete released\n");
   CAF_CHECK_EQUAL(asked.status, 0);
@@ -201,10 +201,17 @@ void check_upgrade(int level) {
   CAF_REQUIRE(nodes.stop(1).has_value());
   nodes.set_program(1, old_node);
   nodes.start(1);
-  const auto refused = nodes.wait_for_end(1, milliseconds(10'000));
-  CAF_REQUIRE(refused.has_value());
-  CAF_CHECK_EQUAL(refused->status, 2);
-  CAF_CHECK(nodes.log(1).find("start that version") != std::string::npos);
+  // A released node starts only if it has the cluster's level.
+  if (level == kahuna::format_level_max) {
+    CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
+    serves();
+    CAF_REQUIRE(nodes.stop(1).has_value());
+  } else {
+    const auto refused = nodes.wait_for_end(1, milliseconds(10'000));
+    CAF_REQUIRE(refused.has_value());
+    CAF_CHECK_EQUAL(refused->status, 2);
+    CAF_CHECK(nodes.log(1).find("start that version") != std::string::npos);
+  }
   nodes.set_program(1, "");
   nodes.start_all_and_wait();
   serves();
@@ -280,6 +287,8 @@ CAF_TEST(a cluster of format level 5 is upgraded node by node under load) { chec
 
 CAF_TEST(a cluster of format level 6 is upgraded node by node under load) { check_upgrade(6); }
 
+CAF_TEST(a cluster of format level 7 is upgraded node by node under load) { check_upgrade(7); }
+
 CAF_TEST(a watch is told when keys from before the upgrade expire) {
   const auto old = released_programs(3);
   if (old.empty()) return;
@@ -301,4 +310,5 @@ CAF_TEST(released clients work with a new cluster) {
   check_released_client(4);
   check_released_client(5);
   check_released_client(6);
+  check_released_client(7);
 }
