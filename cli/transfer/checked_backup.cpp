@@ -68,10 +68,15 @@ std::int64_t checked_backup::etcd_revision() const {
   return newest;
 }
 
-result<backup::rescued_state> checked_backup::open_rescued() const {
+std::vector<backup::file_head> checked_backup::rescued_heads() const {
   std::vector<backup::file_head> heads;
+  heads.reserve(rescued_.size());
   for (const auto file : rescued_) heads.push_back(found_.files()[file].head);
-  return backup::rescued_state::open(opener_of(found_, rescued_), heads,
+  return heads;
+}
+
+result<backup::rescued_state> checked_backup::open_rescued() const {
+  return backup::rescued_state::open(opener_of(found_, rescued_), rescued_heads(),
                                      chain_.empty() ? timestamp{} : found_.files()[chain_.back()].head.as_of);
 }
 
@@ -142,10 +147,18 @@ result<checked_backup::description> checked_backup::describe_rescue() const {
     lines.push_back("no file has the partitions " + joined(missing) + ": their keys are lost, unless you also name a backup");
   }
   const bool is_incomplete = !missing.empty() && (chain_.empty() || !taken.empty());
-  if (is_incomplete || (superseded != 0 && !taken.empty()))
-    lines.emplace_back(
-        "the partitions are not from one moment, so a transaction on several of them may be restored only in part; check keys "
-        "that depend on each other");
+  std::vector<std::string> doubtful;
+  for (const auto partition : backup::partitions_without_majority(rescued_heads()))
+    doubtful.push_back(std::to_string(partition));
+  if (!doubtful.empty())
+    lines.push_back("the files are from fewer than a majority of the replicas of the partitions " + joined(doubtful) +
+                    ", so acknowledged writes may be missing there");
+  const bool is_mixed = is_incomplete || (superseded != 0 && !taken.empty());
+  if (is_mixed || (!doubtful.empty() && !taken.empty()))
+    lines.push_back(
+        std::string(is_mixed ? "the partitions are not" : "the partitions may not be") +
+        " from one moment, so a transaction on several of them may be restored only in part; check keys that depend "
+        "on each other");
   std::vector<std::string> undecided;
   for (const auto& key : state->undecided()) undecided.push_back(escape_text(key));
   if (!undecided.empty())

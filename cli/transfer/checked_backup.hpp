@@ -50,6 +50,7 @@ class checked_backup {
   std::size_t value_bytes_max = 0;  // of all values in the files
 
  private:
+  std::vector<backup::file_head> rescued_heads() const;
   result<backup::rescued_state> open_rescued() const;
   kept_state saved_state(const std::string& prefix) const;
 

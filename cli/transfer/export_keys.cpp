@@ -67,6 +67,10 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
                     (lacks_slash ? "; end the prefix with /" : "; export a prefix without this key, or leave out format env"),
                 false};
       }
+      if (!order.is_anyway && formats::runs_in_shell(*line))
+        return {"a shell that reads the .env file would run a part of the value of " + escape_text(item.key) +
+                    " as a command; change that value, or if no shell reads the file, write: format env anyway",
+                false};
       lines += *line;
       expiring += item.expires_at_ms != 0 || item.is_of_session ? 1 : 0;
     }

@@ -84,6 +84,10 @@ transfer_report report_on(const backup::archive& found, std::vector<error> fault
   if (auto why = found.mixture()) faults.push_back(std::move(*why));
   std::string lines;
   for (const auto& why : faults) lines += ended_by(why).summary + "\n";
+  const auto spans = found.covered();
+  for (std::size_t next = 1; next < spans.size() && faults.empty(); ++next)
+    lines += "no moment between " + write_date(unix_ms(spans[next - 1].upto)) + " and " +
+             write_date(unix_ms(spans[next].from)) + " can be restored, because no file has the changes of that time\n";
   if (found.files().empty() && !faults.empty()) return {lines.substr(0, lines.size() - 1), false};
   const bool is_empty = found.files().empty() && order.what == backup_command::action::verify;
   return {lines + counts + summary_of(found), faults.empty() && !is_empty};

@@ -76,7 +76,7 @@ transfer_report restore_part(client::client& connection, const restore_command& 
   change_result written;
   // Keys that earlier plans have written are reported however the command ends.
   const auto after_writes = [&](transfer_report report) {
-    if (shown->written_before != 0) report.summary += "; " + earlier_writes_of(*shown);
+    if (shown->written_before.all() != 0) report.summary += "; " + earlier_writes_of(*shown);
     return report;
   };
   for (int count = 0;; ++count) {
@@ -85,7 +85,8 @@ transfer_report restore_part(client::client& connection, const restore_command& 
     if (shown) follow(next, *shown, written);
     shown = std::make_shared<const change_plan>(std::move(next));
     if (!plan) return after_writes(ended_by(plan.error()));
-    const auto summary = number_of(shown->differences.size(), "key") + " of " + with_commas(shown->compared) + " differ";
+    const auto summary = number_of(shown->differences.size(), "key") + " of " + with_commas(shown->compared) + " differ; " +
+                         shown->differences.counts().planned();
     if (shown->differences.empty()) return after_writes({"all keys are as in the backup", true});
     if (count == plans_max) return ended_by(too_busy(*shown));
     std::optional<error> refusal;
@@ -100,14 +101,14 @@ transfer_report restore_part(client::client& connection, const restore_command& 
       if (!order.confirm) return {summary + "; nothing was changed; write yes at the end of the command to restore them", true};
       say(summary);
       if (!order.confirm(*question_about({shown, false, count != 0})))
-        return after_writes({shown->written_before == 0 ? "nothing was changed" : "stopped", true});
+        return after_writes({shown->written_before.all() == 0 ? "nothing was changed" : "stopped", true});
     }
     const auto done = write_changes(connection, *shown);
     if (!done) return ended_by(done.error());
     written = *done;
-    if (!written.is_stopped)
-      return {number_of(shown->written_before + written.written, "key") +
-                  " restored; to undo this: " + undo_command_for(range, shown->before_writes()),
+    if (const auto all = shown->written_before + written.written; !written.is_stopped)
+      return {number_of(all.all(), "key") + " restored; " + all.done("added") +
+                  "; to undo this: " + undo_command_for(range, shown->before_writes()),
               true};
   }
 }

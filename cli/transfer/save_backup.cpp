@@ -87,11 +87,19 @@ class saver {
     if (head->as_of == head->from) return {"nothing has changed since the last backup", true};
     if (auto failure = read_users(*head)) return ended_by(*failure);
     auto report = save_changes(*head, found.needs_users(*head));
-    if (!report) return save_full(*head, {}, order_.place);
+    if (!report) return save_full_after_gap(*head);
     // It begins where the changes end, so that every moment between the two can be restored.
     if (report->is_complete && found.is_full_due(unix_ms(*now), order_.full_after_ms))
       return save_full(*head, *now, order_.place);
     return std::move(*report);
+  }
+
+  transfer_report save_full_after_gap(const file_head& head) {
+    auto report = save_full(head, {}, order_.place);
+    if (report.is_complete)
+      say("the history no longer reaches back to the last backup, so no moment between " + write_date(unix_ms(head.from)) +
+          " and this full backup can be restored; back up more often, or keep more history");
+    return report;
   }
 
   std::optional<error> read_users(file_head& head) {

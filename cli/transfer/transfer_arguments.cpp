@@ -32,7 +32,9 @@ std::variant<export_command, import_command, std::string> read_export(std::vecto
     if (words[at] != "format" || words[at - 1] == "after" || (at == 1 && !format_named(words[at + 1]))) continue;
     if (!is_known) return std::string("export writes only jsonl and env; give one of them after format");
     order.is_env = words[at + 1] == "env";
-    words.erase(words.begin() + static_cast<std::ptrdiff_t>(at), words.begin() + static_cast<std::ptrdiff_t>(at) + 2);
+    order.is_anyway = order.is_env && at + 2 < words.size() && words[at + 2] == "anyway";
+    const auto first = words.begin() + static_cast<std::ptrdiff_t>(at);
+    words.erase(first, first + (order.is_anyway ? 3 : 2));
     break;
   }
   const auto count = words.size();

@@ -22,6 +22,7 @@ struct export_command {
   std::uint64_t from_line = 1;        // first line of the file to which the output is appended
   std::string program{"kahuna-cli"};  // with its options, for the command that continues
   bool is_env = false;                // writes NAME=VALUE instead of JSON
+  bool is_anyway = false;             // also values that a shell would run
 };
 
 struct import_command {

@@ -38,9 +38,19 @@ bool transaction_divider::begins_with(const backup::difference& what) {
   return is_new;
 }
 
+std::string difference_counts::planned() const {
+  return std::to_string(restored) + " to restore, " + std::to_string(changed) + " to change, " + std::to_string(deleted) +
+         " to delete";
+}
+
+std::string difference_counts::done(std::string_view first_verb) const {
+  return std::to_string(restored) + ' ' + std::string(first_verb) + ", " + std::to_string(changed) + " changed, " +
+         std::to_string(deleted) + " deleted";
+}
+
 std::optional<error> difference_list::add(backup::difference what, bool may_spool) {
   divider_.begins_with(what);
-  ++size_;
+  counts_.add(what);
   last_bytes_ += sizeof what;
   for (const auto* side : {&what.wanted, &what.present})
     if (*side) last_bytes_ += (*side)->key.size() + (*side)->value.size();

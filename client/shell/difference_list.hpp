@@ -7,6 +7,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "persistence/backup/difference.hpp"
@@ -28,13 +30,32 @@ class transaction_divider {
   std::size_t bytes_ = 0;
 };
 
+// What writing some differences does to their keys.
+struct difference_counts {
+  std::uint64_t restored = 0;  // they are absent
+  std::uint64_t changed = 0;
+  std::uint64_t deleted = 0;
+
+  void add(const backup::difference& what) { ++(!what.present ? restored : what.wanted ? changed : deleted); }
+  std::uint64_t all() const { return restored + changed + deleted; }
+  friend difference_counts operator+(const difference_counts& a, const difference_counts& b) {
+    return {a.restored + b.restored, a.changed + b.changed, a.deleted + b.deleted};
+  }
+
+  // "2 to restore, 0 to change, 1 to delete"
+  std::string planned() const;
+  // "2 restored, 0 changed, 1 deleted"
+  std::string done(std::string_view first_verb = "restored") const;
+};
+
 class difference_list {
  public:
   // Without `may_spool`, all differences stay in memory. Error: that of the spool.
   std::optional<error> add(backup::difference what, bool may_spool = false);
 
-  std::size_t size() const { return size_; }
-  bool empty() const { return size_ == 0; }
+  std::size_t size() const { return counts_.all(); }
+  bool empty() const { return size() == 0; }
+  const difference_counts& counts() const { return counts_; }
   bool is_spooled() const { return !piece_bytes_.empty(); }
   std::size_t transactions() const { return divider_.count(); }
 
@@ -49,7 +70,7 @@ class difference_list {
   std::vector<std::size_t> piece_bytes_;  // of each piece in the spool
   std::vector<backup::difference> last_;
   std::size_t last_bytes_ = 0;
-  std::size_t size_ = 0;
+  difference_counts counts_;
   transaction_divider divider_;
 };
 

@@ -164,6 +164,20 @@ std::string first_changed_key(const difference_list& stopped, std::uint64_t writ
   }
 }
 
+bool is_excepted_by(const key_selection& exception, std::string_view key) {
+  return exception.kind == kv::watched_kind::key ? key == exception.name : key.starts_with(exception.name);
+}
+
+// Returns the same keys, and removes the exceptions that they match from `idle`.
+backup::key_source noting_matches(backup::key_source keys, std::vector<key_selection>& idle) {
+  return [keys = std::move(keys), &idle] {
+    auto next = keys();
+    if (next && *next != nullptr)
+      std::erase_if(idle, [&](const key_selection& exception) { return is_excepted_by(exception, (*next)->key); });
+    return next;
+  };
+}
+
 }  // namespace
 
 backup::key_source keys_of(std::shared_ptr<client::prefix_reading> reading) {
@@ -185,12 +199,18 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
   const auto now = connection.read_clock();
   if (!now) return now.error();
   change_plan plan{.range = range, .compared_at = compared_at != timestamp{} ? compared_at : *now};
-  backup::difference_reader all(wanted, state_of(connection, range, plan.compared_at), unix_ms(*now));
+  auto idle = limits.excepted;
+  backup::difference_reader all(noting_matches(wanted, idle),
+                                noting_matches(state_of(connection, range, plan.compared_at), idle), unix_ms(*now));
   for (std::size_t bytes = 0;;) {
     auto next = all.next();
     if (!next) return next.error();
     if (!*next) break;
-    if (std::ranges::count(limits.excepted, (*next)->key()) != 0) continue;
+    const auto excepts = [&](const key_selection& exception) { return is_excepted_by(exception, (*next)->key()); };
+    if ((limits.if_absent && (*next)->present) || std::ranges::any_of(limits.excepted, excepts)) {
+      ++plan.left_out;
+      continue;
+    }
     const auto more = bytes_of(**next) + ((*next)->present ? (*next)->present->value.size() : 0);
     bytes += more;
     // As a difference, as JSON, and as text.
@@ -203,6 +223,7 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
   }
   plan.compared = all.compared();
   plan.of_sessions = all.of_sessions();
+  if (!idle.empty()) plan.idle_exception = std::move(idle.front());
   return plan;
 }
 
@@ -216,7 +237,7 @@ result<change_plan> plan_undo(client::client& connection, const key_selection& r
 result<change_result> write_changes(client::client& connection, const change_plan& plan) {
   change_result written;
   const auto failed = [&](const error& why) {
-    const auto count = plan.written_before + written.written;
+    const auto count = (plan.written_before + written.written).all();
     if (count == 0) return why;
     return error{why.code, std::to_string(count) + " keys were written, then: " + why.message +
                                "; repeat the command to write the rest; to undo this: " +
@@ -232,7 +253,7 @@ result<change_result> write_changes(client::client& connection, const change_pla
       if (!is_done) return failed(is_done.error());
       written.is_stopped = !*is_done;
       if (written.is_stopped) return written;
-      written.written += together.size();
+      for (const auto& one : together) written.written.add(one);
       together.clear();
     }
     if (*what == nullptr) return written;
@@ -244,13 +265,14 @@ result<change_result> write_changes(client::client& connection, const change_pla
 void follow(change_plan& plan, const change_plan& stopped, const change_result& written) {
   plan.written_before = stopped.written_before + written.written;
   plan.written_after = stopped.before_writes();
-  const auto found = first_changed_key(stopped.differences, written.written, plan.differences);
+  const auto found = first_changed_key(stopped.differences, written.written.all(), plan.differences);
   plan.changed_key = !found.empty() ? found : stopped.changed_key;
 }
 
 std::string earlier_writes_of(const change_plan& plan) {
-  if (plan.written_before == 0) return "nothing was written";
-  return std::to_string(plan.written_before) + (plan.written_before == 1 ? " key was" : " keys were") +
+  const auto count = plan.written_before.all();
+  if (count == 0) return "nothing was written";
+  return std::to_string(count) + (count == 1 ? " key was" : " keys were") +
          " written; to undo this: " + undo_command_for(plan.range, plan.written_after);
 }
 

@@ -29,8 +29,9 @@ struct key_selection {
 struct change_limits {
   std::size_t keys = 0;
   std::size_t bytes = 0;
-  result_meter* meter = nullptr;        // claims their memory
-  std::vector<std::string> excepted{};  // keys that are left as they are
+  result_meter* meter = nullptr;          // claims their memory
+  std::vector<key_selection> excepted{};  // keys and prefixes that are left as they are
+  bool if_absent = false;                 // keys that exist now are left as they are
 };
 
 struct change_plan {
@@ -38,16 +39,18 @@ struct change_plan {
   timestamp wanted{};       // the moment to restore; 0: a backup's
   timestamp compared_at{};  // the cluster was read as of this moment
   difference_list differences{};
-  std::uint64_t compared = 0;     // keys
-  std::uint64_t of_sessions = 0;  // keys of sessions, which stay unchanged
+  std::uint64_t compared = 0;                     // keys
+  std::uint64_t of_sessions = 0;                  // keys of sessions, which stay unchanged
+  std::uint64_t left_out = 0;                     // keys that differ, and stay unchanged because of the limits
+  std::optional<key_selection> idle_exception{};  // the first one that matches no key in either state
 
   // The following fields are set if this plan replaces one that was stopped by a changed key (follow()).
-  std::uint64_t written_before = 0;  // keys that the earlier plans have written
-  timestamp written_after{};         // the moment before the first of these writes
-  std::string changed_key{};         // the key that stopped the last plan; empty: it is unknown
+  difference_counts written_before{};  // by the earlier plans
+  timestamp written_after{};           // the moment before the first of these writes
+  std::string changed_key{};           // the key that stopped the last plan; empty: it is unknown
 
   // The moment to which `undo` returns in order to revert this plan and the earlier ones.
-  timestamp before_writes() const { return written_before != 0 ? written_after : compared_at; }
+  timestamp before_writes() const { return written_before.all() != 0 ? written_after : compared_at; }
 };
 
 // After so many plans in a row that were stopped, a command gives up.
@@ -67,8 +70,8 @@ result<change_plan> plan_undo(client::client& connection, const key_selection& r
                               timestamp compared_at = {}, const change_limits& limits = {});
 
 struct change_result {
-  std::uint64_t written = 0;  // keys
-  bool is_stopped = false;    // a key has changed since it was compared, so its transaction wrote nothing
+  difference_counts written{};
+  bool is_stopped = false;  // a key has changed since it was compared, so its transaction wrote nothing
 };
 
 // Writes the differences, in as few transactions as possible. Transactions committed before an error stay.

@@ -61,17 +61,36 @@ json::value item_of(const backup::difference& what) {
   return row;
 }
 
+change_limits limits_of(const kv::undo_command& wanted, result_meter* meter) {
+  change_limits limits{wanted.keys_max, wanted.keys_max != 0 ? bytes_of_answer_max : 0, meter, {}, wanted.if_absent};
+  for (const auto& key : wanted.excepted) limits.excepted.push_back({kv::watched_kind::key, key});
+  for (const auto& prefix : wanted.excepted_prefixes) limits.excepted.push_back({kv::watched_kind::prefix, prefix});
+  return limits;
+}
+
+// Such an exception is probably mistyped, and the keys that it was to protect would be overwritten.
+error matches_nothing(const key_selection& exception) {
+  const auto name = '"' + escape_text(exception.name) + '"';
+  return {errc::invalid_argument,
+          exception.kind == kv::watched_kind::key
+              ? "none of the compared keys is " + name +
+                    ", so nothing was changed; correct the name, or leave out the keys that start with it by: except prefix " +
+                    name
+              : "none of the compared keys starts with " + name + ", so nothing was changed; correct the prefix, or omit it"};
+}
+
 }  // namespace
 
 outcome undo(client::client& connection, const kv::undo_command& wanted, result_meter* meter) {
   const key_selection range{wanted.kind, wanted.name, wanted.space};
-  const change_limits limits{wanted.keys_max, wanted.keys_max != 0 ? bytes_of_answer_max : 0, meter, wanted.excepted};
+  const auto limits = limits_of(wanted, meter);
   const bool was_shown = wanted.plan != nullptr || wanted.shown != timestamp{};
   const auto compare = [&](timestamp compared_at) { return plan_undo(connection, range, wanted.as_of, compared_at, limits); };
   auto plan = wanted.plan;
   if (plan == nullptr) {
     auto compared = compare(wanted.shown);
     if (!compared) return compared.error();
+    if (compared->idle_exception) return matches_nothing(*compared->idle_exception);
     plan = std::make_shared<const change_plan>(std::move(*compared));
   }
   if (!wanted.is_confirmed || plan->differences.empty()) return undo_answer{plan, false, false};
@@ -84,7 +103,7 @@ outcome undo(client::client& connection, const kv::undo_command& wanted, result_
     follow(next, *plan, *written);
     if (!compared) return error{compared.error().code, compared.error().message + "; " + earlier_writes_of(next)};
     plan = std::make_shared<const change_plan>(std::move(next));
-    if (plan->differences.empty()) return undo_answer{plan, plan->written_before != 0, true};
+    if (plan->differences.empty()) return undo_answer{plan, plan->written_before.all() != 0, true};
     // The new differences must be shown first.
     if (was_shown) return undo_answer{plan, false, true};
   }
@@ -94,8 +113,9 @@ outcome undo(client::client& connection, const kv::undo_command& wanted, result_
 std::optional<std::string> question_about(const undo_answer& told) {
   if (told.is_written || told.plan->differences.empty()) return std::nullopt;
   const auto transactions = told.plan->differences.transactions();
-  const std::string changed = told.plan->written_before == 0 ? "some were changed meanwhile, and nothing was written; "
-                                                             : "some were changed meanwhile, so the rest was not written; ";
+  const std::string changed = told.plan->written_before.all() == 0
+                                  ? "some were changed meanwhile, and nothing was written; "
+                                  : "some were changed meanwhile, so the rest was not written; ";
   return (told.has_changed ? changed : "") + "write this" +
          (transactions == 1 ? "" : ", in " + std::to_string(transactions) + " transactions") + "? [y/N] ";
 }
@@ -144,14 +164,18 @@ void put_plan(json::value& object, const undo_answer& told) {
                      : told.has_changed         ? "changed"
                                                 : "differs";
   object["count"] = plan.differences.size();
+  object["restored"] = plan.differences.counts().restored;
+  object["changed"] = plan.differences.counts().changed;
+  object["deleted"] = plan.differences.counts().deleted;
   object["compared"] = plan.compared;
+  if (plan.left_out != 0) object["left_out"] = plan.left_out;
   if (plan.of_sessions != 0) object["sessions"] = plan.of_sessions;
   object["transactions"] = plan.differences.transactions();
   object["to"] = std::to_string(plan.wanted.value);
   // Once the keys are written, `undo` as of this moment reverts this command.
   object["as_of"] = std::to_string((told.is_written ? plan.before_writes() : plan.compared_at).value);
-  if (plan.written_before != 0) {
-    object["written_before"] = plan.written_before;
+  if (plan.written_before.all() != 0) {
+    object["written_before"] = plan.written_before.all();
     object["written_after"] = std::to_string(plan.written_after.value);
   }
   json::value items = json::value::array();

@@ -42,11 +42,14 @@ backup::file_head head_of(const stopped_node& node) {
   head.program = config::version;
   head.partitions = node.map().partitions;
   head.formed_at_ms = routing::formed_at_ms(node.map().version);
+  head.node = node.id().value;
   head.history = node.map().history;
   head.leaders = node.map().leaders.choice;
   for (const auto& partition : node.partitions()) {
     head.as_of = std::max(head.as_of, partition.stamp);
-    head.logs.push_back({partition.id.value, partition.end.term.value, partition.end.index.value, partition.stamp});
+    const auto replicas = routing::replicas_of(node.map(), partition.id);
+    head.logs.push_back({partition.id.value, partition.end.term.value, partition.end.index.value, partition.stamp,
+                         std::ranges::binary_search(replicas, node.id()) ? replicas.size() : 0});
   }
   return head;
 }

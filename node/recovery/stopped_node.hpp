@@ -37,6 +37,7 @@ class stopped_node {
 
   static std::variant<std::unique_ptr<stopped_node>, start_failure> open(const std::string& data_dir);
 
+  node_id id() const { return identity_.node; }
   const routing::partition_map& map() const { return identity_.newest; }
   const access::access_record& access() const { return access_; }
   // The partitions that can be read from beginning to end.

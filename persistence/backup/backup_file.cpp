@@ -72,7 +72,8 @@ std::optional<std::vector<log_end>> read_logs(const json::element_list& fields) 
     const auto row = object_in(item.raw);
     log_end log;
     if (!row || !take_number(*row, "partition", log.partition) || !take_number(*row, "term", log.term) ||
-        !take_number(*row, "index", log.index) || !take_number(*row, "modified", log.stamp.value))
+        !take_number(*row, "index", log.index) || !take_number(*row, "modified", log.stamp.value) ||
+        !take_limit(*row, "replicas", log.replicas))
       return std::nullopt;
     logs.push_back(log);
   }
@@ -101,6 +102,7 @@ json::value fields_of(const file_head& head) {
   if (head.history.revisions_max) line["history_max_revisions"] = *head.history.revisions_max;
   if (head.leaders != routing::leader_choice::automatic)
     line["leaders"] = leader_words.at(static_cast<std::size_t>(head.leaders));
+  if (head.node != 0) line["node"] = head.node;
   if (head.logs.empty()) return line;
   auto logs = json::value::array();
   for (const auto& log : head.logs) {
@@ -109,6 +111,7 @@ json::value fields_of(const file_head& head) {
     row["term"] = log.term;
     row["index"] = log.index;
     if (log.stamp != timestamp{}) row["modified"] = std::to_string(log.stamp.value);
+    if (log.replicas) row["replicas"] = *log.replicas;
     logs.push_back(std::move(row));
   }
   line["logs"] = std::move(logs);
@@ -133,7 +136,7 @@ result<file_head> head_of(std::string_view text) {
       !take_number(*fields, "as_of", head.as_of.value) || !take_number(*fields, "from", head.from.value) ||
       !take_number(*fields, "etcd_revision", head.etcd_revision) || !take_number(*fields, "formed", head.formed_at_ms) ||
       !take_number(*fields, "restored_from", head.restored_from.value) ||
-      !take_number(*fields, "users_version", head.users_version) ||
+      !take_number(*fields, "users_version", head.users_version) || !take_number(*fields, "node", head.node) ||
       !take_limit(*fields, "history_max_age_ms", head.history.age_ms_max) ||
       !take_limit(*fields, "history_max_revisions", head.history.revisions_max))
     return foreign("the first line of the backup can't be understood; use another copy");

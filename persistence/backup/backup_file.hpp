@@ -62,6 +62,8 @@ struct log_end {
   std::uint64_t term = 0;
   std::uint64_t index = 0;
   timestamp stamp{};  // of the last write; 0 in files of earlier releases
+  // The partition's number of replicas; 0: this copy is none of them. Files of earlier releases do not say.
+  std::optional<std::uint64_t> replicas{};
 
   friend bool operator==(const log_end&, const log_end&) = default;
 };
@@ -85,6 +87,7 @@ struct file_head {
   bool lacks_users = false;         // the cluster has logins, but the user who made the backup was no administrator
   routing::history_setting history{};
   routing::leader_choice leaders = routing::leader_choice::automatic;
+  std::uint32_t node = 0;  // of `rescue`: the member's number
 
   friend bool operator==(const file_head&, const file_head&) = default;
 };

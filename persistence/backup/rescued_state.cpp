@@ -152,6 +152,31 @@ result<const kv::listed_key*> rescued_state::next() {
   }
 }
 
+std::vector<std::uint32_t> partitions_without_majority(const std::vector<file_head>& heads) {
+  constexpr std::uint64_t usual_replicas = 3;
+  struct copies {
+    std::uint64_t found = 0;
+    std::uint64_t replicas = 0;
+  };
+  std::map<std::uint32_t, copies> partitions;
+  for (auto head = heads.begin(); head != heads.end(); ++head) {
+    // Files of earlier releases do not name their node, so nodes with equal logs count as one.
+    const auto is_same_node = [&](const file_head& other) {
+      return head->node != 0 && other.node != 0 ? head->node == other.node : head->logs == other.logs;
+    };
+    const bool is_repeated = std::any_of(heads.begin(), head, is_same_node);
+    for (const auto& log : head->logs) {
+      auto& known = partitions[log.partition];
+      known.found += !is_repeated && log.replicas != 0 ? 1 : 0;
+      known.replicas = std::max(known.replicas, log.replicas.value_or(usual_replicas));
+    }
+  }
+  std::vector<std::uint32_t> lacking;
+  for (const auto& [partition, known] : partitions)
+    if (2 * known.found <= known.replicas) lacking.push_back(partition);
+  return lacking;
+}
+
 key_source joined(key_source rescued, key_source saved, std::function<bool(std::string_view key)> is_lost) {
   struct side {
     key_source next;

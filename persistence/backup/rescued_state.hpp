@@ -69,6 +69,10 @@ class rescued_state {
   kv::listed_key found_;
 };
 
+// Returns the partitions that the files have, but from fewer than a majority of their replicas. Acknowledged writes may be
+// missing there. Requires heads that rescued_state::open() has accepted.
+std::vector<std::uint32_t> partitions_without_majority(const std::vector<file_head>& heads);
+
 // Joins a rescue's keys with the keys of a backup for which `is_lost` returns true. No key is in both.
 key_source joined(key_source rescued, key_source saved, std::function<bool(std::string_view key)> is_lost);
 

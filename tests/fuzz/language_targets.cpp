@@ -94,7 +94,8 @@ std::string written(const kv::history_command& history, const std::string& op_na
 std::string written(const kv::undo_command& undo, const std::string& op_name) {
   std::string excepted;
   for (const auto& key : undo.excepted) excepted += " except " + as_literal(key);
-  return op_name + ' ' + as_literal(undo.name) + as_of(undo.as_of) + excepted +
+  for (const auto& prefix : undo.excepted_prefixes) excepted += " except prefix " + as_literal(prefix);
+  return op_name + ' ' + as_literal(undo.name) + as_of(undo.as_of) + excepted + (undo.if_absent ? " nx" : "") +
          (undo.shown != timestamp{} ? " shown " + std::to_string(undo.shown.value) : "") + (undo.is_confirmed ? " yes" : "");
 }
 std::string written(const kv::attach_request& request, const std::string& op_name) {

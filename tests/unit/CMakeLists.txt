@@ -41,7 +41,7 @@ unit_test(persistence FOLDERS persistence SOURCES ${support}/process.cpp DEPENDS
 unit_test(backup FOLDERS persistence/backup DEPENDS backup)
 
 unit_test(client FOLDERS client DEPENDS client)
-unit_test(cli FOLDERS cli cli/bench cli/run client/shell cli/transfer cli/transfer/formats DEPENDS cli)
+unit_test(cli FOLDERS cli cli/bench cli/run client/shell cli/transfer cli/transfer/formats SOURCES ${support}/process.cpp DEPENDS cli)
 unit_test(config FOLDERS config SOURCES ${support}/process.cpp DEPENDS config)
 target_compile_definitions(unit_config PRIVATE KAHUNA_PROJECT_VERSION="${PROJECT_VERSION}")
 unit_test(node FOLDERS actors node SOURCES ${support}/process.cpp DEPENDS node)

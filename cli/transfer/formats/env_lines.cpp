@@ -51,4 +51,19 @@ result<std::string> env_line(std::string_view name, std::string_view value) {
   return std::string(name) + '=' + *written + '\n';
 }
 
+// env_line() writes $ only in single quotes, and a backslash outside of them only before n or r.
+bool runs_in_shell(std::string_view line) {
+  constexpr std::string_view ends_word = " \t;&|<>()";
+  char open_quote = 0;
+  for (const char c : line) {
+    if (c == '`' && open_quote != '\'') return true;
+    if (open_quote == 0 && ends_word.find(c) != std::string_view::npos) return true;
+    if (c == open_quote)
+      open_quote = 0;
+    else if (open_quote == 0 && (c == '\'' || c == '"'))
+      open_quote = c;
+  }
+  return open_quote != 0;
+}
+
 }  // namespace kahuna::cli::formats

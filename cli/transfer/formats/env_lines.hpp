@@ -12,4 +12,7 @@ namespace kahuna::cli::formats {
 // unchanged. Error: there is no such form; the message says why.
 result<std::string> env_line(std::string_view name, std::string_view value);
 
+// Whether a shell that reads such a line would run a part of its value, or of later lines, as a command.
+bool runs_in_shell(std::string_view line);
+
 }  // namespace kahuna::cli::formats

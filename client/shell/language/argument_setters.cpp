@@ -81,9 +81,19 @@ bool take_shown(argument_reader& in, command_draft& draft) {
 }
 
 bool take_excepted(argument_reader& in, command_draft& draft) {
-  auto& keys = command_in<kv::undo_command>(draft).excepted;
-  for (bool has_more = true; has_more; has_more = in.skip("except"))
-    if (!in.take_text("a key", keys.emplace_back())) return false;
+  auto& command = command_in<kv::undo_command>(draft);
+  // A key may be named `prefix`. Then the command ends after it, or has another option there.
+  const auto is_prefix = [&] {
+    if (!in.is_keyword("prefix")) return false;
+    const auto next = in.next();
+    const auto word = next.kind == token_kind::word ? to_lower(next.text) : "";
+    return next.kind != token_kind::end && word != "yes" && word != "shown" && word != "except" && word != "nx";
+  };
+  for (bool has_more = true; has_more; has_more = in.skip("except")) {
+    const bool is_taken = is_prefix() && in.skip("prefix") ? in.take_text("a prefix", command.excepted_prefixes.emplace_back())
+                                                           : in.take_text("a key", command.excepted.emplace_back());
+    if (!is_taken) return false;
+  }
   return true;
 }
 

@@ -132,6 +132,8 @@ struct undo_command {
   timestamp shown{};           // write only what differed at this moment, as an answer has told; 0: what differs now
   std::uint32_t keys_max = 0;  // refused if more differ; 0: any number
   std::vector<std::string> excepted{};  // keys that stay as they are
+  std::vector<std::string> excepted_prefixes{};
+  bool if_absent = false;  // keys that exist now stay as they are
 
   friend bool operator==(const undo_command&, const undo_command&) = default;
 };

@@ -72,7 +72,8 @@ options confirmation() { return {{"yes", "", "do not ask for confirmation", flag
 options undo_confirmation() {
   return {{"yes", "", "do not ask for confirmation", flag(&kv::undo_command::is_confirmed)},
           {"shown", "MOMENT", "write only the differences that an earlier answer showed; MOMENT is the \"as_of\" of that answer", take_shown},
-          {"except", "KEY", "leave this key as it is; for several keys, write except before each", take_excepted}};
+          {"nx", "", "restore only the keys that are absent now; change and delete none", flag(&kv::undo_command::if_absent)},
+          {"except", "KEY", "leave this key as it is, or with except prefix PREFIX these keys; write except before each", take_excepted}};
 }
 
 options bounds() {

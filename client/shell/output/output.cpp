@@ -263,15 +263,18 @@ struct console_writer {
 
   std::string operator()(const undo_answer& u) const {
     const auto& plan = *u.plan;
-    const auto count = plan.differences.size() + (u.is_written ? plan.written_before : 0);
+    const auto counts = plan.differences.counts() + (u.is_written ? plan.written_before : difference_counts{});
+    const auto count = counts.all();
     const std::string owners = plan.range.space == kv::durability::etcd ? "with leases" : "of sessions";
-    const auto left_out = plan.of_sessions == 0 ? "" : "; keys " + owners + " stay as they are: " + std::to_string(plan.of_sessions);
+    auto details = count == 0 ? "" : "; " + (u.is_written ? counts.done() : counts.planned());
+    if (plan.left_out != 0) details += "; keys that differ and are left out: " + std::to_string(plan.left_out);
+    if (plan.of_sessions != 0) details += "; keys " + owners + " stay as they are: " + std::to_string(plan.of_sessions);
     if (u.is_written)
-      return std::to_string(count) + (count == 1 ? " key" : " keys") + " written " + elapsed() + left_out + "; to undo this: " +
+      return std::to_string(count) + (count == 1 ? " key" : " keys") + " written " + elapsed() + details + "; to undo this: " +
              undo_command_for(plan.range, plan.before_writes()) + "\n";
     auto text = (u.is_without_items ? "" : lines_of(plan)) + std::to_string(count) + " of " + std::to_string(plan.compared) +
                 (plan.compared == 1 ? " key differs " : " keys differ ") + elapsed();
-    return text + left_out + (plan.written_before != 0 ? "; " + earlier_writes_of(plan) : "") + "\n";
+    return text + details + (plan.written_before.all() != 0 ? "; " + earlier_writes_of(plan) : "") + "\n";
   }
 
   // The last line is a part of the answer, not only its end, but for lists. Of a secret a script wants nothing else.

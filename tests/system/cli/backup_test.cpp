@@ -18,6 +18,7 @@
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/cluster/small_disk.hpp"
+#include "tests/support/environment_setting.hpp"
 #include "tests/support/loads/recorded_load.hpp"
 #include "tests/support/socket.hpp"
 #include "tests/support/terminal.hpp"
@@ -105,9 +106,10 @@ CAF_TEST(undo restores keys that were deleted or changed by mistake) {
 
   const auto shown = here.cli({"undo", "by", "prefix", "services/", "as", "of", good});
   CAF_CHECK(has(shown, "+ services/a  \"1\"\n~ services/b  \"20\" → \"2\"\n- services/new  \"x\"\n3 of 4 keys differ"));
+  CAF_CHECK(has(shown, " differ; 1 to restore, 1 to change, 1 to delete\n"));
   CAF_CHECK_EQUAL(here.keys("services/"), bad);
   const auto written = here.cli({"undo", "by", "prefix", "services/", "as", "of", good, "yes"});
-  CAF_CHECK(has(written, "3 keys written; to undo this: undo by prefix services/ as of "));
+  CAF_CHECK(has(written, "3 keys written; 1 restored, 1 changed, 1 deleted; to undo this: undo by prefix services/ as of "));
   CAF_CHECK_EQUAL(here.keys("services/"), before);
   CAF_CHECK(has(here.cli({"undo", "by", "prefix", "services/", "as", "of", good, "yes"}), "0 of 3 keys differ"));
   // As the answer says.
@@ -149,6 +151,44 @@ CAF_TEST(undo restores keys that were deleted or changed by mistake) {
   shell.type("y\r");
   CAF_CHECK(shell.shows("1 key written"));
   CAF_CHECK(has(here.keys(), "other=1"));
+}
+
+CAF_TEST(undo restores keys without touching newer ones) {
+  served here(one_node);
+  here.cli({}, "set conf/a 1\nset conf/b 1\nset conf/c 1\nset redis0:old 1\n");
+  const auto good = here.now();
+  here.cli({}, "delete conf/a\ndelete conf/b\nset conf/c 2\nset conf/d 2\ndelete redis0:old\nset redis0:new 2\n");
+  const auto bad = here.keys();
+  const auto undo = "undo by prefix '' as of " + good;
+  const auto counted = here.as_json(undo);
+  CAF_CHECK(counted["restored"] == 3 && counted["changed"] == 1 && counted["deleted"] == 2);
+
+  CAF_CHECK(has(here.cli({"-e", undo + " except redis0: yes"}, "", 1), "except prefix \"redis0:\""));
+  CAF_CHECK(has(here.cli({"-e", undo + " except prefix redis0: except prefix redis1: yes"}, "", 1), "starts with \"redis1:\""));
+  CAF_CHECK_EQUAL(here.keys(), bad);
+
+  CAF_CHECK(has(here.cli({"undo", "by", "prefix", "", "as", "of", good, "except", "prefix", "redis0:", "nx", "yes"}),
+                "2 keys written; 2 restored, 0 changed, 0 deleted; keys that differ and are left out: 4;"));
+  CAF_CHECK_EQUAL(here.keys(), "clock=tick\nconf/a=1\nconf/b=1\nconf/c=2\nconf/d=2\nredis0:new=2\n");
+  // An exception may name a key that does not differ.
+  here.cli({"-e", undo + " except conf/a except prefix redis0: yes"});
+  CAF_CHECK_EQUAL(here.keys(), "clock=tick\nconf/a=1\nconf/b=1\nconf/c=1\nredis0:new=2\n");
+}
+
+CAF_TEST(a backup says when the history no longer reaches the last one) {
+  const environment_setting held("KAHUNA_HISTORY_HELD_MS", "1000");
+  const temporary_directory folder;
+  const auto archive = folder.path().string();
+  served here(one_node);
+  here.cli({}, "cluster set history-max-revisions 1\nset k 1\n");
+  here.cli({"backup", archive});
+  here.cli({"set", "k", "2"});
+  CAF_CHECK(here.cli({"backup", archive}).find("history") == std::string::npos);
+  CAF_CHECK(!here.status().contains("backups_too_rare"));
+  here.cli({}, "set k 3\nset k 4\n");
+  CAF_CHECK(eventually(milliseconds(90'000), [&] { return here.status().contains("backups_too_rare"); }, milliseconds(500)));
+  CAF_CHECK(has(here.cli({"backup", archive}), "the history no longer reaches back to the last backup"));
+  CAF_CHECK(has(here.cli({"backup", "verify", archive}), "can be restored, because no file has the changes of that time"));
 }
 
 CAF_TEST(more keys than fit into one transaction come back in several) {
@@ -198,7 +238,7 @@ CAF_TEST(a lost cluster comes back from an archive in another size) {
     // A part of it, into the cluster that serves.
     old.cli({"cluster", "set", "mode", "open"});
     CAF_CHECK(has(old.cli({"restore", archive, "key", "b", "as", "of", moment[1].str(), "yes"}),
-                  "1 key restored; to undo this: undo b as of "));
+                  "1 key restored; 0 added, 1 changed, 0 deleted; to undo this: undo b as of "));
     CAF_CHECK(has(old.keys(), "b=three"));
     CAF_CHECK(has(old.cli({"restore", archive}, "", 1), "the cluster has keys"));
     CAF_CHECK(!old.status().contains("mode"));
@@ -552,7 +592,7 @@ CAF_TEST(an undo that gives up says what it has written) {
 
   here.cli({"undo", "by", "prefix", "app/", "as", "of", good, "yes"});
   CAF_CHECK(has(here.cli({}, "set app/held v session\nset app/100 changed\nundo by prefix app/ as of " + good + " yes\n"),
-                "1 key written; keys of sessions stay as they are: 1; to undo this"));
+                "1 key written; 0 restored, 1 changed, 0 deleted; keys of sessions stay as they are: 1; to undo this"));
 }
 
 CAF_TEST(the memory of undo and of restores from a pipe does not grow with the keys) {

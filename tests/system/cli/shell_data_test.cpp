@@ -312,6 +312,15 @@ CAF_TEST(data of other programs is imported and mistakes are named with their li
     CAF_CHECK_EQUAL(cli({"import"}, line).error.substr(12, cause.size()), cause);
 }
 
+CAF_TEST(a value that a shell would run is exported as a variable only on request) {
+  said({"set", "shell/A", "it's `id`"});
+  const auto refused = cli({"export", "shell/", "format", "env"});
+  CAF_CHECK_EQUAL(refused.status, 1);
+  CAF_CHECK_EQUAL(refused.output, "");
+  CAF_CHECK(refused.error.find("would run a part of the value of shell/A") != std::string::npos);
+  CAF_CHECK_EQUAL(cli({"export", "shell/", "format", "env", "anyway"}).output, "A=\"it's `id`\"\n");
+}
+
 CAF_TEST(the files of other programs are checked as a whole and then imported) {
   const std::string env = "export A=1\r\nB=\"x y\"\r\n";
   CAF_CHECK_EQUAL(said({"import", "-", "under", "env/", "preview"}, env),

@@ -94,7 +94,7 @@ CAF_TEST(completion goes by position) {
       {"keys p ", "after as before limit reverse"},
       {"undo ", "by"},
       {"undo k ", "as"},
-      {"undo k as of 5m ", "except shown yes"},
+      {"undo k as of 5m ", "except nx shown yes"},
       {"delete k # ", ""},
       {"begin ", "as locking=optimistic locking=pessimistic timeout="},
       {"begin locking=p", "locking=pessimistic"},

@@ -137,6 +137,26 @@ CAF_TEST(a reservation that is later than its commit writes nothing) {
   CAF_CHECK(state->undecided().empty());
 }
 
+CAF_TEST(partitions are named whose files are from no majority of the replicas) {
+  const auto head = [](std::uint32_t node, std::vector<log_end> logs) {
+    survivor one;
+    one.head.node = node;
+    one.head.logs = std::move(logs);
+    return *reader_of(written(one.head, {}))->read_head();
+  };
+  using numbers = std::vector<std::uint32_t>;
+  // The first node has left partition 2, and partition 3 has five replicas.
+  const auto first = head(1, {{0, 1, 5, {}, 3}, {1, 1, 5, {}, 3}, {2, 1, 5, {}, 0}, {3, 1, 5, {}, 5}});
+  const auto second = head(2, {{0, 1, 4, {}, 3}, {2, 1, 6, {}, 3}, {3, 1, 5, {}, 5}});
+  CAF_CHECK(partitions_without_majority({first, second}) == (numbers{1, 2, 3}));
+  CAF_CHECK(partitions_without_majority({second, second}) == (numbers{0, 2, 3}));
+  CAF_CHECK(partitions_without_majority({head(1, {{0, 1, 5, {}, 1}})}).empty());
+  // Earlier releases name neither the node nor the number of replicas.
+  const auto older = head(0, {{0, 1, 5}});
+  CAF_CHECK(partitions_without_majority({older, older}) == numbers{0});
+  CAF_CHECK(partitions_without_majority({older, head(0, {{0, 1, 6}})}).empty());
+}
+
 CAF_TEST(files that do not belong together are refused) {
   survivor one, two;
   two.head.cluster = "00fe";

@@ -13,6 +13,7 @@
 #include "core/base/prng.hpp"
 #include "messages/json/bytes.hpp"
 #include "tests/support/chosen_seed.hpp"
+#include "tests/support/process.hpp"
 
 using namespace kahuna;
 using namespace kahuna::cli;
@@ -339,4 +340,28 @@ CAF_TEST(an exported variable is read back unchanged) {
   CAF_CHECK(env_line("A", R"({"a": "it's"})").value() == "A={\"a\": \"it's\"}\n");
   for (const auto* name : {"", "1A", "a/b", "a b"}) CAF_CHECK(!env_line(name, "v"));
   for (const auto* value : {"${HOME}", "\xff", "\x01", R"(a\\b)"}) CAF_CHECK(!env_line("A", value));
+}
+
+CAF_TEST(a shell takes the lines that are called harmless for nothing but assignments) {
+  prng dice(testing::chosen_seed(1));
+  const std::string parts[] = {"a",  "echo ran", " ", "#", "$", "'", "\"", "`", "\\",
+                               "\n", "\r",       ";", "&", "|", "(", ")",  "<", "{"};
+  std::string lines;
+  int refused = 0;
+  for (int i = 0; i < 20'000; ++i) {
+    std::string value;
+    for (auto count = dice.below(9); count > 0; --count) value += parts[dice.below(std::size(parts))];
+    const auto line = env_line("A", value);
+    if (line && runs_in_shell(*line))
+      ++refused;
+    else if (line)
+      lines += *line;
+  }
+  CAF_CHECK(refused > 100 && refused < 2'000);
+  const auto read = testing::run({"/bin/sh"}, lines + "echo end\n");
+  CAF_CHECK_EQUAL(read.output + read.error, "end\n");
+  for (const auto* value : {"it's `id`", "a'b';id;\"c\"", R"({"a": "it's"})", R"(a"b"'c)"})
+    CAF_CHECK(runs_in_shell(env_line("A", value).value()));
+  for (const auto* value : {"`id`; $(id)", "it's; here", R"({"a":"it's"})"})
+    CAF_CHECK(!runs_in_shell(env_line("A", value).value()));
 }

@@ -1,0 +1,138 @@
+// One bit flips in a file of a stopped node whose levels have several tables. Each command then gives the whole, right answer,
+// or fails. KAHUNA_SEED names the first seed, and KAHUNA_FLIPS their number.
+#define CAF_SUITE system_flipped_bits
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <map>
+
+#include "caf/test/unit_test.hpp"
+#include "core/base/prng.hpp"
+#include "tests/support/chosen_seed.hpp"
+#include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/loads/register_load.hpp"
+
+using namespace kahuna;
+using namespace kahuna::testing;
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr int key_count = 400;
+constexpr milliseconds patience(60'000);
+
+using answers = std::map<std::string, run_result>;
+
+void set_keys(const cluster& nodes, int step, prng& dice) {
+  auto writer = connect_or_fail(nodes.endpoints(), patience);
+  std::vector<kv::set_request> requests;
+  for (int number = 0; number < key_count; number += step) {
+    std::string value(4'000, '\0');
+    for (auto& c : value) c = static_cast<char>('a' + dice.below(26));
+    requests.push_back(set_of("b/" + std::to_string(1'000 + number), value));
+  }
+  for (const auto& answer : writer.set_many(requests)) CAF_REQUIRE(answer.has_value());
+}
+
+// Runs all commands at once. `before`: a moment before the second writes.
+answers run_commands(const cluster& nodes, const std::string& before, const std::string& timeout) {
+  const auto cli = cli_program() + " -c " + nodes.endpoint(1) + " --timeout " + timeout + ' ';
+  const auto backup = (nodes.directory() / "all.zst").string();
+  const std::map<std::string, std::string> commands{
+      {"count", cli + "--raw count b/"},
+      {"export", cli + "export"},
+      {"earlier export", cli + "export as of " + before},
+      {"reversed list", cli + "--raw keys b/ reverse"},
+      {"gets", cli + "--raw get b/1000 b/1133 b/1266 b/1399"},
+      {"backup", cli + "backup " + backup + " && " + cli + "backup show " + backup}};
+  std::map<std::string, std::future<run_result>> running;
+  for (const auto& [name, line] : commands)
+    running[name] = std::async(std::launch::async, [text = line] { return run({"/bin/sh", "-c", text}, "", patience); });
+  answers all;
+  for (auto& [name, result] : running) all[name] = result.get();
+  return all;
+}
+
+// Most flips go to tables. Half of them go near an end, where a table has its first block and its index.
+std::pair<fs::path, std::uintmax_t> choose_place(const fs::path& directory, prng& dice) {
+  const bool is_table = dice.chance(3, 4);
+  std::vector<fs::path> files;
+  for (const auto& entry : fs::recursive_directory_iterator(directory))
+    if (entry.is_regular_file() && entry.file_size() != 0 && (entry.path().extension() == ".sst") == is_table)
+      files.push_back(entry.path());
+  std::ranges::sort(files);
+  const auto file = files[dice.below(files.size())];
+  const auto size = fs::file_size(file);
+  const auto near = dice.below(std::min<std::uintmax_t>(size, 8'192));
+  return {file, dice.chance(1, 2) ? dice.below(size) : dice.chance(1, 2) ? near : size - 1 - near};
+}
+
+void flip_bit(const fs::path& path, std::uintmax_t offset, std::uint64_t bit) {
+  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
+  file.seekg(static_cast<std::streamoff>(offset));
+  const auto byte = static_cast<char>(file.get() ^ (1 << bit));
+  file.seekp(static_cast<std::streamoff>(offset)).put(byte).flush();
+  CAF_REQUIRE(file.good());
+}
+
+// Returns false if the node has refused its directory. A node with a damaged partition runs without becoming ready.
+bool start_damaged(cluster& nodes) {
+  const auto log_bytes = nodes.log(1).size();
+  nodes.start(1);
+  CAF_REQUIRE(eventually(
+      patience,
+      [&] {
+        return !nodes.is_running(1) || nodes.is_ready(1) ||
+               nodes.log(1).find("partition out of service", log_bytes) != std::string::npos;
+      },
+      milliseconds(10)));
+  return nodes.is_running(1);
+}
+
+}  // namespace
+
+CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flipped) {
+  // A small reserve makes the tables small.
+  cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "2", "--disk-reserve", "8MiB"}});
+  nodes.start_all_and_wait();
+  prng values(1);
+  set_keys(nodes, 1, values);
+  const auto before = std::to_string(connect_or_fail(nodes.endpoints()).read_clock()->value);
+  set_keys(nodes, 2, values);
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"--timeout", "60s", "cluster", "compact"}).status, 0);
+  set_keys(nodes, 20, values);
+  const auto expected = run_commands(nodes, before, "30s");
+  for (const auto& [name, answer] : expected)
+    if (answer.status != 0 || answer.output.empty()) CAF_FAIL(name << ": " << answer.error);
+  CAF_REQUIRE(nodes.stop(1).has_value());
+  const auto directory = nodes.data_directory(1), intact = nodes.directory() / "intact";
+  fs::copy(directory, intact, fs::copy_options::recursive);
+
+  const char* given = std::getenv("KAHUNA_FLIPS");
+  const std::uint64_t first = chosen_seed(1), count = given != nullptr ? std::strtoull(given, nullptr, 10) : 16;
+  std::map<std::string, int> outcomes;
+  for (auto seed = first; seed < first + count; ++seed) {
+    fs::remove_all(directory);
+    fs::copy(intact, directory, fs::copy_options::recursive);
+    prng dice(seed);
+    const auto [file, offset] = choose_place(directory, dice);
+    flip_bit(file, offset, dice.below(8));
+    if (!start_damaged(nodes)) {
+      CAF_CHECK_EQUAL(nodes.wait_for_end(1, patience)->status, 4);
+      ++outcomes["the node refused to start"];
+      continue;
+    }
+    bool has_failed = false;
+    for (const auto& [name, answer] : run_commands(nodes, before, "1s")) {
+      has_failed |= answer.status != 0;
+      if (answer.status < 0 || (answer.status == 0 && answer.output != expected.at(name).output))
+        CAF_ERROR("seed " << seed << ": " << name << " is wrong or hangs after a flip in " << file.string() << " at "
+                          << offset);
+    }
+    ++outcomes[has_failed ? "a command failed" : "all answers were right"];
+    nodes.kill_unless_ended(1);
+  }
+  for (const auto& [outcome, times] : outcomes) CAF_MESSAGE(times << " times " << outcome);
+}
