@@ -240,6 +240,33 @@ CAF_TEST(no violation whatever fails and every rare case is reached) {
     if (!cases.contains(name)) CAF_ERROR("never reached: " << name);
 }
 
+// The sections of docs/start/guarantees.md. Each has choices that put it at risk, and a case that shows that they have done so.
+CAF_TEST(each guarantee holds with three nodes and with five nodes that have three replicas) {
+  struct guarantee {
+    const char* name;
+    const char* choices;
+    const char* wanted_case;
+    std::size_t seeds = 5;
+  };
+  const guarantee guarantees[] = {
+      {"durability", "deaths_at_points sync_errors strikes", "raft.older_term_at_a_majority"},
+      {"linearizability", "cuts pauses followers", "follower.answers_a_read"},
+      {"transactions", "whole append_clients=3", "transaction.keys_reserved"},
+      {"retries", "loss doubled coordination counts", "partition.retry_answered_from_the_window"},
+      {"watches", "coordination watches revisions=0 append_clients=3", "watch.expiry_told"},
+      {"locks", "coordination claims watches=0", "locks.passed_on_to_one_that_waits"},
+      {"sessions", "coordination sessions watches=0 pauses", "sessions.ended_by_silence"},
+      {"expiry", "followers expiries=2", "partition.clock_is_late_for_an_expiry"},
+      {"availability", "cuts final_hang outage", "status.quorum_lost", 12},
+      {"backups", "backups", "backup.changes_saved"},
+  };
+  const std::string common = "members plain replicas=3 partitions=3 member_changes=0 zones=0 crashes ";
+  plant_bug("");
+  for (const auto* shape : {"nodes=3 logs only_replaces=0 ", "nodes=5 "})
+    for (const auto& [name, choices, wanted_case, seeds] : guarantees)
+      if (run_with(seeds, common + shape + choices, wanted_case) == 0) CAF_ERROR(shape << "does not exercise " << name);
+}
+
 CAF_TEST(a given choice changes no other one) {
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     auto drawn = cluster_options::drawn_from(seed);

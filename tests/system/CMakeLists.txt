@@ -215,6 +215,7 @@ system_test(client_library 240 RUNS examples
   DEFINITIONS KAHUNA_CMAKE="${CMAKE_COMMAND}" KAHUNA_CXX="${CMAKE_CXX_COMPILER}"
     # A sanitized library needs a sanitized program.
     KAHUNA_EXTERNAL_FLAGS="${kahuna_sanitizer_flag}")
+system_test(guarantees 300)
 
 # These long tests keep many threads busy, and measure no times, so they also run under ThreadSanitizer.
 set_property(TEST system_transaction_faults system_watch_beside system_membership system_crash system_backup_long system_http_retries_long
