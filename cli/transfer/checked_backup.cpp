@@ -107,6 +107,9 @@ result<kept_state> checked_backup::state(const std::string& prefix) const {
       const auto& other = rescued->users();
       return users && (!other || users->version > other->version) ? users : other;
     };
+  } else {
+    all.lacks_key = [rescued](std::string_view key) { return rescued->is_lost(key); };
+    all.lacks_etcd = !rescued->etcd_source();
   }
   if (const auto source = rescued->etcd_source()) {
     const auto etcd = std::make_shared<backup::saved_state>(opener_of(found_, {rescued_[*source]}), 1, timestamp{}, prefix,

@@ -19,6 +19,9 @@ struct kept_state {
   backup::key_source keys;
   backup::key_source etcd;  // keys of etcd's clients, as backup::listed_record() returns them
   std::function<std::optional<access::access_record>()> users;  // known once `keys` has ended
+  // Of a rescue without a backup: whether the partition of a key, or that of etcd's keys, is in no file.
+  std::function<bool(std::string_view key)> lacks_key{};
+  bool lacks_etcd = false;
 };
 
 class checked_backup {

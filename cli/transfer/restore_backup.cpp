@@ -48,19 +48,25 @@ error too_large(const kv::listed_key& key, std::size_t bytes_max) {
 
 bool is_in(const key_selection& range, std::string_view key) {
   if (range.kind == kv::watched_kind::key) return key == range.name;
-  return range.kind == kv::watched_kind::prefix || routing::bucket_of(key) == range.name;
+  return range.kind == kv::watched_kind::prefix ? key.starts_with(range.name) : routing::bucket_of(key) == range.name;
 }
 
-backup::key_source saved_keys(const checked_backup& from, const key_selection& range) {
+// Keys of partitions that no file has are left as they are.
+result<change_plan> compare_part(client::client& connection, const checked_backup& from, const key_selection& range) {
   const auto state = from.state(range.kind == kv::watched_kind::bucket ? range.name + '/' : range.name);
-  if (!state) return [why = state.error()]() -> result<const kv::listed_key*> { return why; };
-  const auto keys = range.space == kv::durability::etcd ? backup::with_values(state->etcd) : state->keys;
-  return [keys, range]() -> result<const kv::listed_key*> {
+  if (!state) return state.error();
+  const bool is_of_etcd = range.space == kv::durability::etcd;
+  const auto keys = is_of_etcd ? backup::with_values(state->etcd) : state->keys;
+  const auto selected = [&]() -> result<const kv::listed_key*> {
     for (;;) {
       auto next = keys();
       if (!next || *next == nullptr || is_in(range, (*next)->key)) return next;
     }
   };
+  const auto is_unknown = [&](std::string_view key) {
+    return is_of_etcd ? state->lacks_etcd : state->lacks_key && state->lacks_key(key);
+  };
+  return plan_changes(connection, range, selected, {}, {.is_unknown = is_unknown});
 }
 
 transfer_report restore_part(client::client& connection, const restore_command& order, const checked_backup& from) {
@@ -80,14 +86,18 @@ transfer_report restore_part(client::client& connection, const restore_command& 
     return report;
   };
   for (int count = 0;; ++count) {
-    auto plan = plan_changes(connection, range, saved_keys(from, range));
+    auto plan = compare_part(connection, from, range);
     change_plan next = plan ? std::move(*plan) : change_plan{.range = range};
     if (shown) follow(next, *shown, written);
     shown = std::make_shared<const change_plan>(std::move(next));
     if (!plan) return after_writes(ended_by(plan.error()));
     const auto summary = number_of(shown->differences.size(), "key") + " of " + with_commas(shown->compared) + " differ; " +
                          shown->differences.counts().planned();
-    if (shown->differences.empty()) return after_writes({"all keys are as in the backup", true});
+    if (shown->left_out != 0) say(number_of(shown->left_out, "key") + " left out, because no file has their partitions");
+    if (shown->compared == 0) return after_writes({"neither the backup nor the cluster has such a key", true});
+    if (shown->differences.empty())
+      return after_writes(
+          {shown->left_out == 0 ? "all keys are as in the backup" : "all other keys are as in the backup", true});
     if (count == plans_max) return ended_by(too_busy(*shown));
     std::optional<error> refusal;
     const auto unread = shown->differences.for_each([&](const backup::difference& what) {
@@ -107,9 +117,9 @@ transfer_report restore_part(client::client& connection, const restore_command& 
     if (!done) return ended_by(done.error());
     written = *done;
     if (const auto all = shown->written_before + written.written; !written.is_stopped)
-      return {number_of(all.all(), "key") + " restored; " + all.done("added") +
-                  "; to undo this: " + undo_command_for(range, shown->before_writes()),
-              true};
+      return {
+          number_of(all.all(), "key") + " restored; " + all.done("added") + "; to undo this: " + command_that_reverts(*shown),
+          true};
   }
 }
 

@@ -119,7 +119,8 @@ class cluster_verification {
       for (const auto& node : found.differing)
         add(node + " differs from " + joined(found.agreeing) + "; stop " + node +
             ", move its data directory away, and start it with --rejoin");
-    for (const auto& node : found.damaged) add(node + " has damaged data; repeat the command once it has replaced its data");
+    for (const auto& node : found.damaged)
+      add(node + " has damaged data; repeat the command once it has replaced its data, or see \"status\" for why it can't");
     for (const auto* nodes : {&found.awaited, &found.missed})
       for (const auto& node : *nodes) add(node + " was not compared; repeat the command once it runs and has caught up");
   }

@@ -199,15 +199,16 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
   const auto now = connection.read_clock();
   if (!now) return now.error();
   change_plan plan{.range = range, .compared_at = compared_at != timestamp{} ? compared_at : *now};
-  auto idle = limits.excepted;
-  backup::difference_reader all(noting_matches(wanted, idle),
-                                noting_matches(state_of(connection, range, plan.compared_at), idle), unix_ms(*now));
+  auto idle_then = limits.excepted, idle_now = limits.excepted;
+  backup::difference_reader all(noting_matches(wanted, idle_then),
+                                noting_matches(state_of(connection, range, plan.compared_at), idle_now), unix_ms(*now));
   for (std::size_t bytes = 0;;) {
     auto next = all.next();
     if (!next) return next.error();
     if (!*next) break;
     const auto excepts = [&](const key_selection& exception) { return is_excepted_by(exception, (*next)->key()); };
-    if ((limits.if_absent && (*next)->present) || std::ranges::any_of(limits.excepted, excepts)) {
+    if ((limits.if_absent && (*next)->present) || std::ranges::any_of(limits.excepted, excepts) ||
+        (limits.is_unknown && limits.is_unknown((*next)->key()))) {
       ++plan.left_out;
       continue;
     }
@@ -223,7 +224,11 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
   }
   plan.compared = all.compared();
   plan.of_sessions = all.of_sessions();
-  if (!idle.empty()) plan.idle_exception = std::move(idle.front());
+  for (const auto& exception : limits.excepted)
+    if (std::ranges::count(idle_now, exception) == 0)
+      plan.kept_exceptions.push_back(exception);
+    else if (!plan.idle_exception && std::ranges::count(idle_then, exception) != 0)
+      plan.idle_exception = exception;
   return plan;
 }
 
@@ -240,8 +245,7 @@ result<change_result> write_changes(client::client& connection, const change_pla
     const auto count = (plan.written_before + written.written).all();
     if (count == 0) return why;
     return error{why.code, std::to_string(count) + " keys were written, then: " + why.message +
-                               "; repeat the command to write the rest; to undo this: " +
-                               undo_command_for(plan.range, plan.before_writes())};
+                               "; repeat the command to write the rest; to undo this: " + command_that_reverts(plan)};
   };
   transaction_divider divider;
   std::vector<backup::difference> together;
@@ -265,6 +269,7 @@ result<change_result> write_changes(client::client& connection, const change_pla
 void follow(change_plan& plan, const change_plan& stopped, const change_result& written) {
   plan.written_before = stopped.written_before + written.written;
   plan.written_after = stopped.before_writes();
+  if (plan.written_before.all() != 0) plan.kept_exceptions = stopped.kept_exceptions;
   const auto found = first_changed_key(stopped.differences, written.written.all(), plan.differences);
   plan.changed_key = !found.empty() ? found : stopped.changed_key;
 }
@@ -273,7 +278,7 @@ std::string earlier_writes_of(const change_plan& plan) {
   const auto count = plan.written_before.all();
   if (count == 0) return "nothing was written";
   return std::to_string(count) + (count == 1 ? " key was" : " keys were") +
-         " written; to undo this: " + undo_command_for(plan.range, plan.written_after);
+         " written; to undo this: " + command_that_reverts(plan);
 }
 
 error too_busy(const change_plan& plan, const std::string& advice) {
@@ -282,13 +287,17 @@ error too_busy(const change_plan& plan, const std::string& advice) {
                              "; stop the programs that write them" + advice + "; " + earlier_writes_of(plan)};
 }
 
-std::string undo_command_for(const key_selection& range, timestamp moment) {
+std::string command_that_reverts(const change_plan& plan) {
+  const auto& range = plan.range;
   const auto name = is_bare_word(range.name) && to_lower(range.name) != "by" ? range.name : quote(range.name);
-  return std::string(range.space == kv::durability::etcd ? "etcd " : "") + "undo " +
-         (range.kind == kv::watched_kind::key      ? ""
-          : range.kind == kv::watched_kind::bucket ? "by bucket "
-                                                   : "by prefix ") +
-         name + " as of " + std::to_string(moment.value);
+  auto command = std::string(range.space == kv::durability::etcd ? "etcd " : "") + "undo " +
+                 (range.kind == kv::watched_kind::key      ? ""
+                  : range.kind == kv::watched_kind::bucket ? "by bucket "
+                                                           : "by prefix ") +
+                 name + " as of " + std::to_string(plan.before_writes().value);
+  for (const auto& exception : plan.kept_exceptions)
+    command += (exception.kind == kv::watched_kind::key ? " except " : " except prefix ") + quote(exception.name);
+  return command;
 }
 
 }  // namespace kahuna::cli

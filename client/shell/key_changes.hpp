@@ -5,8 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/client.hpp"
@@ -32,6 +35,8 @@ struct change_limits {
   result_meter* meter = nullptr;          // claims their memory
   std::vector<key_selection> excepted{};  // keys and prefixes that are left as they are
   bool if_absent = false;                 // keys that exist now are left as they are
+  // So are the keys of which the other state says nothing.
+  std::function<bool(std::string_view key)> is_unknown{};
 };
 
 struct change_plan {
@@ -43,6 +48,7 @@ struct change_plan {
   std::uint64_t of_sessions = 0;                  // keys of sessions, which stay unchanged
   std::uint64_t left_out = 0;                     // keys that differ, and stay unchanged because of the limits
   std::optional<key_selection> idle_exception{};  // the first one that matches no key in either state
+  std::vector<key_selection> kept_exceptions{};   // those that match a key as of `compared_at`
 
   // The following fields are set if this plan replaces one that was stopped by a changed key (follow()).
   difference_counts written_before{};  // by the earlier plans
@@ -83,7 +89,7 @@ std::string earlier_writes_of(const change_plan& plan);
 // Returns the error of a command that gives up before this plan. The advice is added to that of stopping the programs.
 error too_busy(const change_plan& plan, const std::string& advice = {});
 
-// Returns the command that restores a range to a moment: "undo by prefix a as of 117669005913030658".
-std::string undo_command_for(const key_selection& range, timestamp moment);
+// Returns the command that reverts this plan and the earlier ones: "undo by prefix a as of 117669005913030658".
+std::string command_that_reverts(const change_plan& plan);
 
 }  // namespace kahuna::cli

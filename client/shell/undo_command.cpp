@@ -74,8 +74,7 @@ error matches_nothing(const key_selection& exception) {
   return {errc::invalid_argument,
           exception.kind == kv::watched_kind::key
               ? "none of the compared keys is " + name +
-                    ", so nothing was changed; correct the name, or leave out the keys that start with it by: except prefix " +
-                    name
+                    ", so nothing was changed; name a whole key after except, or write: except prefix PREFIX"
               : "none of the compared keys starts with " + name + ", so nothing was changed; correct the prefix, or omit it"};
 }
 

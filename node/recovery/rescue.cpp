@@ -33,6 +33,14 @@ std::optional<error> write_all(int output, std::string_view bytes) {
   return std::nullopt;
 }
 
+// While a partition's replicas change, a write may have been acknowledged by a majority of the old ones or of the new ones.
+std::uint64_t copies_needed(const stopped_node& node, partition_id partition) {
+  const auto replicas = routing::replicas_of(node.map(), partition);
+  if (!std::ranges::binary_search(replicas, node.id())) return 0;
+  const auto& placed = node.map().placements.at(partition.value);
+  return replicas.size() - std::min(placed.voters.size(), placed.assigned().size()) / 2;
+}
+
 backup::file_head head_of(const stopped_node& node) {
   backup::file_head head;
   head.kind = backup::file_kind::rescue;
@@ -47,9 +55,8 @@ backup::file_head head_of(const stopped_node& node) {
   head.leaders = node.map().leaders.choice;
   for (const auto& partition : node.partitions()) {
     head.as_of = std::max(head.as_of, partition.stamp);
-    const auto replicas = routing::replicas_of(node.map(), partition.id);
     head.logs.push_back({partition.id.value, partition.end.term.value, partition.end.index.value, partition.stamp,
-                         std::ranges::binary_search(replicas, node.id()) ? replicas.size() : 0});
+                         copies_needed(node, partition.id)});
   }
   return head;
 }

@@ -73,7 +73,7 @@ std::optional<std::vector<log_end>> read_logs(const json::element_list& fields) 
     log_end log;
     if (!row || !take_number(*row, "partition", log.partition) || !take_number(*row, "term", log.term) ||
         !take_number(*row, "index", log.index) || !take_number(*row, "modified", log.stamp.value) ||
-        !take_limit(*row, "replicas", log.replicas))
+        !take_limit(*row, "needed", log.needed))
       return std::nullopt;
     logs.push_back(log);
   }
@@ -111,7 +111,7 @@ json::value fields_of(const file_head& head) {
     row["term"] = log.term;
     row["index"] = log.index;
     if (log.stamp != timestamp{}) row["modified"] = std::to_string(log.stamp.value);
-    if (log.replicas) row["replicas"] = *log.replicas;
+    if (log.needed) row["needed"] = *log.needed;
     logs.push_back(std::move(row));
   }
   line["logs"] = std::move(logs);

@@ -62,8 +62,8 @@ struct log_end {
   std::uint64_t term = 0;
   std::uint64_t index = 0;
   timestamp stamp{};  // of the last write; 0 in files of earlier releases
-  // The partition's number of replicas; 0: this copy is none of them. Files of earlier releases do not say.
-  std::optional<std::uint64_t> replicas{};
+  // Any this many replicas together have every acknowledged write; 0: this copy is no replica. Earlier releases do not say.
+  std::optional<std::uint64_t> needed{};
 
   friend bool operator==(const log_end&, const log_end&) = default;
 };

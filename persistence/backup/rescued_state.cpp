@@ -153,10 +153,10 @@ result<const kv::listed_key*> rescued_state::next() {
 }
 
 std::vector<std::uint32_t> partitions_without_majority(const std::vector<file_head>& heads) {
-  constexpr std::uint64_t usual_replicas = 3;
+  constexpr std::uint64_t usually_needed = 2;
   struct copies {
     std::uint64_t found = 0;
-    std::uint64_t replicas = 0;
+    std::uint64_t needed = 1;
   };
   std::map<std::uint32_t, copies> partitions;
   for (auto head = heads.begin(); head != heads.end(); ++head) {
@@ -167,13 +167,13 @@ std::vector<std::uint32_t> partitions_without_majority(const std::vector<file_he
     const bool is_repeated = std::any_of(heads.begin(), head, is_same_node);
     for (const auto& log : head->logs) {
       auto& known = partitions[log.partition];
-      known.found += !is_repeated && log.replicas != 0 ? 1 : 0;
-      known.replicas = std::max(known.replicas, log.replicas.value_or(usual_replicas));
+      known.found += !is_repeated && log.needed != 0 ? 1 : 0;
+      known.needed = std::max(known.needed, log.needed.value_or(usually_needed));
     }
   }
   std::vector<std::uint32_t> lacking;
   for (const auto& [partition, known] : partitions)
-    if (2 * known.found <= known.replicas) lacking.push_back(partition);
+    if (known.found < known.needed) lacking.push_back(partition);
   return lacking;
 }
 

@@ -70,12 +70,15 @@ std::string standby_of(const client::cluster_overview& overview) {
          (standby.is_complete() ? "" : "; a later backup is written in part") + (standby.is_promotion_wanted ? "; it is to be promoted" : "");
 }
 
-// Whether moments since the last backup, or between two backups at the present pace, can be restored from none of them.
-bool are_backups_too_rare(const client::cluster_overview& overview) {
+// Says why some moments can be restored from no backup; "": nothing shows that.
+std::string warning_on_backups(const client::cluster_overview& overview) {
   const auto last_ms = unix_ms(overview.backups.saved_until), before_ms = unix_ms(overview.backups.saved_before);
   const auto age_ms_max = overview.history.age_ms_max.value_or(0);
-  if (last_ms == 0 || overview.standby.is_standby) return false;
-  return overview.history_since_ms > last_ms || (age_ms_max != 0 && before_ms != 0 && last_ms > before_ms + age_ms_max);
+  if (last_ms == 0 || overview.standby.is_standby) return {};
+  if (overview.history_since_ms > last_ms)
+    return "the history does not reach back to the last backup, so no backup will have the moments since then; make one now";
+  if (age_ms_max == 0 || before_ms == 0 || last_ms <= before_ms + age_ms_max) return {};
+  return "the last two are further apart than the history reaches, so moments between backups can be lost; back up more often, or keep more history";
 }
 
 // The Unix time since which all partitions were verified; 0: some never were.
@@ -311,10 +314,7 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
                      tone::warning}});
   if (const auto saved = overview.backups.saved_until; saved != timestamp{})
     rows.push_back({{"last backup", tone::faint}, {date_of(unix_ms(saved))}});
-  if (are_backups_too_rare(overview))
-    rows.push_back({{"backups", tone::faint},
-                    {"they are further apart than the history reaches, so the moments between them are lost; back up more often, or keep more history",
-                     tone::warning}});
+  if (auto warning = warning_on_backups(overview); !warning.empty()) rows.push_back({{"backups", tone::faint}, {std::move(warning), tone::warning}});
   if (const auto verified = verified_ms(overview); verified != 0) rows.push_back({{"last verify", tone::faint}, {date_of(verified)}});
   for (const auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, {trouble, tone::warning}});
   return table(rows, is_coloured);
@@ -390,7 +390,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
     }
   }
   if (overview.backups.saved_until != timestamp{}) object["last_backup"] = unix_ms(overview.backups.saved_until);
-  if (are_backups_too_rare(overview)) object["backups_too_rare"] = true;
+  if (!warning_on_backups(overview).empty()) object["backups_too_rare"] = true;
   if (const auto verified = verified_ms(overview); verified != 0) object["last_verify"] = verified;
   if (const auto troubles = troubles_of(overview); !troubles.empty()) object["troubles"] = troubles;
   object["health"] = opinion.word;

@@ -267,11 +267,11 @@ struct console_writer {
     const auto count = counts.all();
     const std::string owners = plan.range.space == kv::durability::etcd ? "with leases" : "of sessions";
     auto details = count == 0 ? "" : "; " + (u.is_written ? counts.done() : counts.planned());
-    if (plan.left_out != 0) details += "; keys that differ and are left out: " + std::to_string(plan.left_out);
+    if (plan.left_out != 0) details += "; left out by nx or except: " + std::to_string(plan.left_out);
     if (plan.of_sessions != 0) details += "; keys " + owners + " stay as they are: " + std::to_string(plan.of_sessions);
     if (u.is_written)
       return std::to_string(count) + (count == 1 ? " key" : " keys") + " written " + elapsed() + details + "; to undo this: " +
-             undo_command_for(plan.range, plan.before_writes()) + "\n";
+             command_that_reverts(plan) + "\n";
     auto text = (u.is_without_items ? "" : lines_of(plan)) + std::to_string(count) + " of " + std::to_string(plan.compared) +
                 (plan.compared == 1 ? " key differs " : " keys differ ") + elapsed();
     return text + details + (plan.written_before.all() != 0 ? "; " + earlier_writes_of(plan) : "") + "\n";

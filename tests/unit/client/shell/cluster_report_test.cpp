@@ -404,7 +404,7 @@ CAF_TEST(status warns if backups are further apart than the history reaches) {
     overview.history_since_ms = history_since_ms;
     json::value status;
     put_status(status, overview);
-    const bool is_shown = status_lines(overview, false).find("further apart than the history") != std::string::npos;
+    const bool is_shown = status_lines(overview, false).find("\nbackups ") != std::string::npos;
     CAF_CHECK_EQUAL(status.contains("backups_too_rare"), is_shown);
     return is_shown;
   };

@@ -146,8 +146,8 @@ CAF_TEST(partitions are named whose files are from no majority of the replicas) 
   };
   using numbers = std::vector<std::uint32_t>;
   // The first node has left partition 2, and partition 3 has five replicas.
-  const auto first = head(1, {{0, 1, 5, {}, 3}, {1, 1, 5, {}, 3}, {2, 1, 5, {}, 0}, {3, 1, 5, {}, 5}});
-  const auto second = head(2, {{0, 1, 4, {}, 3}, {2, 1, 6, {}, 3}, {3, 1, 5, {}, 5}});
+  const auto first = head(1, {{0, 1, 5, {}, 2}, {1, 1, 5, {}, 2}, {2, 1, 5, {}, 0}, {3, 1, 5, {}, 3}});
+  const auto second = head(2, {{0, 1, 4, {}, 2}, {2, 1, 6, {}, 2}, {3, 1, 5, {}, 3}});
   CAF_CHECK(partitions_without_majority({first, second}) == (numbers{1, 2, 3}));
   CAF_CHECK(partitions_without_majority({second, second}) == (numbers{0, 2, 3}));
   CAF_CHECK(partitions_without_majority({head(1, {{0, 1, 5, {}, 1}})}).empty());
