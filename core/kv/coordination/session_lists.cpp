@@ -60,6 +60,8 @@ void session_manager::evaluate(const partition_request& request, const locks_req
     for (auto& holder : record.holders) {
       if (holder.seen.expires_at_ms != 0 && holder.seen.expires_at_ms <= now_ms) {
         expired_ms = std::max(expired_ms, holder.seen.expires_at_ms);
+        // Its delay begins with the next sweep.
+        if (holder.delay_ms != 0) record.free_from_ms = std::max(record.free_from_ms, now_ms + holder.delay_ms);
         continue;
       }
       row.sessions.push_back(holder.claim.session);

@@ -366,6 +366,8 @@ void partition_core::sweep(timestamp stamp, instant now) {
   is_sweep_missed_ = has_begun_serving_ && (is_busy() || is_storing_ahead());
   if (is_serving() || is_sweep_missed_) clock_.observe(stamp);
   if (!is_serving()) return;
+  // Watches are refused until the move is cancelled, and then return with their old positions.
+  if (mode_.mode == partition_mode::closed) held_.hold_all();
   // While proposals wait, their application shows that the partition serves: the disk may hang.
   if (proposals_.empty()) served_.note(unix_ms(clock_.last()));
   participant_.sweep(unix_ms(clock_.last()), now);

@@ -965,6 +965,19 @@ CAF_TEST(a partition that closes refuses the claims that wait and grants nothing
   }
 }
 
+CAF_TEST(a lock is listed between the expiry of its holder and the beginning of the delay) {
+  auto careful = claim("l", session(7), 1);
+  careful.expires_ms = 2'000;
+  careful.delay_ms = 5'000;
+  done(careful);
+  // No sweep follows.
+  wall += 2'100;
+  const auto closed = as<locks_response>(done(locks_request{})).locks;
+  CAF_REQUIRE_EQUAL(closed.size(), 1u);
+  CAF_CHECK(closed[0].holders.empty());
+  CAF_CHECK_EQUAL(closed[0].free_from_ms, wall + 5'000);
+}
+
 CAF_TEST(a lock that is not free yet after its holder is listed) {
   auto careful = claim("l", session(7), 1);
   careful.delay_ms = 5'000;

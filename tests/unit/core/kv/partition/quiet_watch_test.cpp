@@ -112,4 +112,16 @@ CAF_TEST(history is not collected past the position of a watch that waits) {
   CAF_CHECK(done<changes_response>(asked).oldest != timestamp{});
 }
 
+CAF_TEST(a watch outlasts a move that is cancelled) {
+  const auto asked = watch(durability::persistent);
+  pass(seconds(1));
+  for (int i = 0; i < 2; ++i) done<set_response>(set("busy", "v"));
+  done<mode_response>(mode_request{.mode = partition_mode::closed});
+  for (int i = 0; i < 10; ++i) pass(seconds(60));
+  done<mode_response>(mode_request{.mode = partition_mode::open});
+  pass(seconds(20));
+  done<set_response>(set("quiet", "v"));
+  CAF_CHECK(done<changes_response>(asked).oldest == timestamp{});
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()
