@@ -34,7 +34,11 @@ bool running_node::implementation::is_to_rejoin() {
   const auto now = std::chrono::steady_clock::now();
   if (!damage || now < next_damage_look) return false;
   next_damage_look = now + look_interval;
-  if (damaged_since_ms == 0) damaged_since_ms = actors::system_wall_ms();
+  if (damaged_since_ms == 0) {
+    damaged_since_ms = actors::system_wall_ms();
+    caf::anon_send(cluster,
+                   actors::trouble_told{"damage", *damage + "; the node replaces its data if the others can do without it"});
+  }
   const auto seen = status();
   if (!seen) return false;
   const auto ready = ready_nodes(seen->conditions, seen->alive);

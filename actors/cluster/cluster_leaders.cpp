@@ -72,6 +72,9 @@ void cluster_leaders::take_own(const leaders_changed& news) {
   for (const auto& entry : changed.partitions)
     if (entry.leader == self_->state.settings.self) led_here.partitions.push_back(entry);
   tell(led_here);
+  // Until another node leads, requests go on to a damaged replica, whose error says what is wrong.
+  if (self_->state.settings.damages->found())
+    std::erase_if(changed.partitions, [](const auto& entry) { return entry.leader == no_node; });
   self_->send(self_->state.members->wiring().gateway, std::move(changed));
 }
 

@@ -74,6 +74,7 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   for (const auto& replica : replicas) own.push_back({replica.partition, replica.is_voter, replica.has_caught_up});
   const auto leaderless = leaderless_of(state);
   auto verdict = core_.judge({map, leaderless, own, peers.connected(), peers.unreached(), peers.has_been_reached()});
+  if (!verdict.is_ready && state.settings.damages->found()) verdict.reason = "this node's data is damaged; see its log";
   // A lone node that has moved waits for the map to have its new address, which the answer to `cluster add` names.
   const auto& said = state.settings.address;
   if (verdict.is_ready && !said.empty() && map.members.size() == 1 &&

@@ -73,6 +73,16 @@ void deliver_moves(self_pointer self) {
                output);
 }
 
+// The log's Raft peer falls silent, and so cannot say that this node no longer leads.
+void withdraw_leaderships(self_pointer self) {
+  const auto& driver = *self->state.driver;
+  leaders_changed withdrawn;
+  for (const auto partition : driver.partitions())
+    if (const auto role = driver.role_of(partition); role.role == raft::role_kind::leader)
+      withdrawn.partitions.push_back({partition, role.term, no_node});
+  if (!withdrawn.partitions.empty()) self->send(self->state.cluster, std::move(withdrawn));
+}
+
 void report_fault(self_pointer self) {
   auto& state = self->state;
   if (state.is_fault_told) return;
@@ -84,6 +94,7 @@ void report_fault(self_pointer self) {
   self->send(state.raft_peer, std::move(last_words));
   state.settings.damages->note(fault->message);
   state.settings.events->write(severity::error, "partition out of service", {{"partition", std::to_string(partition_of(state).value)}, {"reason", fault->message}});
+  withdraw_leaderships(self);
 }
 
 // The one place that proposes, asks and answers. A reply is in the cores' output only when what it was computed from is
@@ -127,7 +138,10 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
   deliver_moves(self);
   if (const auto& ended = outputs.transactions; ended.committed != 0 || ended.given_up != 0)
     state.settings.metrics->transactions_ended(ended.committed, ended.given_up);
-  if (!outputs.leaders.empty()) self->send(state.cluster, leaders_changed{std::move(outputs.leaders)});
+  if (!outputs.leaders.empty()) {
+    self->send(state.cluster, leaders_changed{std::move(outputs.leaders)});
+    if (state.is_fault_told) withdraw_leaderships(self);
+  }
   report_fault(self);
 }
 

@@ -163,16 +163,21 @@ CAF_TEST(undo restores keys without touching newer ones) {
   const auto counted = here.as_json(undo);
   CAF_CHECK(counted["restored"] == 3 && counted["changed"] == 1 && counted["deleted"] == 2);
 
-  CAF_CHECK(has(here.cli({"-e", undo + " except redis0: yes"}, "", 1), "except prefix \"redis0:\""));
+  CAF_CHECK(has(here.cli({"-e", undo + " except redis0: yes"}, "", 1), "or write: except prefix PREFIX"));
   CAF_CHECK(has(here.cli({"-e", undo + " except prefix redis0: except prefix redis1: yes"}, "", 1), "starts with \"redis1:\""));
   CAF_CHECK_EQUAL(here.keys(), bad);
 
   CAF_CHECK(has(here.cli({"undo", "by", "prefix", "", "as", "of", good, "except", "prefix", "redis0:", "nx", "yes"}),
-                "2 keys written; 2 restored, 0 changed, 0 deleted; keys that differ and are left out: 4;"));
+                "2 keys written; 2 restored, 0 changed, 0 deleted; left out by nx or except: 4;"));
   CAF_CHECK_EQUAL(here.keys(), "clock=tick\nconf/a=1\nconf/b=1\nconf/c=2\nconf/d=2\nredis0:new=2\n");
   // An exception may name a key that does not differ.
-  here.cli({"-e", undo + " except conf/a except prefix redis0: yes"});
+  const auto written = here.cli({"-e", undo + " except conf/a except redis0:old except prefix redis0:n yes"});
   CAF_CHECK_EQUAL(here.keys(), "clock=tick\nconf/a=1\nconf/b=1\nconf/c=1\nredis0:new=2\n");
+  // The command that reverts it spares the same keys.
+  here.cli({"set", "redis0:new", "3"});
+  const auto reverting = written.substr(written.find("undo by prefix"));
+  here.cli({"-e", reverting.substr(0, reverting.size() - 1) + " yes"});
+  CAF_CHECK_EQUAL(here.keys(), "clock=tick\nconf/a=1\nconf/b=1\nconf/c=2\nconf/d=2\nredis0:new=3\n");
 }
 
 CAF_TEST(a backup says when the history no longer reaches the last one) {
@@ -238,7 +243,7 @@ CAF_TEST(a lost cluster comes back from an archive in another size) {
     // A part of it, into the cluster that serves.
     old.cli({"cluster", "set", "mode", "open"});
     CAF_CHECK(has(old.cli({"restore", archive, "key", "b", "as", "of", moment[1].str(), "yes"}),
-                  "1 key restored; 0 added, 1 changed, 0 deleted; to undo this: undo b as of "));
+                  "1 key restored; 1 added, 0 changed, 0 deleted; to undo this: undo b as of "));
     CAF_CHECK(has(old.keys(), "b=three"));
     CAF_CHECK(has(old.cli({"restore", archive}, "", 1), "the cluster has keys"));
     CAF_CHECK(!old.status().contains("mode"));
@@ -441,6 +446,8 @@ CAF_TEST(a backup has the partitions that no surviving node has) {
   CAF_CHECK(has(here.cli({"backup", "verify", rescued}), " of 4 partitions from a stopped node"));
   CAF_CHECK(has(here.cli({"restore", rescued}, "", 1), "accept the loss by adding: anyway"));
   CAF_CHECK_EQUAL(here.keys(), "");
+  here.cli({"restore", rescued, "by", "prefix", "k1", "yes"});
+  CAF_CHECK(!here.keys().empty() && here.keys() == here.keys("k1"));
   const auto alone = here.cli({"restore", rescued, "by", "prefix", "", "yes"});
   CAF_CHECK(has(alone, "their keys are lost, unless you also name a backup"));
   CAF_CHECK_NOT_EQUAL(here.keys(), all);
@@ -448,6 +455,10 @@ CAF_TEST(a backup has the partitions that no surviving node has) {
   CAF_CHECK(has(both, ", because no node has them: "));
   CAF_CHECK_EQUAL(here.keys(), all);
   here.cli({"restore", rescued, archive, "etcd", "key", "e", "yes"});
+  // The file says nothing of the other partitions, so their keys stay.
+  CAF_CHECK(has(here.cli({"restore", rescued, "by", "prefix", "", "yes"}), "left out, because no file has their partitions"));
+  here.cli({"restore", rescued, "etcd", "key", "e", "yes"});
+  CAF_CHECK_EQUAL(here.keys(), all);
   CAF_CHECK(has(here.cli({}, "etcd scan by prefix ''\n"), " e 1\n"));
 }
 

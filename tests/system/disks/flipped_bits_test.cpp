@@ -78,8 +78,7 @@ void flip_bit(const fs::path& path, std::uintmax_t offset, std::uint64_t bit) {
 }
 
 // Returns false if the node has refused its directory. A node with a damaged partition runs without becoming ready.
-bool start_damaged(cluster& nodes) {
-  const auto log_bytes = nodes.log(1).size();
+bool start_damaged(cluster& nodes, std::size_t log_bytes) {
   nodes.start(1);
   CAF_REQUIRE(eventually(
       patience,
@@ -119,8 +118,9 @@ CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flip
     prng dice(seed);
     const auto [file, offset] = choose_place(directory, dice);
     flip_bit(file, offset, dice.below(8));
-    if (!start_damaged(nodes)) {
-      CAF_CHECK_EQUAL(nodes.wait_for_end(1, patience)->status, 4);
+    const auto log_bytes = nodes.log(1).size();
+    if (!start_damaged(nodes, log_bytes)) {
+      CAF_CHECK_EQUAL(nodes.wait_for_end(1, patience).value_or(exit_state{}).status, 4);
       ++outcomes["the node refused to start"];
       continue;
     }
@@ -130,6 +130,12 @@ CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flip
       if (answer.status < 0 || (answer.status == 0 && answer.output != expected.at(name).output))
         CAF_ERROR("seed " << seed << ": " << name << " is wrong or hangs after a flip in " << file.string() << " at "
                           << offset);
+    }
+    if (nodes.log(1).find("partition out of service", log_bytes) != std::string::npos && nodes.is_running(1)) {
+      const auto is_impaired = [&] { return nodes.run_cli(1, {"status"}).output.find("impaired") != std::string::npos; };
+      if (!eventually(milliseconds(10'000), [&] { return !nodes.is_running(1) || is_impaired(); }))
+        CAF_ERROR("seed " << seed << ": status hides a partition that is out of service");
+      ++outcomes["status reported a partition out of service"];
     }
     ++outcomes[has_failed ? "a command failed" : "all answers were right"];
     nodes.kill_unless_ended(1);
