@@ -17,11 +17,9 @@
 #include <optional>
 #include <string>
 
-#include "core/base/errc.hpp"
+#include <rocksdb/file_system.h>
 
-namespace rocksdb {
-class FileSystem;
-}
+#include "core/base/errc.hpp"
 
 namespace kahuna::persistence {
 

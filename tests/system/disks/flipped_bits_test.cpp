@@ -21,14 +21,15 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr int key_count = 400;
+constexpr int keys_of_table = 50;
 constexpr milliseconds patience(60'000);
 
 using answers = std::map<std::string, run_result>;
 
-void set_keys(const cluster& nodes, int step, prng& dice) {
+void set_keys(const cluster& nodes, prng& dice, int step, int from = 0, int to = key_count) {
   auto writer = connect_or_fail(nodes.endpoints(), patience);
   std::vector<kv::set_request> requests;
-  for (int number = 0; number < key_count; number += step) {
+  for (int number = from; number < to; number += step) {
     std::string value(4'000, '\0');
     for (auto& c : value) c = static_cast<char>('a' + dice.below(26));
     requests.push_back(set_of("b/" + std::to_string(1'000 + number), value));
@@ -44,8 +45,8 @@ answers run_commands(const cluster& nodes, const std::string& before, const std:
       {"count", cli + "--raw count b/"},
       {"export", cli + "export"},
       {"earlier export", cli + "export as of " + before},
-      {"reversed list", cli + "--raw keys b/ reverse"},
-      {"gets", cli + "--raw get b/1000 b/1133 b/1266 b/1399"},
+      {"reversed list", cli + "keys b/ reverse"},
+      {"gets", "for n in 1001 1133 1266 1399; do " + cli + "--raw get b/$n || exit; done"},
       {"backup", cli + "backup " + backup + " && " + cli + "backup show " + backup}};
   std::map<std::string, std::future<run_result>> running;
   for (const auto& [name, line] : commands)
@@ -55,13 +56,14 @@ answers run_commands(const cluster& nodes, const std::string& before, const std:
   return all;
 }
 
-// Most flips go to tables. Half of them go near an end, where a table has its first block and its index.
+// Most flips go to tables, above all to those with keys. Half of them go near an end, where a table has its first block and its
+// index.
 std::pair<fs::path, std::uintmax_t> choose_place(const fs::path& directory, prng& dice) {
   const bool is_table = dice.chance(3, 4);
   std::vector<fs::path> files;
   for (const auto& entry : fs::recursive_directory_iterator(directory))
     if (entry.is_regular_file() && entry.file_size() != 0 && (entry.path().extension() == ".sst") == is_table)
-      files.push_back(entry.path());
+      files.insert(files.end(), is_table && entry.file_size() > 100'000 ? 4 : 1, entry.path());
   std::ranges::sort(files);
   const auto file = files[dice.below(files.size())];
   const auto size = fs::file_size(file);
@@ -93,15 +95,17 @@ bool start_damaged(cluster& nodes, std::size_t log_bytes) {
 }  // namespace
 
 CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flipped) {
-  // A small reserve makes the tables small.
-  cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "2", "--disk-reserve", "8MiB"}});
+  cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "2"}});
   nodes.start_all_and_wait();
   prng values(1);
-  set_keys(nodes, 1, values);
+  // Each stop writes a table. These do not overlap, so RocksDB moves them to the next level without merging them.
+  for (int from = 0; from < key_count; from += keys_of_table) {
+    set_keys(nodes, values, 1, from, from + keys_of_table);
+    CAF_REQUIRE(nodes.stop(1).has_value());
+    nodes.start_all_and_wait();
+  }
   const auto before = std::to_string(connect_or_fail(nodes.endpoints()).read_clock()->value);
-  set_keys(nodes, 2, values);
-  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"--timeout", "60s", "cluster", "compact"}).status, 0);
-  set_keys(nodes, 20, values);
+  set_keys(nodes, values, 5);
   const auto expected = run_commands(nodes, before, "30s");
   for (const auto& [name, answer] : expected)
     if (answer.status != 0 || answer.output.empty()) CAF_FAIL(name << ": " << answer.error);
