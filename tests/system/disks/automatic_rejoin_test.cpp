@@ -3,11 +3,11 @@
 #define CAF_SUITE system_automatic_rejoin
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "caf/test/unit_test.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/flip_bits.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/socket.hpp"
 
@@ -21,23 +21,13 @@ namespace {
 constexpr milliseconds timeout(60'000);
 constexpr int victim = 2;
 
-void flip_byte(const fs::path& path, std::streamoff offset) {
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(offset);
-  const auto byte = static_cast<char>(file.get() ^ 1);
-  file.seekp(offset);
-  file.put(byte);
-  file.close();
-  CAF_REQUIRE(file.good());
-}
-
 // In the first block of each table of a family, whose name is among the table's properties.
 int damage_tables(const fs::path& data, const std::string& family) {
   int tables = 0;
   for (const auto& entry : fs::directory_iterator(data)) {
     if (entry.path().extension() != ".sst") continue;
     if (read_file(entry.path().string()).find("name" + family) == std::string::npos) continue;
-    flip_byte(entry.path(), 8);
+    flip_bits(entry.path(), 8);
     ++tables;
   }
   return tables;

@@ -8,13 +8,13 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <map>
 
 #include "core/base/prng.hpp"
 #include "persistence/disk_space.hpp"
 #include "persistence/rocksdb/journal_end.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/flip_bits.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna;
@@ -120,16 +120,6 @@ void copy_data(const fs::path& from, const fs::path& to) {
   }
 }
 
-void flip_byte(const fs::path& path, std::uintmax_t offset, std::uint64_t with) {
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(static_cast<std::streamoff>(offset));
-  const auto byte = static_cast<char>(static_cast<std::uint64_t>(file.get()) ^ with);
-  file.seekp(static_cast<std::streamoff>(offset));
-  file.put(byte);
-  file.close();
-  CAF_REQUIRE(file.good());
-}
-
 // One anywhere or near the end, where the last writes are; or both ends and many. The journal of the Raft log goes on with zeros.
 std::vector<std::uintmax_t> offsets_of(const fs::path& file, prng& dice) {
   std::uintmax_t size = fs::file_size(file);
@@ -216,7 +206,7 @@ void damage_every_file(bool is_stopped_in_order) {
     for (const auto offset : offsets_of(whole / file, dice)) {
       fs::remove_all(nodes.data_directory(1));
       copy_data(whole, nodes.data_directory(1));
-      flip_byte(nodes.data_directory(1) / file, offset, 1 + dice.below(255));
+      flip_bits(nodes.data_directory(1) / file, offset, 1 + dice.below(255));
       seen.note(file, outcome_of(nodes, file.string() + " at " + std::to_string(offset)));
       ++flips;
     }

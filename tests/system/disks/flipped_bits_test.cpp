@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <future>
 #include <map>
 
@@ -12,6 +11,7 @@
 #include "core/base/prng.hpp"
 #include "tests/support/chosen_seed.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/flip_bits.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna;
@@ -71,14 +71,6 @@ std::pair<fs::path, std::uintmax_t> choose_place(const fs::path& directory, prng
   return {file, dice.chance(1, 2) ? dice.below(size) : dice.chance(1, 2) ? near : size - 1 - near};
 }
 
-void flip_bit(const fs::path& path, std::uintmax_t offset, std::uint64_t bit) {
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(static_cast<std::streamoff>(offset));
-  const auto byte = static_cast<char>(file.get() ^ (1 << bit));
-  file.seekp(static_cast<std::streamoff>(offset)).put(byte).flush();
-  CAF_REQUIRE(file.good());
-}
-
 // Returns false if the node has refused its directory. A node with a damaged partition runs without becoming ready.
 bool start_damaged(cluster& nodes, std::size_t log_bytes) {
   nodes.start(1);
@@ -121,7 +113,7 @@ CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flip
     fs::copy(intact, directory, fs::copy_options::recursive);
     prng dice(seed);
     const auto [file, offset] = choose_place(directory, dice);
-    flip_bit(file, offset, dice.below(8));
+    flip_bits(file, offset, 1u << dice.below(8));
     const auto log_bytes = nodes.log(1).size();
     if (!start_damaged(nodes, log_bytes)) {
       CAF_CHECK_EQUAL(nodes.wait_for_end(1, patience).value_or(exit_state{}).status, 4);

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <functional>
 #include <map>
 
@@ -16,6 +15,7 @@
 #include "persistence/data_store.hpp"
 #include "persistence/raft_log_store.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
+#include "tests/support/flip_bits.hpp"
 #include "tests/support/process.hpp"
 
 using namespace kahuna;
@@ -67,14 +67,6 @@ std::map<std::string, std::uint64_t> blocks_of(const fs::path& table) {
   return offsets;
 }
 
-void flip_bit(const fs::path& path, std::uint64_t offset) {
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(static_cast<std::streamoff>(offset));
-  const auto byte = static_cast<char>(file.get() ^ 1);
-  file.seekp(static_cast<std::streamoff>(offset)).put(byte).flush();
-  CAF_REQUIRE(file.good());
-}
-
 // `write` fills a store. Each way must meet some of the damage.
 void damage_each_block(journal kept, const std::function<void(const store_pointer&)>& write,
                        const std::map<std::string, reading_way>& ways) {
@@ -100,7 +92,7 @@ void damage_each_block(journal kept, const std::function<void(const store_pointe
     for (const auto& [block, offset] : blocks_of(intact / table)) {
       fs::remove_all(damaged);
       fs::copy(intact, damaged);
-      flip_bit(damaged / table, offset);
+      testing::flip_bits(damaged / table, offset);
       const auto store = open_store(damaged, kept);
       if (!store) CAF_CHECK_EQUAL(to_string(store.error().code), "data_corrupted");
       if (!store) continue;
