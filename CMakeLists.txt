@@ -9,6 +9,8 @@ if(PROJECT_IS_TOP_LEVEL)
   option(BUILD_TESTING "Build the tests and examples" ON)
   set(KAHUNA_UNITY OFF CACHE STRING
     "Compile in few pieces, which is quicker for everything and slower after a change: OFF, ON for the libraries, ALL for the tests too")
+  set(KAHUNA_EDITED "" CACHE STRING "Libraries that are compiled file by file nevertheless, such as core_partition;actors")
+  option(KAHUNA_OPTIMIZE_CORES "Compile with -O1 what the simulations run, in a build that is otherwise unoptimized" OFF)
   set(KAHUNA_PROGRAM_VERSION "" CACHE STRING "What the programs call their version, if not the project's; packages give theirs")
   # The build directories of version 0.1.0 have that version in their cache.
   if(NOT KAHUNA_PROGRAM_VERSION OR KAHUNA_PROGRAM_VERSION STREQUAL "0.1.0")
@@ -16,6 +18,9 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   set(KAHUNA_SANITIZE OFF CACHE STRING "ON for AddressSanitizer and UndefinedBehaviorSanitizer, THREAD for ThreadSanitizer")
   option(KAHUNA_FUZZ "Build the fuzz targets, and everything with libFuzzer's coverage; needs clang and KAHUNA_SANITIZE" OFF)
+else()
+  # A program that fetches the library does not edit it.
+  set(KAHUNA_UNITY ON)
 endif()
 
 # By their paths: a program that has this tree as a part of it may have modules of the same names.
@@ -38,21 +43,21 @@ include(${kahuna_cmake}/targets.cmake)
 #
 # First the client library and what it is made of. A program that has this tree as a part of its own, by FetchContent or add_subdirectory, gets
 # these alone.
-kahuna_library(core_base DIRECTORY core/base SUBFOLDERS clocks test_hooks text PLANTED)
-kahuna_library(core_routing DIRECTORY core/routing SUBFOLDERS membership DEPENDS core_base LINK $<BUILD_INTERFACE:kahuna::xxhash> PLANTED)
+kahuna_library(core_base DIRECTORY core/base SUBFOLDERS clocks test_hooks text PLANTED PRECOMPILE std)
+kahuna_library(core_routing DIRECTORY core/routing SUBFOLDERS membership DEPENDS core_base LINK $<BUILD_INTERFACE:kahuna::xxhash> PLANTED PRECOMPILE std)
 # core/kv itself has only the former names of three headers of core/api.
-kahuna_library(core_api DIRECTORY core/api SUBFOLDERS ../kv DEPENDS core_base core_routing PLANTED)
+kahuna_library(core_api DIRECTORY core/api SUBFOLDERS ../kv DEPENDS core_base core_routing PLANTED PRECOMPILE std)
 kahuna_library(codec DIRECTORY messages/codec DEPENDS core_base core_api LINK kahuna::boost_serialization PLANTED)
 kahuna_library(core_access DIRECTORY core/access DEPENDS core_api PLANTED)
 kahuna_library(security DIRECTORY messages/security DEPENDS core_base core_routing core_access LINK OpenSSL::SSL)
-kahuna_library(connection DIRECTORY messages/connection DEPENDS codec security HEADERS_OF messages LINK CAF::io PRECOMPILE_CAF)
-kahuna_library(client DIRECTORY client SUBFOLDERS internal DEPENDS connection LINK CAF::io PRECOMPILE_CAF)
+kahuna_library(connection DIRECTORY messages/connection DEPENDS codec security HEADERS_OF messages LINK CAF::io PRECOMPILE caf)
+kahuna_library(client DIRECTORY client SUBFOLDERS internal DEPENDS connection LINK CAF::io PRECOMPILE caf)
 include(${kahuna_cmake}/client_library.cmake)
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-kahuna_library(core_raft DIRECTORY core/raft DEPENDS core_base PLANTED)
+kahuna_library(core_raft DIRECTORY core/raft DEPENDS core_base PLANTED PRECOMPILE std)
 kahuna_library(core_mvcc DIRECTORY core/kv/mvcc SUBFOLDERS operations DEPENDS core_api core_raft
   LINK absl::flat_hash_map absl::flat_hash_set PLANTED)
 kahuna_library(core_script DIRECTORY core/script DEPENDS core_api PLANTED)
@@ -66,27 +71,27 @@ kahuna_library(core_replica DIRECTORY core/replica SUBFOLDERS leaders logs DEPEN
 kahuna_library(messages DIRECTORY messages DEPENDS codec core_access core_raft)
 kahuna_library(persistence DIRECTORY persistence SUBFOLDERS rocksdb DEPENDS core_access core_raft core_mvcc codec LINK rocksdb isal PLANTED)
 kahuna_library(actors DIRECTORY actors SUBFOLDERS cluster disk gateway partition DEPENDS messages connection core_replica persistence
-  LINK CAF::io absl::flat_hash_map PRECOMPILE_CAF)
-kahuna_library(config DIRECTORY config DEPENDS core_base core_routing LINK Boost::program_options)
+  LINK CAF::io absl::flat_hash_map PRECOMPILE caf)
+kahuna_library(config DIRECTORY config DEPENDS core_base core_routing LINK Boost::program_options PRECOMPILE std)
 # Only this file is compiled anew for another version.
 set_source_files_properties(config/version.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_VERSION="${KAHUNA_PROGRAM_VERSION}")
 kahuna_library(json DIRECTORY messages/json DEPENDS core_api core_routing core_access LINK nlohmann_json PLANTED)
 kahuna_library(backup DIRECTORY persistence/backup DEPENDS core_access codec json LINK zstd PLANTED)
-kahuna_library(shell DIRECTORY client/shell SUBFOLDERS language output DEPENDS client json backup LINK nlohmann_json)
+kahuna_library(shell DIRECTORY client/shell SUBFOLDERS language output DEPENDS client json backup LINK nlohmann_json PRECOMPILE client)
 
-kahuna_library(web DIRECTORY web DEPENDS connection json LINK CAF::io boost_beast nghttp2 PRECOMPILE_CAF)
+kahuna_library(ports DIRECTORY ports DEPENDS connection json LINK CAF::io boost_beast nghttp2 PRECOMPILE caf)
 include(${kahuna_cmake}/console.cmake)
-kahuna_library(web_common DIRECTORY web/common DEPENDS web shell LINK OpenSSL::SSL nlohmann_json)
-kahuna_library(web_api DIRECTORY web/api DEPENDS web_common LINK CAF::io OpenSSL::SSL nlohmann_json PRECOMPILE_CAF)
-kahuna_library(web_etcd DIRECTORY web/etcd DEPENDS web_common core_etcd LINK CAF::io nlohmann_json PRECOMPILE_CAF)
-kahuna_library(web_original DIRECTORY web/original DEPENDS web_common PRECOMPILE_CAF)
-kahuna_library(web_redis DIRECTORY web/redis DEPENDS web_common core_redis LINK OpenSSL::SSL)
+kahuna_library(ports_common DIRECTORY ports/common DEPENDS ports client LINK OpenSSL::SSL nlohmann_json PRECOMPILE client)
+kahuna_library(ports_api DIRECTORY ports/api DEPENDS ports_common shell LINK CAF::io OpenSSL::SSL nlohmann_json PRECOMPILE client)
+kahuna_library(ports_etcd DIRECTORY ports/etcd DEPENDS ports_common shell core_etcd LINK CAF::io nlohmann_json PRECOMPILE client)
+kahuna_library(ports_original DIRECTORY ports/original DEPENDS ports_common PRECOMPILE client)
+kahuna_library(ports_redis DIRECTORY ports/redis DEPENDS ports_common core_redis LINK OpenSSL::SSL PRECOMPILE client)
 
-kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json web web_api web_etcd web_original web_redis
-  LINK CAF::io nlohmann_json prometheus spdlog PRECOMPILE_CAF)
-kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/etcd transfer/formats DEPENDS core_etcd shell web web_api
-  LINK Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline)
-kahuna_executable(bench DIRECTORY cli/bench DEPENDS client LINK Boost::program_options nlohmann_json)
+kahuna_executable(node DIRECTORY node SUBFOLDERS monitoring recovery startup DEPENDS actors backup config json ports ports_api ports_etcd ports_original ports_redis
+  LINK CAF::io nlohmann_json prometheus spdlog PRECOMPILE client)
+kahuna_executable(cli DIRECTORY cli SUBFOLDERS run transfer transfer/etcd transfer/formats DEPENDS core_etcd shell ports ports_api
+  LINK Boost::program_options OpenSSL::SSL nghttp2 nlohmann_json readline PRECOMPILE client)
+kahuna_executable(bench DIRECTORY cli/bench DEPENDS client LINK Boost::program_options nlohmann_json PRECOMPILE client)
 
 if(TARGET jemalloc)
   target_link_libraries(kahuna-node PRIVATE jemalloc)

@@ -13,9 +13,9 @@
 #include "core/base/event_log.hpp"
 #include "messages/connection/listener.hpp"
 #include "messages/security/scram.hpp"
-#include "web/api/api_door.hpp"
-#include "web/files_door.hpp"
-#include "web/web_system.hpp"
+#include "ports/api/api_door.hpp"
+#include "ports/files_door.hpp"
+#include "ports/web_system.hpp"
 
 namespace kahuna::cli {
 

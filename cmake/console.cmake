@@ -1,4 +1,4 @@
-# Builds the console into kahuna-node: web/console, the JavaScript client, and two libraries from Debian packages.
+# Builds the console into kahuna-node: ports/console, the JavaScript client, and two libraries from Debian packages.
 find_file(MITHRIL_FILE mithril.js PATHS /usr/lib/nodejs/mithril /usr/share/nodejs/mithril NO_DEFAULT_PATH)
 find_file(DIFF_FILE index.mjs PATHS /usr/share/nodejs/diff/lib NO_DEFAULT_PATH)
 if(NOT MITHRIL_FILE OR NOT DIFF_FILE)
@@ -8,7 +8,7 @@ endif()
 # PATH=FILE: the served path and its file.
 set(console_entries lib/mithril.js=${MITHRIL_FILE} lib/diff.js=${DIFF_FILE})
 set(console_files ${MITHRIL_FILE} ${DIFF_FILE})
-foreach(folder web/console client/javascript)
+foreach(folder ports/console client/javascript)
   file(GLOB files CONFIGURE_DEPENDS ${folder}/*.js ${folder}/*.html ${folder}/*.css ${folder}/*.svg)
   foreach(file ${files})
     get_filename_component(name ${file} NAME)
@@ -23,4 +23,4 @@ add_custom_command(OUTPUT ${PROJECT_BINARY_DIR}/console_files.cpp
   COMMAND ${CMAKE_COMMAND} -D "ENTRIES=${console_entries}" -D OUTPUT=${PROJECT_BINARY_DIR}/console_files.cpp
     -P ${kahuna_cmake}/embed_files.cmake
   DEPENDS ${console_files} ${kahuna_cmake}/embed_files.cmake VERBATIM)
-target_sources(kahuna_web PRIVATE ${PROJECT_BINARY_DIR}/console_files.cpp)
+target_sources(kahuna_ports PRIVATE ${PROJECT_BINARY_DIR}/console_files.cpp)

@@ -1,4 +1,4 @@
-# Writes files into the C++ source OUTPUT, which defines console_files() of web/files_door.hpp. ENTRIES: PATH=FILE each. Run by
+# Writes files into the C++ source OUTPUT, which defines console_files() of ports/files_door.hpp. ENTRIES: PATH=FILE each. Run by
 # `cmake -P`.
 set(entries "")
 foreach(entry ${ENTRIES})
@@ -10,5 +10,5 @@ foreach(entry ${ENTRIES})
   string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
   string(APPEND entries "    {\"${path}\", {\"${bytes}\", ${size}}},\n")
 endforeach()
-file(WRITE ${OUTPUT} "// Made by cmake/embed_files.cmake.\n#include \"web/files_door.hpp\"\n\n"
+file(WRITE ${OUTPUT} "// Made by cmake/embed_files.cmake.\n#include \"ports/files_door.hpp\"\n\n"
   "std::vector<kahuna::web::embedded_file> kahuna::web::console_files() {\n  return {\n${entries}  };\n}\n")

@@ -9,12 +9,12 @@
 #include "node/monitoring/http_load.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
-#include "web/api/api_door.hpp"
-#include "web/etcd/etcd_door.hpp"
-#include "web/files_door.hpp"
-#include "web/origin_rules.hpp"
-#include "web/original/original_door.hpp"
-#include "web/redis/redis_port.hpp"
+#include "ports/api/api_door.hpp"
+#include "ports/etcd/etcd_door.hpp"
+#include "ports/files_door.hpp"
+#include "ports/origin_rules.hpp"
+#include "ports/original/original_door.hpp"
+#include "ports/redis/redis_port.hpp"
 
 namespace kahuna::node {
 
@@ -28,7 +28,8 @@ std::string without_scheme(const std::string& url) {
   return end == std::string::npos ? url : url.substr(end + 3);
 }
 
-// Names by which browsers may request more than the state of the cluster (web/origin_rules.hpp), besides those of the members.
+// Names by which browsers may request more than the state of the cluster (ports/origin_rules.hpp), besides those of the
+// members.
 std::vector<std::string> own_names(const config::node_options& options) {
   auto names = options.http_names;
   names.insert(names.end(), {options.http.value_or(options.listen).host, options.listen.host});

@@ -56,7 +56,7 @@
 #include "node/startup/own_membership.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/data_store.hpp"
-#include "web/web_system.hpp"
+#include "ports/web_system.hpp"
 
 namespace kahuna::kv {
 class time_budget;

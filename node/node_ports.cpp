@@ -60,7 +60,7 @@ std::string http_url(const config::node_options& options, const std::string& own
   const auto& given = options.http_advertise;
   if (given.find("://") != std::string::npos) return given;
   const auto url = [&](const std::string& endpoint, bool is_here) {
-    // On loopback a node also speaks plain http (web/server.cpp).
+    // On loopback a node also speaks plain http (ports/server.cpp).
     return (options.certs.empty() || is_here ? "http://" : "https://") + endpoint;
   };
   if (!given.empty()) return url(given, is_for_this_machine);

@@ -81,6 +81,11 @@ install_script_languages() {
 configure() {
   local preset=$1 output
   shift
+  if [[ $preset == dev ]]; then
+    install_packages clang
+    # When the compiler changes, CMake forgets the other settings of the preset. Older trees built this one with gcc.
+    grep -qs '^KAHUNA_OPTIMIZE_CORES:' build/dev/CMakeCache.txt || rm -rf build/dev/CMakeCache.txt build/dev/CMakeFiles
+  fi
   # A first build compiles in few pieces, which is quicker (CONTRIBUTING.md).
   if [[ $preset == @(dev|release|asan) && ! -e build/$preset/CMakeCache.txt ]] && ((!$#)); then set -- -DKAHUNA_UNITY=ALL; fi
   output=$(cmake --preset "$preset" "$@" 2>&1) || { printf '%s\n' "$output" >&2; tell_requirements; die 1 "configuring failed"; }

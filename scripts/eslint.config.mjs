@@ -30,7 +30,7 @@ export default [
   },
   {
     // The page loads Mithril and jsdiff as plain scripts.
-    files: ['web/console/*.js'],
+    files: ['ports/console/*.js'],
     languageOptions: { globals: { ...globals.browser, m: 'readonly', Diff: 'readonly' } },
   },
   {

@@ -1,7 +1,10 @@
 # Each group of suites is a program, because a CAF filter that matches nothing passes.
 add_library(test_main OBJECT support/test_main.cpp)
 target_link_libraries(test_main PRIVATE kahuna_options CAF::core)
-target_precompile_headers(test_main PRIVATE support/precompiled_test.hpp)
+
+# Two more sets of precompiled headers (cmake/targets.cmake).
+set(kahuna_headers_test ${kahuna_headers_api} ${CMAKE_CURRENT_SOURCE_DIR}/support/precompiled_test.hpp)
+set(kahuna_headers_client_test ${kahuna_headers_client} ${CMAKE_CURRENT_SOURCE_DIR}/support/precompiled_test.hpp)
 
 # unite_tests(VARIABLE PROGRAM): replaces the tests in the list VARIABLE by united files, which compile in half the time.
 # cmake/unite_tests.cmake writes them.
@@ -36,29 +39,27 @@ function(unite_tests variable program)
   set(${variable} ${sources} PARENT_SCOPE)
 endfunction()
 
-# kahuna_test(NAME SOURCES… DEPENDS… [LABELS…] [TIMEOUT s]): a program of suites and its CTest entry. TIMEOUT is ample for two
-# idle cores; the program is ended after three times that, or twelve times under a sanitizer.
+# kahuna_test(NAME SOURCES… DEPENDS… [LABELS…] [TIMEOUT s] [PRECOMPILE set]): a program of suites and its CTest entry. TIMEOUT is ample
+# for two idle cores; the program is ended after three times that, or twelve times under a sanitizer.
 function(kahuna_test name)
-  cmake_parse_arguments(arg "PRECOMPILE_CAF" "TIMEOUT" "SOURCES;DEPENDS;LINK;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "" "TIMEOUT;PRECOMPILE" "SOURCES;DEPENDS;LINK;LABELS" ${ARGN})
   kahuna_test_program(${name} ${ARGN})
   kahuna_test_entry(${name} "${arg_TIMEOUT}" "${arg_LABELS}")
 endfunction()
 
 # The program alone.
 function(kahuna_test_program name)
-  cmake_parse_arguments(arg "PRECOMPILE_CAF" "TIMEOUT" "SOURCES;DEPENDS;LINK;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "" "TIMEOUT;PRECOMPILE" "SOURCES;DEPENDS;LINK;LABELS" ${ARGN})
   if(KAHUNA_UNITY STREQUAL "ALL")
     unite_tests(arg_SOURCES ${name})
   endif()
   add_executable(${name} ${arg_SOURCES} $<TARGET_OBJECTS:test_main>)
   list(TRANSFORM arg_DEPENDS PREPEND kahuna_)
   target_link_libraries(${name} PRIVATE kahuna_options CAF::core ${arg_DEPENDS} ${arg_LINK})
-  # Files with actors gain more from CAF's headers than from those of tests.
-  if(arg_PRECOMPILE_CAF)
-    target_precompile_headers(${name} REUSE_FROM kahuna_caf_pch)
-  else()
-    target_precompile_headers(${name} REUSE_FROM test_main)
+  if(NOT arg_PRECOMPILE)
+    set(arg_PRECOMPILE test)
   endif()
+  kahuna_precompile(${name} ${arg_PRECOMPILE})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endfunction()
 
@@ -89,6 +90,7 @@ endfunction()
 file(GLOB checker_sources CONFIGURE_DEPENDS checkers/*.cpp)
 add_library(kahuna_checkers STATIC ${checker_sources})
 target_link_libraries(kahuna_checkers PUBLIC kahuna_options)
+kahuna_precompile(kahuna_checkers api OPTIMIZED)
 
 foreach(folder fuzz unit scenario sim actor system clients manual limits redis)
   add_subdirectory(${folder})

@@ -4,10 +4,10 @@
 #include "cli/transfer/backup_commands.hpp"
 #include "client/shell/language/argument_reader.hpp"
 #include "client/shell/language/command_lexer.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::cli {
 

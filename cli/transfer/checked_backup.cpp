@@ -7,9 +7,9 @@
 
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/moment.hpp"
 #include "persistence/backup/saved_state.hpp"
 
 namespace kahuna::cli {

@@ -21,8 +21,8 @@
 #include "client/access.hpp"
 #include "client/shell/cluster_description.hpp"
 #include "client/shell/cluster_mode.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/standby.hpp"
+#include "core/base/text/moment.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
 namespace kahuna::cli {

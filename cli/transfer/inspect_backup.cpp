@@ -10,8 +10,8 @@
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/key_lines.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/moment.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
 namespace kahuna::cli {

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "client/shell/language/command_lexer.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/moment.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/elements.hpp"
 

@@ -16,8 +16,8 @@
 #include "client/internal/machine.hpp"
 #include "client/shell/cluster_description.hpp"
 #include "client/shell/cluster_mode.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/standby.hpp"
+#include "core/base/text/moment.hpp"
 #include "core/routing/hash_slices.hpp"
 
 namespace kahuna::cli {

@@ -25,8 +25,9 @@
 #include "client/shell/cluster_description.hpp"
 #include "client/shell/etcd_reading.hpp"
 #include "client/shell/full_backup.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/moment.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::cli {
 

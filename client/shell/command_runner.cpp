@@ -17,7 +17,6 @@
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/key_history.hpp"
 #include "client/shell/many_keys.hpp"
-#include "client/shell/language/moment.hpp"
 #include "client/shell/cluster_mode.hpp"
 #include "client/shell/cluster_verification.hpp"
 #include "client/shell/standby.hpp"
@@ -26,6 +25,7 @@
 #include "client/access.hpp"
 #include "client/internal/answers.hpp"
 #include "core/base/check.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::cli {
 

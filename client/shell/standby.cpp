@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "client/shell/cluster_mode.hpp"
-#include "client/shell/language/moment.hpp"
+#include "core/base/text/moment.hpp"
 
 namespace kahuna::cli {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/shell/language/moment.hpp"
+#include "core/base/text/moment.hpp"
 #include "messages/json/answers.hpp"
 
 namespace kahuna::cli {

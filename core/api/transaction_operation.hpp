@@ -103,7 +103,7 @@ struct commit_step {
 
 // Commits, and has the anchor keep `receipt` under the request's identity, even if nothing is written. If a commit is known under
 // that identity, this transaction is rolled back instead, and the answer has the first commit's timestamp and receipt. So a server
-// can run a caller's transaction again for each retry, and at most one run commits (web/api/transactions.cpp).
+// can run a caller's transaction again for each retry, and at most one run commits (ports/api/transactions.cpp).
 struct commit_with_receipt {
   shared_bytes receipt;  // 1 to receipt_bytes_max; the cluster does not read it
 

@@ -1,5 +1,5 @@
 // The table of the commands that a step can carry, with their arity, keys and rights. The commands that concern a connection
-// or a whole database are in web/redis.
+// or a whole database are in ports/redis.
 #pragma once
 
 #include <cstddef>

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "core/access/access_record.hpp"
-#include "web/request.hpp"
+#include "ports/request.hpp"
 
 namespace kahuna::node {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "actors/shared_load_meter.hpp"
-#include "web/served_call.hpp"
+#include "ports/served_call.hpp"
 
 namespace kahuna::node {
 

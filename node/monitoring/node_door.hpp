@@ -13,8 +13,8 @@
 #include "actors/shared_access_record.hpp"
 #include "core/base/audit.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
-#include "web/door.hpp"
-#include "web/executor.hpp"
+#include "ports/door.hpp"
+#include "ports/executor.hpp"
 
 namespace kahuna::node {
 

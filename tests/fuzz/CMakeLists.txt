@@ -2,8 +2,9 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/(libfuzzer_entry|write_seeds)\\.cpp$")
 add_library(fuzz_targets STATIC ${sources})
-target_link_libraries(fuzz_targets PUBLIC kahuna_options kahuna_cli kahuna_client kahuna_config kahuna_connection kahuna_persistence kahuna_web
-  kahuna_web_api kahuna_web_etcd kahuna_backup kahuna_core_script kahuna_web_redis)
+target_link_libraries(fuzz_targets PUBLIC kahuna_options kahuna_cli kahuna_client kahuna_config kahuna_connection kahuna_persistence kahuna_ports
+  kahuna_ports_api kahuna_ports_etcd kahuna_backup kahuna_core_script kahuna_ports_redis)
+kahuna_precompile(fuzz_targets client)
 if(KAHUNA_UNITY STREQUAL "ALL")
   kahuna_unite(fuzz_targets)
   # Its encoded_sample() has the name of another.

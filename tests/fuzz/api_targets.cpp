@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "ports/api/conditions.hpp"
+#include "ports/api/script_request.hpp"
+#include "ports/api/tickets.hpp"
+#include "ports/api/transaction_request.hpp"
+#include "ports/common/tokens.hpp"
 #include "tests/fuzz/allocation_meter.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
-#include "web/api/conditions.hpp"
-#include "web/api/script_request.hpp"
-#include "web/api/tickets.hpp"
-#include "web/api/transaction_request.hpp"
-#include "web/common/tokens.hpp"
 
 namespace kahuna::fuzz {
 

@@ -15,13 +15,13 @@
 #include "core/base/check.hpp"
 #include "core/etcd/evaluate.hpp"
 #include "core/etcd/records.hpp"
+#include "ports/common/json_messages.hpp"
+#include "ports/common/protocol_forms.hpp"
+#include "ports/http2_session.hpp"
 #include "tests/fuzz/allocation_meter.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
 #include "tests/support/etcd_evaluation.hpp"
-#include "web/common/json_messages.hpp"
-#include "web/common/protocol_forms.hpp"
-#include "web/http2_session.hpp"
 
 namespace kahuna::fuzz {
 

@@ -3,9 +3,9 @@
 
 #include "core/base/check.hpp"
 #include "core/redis/words.hpp"
+#include "ports/redis/command_reader.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
 #include "tests/support/scripts/redis_driver.hpp"
-#include "web/redis/command_reader.hpp"
 
 namespace kahuna::fuzz {
 

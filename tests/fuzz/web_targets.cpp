@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "ports/origin_rules.hpp"
+#include "ports/target.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
 #include "tests/support/read_requests.hpp"
-#include "web/origin_rules.hpp"
-#include "web/target.hpp"
 
 namespace kahuna::fuzz {
 

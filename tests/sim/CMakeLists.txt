@@ -3,6 +3,7 @@ add_library(kahuna_simulation STATIC ../support/planted_bugs.cpp ../support/raft
   transactions/transaction_simulation.cpp transactions/transaction_workload.cpp)
 target_link_libraries(kahuna_simulation PUBLIC
   kahuna_checkers kahuna_planted_core_raft kahuna_planted_core_partition kahuna_planted_codec kahuna_planted_persistence CAF::core)
+kahuna_precompile(kahuna_simulation api OPTIMIZED)
 
 # Groups of real cores, in one thread and virtual time, from a seed; then with defects in membership changes, which must be found.
 kahuna_test(sim_raft SOURCES raft_simulation_test.cpp LINK kahuna_simulation LABELS sim TIMEOUT 120)
@@ -24,6 +25,7 @@ add_library(kahuna_cluster_simulation STATIC ${cluster_simulation_sources}
   # Likewise of the node.
   ${PROJECT_SOURCE_DIR}/node/recovery/applied_logs.cpp)
 target_link_libraries(kahuna_cluster_simulation PUBLIC kahuna_checkers kahuna_simulation kahuna_planted_core_replica kahuna_planted_backup)
+kahuna_precompile(kahuna_cluster_simulation api OPTIMIZED)
 if(KAHUNA_UNITY)
   kahuna_unite(kahuna_cluster_simulation)
   set_source_files_properties(
@@ -35,6 +37,7 @@ endif()
 set_source_files_properties(first_seeds.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_FIRST_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/first_seeds.txt")
 add_executable(kahuna-sim kahuna_sim.cpp all_cores.cpp first_seeds.cpp)
 target_link_libraries(kahuna-sim PRIVATE kahuna_cluster_simulation Boost::program_options)
+kahuna_precompile(kahuna-sim api)
 set_target_properties(kahuna-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 kahuna_test(sim_cluster
   SOURCES cluster_simulation_test.cpp all_cores.cpp LINK kahuna_cluster_simulation LABELS sim TIMEOUT 120)

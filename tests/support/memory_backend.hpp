@@ -16,8 +16,8 @@
 #include "core/api/validation.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/script/machine.hpp"
+#include "ports/original/backend.hpp"
 #include "tests/support/callers/web_exchange.hpp"
-#include "web/original/backend.hpp"
 
 namespace kahuna::testing {
 

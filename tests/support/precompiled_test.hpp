@@ -1,12 +1,5 @@
-// Headers of nearly all tests, compiled once. None of ours, whose changes would recompile all tests.
+// CAF's test framework, as the last of the precompiled headers of tests (tests/CMakeLists.txt).
 #pragma once
-
-#include <algorithm>
-#include <chrono>
-#include <functional>
-#include <optional>
-#include <set>
-#include <variant>
 
 #include "caf/test/unit_test.hpp"
 

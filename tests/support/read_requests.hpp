@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "web/request_reader.hpp"
+#include "ports/request_reader.hpp"
 
 namespace kahuna::testing {
 

@@ -3,7 +3,7 @@
 # unit_test(NAME FOLDERS… [SOURCES…] …): the program unit_NAME, made of the folders' sources. Other arguments go to kahuna_test().
 # Tests named planted_… need libraries with planted bugs, and have programs of their own.
 function(unit_test name)
-  cmake_parse_arguments(arg "" "TIMEOUT" "FOLDERS;SOURCES;DEPENDS;LINK" ${ARGN})
+  cmake_parse_arguments(arg "" "TIMEOUT;PRECOMPILE" "FOLDERS;SOURCES;DEPENDS;LINK" ${ARGN})
   set(sources)
   foreach(folder ${arg_FOLDERS})
     file(GLOB found CONFIGURE_DEPENDS ${folder}/*.cpp)
@@ -16,7 +16,8 @@ function(unit_test name)
   endforeach()
   list(JOIN sources "\n" lines)
   set_property(GLOBAL APPEND_STRING PROPERTY KAHUNA_UNIT_SOURCES "${lines}\n")
-  kahuna_test(unit_${name} SOURCES ${sources} DEPENDS ${arg_DEPENDS} LINK ${arg_LINK} LABELS unit TIMEOUT ${arg_TIMEOUT})
+  kahuna_test(unit_${name} SOURCES ${sources} DEPENDS ${arg_DEPENDS} LINK ${arg_LINK} LABELS unit TIMEOUT ${arg_TIMEOUT}
+    PRECOMPILE ${arg_PRECOMPILE})
   target_compile_definitions(unit_${name} PRIVATE KAHUNA_SOURCE_DIR="${CMAKE_SOURCE_DIR}" KAHUNA_BIN_DIR="${CMAKE_BINARY_DIR}/bin")
 endfunction()
 
@@ -34,19 +35,19 @@ unit_test(replica FOLDERS core/replica SOURCES ${support}/raft_replica.cpp DEPEN
 
 # It specializes a Boost template, which only the global namespace allows.
 set_source_files_properties(messages/codec_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-unit_test(messages FOLDERS messages SOURCES ../fuzz/message_samples.cpp DEPENDS messages connection core_replica)
+unit_test(messages FOLDERS messages SOURCES ../fuzz/message_samples.cpp DEPENDS messages connection core_replica PRECOMPILE client_test)
 unit_test(json FOLDERS messages/json DEPENDS json)
 unit_test(security FOLDERS messages/security DEPENDS security)
 unit_test(persistence FOLDERS persistence SOURCES ${support}/process.cpp DEPENDS persistence TIMEOUT 180)
 unit_test(backup FOLDERS persistence/backup DEPENDS backup)
 
-unit_test(client FOLDERS client DEPENDS client)
-unit_test(cli FOLDERS cli cli/bench cli/run client/shell cli/transfer cli/transfer/formats SOURCES ${support}/process.cpp DEPENDS cli)
+unit_test(client FOLDERS client DEPENDS client PRECOMPILE client_test)
+unit_test(cli FOLDERS cli cli/bench cli/run client/shell cli/transfer cli/transfer/formats SOURCES ${support}/process.cpp DEPENDS cli PRECOMPILE client_test)
 unit_test(config FOLDERS config SOURCES ${support}/process.cpp DEPENDS config)
 target_compile_definitions(unit_config PRIVATE KAHUNA_PROJECT_VERSION="${PROJECT_VERSION}")
-unit_test(node FOLDERS actors node SOURCES ${support}/process.cpp DEPENDS node)
+unit_test(node FOLDERS actors node SOURCES ${support}/process.cpp DEPENDS node PRECOMPILE client_test)
 set_property(TEST unit_node APPEND PROPERTY LABELS threads)
-unit_test(web FOLDERS web web/api web/etcd web/original DEPENDS web_api web_etcd web_original core_script)
+unit_test(ports FOLDERS ports ports/api ports/etcd ports/original DEPENDS ports_api ports_etcd ports_original core_script PRECOMPILE client_test)
 
 # Each must catch the defects that are planted in its subject.
 unit_test(planted_access SOURCES core/access/planted_needs_test.cpp core/access/needs_table.cpp ${support}/planted_bugs.cpp
@@ -61,7 +62,7 @@ unit_test(planted_leaders
 
 # Tests of the tests' own parts.
 unit_test(checkers FOLDERS checkers DEPENDS checkers core_base core_routing core_etcd)
-unit_test(fuzz FOLDERS fuzz DEPENDS cli LINK fuzz_targets)
+unit_test(fuzz FOLDERS fuzz DEPENDS cli LINK fuzz_targets PRECOMPILE client_test)
 get_target_property(fuzz_target_names fuzz_targets TARGET_NAMES)
 list(JOIN fuzz_target_names " " fuzz_target_names)
 target_compile_definitions(unit_fuzz PRIVATE KAHUNA_FUZZ_TARGETS="${fuzz_target_names}")

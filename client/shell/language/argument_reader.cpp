@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "client/shell/language/moment.hpp"
+#include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 
 namespace kahuna::cli {

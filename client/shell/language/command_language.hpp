@@ -29,7 +29,7 @@
 //   token   = number                                     of a lock, as `lock` tells it
 //   page    = "limit" number | "after" key | "before" key | "reverse" | "as" "of" moment
 //   moment  = number | "now" | time | date               a commit timestamp or Unix time in milliseconds; so long ago; a date
-//                                                        of client/shell/language/moment.hpp, in quotes where it has a +
+//                                                        of core/base/text/moment.hpp, in quotes where it has a +
 //   key     = quoted | bare
 //   value   = quoted | bare                              kept as typed
 //   quoted  = text in "…", '…' or `…`, with the escapes \xHH (a byte), those of JSON, and the enclosing quote after a backslash
@@ -54,9 +54,9 @@
 #include <variant>
 #include <vector>
 
-#include "client/shell/language/moment.hpp"
 #include "core/base/errc.hpp"
 #include "core/api/operation.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::cli {
 struct change_plan;
@@ -286,7 +286,7 @@ using parsed_line = std::variant<std::monostate, statement, syntax_error>;
 
 // Reads a command of this language alone; shell_language.hpp reads all. `line` is one line without its newline. `now_ms`: the Unix
 // time from which "5m ago" counts.
-parsed_line parse_line(std::string_view line, std::uint64_t now_ms = cli::unix_now_ms());
+parsed_line parse_line(std::string_view line, std::uint64_t now_ms = unix_now_ms());
 
 // `invalid_argument` with the place in front: "line 3, column 9: expected a value, found end of line".
 error to_error(const syntax_error& e, std::size_t line_number);

@@ -28,6 +28,7 @@
 #include "client/shell/language/command_language.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/leader_setting.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::cli {
 

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "client/shell/language/moment.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/moment.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/coordination.hpp"
 

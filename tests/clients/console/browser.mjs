@@ -18,7 +18,7 @@ export const scriptErrors = [];
 async function serveSource(context, source) {
   const fileOf = ({ pathname }) => {
     const [, isClient, name] = pathname.match(/(\/client)?\/([\w-]+\.(?:js|css))$/) ?? [];
-    const file = `${source}/${isClient ? 'client/javascript' : 'web/console'}/${name}`;
+    const file = `${source}/${isClient ? 'client/javascript' : 'ports/console'}/${name}`;
     return existsSync(file) ? file : null;
   };
   await context.route(url => fileOf(url) !== null, route => route.fulfill({ path: fileOf(new URL(route.request().url())) }));

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
-import { fieldOf } from '../../../web/console/bytes.js';
-import { argumentsOf } from '../../../web/console/command_line.js';
+import { fieldOf } from '../../../ports/console/bytes.js';
+import { argumentsOf } from '../../../ports/console/command_line.js';
 import { command, http } from './nodes.mjs';
 import { quoted } from './quoted.mjs';
 

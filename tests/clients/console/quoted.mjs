@@ -2,5 +2,5 @@
 
 import { readFileSync } from 'node:fs';
 
-const module = readFileSync(new URL('../../../web/console/server.js', import.meta.url), 'utf8');
+const module = readFileSync(new URL('../../../ports/console/server.js', import.meta.url), 'utf8');
 export const quoted = new Function(`return ${module.match(/^export const quoted = (.*?);$/ms)[1]}`)();

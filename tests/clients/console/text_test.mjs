@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 
-import { bytesOf, escaped, fieldOf, readable, textOf } from '../../../web/console/bytes.js';
-import { argumentsOf, wordsOf } from '../../../web/console/command_line.js';
-import { indented } from '../../../web/console/json.js';
-import { editable, withLineEnds } from '../../../web/console/line_ends.js';
-import { parametersIn, placeIn } from '../../../web/console/script_text.js';
+import { bytesOf, escaped, fieldOf, readable, textOf } from '../../../ports/console/bytes.js';
+import { argumentsOf, wordsOf } from '../../../ports/console/command_line.js';
+import { indented } from '../../../ports/console/json.js';
+import { editable, withLineEnds } from '../../../ports/console/line_ends.js';
+import { parametersIn, placeIn } from '../../../ports/console/script_text.js';
 import { quoted } from './quoted.mjs';
 
 let seed = 1;

@@ -17,7 +17,7 @@ namespace {
 constexpr std::chrono::milliseconds attempt_timeout(300);
 constexpr std::int64_t visit_us = 3'000'000;
 constexpr std::chrono::milliseconds transaction_timeout(3'000);
-// The number of each commit with a receipt, as in web/api/transactions.cpp.
+// The number of each commit with a receipt, as in ports/api/transactions.cpp.
 constexpr std::uint64_t receipt_sequence = std::uint64_t{1} << 32;
 constexpr std::string_view never_written = "what nobody has written";
 

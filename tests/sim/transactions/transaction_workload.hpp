@@ -1,7 +1,7 @@
 // Clients of a simulated cluster that read lists and append to them: in transactions of both kinds, in single operations, and as of a
 // moment; and remember everything (tests/checkers/append_history.hpp).
 //
-// Some run one request as several tries that end with receipts, as web/api/transactions.cpp does. Some send a different step or write
+// Some run one request as several tries that end with receipts, as ports/api/transactions.cpp does. Some send a different step or write
 // under a number that they have used.
 #pragma once
 

@@ -15,8 +15,8 @@
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
 
+#include "ports/api/api_door.hpp"
 #include "tests/support/callers/web_exchange.hpp"
-#include "web/api/api_door.hpp"
 
 namespace kahuna::testing {
 

@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "core/base/check.hpp"
-#include "web/door.hpp"
-#include "web/exchange.hpp"
-#include "web/executor.hpp"
+#include "ports/door.hpp"
+#include "ports/exchange.hpp"
+#include "ports/executor.hpp"
 
 namespace kahuna::testing {
 

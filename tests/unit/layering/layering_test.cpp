@@ -93,7 +93,7 @@ std::string objection(const std::string& folder, const include& what) {
 }
 
 // A top-level folder includes only those before it.
-const std::vector<std::string> top_folders{"core", "messages", "config", "persistence", "actors", "client", "web", "node", "cli"};
+const std::vector<std::string> top_folders{"core", "messages", "config", "persistence", "actors", "client", "ports", "node", "cli"};
 
 bool points_upwards(const fs::path& from, const fs::path& to) {
   const auto place_of = [](const fs::path& file) { return std::ranges::find(top_folders, file.begin()->string()); };
@@ -148,8 +148,8 @@ CAF_TEST(no folder has more files than a reader can survey) {
 }
 
 CAF_TEST(breaches are noticed) {
-  CAF_CHECK(points_upwards("web/api/call.cpp", "cli/session.hpp"));
-  CAF_CHECK(!points_upwards("cli/web_console.cpp", "web/web_system.hpp"));
+  CAF_CHECK(points_upwards("ports/api/call.cpp", "cli/session.hpp"));
+  CAF_CHECK(!points_upwards("cli/web_console.cpp", "ports/web_system.hpp"));
   CAF_CHECK_EQUAL(objection("core/raft", {"\"core/base/ids.hpp\"", "core/base/ids.hpp"}), "");
   CAF_CHECK(!objection("core/raft", {"\"core/api/operation.hpp\"", "core/api/operation.hpp"}).empty());
   CAF_CHECK(!objection("core/kv/mvcc/operations", {"\"messages/protocol.hpp\"", "messages/protocol.hpp"}).empty());

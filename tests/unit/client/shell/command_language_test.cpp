@@ -3,6 +3,7 @@
 
 #include "core/base/prng.hpp"
 #include "client/shell/language/command_language.hpp"
+#include "core/base/text/moment.hpp"
 
 using namespace kahuna;
 using namespace kahuna::kv;
@@ -271,7 +272,7 @@ CAF_TEST(moments are given as people have them) {
                                  "'2026-12-22 02:43:00 UTC'"})
     CAF_CHECK(moment(date) == moment_of(now_ms));
   CAF_CHECK(moment("2026-12-22T02:42:59.75Z") == moment_of(now_ms - 250));
-  CAF_CHECK_EQUAL(cli::write_date(now_ms - 250), "2026-12-22T02:42:59.750Z");
+  CAF_CHECK_EQUAL(write_date(now_ms - 250), "2026-12-22T02:42:59.750Z");
   check(std::vector<bad_line>{
       {"get a as of 2026-12-22T02:43:00", 13,
        "expected a moment, such as now, 5m (ago), 2026-12-22T02:43:00Z or a timestamp, found 2026-12-22T02:43:00; a date ends with its zone: "

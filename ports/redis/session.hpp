@@ -1,0 +1,221 @@
+// One connection to the Redis port. Only on the server's thread.
+//
+// Invariants:
+//   1. Commands are served in their order. One step, or one command of the port itself, is under way at a time.
+//   2. An error reply means that nothing was applied. If the outcome of a write is unknown, the connection ends.
+//
+// Its parts:
+//   session            reads commands, and joins those of a pipeline
+//   session_steps      sends steps to the cluster; MULTI and WATCH
+//   session_login      AUTH, HELLO, and the other commands about the connection
+//   session_scripts    finds and stores the texts of scripts
+//   session_scans      SCAN, KEYS and FLUSHDB
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/internal/answers.hpp"
+#include "core/redis/commands.hpp"
+#include "core/redis/storage.hpp"
+#include "core/redis/words.hpp"
+#include "ports/redis/command_reader.hpp"
+#include "ports/redis/redis_port.hpp"
+#include "ports/redis/script_cache.hpp"
+
+namespace kahuna::web::redis {
+
+using namespace kahuna::redis;
+
+// What the connections of the port share.
+struct port {
+  port_settings settings;
+  script_cache scripts{};
+  std::atomic<std::int64_t> connections{0};  // so far
+};
+
+// Requires that the error has applied nothing.
+reply reply_to(const error& why);
+
+class session final : public conversation, public std::enable_shared_from_this<session>, private common::cluster_call {
+ public:
+  session(port& shared, common::front& front, conversation_carrier& carrier);
+
+  bool wants_bytes() const override;
+  void receive(std::string_view bytes) override;
+  std::string take_output() override;
+  state now() const override;
+  bool may_idle() const override { return by_ != nullptr || login_; }
+  void end(std::string_view reason) override;
+  void detach() override;
+
+ private:
+  // A command that the port serves itself.
+  struct own_command {
+    std::string_view name;
+    int arity;
+    void (session::*serve)();
+    bool is_allowed_in_multi = false;
+    bool needs_login = true;
+  };
+  // The commands since MULTI.
+  struct transaction {
+    std::uint8_t database = 0;  // after its SELECTs
+    std::vector<kv::redis_command> commands{};
+    std::vector<std::string> replies{};  // one for each queued command; empty: the next of `commands` gives it
+    std::size_t bytes = 0;               // of their words
+    std::size_t held_bytes = 0;
+    bool is_refused = false;
+  };
+  struct scan;
+  using principal_pointer = std::shared_ptr<common::principal>;
+
+  // Returns a callback that continues this session on the server's thread, unless its connection has closed. The session
+  // serves nothing else until then.
+  template <class Answer, class Then>
+  std::function<void(Answer)> await(Then then) {
+    ++awaited_;
+    return here<Answer>([self = shared_from_this(), then = std::move(then)](Answer answer) mutable {
+      --self->awaited_;
+      if (self->carrier_ == nullptr) return;
+      then(std::move(answer));
+      if (self->awaited_ == 0) self->carrier_->wake();
+    });
+  }
+  // Runs `job` on a worker, and continues with its result. The connection ends if it throws.
+  template <class Job, class Then>
+  void work(Job job, Then then) {
+    using made = std::optional<decltype(job())>;
+    const auto done = await<made>([this, then = std::move(then)](made value) { value ? then(std::move(*value)) : end({}); });
+    thread().work(std::move(job), done, executor::lane::usual, [done] { done(std::nullopt); });
+  }
+  template <class Request, class Then>
+  void ask(client::client& by, Request request, Then then) {
+    using response = typename Request::response_type;
+    by.submit(std::move(request), await<kv::operation_response>([then = std::move(then)](kv::operation_response answer) {
+                then(client::answer_as<response>(std::move(answer)));
+              }));
+  }
+  template <class Request, class Then>
+  void ask(Request request, Then then) {
+    ask(cluster(), std::move(request), std::move(then));
+  }
+
+  // --- session
+  static const own_command* find_own(const shared_bytes& name);
+  kv::limits bounds() const { return {front_.settings().value_bytes_max}; }
+  const std::vector<shared_bytes>& words() const { return command_.words; }
+  // Returns the key of a script. It is in the database, so that the rights on the database cover it.
+  std::string own_key(const std::string& name) const;
+  // These store and load a script or a cursor with the rights of `by`.
+  void store_own(const principal_pointer& by, kv::set_request request, const std::function<void()>& then);
+  void load_own(const principal_pointer& by, kv::get_request request,
+                const std::function<void(const result<kv::get_response>&)>& then);
+  bool is_cluster_upgraded() const { return front_.settings().level() >= kv::format_level_of_redis; }
+  read_command* peek();
+  void serve_next();
+  void dispatch();
+  void serve_data();
+  void join_pipeline(std::vector<kv::redis_command>& commands, std::size_t keys);
+  std::size_t held_bytes() const;
+  bool hold() { return carrier_->hold_body(held_bytes()); }
+  void put_reply(std::string_view encoded);
+  void answer(const reply& what);
+  // Answers a command that is neither run nor queued. An open transaction can only be discarded then.
+  void refuse(const reply& why);
+  // Answers this many commands, or ends the connection if a write may have been applied.
+  void fail(const error& why, bool may_write = false, std::size_t commands = 1);
+  void report_served();
+
+  // --- session_steps
+  using step_done = std::function<void(kv::redis_step&, result<kv::redis_response>)>;
+  void send_step(kv::redis_step step, step_done done);
+  bool has_room_for(std::size_t bytes) const;
+  bool run_natively(const kv::redis_command& command);
+  void run_pipeline(std::vector<kv::redis_command> commands);
+  void take_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran);
+  // Queues the present command, or this reply in its place.
+  void queue(const std::optional<reply>& ready);
+  void answer_or_queue(const reply& what);
+  void serve_multi();
+  void serve_exec();
+  void serve_discard();
+  void serve_watch();
+  void serve_unwatch();
+  void forget_watched();
+
+  // --- session_login
+  void take_login(const principal_pointer& by);
+  void identify();
+  void log_in(const std::string& user, const shared_bytes& password, std::function<void()> then);
+  void serve_auth();
+  void serve_hello();
+  void serve_select();
+  void serve_client();
+  void serve_info();
+  void serve_quit();
+
+  // --- session_scripts
+  void learn_script(const shared_bytes& text, std::function<void(const std::string& digest)> then);
+  void find_script(const shared_bytes& digest, std::function<void(std::optional<shared_bytes>)> then);
+  void tell_scripts(const std::shared_ptr<reply>& found);
+  void serve_eval();
+  void serve_evalsha();
+  void serve_script();
+
+  // --- session_scans
+  std::string cursor_key(std::uint64_t cursor) const;
+  // Continues with the client that may use the keys of cursors, or answers the command with an error.
+  void find_cursor_keeper(std::function<void(const principal_pointer&)> then);
+  void begin_scan(const std::shared_ptr<scan>& walk);
+  void continue_scan(const std::shared_ptr<scan>& walk);
+  void collect(const std::shared_ptr<scan>& walk);
+  void flush(const std::shared_ptr<scan>& walk);
+  void end_scan(scan& walk, std::uint64_t cursor);
+  void serve_scan();
+  void serve_keys();
+  void serve_flushdb();
+
+  port& port_;
+  common::front& front_;  // valid as long as `carrier_` is
+  conversation_carrier* carrier_;
+  const std::int64_t number_;
+  command_reader reader_;
+  std::deque<read_command> waiting_;   // read, and not begun
+  std::size_t singles_ = 0;            // this many of them are not to be joined
+  kv::redis_command command_;          // the one being served
+  bool is_single_ = false;             // no other one is joined to it
+  std::size_t serving_bytes_ = 0;      // the memory of all that are being served
+  std::size_t joined_max_ = 64;        // commands; about twice as many as the leader has taken of the last pipeline that it cut
+  memory_claim left_claim_{memory()};  // for what is still under way after the connection has closed
+  std::size_t awaited_ = 0;
+  std::string out_;
+  bool is_ending_ = false;
+  std::optional<messages::act_for> login_;  // an idle session keeps this instead of its client, since those are limited
+  common::login_guard::ticket guarded_;
+  bool has_sent_password_ = false;  // its certificate does not count then
+  bool is_resp3_ = false;
+  std::uint8_t database_ = 0;
+  std::optional<transaction> multi_;
+  std::map<std::string, kv::redis_watch> watched_;
+  std::size_t watched_bytes_ = 0;
+  // Redis's WATCH cannot fail, so a program may ignore its reply. Its transaction must not run unguarded then.
+  std::size_t unconfirmed_watches_ = 0;
+  executor::timer login_pause_;
+
+  // For `top`.
+  served_call served_{};
+  call_record record_;
+  std::string_view name_;
+  executor::clock::time_point begun_at_{};
+};
+
+}  // namespace kahuna::web::redis
