@@ -2,12 +2,15 @@
 //
 // These messages never leave the process, so they carry no serialization; what travels between processes is in
 // messages/protocol.hpp. All are one-way: nobody in a node waits for an answer of another, they are told.
+//
+// Each actor takes its messages as one variant, which post() sends (actors/post.hpp).
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include <caf/all.hpp>
@@ -16,6 +19,7 @@
 #include "core/base/audit.hpp"
 #include "core/base/disk_pace.hpp"
 #include "core/base/memory_claim.hpp"
+#include "core/base/variant_class.hpp"
 #include "core/kv/partition/partition_figures.hpp"
 #include "core/kv/txn/transaction_manager_core.hpp"
 #include "core/raft/leadership_rounds.hpp"
@@ -31,6 +35,29 @@
 #include "messages/protocol.hpp"
 
 namespace kahuna::actors {
+
+// --- handles ------------------------------------------------------------------------------------------------------
+
+struct get_status;
+struct get_status_of;
+struct make_room;
+struct node_status;
+struct partition_status;
+struct replica_status;
+
+using gateway_handle = caf::typed_actor<caf::reacts_to<class gateway_message>>;
+using partition_handle = caf::typed_actor<caf::reacts_to<class partition_message>, caf::replies_to<get_status>::with<partition_status>,
+                                          caf::replies_to<get_status_of>::with<partition_status>>;
+using raft_peer_handle = caf::typed_actor<caf::reacts_to<class raft_peer_message>, caf::replies_to<get_status>::with<replica_status>>;
+using data_keeper_handle = caf::typed_actor<caf::reacts_to<class data_keeper_message>>;
+using compactor_handle = caf::typed_actor<caf::reacts_to<class compactor_message>, caf::reacts_to<make_room>>;
+using transaction_manager_handle = caf::typed_actor<caf::reacts_to<class transaction_manager_message>>;
+using log_writer_handle = caf::typed_actor<caf::reacts_to<class log_writer_message>>;
+using log_disk_handle = caf::typed_actor<caf::reacts_to<class log_disk_message>>;
+using link_handle = caf::typed_actor<caf::reacts_to<class link_message>>;
+using confirmer_handle = caf::typed_actor<caf::reacts_to<class confirmer_message>>;
+using cluster_handle = caf::typed_actor<caf::reacts_to<class cluster_message>, caf::replies_to<get_status>::with<node_status>>;
+using replica_host_handle = caf::typed_actor<caf::reacts_to<class replica_host_message>>;
 
 // --- messages -----------------------------------------------------------------------------------------------------
 
@@ -75,12 +102,27 @@ struct joint_commit_asked {
   kv::joint_commit wanted;
 };
 
+// What stays with a partition's own log when another one carries it.
+struct home_of_carried {
+  partition_handle home;
+  transaction_manager_handle manager;
+};
+
 // partition → partition: a step of a partition's move between its own log and the shared one.
-struct move_step;
+struct move_step {
+  replica::move_message message;
+  home_of_carried home;  // of the partition that it is about
+};
 // partition → gateway: the operations of this partition go there from now on.
-struct partition_carried;
+struct partition_carried {
+  partition_id partition;
+  partition_handle by;
+  partition_id log{};  // of that actor
+};
 // replica_host → partitions: the replicas of this node.
-struct logs_told;
+struct logs_told {
+  std::shared_ptr<const std::vector<partition_handle>> logs;  // by partition; none: this node does not hold it
+};
 // cluster → partition: change the log of this partition, if you lead it.
 struct log_move_ordered {
   replica::log_move move;
@@ -120,14 +162,20 @@ using replica::raft_events;
 using replica::snapshot_work;
 
 // partition → confirmer: answers wait until it is sure that this node led still when they were evaluated.
-struct reads_to_confirm;
+struct reads_to_confirm {
+  raft::leadership_rounds::reads_of reads;
+  partition_handle by;
+};
 // confirmer → partition: it is, or the partition's own group is to be asked.
 struct reads_judged {
   raft::leadership_rounds::reads_of reads;
   bool is_confirmed = false;
 };
 // link → confirmer: whether the other node can be asked, by that link.
-struct link_askable;
+struct link_askable {
+  node_id peer;
+  link_handle link;  // none: it can't
+};
 // link → confirmer: what the other node answered.
 struct leadership_answered {
   node_id peer;
@@ -141,7 +189,9 @@ struct raft_inputs {
 };
 
 // main, replica_host → data_keeper: the partitions hosted here, whenever they change.
-struct hosted_partitions;
+struct hosted_partitions {
+  std::vector<partition_handle> partitions;
+};
 
 // log_writer → data_keeper: so much was written since the last time that it is worth shortening the logs.
 struct log_grown {};
@@ -219,6 +269,7 @@ struct remember_members {
   std::uint64_t connection = 0;  // of the sender: which one waits for it
   std::uint64_t attempt = 0;     // of a link
   std::vector<routing::acquaintance> met;
+  std::variant<gateway_handle, link_handle> by;
 };
 
 // log_writer → whoever asked.
@@ -375,6 +426,7 @@ struct order_answered {
 struct record_replica {
   partition_id partition;
   bool is_hosted = false;
+  replica_host_handle by{};
 };
 struct replica_recorded {
   partition_id partition;
@@ -382,10 +434,15 @@ struct replica_recorded {
 };
 
 // cluster → raft_peer, gateway, replica_host: the links to other nodes have changed.
-struct links_changed;
+struct links_changed {
+  std::map<node_id, link_handle> links;
+};
 
 // replica_host → cluster, gateway: replicas have come or gone.
-struct replicas_changed;
+struct replicas_changed {
+  std::map<partition_id, partition_handle> partitions;  // those hosted here
+  std::map<partition_id, raft_peer_handle> raft_peers;
+};
 
 // replica_host → cluster: of this version of the map, or of one that wants nothing else here, everything is done: what it wants is made, what it
 // does not want is dropped.
@@ -442,206 +499,7 @@ struct node_status {
 // main → log_writer: write what is waiting; then the actor ends.
 struct stop {};
 
-// --- handles ------------------------------------------------------------------------------------------------------
-
 // The composition root's last words to the actors that were spawned before those whom they talk to.
-struct cluster_wiring;
-struct gateway_wiring;
-struct member_note_asked;
-struct replica_record_asked;
-
-// The gateway is a broker, which has no type of its own: this is what it takes from the actors of its node.
-using gateway_handle = caf::typed_actor<
-    caf::reacts_to<gateway_wiring>,     // once; before it no request is taken
-    caf::reacts_to<partition_replies>,  // answers the clients
-    caf::reacts_to<manager_requests>,   // asks the partitions; every one is answered by a manager_answers
-    caf::reacts_to<leaders_changed>,    // routes by them, and tells the clients
-    caf::reacts_to<members_remembered>,  // lets the node in that waits for it
-    caf::reacts_to<partition_carried>,
-    caf::reacts_to<link_broken>,        // answers what was forwarded there
-    caf::reacts_to<link_changed>,       // goes by way of others while it is down
-    caf::reacts_to<map_changed>,        // routes by it, tells the clients, and closes on who is no member any more
-    caf::reacts_to<links_changed>, caf::reacts_to<replicas_changed>,
-    caf::reacts_to<membership_answered>,
-    caf::reacts_to<access_changed>,     // judges by it, and closes on who may not be here any more; answers access_taken
-    caf::reacts_to<access_answered>, caf::reacts_to<order_answered>,
-    caf::reacts_to<node_tick>,          // looks at the deadlines
-    caf::reacts_to<stop>>;
-
-using partition_handle = caf::typed_actor<
-    caf::reacts_to<client_operations>,  // evaluates them, if it leads; every one is answered to the gateway
-    caf::reacts_to<pause_ended>,        // those that take long have waited
-    caf::reacts_to<requesters_gone>,    // but for those that waited for them
-    caf::reacts_to<raft_events>,        // applies what is committed, follows changes of leadership
-    caf::reacts_to<reads_judged>,       // answers them, or asks its raft_peer
-    caf::reacts_to<manager_answers>,    // takes its leader's read points
-    caf::reacts_to<carried_operations>, // takes each as client_operations
-    caf::reacts_to<snapshot_work>,      // reads its state for others, or takes another's
-    caf::reacts_to<prepare_flush>, caf::reacts_to<data_flushed>,
-    caf::reacts_to<joint_commit_asked>,
-    caf::reacts_to<move_step>, caf::reacts_to<logs_told>,
-    caf::reacts_to<log_move_ordered>,
-    caf::reacts_to<group_ordered>,      // passes it to its raft_peer while its log carries nothing else
-    caf::reacts_to<group_reported>,     // and the answer to the cluster, likewise
-    caf::reacts_to<system_operation>,   // evaluates it, if it leads; answered by a system_answer to the cluster
-    caf::reacts_to<room_changed>,       // takes what adds data, or refuses it
-    caf::reacts_to<sweep_tick>,         // does a piece of the work in the background
-    caf::replies_to<get_status>::with<partition_status>, caf::replies_to<get_status_of>::with<partition_status>,
-    caf::reacts_to<stop>,               // records how far it has applied, and ends
-    caf::reacts_to<drain>>;
-
-using raft_peer_handle = caf::typed_actor<
-    caf::reacts_to<partition_outputs>,                  // proposes, confirms reads, hears what is applied
-    caf::reacts_to<raft_inputs>,                        // hears of snapshots, and what of the log may go
-    caf::reacts_to<peer_input>,                         // takes messages of other replicas
-    caf::reacts_to<group_ordered>,                      // changes its group, if it leads; reports by a group_reported once that is sure
-    caf::reacts_to<links_changed>,
-    caf::reacts_to<log_persisted>,                      // releases what rests on that write
-    caf::reacts_to<node_tick>,                          // looks at the time
-    caf::replies_to<get_status>::with<replica_status>,  // says where it stands
-    caf::reacts_to<drain>>;
-
-using data_keeper_handle = caf::typed_actor<
-    caf::reacts_to<hosted_partitions>,
-    caf::reacts_to<log_grown>,   // has everybody prepare, and flushes
-    caf::reacts_to<flush_data>,  // flushes, with whatever else waits; answers data_flushed
-    caf::reacts_to<stop>, caf::reacts_to<drain>>;
-
-// A detached actor: what it does waits for the disk.
-using compactor_handle = caf::typed_actor<
-    caf::reacts_to<compact_everything>,  // answers everything_compacted to the cluster
-    caf::reacts_to<make_room>,         // a request, with an empty answer
-    caf::reacts_to<stop>, caf::reacts_to<drain>>;
-
-using transaction_manager_handle = caf::typed_actor<
-    caf::reacts_to<manager_update>,   // coordinates, and finds out for its partition what became of other transactions
-    caf::reacts_to<manager_answers>,  // goes on with what waited for them
-    caf::reacts_to<node_tick>,        // looks at deadlines, and asks again
-    caf::reacts_to<pause_ended>,      // lets long scripts continue
-    caf::reacts_to<drain>>;
-
-using log_writer_handle = caf::typed_actor<
-    caf::reacts_to<append_to_log>,     // has it written with everybody else's that waits; answers log_persisted
-    caf::reacts_to<log_batch_synced>,  // tells whom it concerns
-    caf::reacts_to<remember_members>,  // passes it on; answered by a members_remembered
-    caf::reacts_to<record_replica>,    // passes it on, after what was to be written before; answered by a replica_recorded
-    caf::reacts_to<node_tick>,
-    caf::reacts_to<stop>, caf::reacts_to<drain>>;
-
-// A detached actor: it waits for the disk.
-using log_disk_handle = caf::typed_actor<
-    caf::reacts_to<log_batch>,             // writes and syncs it; answers log_batch_synced
-    caf::reacts_to<member_note_asked>,     // answers `by`
-    caf::reacts_to<replica_record_asked>,  // likewise
-    caf::reacts_to<stop>>;
-
-// A broker too.
-using link_handle = caf::typed_actor<
-    caf::reacts_to<peer_output>,       // sends them, or drops them where the peer can't be reached: Raft repeats
-    caf::reacts_to<raft::leadership_question>,  // likewise; the answer goes to the confirmer
-    caf::reacts_to<forward_requests>,  // sends them, or lets the gateway know at once that it can't
-    caf::reacts_to<forward_replies>,   // sends them, or drops them: whoever asked has a deadline
-    caf::reacts_to<leaders_changed>,   // tells the other node who leads here
-    // Sends them, or drops them: they are repeated.
-    caf::reacts_to<messages::map_news>, caf::reacts_to<messages::group_order>, caf::reacts_to<messages::group_report>,
-    caf::reacts_to<messages::node_condition>, caf::reacts_to<messages::access_news>, caf::reacts_to<messages::relayed_order>,
-    caf::reacts_to<node_tick>, caf::reacts_to<stop>>;
-
-// On the network's thread.
-using confirmer_handle = caf::typed_actor<
-    caf::reacts_to<reads_to_confirm>,     // answers reads_judged
-    caf::reacts_to<leadership_answered>, caf::reacts_to<link_askable>,
-    caf::reacts_to<node_tick>,            // gives up on answers that do not come
-    caf::reacts_to<stop>, caf::reacts_to<drain>>;
-
-using cluster_handle = caf::typed_actor<
-    caf::reacts_to<cluster_wiring>,                  // once; nothing is sent before it
-    caf::reacts_to<leaders_changed>,                 // from a raft_peer of this node
-    caf::reacts_to<leaders_heard>,                   // from another node
-    caf::reacts_to<peer_seen>,                       // from links
-    caf::reacts_to<peer_unreached>,                  // ends the node where a majority refuses it for good
-    caf::reacts_to<map_heard>,                       // takes a newer map, and tells of it
-    caf::reacts_to<zone_heard>,
-    caf::reacts_to<trouble_told>, caf::reacts_to<condition_heard>,  // tells other nodes, and operators
-    caf::reacts_to<disk_changed>,
-    caf::reacts_to<compact_everything>, caf::reacts_to<everything_compacted>,
-    caf::reacts_to<system_answer>,
-    caf::reacts_to<group_ordered>,                   // has a replica of this node see to it
-    caf::reacts_to<group_reported>,
-    caf::reacts_to<membership_asked>,                // answers membership_answered, once it is durable, if this node leads partition 0
-    caf::reacts_to<access_heard>,                    // takes a newer record, and tells of it
-    caf::reacts_to<access_taken>,                    // tells other nodes
-    caf::reacts_to<access_asked>,                    // answers access_answered, once it is followed, if this node leads partition 0
-    caf::reacts_to<replicas_changed>,
-    caf::reacts_to<hosting_settled>,
-    caf::reacts_to<pace_seen>,                       // has its replicas hand over, and take nothing, while the disk hangs
-    caf::reacts_to<hand_over_all>,
-    caf::replies_to<get_status>::with<node_status>,  // for the http port
-    caf::reacts_to<node_tick>,                       // its own timer
-    caf::reacts_to<stop>>;
-
-// A detached actor: what it does waits for the disk.
-using replica_host_handle = caf::typed_actor<
-    caf::reacts_to<map_changed>,       // makes the replicas that this node is to hold, and drops those that it is not to hold any more
-    caf::reacts_to<access_changed>,    // keeps it for the next start
-    caf::reacts_to<links_changed>,
-    caf::reacts_to<replica_recorded>,
-    caf::reacts_to<stop>>;             // stops all replicas, and ends when they have
-
-// log_writer → log_disk: what others asked the log_writer.
-struct member_note_asked {
-  remember_members asked;
-  caf::actor by;  // the gateway or a link, which are brokers
-};
-struct replica_record_asked {
-  record_replica record;
-  replica_host_handle by;
-};
-
-struct reads_to_confirm {
-  raft::leadership_rounds::reads_of reads;
-  partition_handle by;
-};
-
-struct link_askable {
-  node_id peer;
-  link_handle link;  // none: it can't
-};
-
-struct hosted_partitions {
-  std::vector<partition_handle> partitions;
-};
-
-struct links_changed {
-  std::map<node_id, link_handle> links;
-};
-
-// What stays with a partition's own log when another one carries it.
-struct home_of_carried {
-  partition_handle home;
-  transaction_manager_handle manager;
-};
-
-struct move_step {
-  replica::move_message message;
-  home_of_carried home;  // of the partition that it is about
-};
-
-struct partition_carried {
-  partition_id partition;
-  partition_handle by;
-  partition_id log{};  // of that actor
-};
-
-struct logs_told {
-  std::shared_ptr<const std::vector<partition_handle>> logs;  // by partition; none: this node does not hold it
-};
-
-struct replicas_changed {
-  std::map<partition_id, partition_handle> partitions;  // those hosted here
-  std::map<partition_id, raft_peer_handle> raft_peers;
-};
-
 struct cluster_wiring {
   gateway_handle gateway;
   std::map<node_id, link_handle> links;
@@ -660,96 +518,160 @@ struct gateway_wiring {
   std::map<node_id, link_handle> links;
 };
 
+// --- what each actor takes ----------------------------------------------------------------------------------------
+
+// The gateway is a broker, which has no type of its own: this is what it takes from the actors of its node.
+class gateway_message : public std::variant<
+    gateway_wiring,      // once; before it no request is taken
+    partition_replies,   // answers the clients
+    manager_requests,    // asks the partitions; every one is answered by a manager_answers
+    leaders_changed,     // routes by them, and tells the clients
+    members_remembered,  // lets the node in that waits for it
+    link_broken,         // answers what was forwarded there
+    link_changed,        // goes by way of others while it is down
+    map_changed,         // routes by it, tells the clients, and closes on who is no member any more
+    access_changed,      // judges by it, and closes on who may not be here any more; answers access_taken
+    partition_carried, links_changed, replicas_changed, membership_answered, access_answered, order_answered, node_tick, stop, drain> {
+  KAHUNA_VARIANT(gateway_message)
+};
+
+class partition_message : public std::variant<
+    client_operations,   // evaluates them, if it leads; every one is answered to the gateway
+    carried_operations,  // takes each as client_operations
+    pause_ended,         // those that take long have waited
+    requesters_gone,     // but for those that waited for them
+    raft_events,         // applies what is committed, follows changes of leadership
+    reads_judged,        // answers them, or asks its raft_peer
+    manager_answers,     // takes its leader's read indexes
+    snapshot_work,       // reads its state for others, or takes another's
+    group_ordered,       // passes it to its raft_peer while its log carries nothing else
+    group_reported,      // and the answer to the cluster, likewise
+    system_operation,    // evaluates it, if it leads; answered by a system_answer to the cluster
+    room_changed,        // takes what adds data, or refuses it
+    sweep_tick,          // does a piece of the work in the background
+    stop,                // records how far it has applied, and ends
+    prepare_flush, data_flushed, joint_commit_asked, move_step, logs_told, log_move_ordered, drain> {
+  KAHUNA_VARIANT(partition_message)
+};
+
+class raft_peer_message : public std::variant<
+    partition_outputs,  // proposes, confirms reads, hears what is applied
+    raft_inputs,        // hears of snapshots, and what of the log may go
+    peer_input,         // takes messages of other replicas
+    group_ordered,      // changes its group, if it leads; reports by a group_reported once that is sure
+    log_persisted,      // releases what rests on that write
+    links_changed, node_tick, drain> {
+  KAHUNA_VARIANT(raft_peer_message)
+};
+
+class data_keeper_message : public std::variant<
+    log_grown,   // has everybody prepare, and flushes
+    flush_data,  // flushes, with whatever else waits; answers data_flushed
+    hosted_partitions, stop, drain> {
+  KAHUNA_VARIANT(data_keeper_message)
+};
+
+// A detached actor: what it does waits for the disk. make_room is a request, with an empty answer.
+class compactor_message : public std::variant<
+    compact_everything,  // answers everything_compacted to the cluster
+    stop, drain> {
+  KAHUNA_VARIANT(compactor_message)
+};
+
+class transaction_manager_message : public std::variant<
+    manager_update,   // coordinates, and finds out for its partition what became of other transactions
+    manager_answers,  // goes on with what waited for them
+    node_tick,        // looks at deadlines, and asks again
+    pause_ended,      // lets long scripts continue
+    drain> {
+  KAHUNA_VARIANT(transaction_manager_message)
+};
+
+class log_writer_message : public std::variant<
+    append_to_log,     // has it written with everybody else's that waits; answers log_persisted
+    log_batch_synced,  // tells whom it concerns
+    remember_members,  // passes it on
+    record_replica,    // passes it on, after what was to be written before
+    node_tick, stop, drain> {
+  KAHUNA_VARIANT(log_writer_message)
+};
+
+// A detached actor: it waits for the disk.
+class log_disk_message : public std::variant<
+    log_batch,         // writes and syncs it; answers log_batch_synced
+    remember_members,  // answers members_remembered
+    record_replica,    // answers replica_recorded
+    stop> {
+  KAHUNA_VARIANT(log_disk_message)
+};
+
+// A broker too.
+class link_message : public std::variant<
+    peer_output,                // sends them, or drops them where the peer can't be reached: Raft repeats
+    raft::leadership_question,  // likewise; the answer goes to the confirmer
+    forward_requests,           // sends them, or lets the gateway know at once that it can't
+    forward_replies,            // sends them, or drops them: whoever asked has a deadline
+    leaders_changed,            // tells the other node who leads here
+    messages::map_news, messages::group_order, messages::group_report,  // sends them, or drops them: they are repeated
+    messages::node_condition, messages::access_news, messages::relayed_order,  // likewise
+    members_remembered, node_tick, stop, drain> {
+  KAHUNA_VARIANT(link_message)
+};
+
+// On the network's thread.
+class confirmer_message : public std::variant<
+    reads_to_confirm,  // answers reads_judged
+    node_tick,         // gives up on answers that do not come
+    leadership_answered, link_askable, stop, drain> {
+  KAHUNA_VARIANT(confirmer_message)
+};
+
+class cluster_message : public std::variant<
+    cluster_wiring,                 // once; nothing is sent before it
+    leaders_changed,                // from a raft_peer of this node
+    leaders_heard,                  // from another node
+    peer_unreached,                 // ends the node where a majority refuses it for good
+    map_heard, access_heard,        // takes a newer map or record, and tells of it
+    trouble_told, condition_heard,  // tells other nodes, and operators
+    group_ordered,                  // has a replica of this node see to it
+    membership_asked,               // answers membership_answered, once it is durable, if this node leads partition 0
+    access_asked,                   // answers access_answered, once it is followed, if this node leads partition 0
+    pace_seen,                      // has its replicas hand over, and take nothing, while the disk hangs
+    peer_seen, zone_heard, disk_changed, compact_everything, everything_compacted, system_answer, group_reported, access_taken,
+    replicas_changed, hosting_settled, hand_over_all, node_tick, stop> {
+  KAHUNA_VARIANT(cluster_message)
+};
+
+// A detached actor: what it does waits for the disk.
+class replica_host_message : public std::variant<
+    map_changed,     // makes the replicas that this node is to hold, and drops those that it is not to hold any more
+    access_changed,  // keeps it for the next start
+    stop,            // stops all replicas, and ends when they have
+    links_changed, replica_recorded> {
+  KAHUNA_VARIANT(replica_host_message)
+};
+
 }  // namespace kahuna::actors
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::node_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::drain)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::disk_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::compact_everything)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::everything_compacted)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::make_room)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::room_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::client_operations)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::carried_operations)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::pause_ended)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::requesters_gone)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::joint_commit_asked)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::move_step)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_carried)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::logs_told)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_move_ordered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::get_status_of)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_replies)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::manager_update)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::manager_requests)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::manager_answers)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_outputs)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::raft_events)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::reads_to_confirm)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::reads_judged)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::link_askable)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::leadership_answered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::raft::leadership_question)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::append_to_log)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_batch)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_batch_synced)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::member_note_asked)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::replica_record_asked)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::snapshot_work)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::raft_inputs)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::hosted_partitions)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_grown)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::pace_seen)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::hand_over_all)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::prepare_flush)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::sweep_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::flush_data)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::data_flushed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_persisted)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::peer_input)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::peer_output)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::forward_requests)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::forward_replies)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::link_broken)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::link_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::leaders_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::leaders_heard)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::remember_members)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::members_remembered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::peer_seen)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::trouble_told)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::condition_heard)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::peer_unreached)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::cluster_wiring)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::gateway_wiring)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::replica_status)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::gateway_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::raft_peer_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::data_keeper_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::compactor_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::transaction_manager_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_writer_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::log_disk_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::link_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::confirmer_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::cluster_message)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::replica_host_message)
+// Requests and their answers.
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::get_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::get_status_of)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::make_room)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::node_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::partition_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::replica_status)
+// For the gateway's own helpers, which have no typed handles.
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::drain)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::stop)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::map_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::map_heard)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::hosting_settled)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::zone_heard)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::system_operation)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::system_answer)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::group_ordered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::group_reported)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::membership_asked)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::membership_answered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::access_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::access_taken)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::access_heard)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::access_asked)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::access_answered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::record_replica)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::replica_recorded)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::links_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::replicas_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::map_news)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::group_order)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::group_report)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::node_condition)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::access_news)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::messages::relayed_order)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kahuna::actors::order_answered)

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "core/base/overloaded.hpp"
 #include "messages/batch.hpp"
 #include "messages/connection/handshake.hpp"
@@ -26,20 +27,20 @@ void drop_everything(self_pointer self) {
   state.settings.waiting_replies->force(0);
   state.requests.requests.clear();
   state.replies.replies.clear();
-  self->send(state.gateway, link_broken{state.settings.peer});
+  post(self, state.gateway, link_broken{state.settings.peer});
 }
 
 void tell_askable(self_pointer self, bool is_askable) {
   const auto& settings = self->state.settings;
   if (settings.confirmer)
-    self->send(settings.confirmer, link_askable{settings.peer, is_askable ? caf::actor_cast<link_handle>(self) : link_handle()});
+    post(self, settings.confirmer, link_askable{settings.peer, is_askable ? caf::actor_cast<link_handle>(self) : link_handle()});
 }
 
 template <class Reply>
 std::optional<std::string> take_reply(self_pointer self, std::string_view body) {
   auto reply = messages::decode<Reply>(body);
   if (!reply) return reply.error().message;
-  self->send(self->state.gateway, order_answered{self->state.settings.peer, std::move(*reply)});
+  post(self, self->state.gateway, order_answered{self->state.settings.peer, std::move(*reply)});
   return std::nullopt;
 }
 
@@ -51,7 +52,7 @@ std::optional<std::string> take_frame(self_pointer self, frame_kind kind, std::s
   auto answer = messages::decode<raft::leadership_answer>(body);
   if (!answer) return answer.error().message;
   const auto& settings = self->state.settings;
-  if (settings.confirmer) self->send(settings.confirmer, leadership_answered{settings.peer, std::move(*answer)});
+  if (settings.confirmer) post(self, settings.confirmer, leadership_answered{settings.peer, std::move(*answer)});
   return std::nullopt;
 }
 
@@ -61,11 +62,11 @@ void take_opened(self_pointer self) {
   state.told_reason.clear();
   state.settings.acquaintances->take_known_by(state.settings.peer, state.connection->level() >= messages::level_of(frame_kind::introduction));
   state.settings.events->write(severity::info, "connected to node", {{"node", state.settings.peer_name}});
-  self->send(state.cluster, peer_seen{state.settings.peer, true, state.connection->level()});
+  post(self, state.cluster, peer_seen{state.settings.peer, true, state.connection->level()});
   tell_askable(self, state.connection->level() >= messages::level_of(frame_kind::leadership_question));
-  self->send(state.gateway, link_changed{state.settings.peer, true});
+  post(self, state.gateway, link_changed{state.settings.peer, true});
   state.kept_bytes = 0;
-  if (!state.kept_replies.empty()) self->send(self, forward_replies{std::exchange(state.kept_replies, {})});
+  if (!state.kept_replies.empty()) post_to_self<link_message>(self, forward_replies{std::exchange(state.kept_replies, {})});
 }
 
 void keep_until_open(link_state& state, std::vector<messages::forwarded_reply>& replies) {
@@ -81,7 +82,7 @@ void tell_unreached(self_pointer self, const std::string& reason, bool is_refuse
   const bool is_contradicting = std::exchange(state.is_contradicting, false);
   if (state.told_reason == reason) return;
   state.told_reason = reason;
-  self->send(state.cluster, peer_unreached{state.settings.peer, reason, is_refused, is_contradicting});
+  post(self, state.cluster, peer_unreached{state.settings.peer, reason, is_refused, is_contradicting});
 }
 
 // --- what both nodes know of the members --------------------------------------------------------------------------
@@ -96,7 +97,7 @@ result<bool> meet(self_pointer self, node_id teller, const std::vector<routing::
     return (is_about_self ? messages::refusal_of_lost_data(met.wrong->name) : messages::refusal_of_former_cluster(met.wrong->name)).reason;
   }
   if (met.is_noted) return true;
-  self->send(state.settings.log_writer, remember_members{attempt.connection, attempt.attempt, std::move(met.learned)});
+  post(self, state.settings.log_writer, remember_members{attempt.connection, attempt.attempt, std::move(met.learned), caf::actor_cast<link_handle>(self)});
   return false;
 }
 
@@ -131,9 +132,9 @@ void take_lost(self_pointer self, const messages::connection_loss& loss) {
   if (!std::exchange(state.is_connected, false)) return;
   settings.events->write(severity::warn, "connection to node lost",
                          {{"node", settings.peer_name}, {"reason", loss.reason.message}});
-  self->send(state.cluster, peer_seen{settings.peer, false});
+  post(self, state.cluster, peer_seen{settings.peer, false});
   tell_askable(self, false);
-  self->send(state.gateway, link_changed{settings.peer, false});
+  post(self, state.gateway, link_changed{settings.peer, false});
   drop_everything(self);
 }
 
@@ -204,7 +205,7 @@ void want_drain(self_pointer self) {
   if (state.is_drain_sent) return;
   if (self->mailbox().size() == 0) return on_drain(self);
   state.is_drain_sent = true;
-  self->send(self, drain{});
+  post_to_self<link_message>(self, drain{});
 }
 
 template <class Body>
@@ -226,7 +227,7 @@ void refuse_unknown(self_pointer self, std::vector<messages::forwarded_request>&
     refused.replies.push_back({forwarded.token, kv::unknown_to("node " + self->state.settings.peer_name)});
     return true;
   });
-  if (!refused.replies.empty()) self->send(self->state.gateway, std::move(refused));
+  if (!refused.replies.empty()) post(self, self->state.gateway, std::move(refused));
 }
 
 template <class T>
@@ -245,12 +246,12 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
   messages::outbound_events events;
   events.opened = [self](const messages::welcome& said) {
     self->state.settings.clock->take_told(said.node, said.now);
-    self->send(self->state.cluster, map_heard{said.node, {said.map.version, said.map}});
+    post(self, self->state.cluster, map_heard{said.node, {said.map.version, said.map}});
     take_opened(self);
   };
   // This one was replaced, or moved. The map, where it is not known here yet, comes with the welcome.
   events.other_met = [self](const messages::welcome& said) {
-    if (!find_outdated(self->state, said)) self->send(self->state.cluster, map_heard{said.node, {said.map.version, said.map}});
+    if (!find_outdated(self->state, said)) post(self, self->state.cluster, map_heard{said.node, {said.map.version, said.map}});
   };
   events.objection = [self](const messages::welcome& said) { return find_outdated(self->state, said); };
   events.known = [self] { return introduce(self->state); };
@@ -266,8 +267,8 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
       std::make_unique<messages::outbound_connection>(self, 1, state.settings.connection, std::move(events));
   state.connection->start();
 
-  return {
-      // What comes with every operation first: CAF tries them one after the other.
+  return {[=](caf::io::new_data_msg& message) { self->state.connection->take(message); },
+      on_each<link_message>(
       [=](peer_output& output) {
         auto& current = self->state;
         if (!current.is_connected) return;
@@ -275,12 +276,11 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
         want_drain(self);
       },
       [=](const raft::leadership_question& question) { send_at_once(self, frame_kind::leadership_question, question); },
-      [=](caf::io::new_data_msg& message) { self->state.connection->take(message); },
       [=](const drain&) { on_drain(self); },
       [=](forward_requests& forward) {
         auto& current = self->state;
         if (!current.is_connected) {
-          self->send(current.gateway, link_broken{current.settings.peer});
+          post(self, current.gateway, link_broken{current.settings.peer});
           return;
         }
         refuse_unknown(self, forward.requests);
@@ -306,7 +306,7 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
       [=](const stop&) {
         // Another link may take its place.
         if (std::exchange(self->state.is_connected, false)) {
-          self->send(self->state.gateway, link_changed{self->state.settings.peer, false});
+          post(self, self->state.gateway, link_changed{self->state.settings.peer, false});
           tell_askable(self, false);
         }
         drop_everything(self);
@@ -317,14 +317,13 @@ caf::behavior link_actor(self_pointer self, link_settings settings, gateway_hand
       [=](const members_remembered& done) {
         self->state.settings.acquaintances->note_done();
         self->state.connection->take_noted({done.connection, done.attempt});
-      },
+      }),
       [=](const messages::dial_check& check) { self->state.connection->take(check); },
       [=](const caf::io::connection_closed_msg& message) { self->state.connection->take(message); },
       [=](const caf::io::data_transferred_msg& message) {
         self->state.connection->take(message);
         send_held(self->state);
-      },
-  };
+      }};
 }
 
 }  // namespace kahuna::actors

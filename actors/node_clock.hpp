@@ -195,12 +195,6 @@ class node_clock {
   cluster_time time_;
 };
 
-// The Unix time in milliseconds of this machine.
-inline std::uint64_t system_wall_ms() {
-  return static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count());
-}
-
 // Since this machine was started, its suspensions included.
 inline instant system_boot_time() {
   std::timespec since{};

@@ -4,6 +4,7 @@
 
 #include "client/internal/answers.hpp"
 #include "client/internal/session_state.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::client {
 
@@ -238,7 +239,7 @@ bool session::state::is_current(std::uint64_t number) {
 
 timestamp session::state::cluster_now() {
   const std::lock_guard guard(mutex_);
-  return clock_.estimate(wall_clock_ms(), boot_time_now());
+  return clock_.estimate(unix_now_ms(), boot_time_now());
 }
 
 void session::state::saw(timestamp stamp) {

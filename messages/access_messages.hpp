@@ -13,7 +13,7 @@
 #include "core/access/access_record.hpp"
 #include "core/base/errc.hpp"
 #include "core/base/fields.hpp"
-#include "messages/codec/class_versions.hpp"
+#include "messages/codec/growth.hpp"
 
 namespace kahuna::messages {
 

@@ -28,7 +28,7 @@
 #include "core/routing/membership_command.hpp"
 #include "core/routing/partition_leader.hpp"
 #include "core/routing/partition_map.hpp"
-#include "messages/codec/class_versions.hpp"
+#include "messages/codec/growth.hpp"
 
 namespace kahuna::messages {
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "actors/post.hpp"
 #include "node/node_parts.hpp"
 #include "persistence/disk_space.hpp"
 
@@ -36,7 +37,7 @@ std::string running_node::waits_for() {
 }
 
 void running_node::tell_trouble(std::string about, std::string text) {
-  caf::anon_send(implementation_->cluster, actors::trouble_told{std::move(about), std::move(text)});
+  actors::post(implementation_->cluster, actors::trouble_told{std::move(about), std::move(text)});
 }
 
 void running_node::watch_security() {

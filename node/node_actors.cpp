@@ -2,6 +2,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "actors/post.hpp"
 #include "actors/gateway/connection_thread.hpp"
 #include "config/version.hpp"
 #include "core/routing/membership/formation.hpp"
@@ -59,7 +60,7 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
 #endif
   cluster_settings.make_link = [this](const routing::member& peer) { return spawn_link(peer); };
   cluster = system.spawn(actors::cluster_actor, std::move(cluster_settings));
-  pace.tell([told = cluster](const pace_reading& reading) { caf::anon_send(told, actors::pace_seen{reading}); });
+  pace.tell([told = cluster](const pace_reading& reading) { actors::post(told, actors::pace_seen{reading}); });
 }
 
 void running_node::implementation::spawn_gateway(std::vector<int> listening) {
@@ -156,8 +157,8 @@ void running_node::implementation::wire() {
     wiring.raft_peers[id] = replica.raft_peer;
     kept.partitions.push_back(replica.partition);
   }
-  caf::anon_send(gateway, actors::gateway_wiring{log_writer, wiring.partitions, wiring.raft_peers, links});
-  caf::anon_send(data_keeper, std::move(kept));
+  actors::post(gateway, actors::gateway_wiring{log_writer, wiring.partitions, wiring.raft_peers, links});
+  actors::post(data_keeper, std::move(kept));
 
   auto settings = std::make_shared<actors::replica_host_settings>();
   settings->self = member.self;
@@ -193,11 +194,11 @@ void running_node::implementation::wire() {
   wiring.compactor = compactor;
   wiring.confirmer = confirmer;
   // Sent before the cluster's actor starts to report newer links.
-  caf::anon_send(replica_host, actors::links_changed{links});
+  actors::post(replica_host, actors::links_changed{links});
   // Work may remain from before a restart.
-  caf::anon_send(replica_host, actors::map_changed{member.newest});
-  caf::anon_send(cluster, std::move(wiring));
-  caf::anon_send(cluster, actors::zone_heard{member.self, options.zone});
+  actors::post(replica_host, actors::map_changed{member.newest});
+  actors::post(cluster, std::move(wiring));
+  actors::post(cluster, actors::zone_heard{member.self, options.zone});
 }
 
 }  // namespace kahuna::node

@@ -1,6 +1,8 @@
 #include <filesystem>
 #include <utility>
 
+#include "actors/post.hpp"
+#include "messages/wall_clock.hpp"
 #include "node/node_parts.hpp"
 #include "node/recovery/damaged_data.hpp"
 
@@ -26,7 +28,7 @@ void running_node::implementation::begin_checking_files() {
 void running_node::implementation::stay(const std::string& reason) {
   if (std::exchange(stays_for, reason) == reason) return;
   events->write(severity::error, "not rejoining", {{"reason", reason}});
-  caf::anon_send(cluster, actors::trouble_told{"damage", *damages->found() + "; the node can't replace its data: " + reason});
+  actors::post(cluster, actors::trouble_told{"damage", *damages->found() + "; the node can't replace its data: " + reason});
 }
 
 bool running_node::implementation::is_to_rejoin() {
@@ -35,8 +37,8 @@ bool running_node::implementation::is_to_rejoin() {
   if (!damage || now < next_damage_look) return false;
   next_damage_look = now + look_interval;
   if (damaged_since_ms == 0) {
-    damaged_since_ms = actors::system_wall_ms();
-    caf::anon_send(cluster,
+    damaged_since_ms = unix_now_ms();
+    actors::post(cluster,
                    actors::trouble_told{"damage", *damage + "; the node replaces its data if the others can do without it"});
   }
   const auto seen = status();

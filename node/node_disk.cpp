@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "actors/post.hpp"
 #include "actors/disk/log_disk_actor.hpp"
 #include "actors/disk/monitored_log_device.hpp"
 #include "node/node_parts.hpp"
@@ -50,7 +51,7 @@ void running_node::implementation::watch_directory() {
   if (is_directory_gone.exchange(is_gone) == is_gone) return;
   events->write(is_gone ? severity::warn : severity::info, "data directory",
                 {{"state", is_gone ? "deleted" : "there"}, {"data_dir", options.data_dir}});
-  caf::anon_send(
+  actors::post(
       cluster,
       actors::trouble_told{"data directory",
                            !is_gone ? ""
@@ -102,10 +103,10 @@ void running_node::implementation::take_room(const actors::disk_reading& now) {
                 {{"state", routing::to_string(now.room)},
                  {"free_mib", mib(now.space.free_bytes)},
                  {"reserve_mib", mib(now.marks.reserve)}});
-  caf::anon_send(cluster, actors::trouble_told{"disk", trouble_of(now)});
-  caf::anon_send(cluster, actors::disk_changed{});
+  actors::post(cluster, actors::trouble_told{"disk", trouble_of(now)});
+  actors::post(cluster, actors::disk_changed{});
   // Makes the log release space.
-  if (!is_fine && data_keeper) caf::anon_send(data_keeper, actors::log_grown{});
+  if (!is_fine && data_keeper) actors::post(data_keeper, actors::log_grown{});
   if (now.room != routing::disk_room::out || process_status.exchange(out_of_room) == out_of_room) return;
   std::fprintf(
       stderr,

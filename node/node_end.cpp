@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "actors/post.hpp"
 #include "node/node_parts.hpp"
 
 namespace kahuna::node {
@@ -21,25 +22,25 @@ void running_node::implementation::stop_actors() {
   http.reset();
   pace.tell(nullptr);
   checker.stop();
-  if (gateway) caf::anon_send(gateway, actors::stop{});
-  if (cluster) caf::anon_send(cluster, actors::stop{});
+  if (gateway) actors::post(gateway, actors::stop{});
+  if (cluster) actors::post(cluster, actors::stop{});
   // Before wire(), nothing else stops these actors.
   if (!replica_host) {
-    for (const auto& [peer, link] : links) caf::anon_send(link, actors::stop{});
+    for (const auto& [peer, link] : links) actors::post(link, actors::stop{});
     for (auto& [id, replica] : hosted) {
-      caf::anon_send(replica.partition, actors::stop{});
+      actors::post(replica.partition, actors::stop{});
       stores_left.push_back(std::move(replica.store));
       readers_left.push_back(std::move(replica.reader));
     }
   } else {
-    caf::anon_send(replica_host, actors::stop{});
+    actors::post(replica_host, actors::stop{});
   }
-  if (confirmer) caf::anon_send(confirmer, actors::stop{});
-  if (log_writer) caf::anon_send(log_writer, actors::stop{});
-  if (data_keeper) caf::anon_send(data_keeper, actors::stop{});
+  if (confirmer) actors::post(confirmer, actors::stop{});
+  if (log_writer) actors::post(log_writer, actors::stop{});
+  if (data_keeper) actors::post(data_keeper, actors::stop{});
   if (compactor) {
     for (const auto& files : {directory->data(), directory->log_files()}) files->stop_compacting();
-    caf::anon_send(compactor, actors::stop{});
+    actors::post(compactor, actors::stop{});
   }
   // Before the handles are reset: the replica_host and the cluster's actor may still read them for new replicas or links.
   system.await_all_actors_done();
@@ -66,7 +67,7 @@ void running_node::implementation::hand_over() {
   if (!known || known->alive.size() < 2) return;
   // The order is repeated, because it is declined while transactions are open.
   do {
-    caf::anon_send(cluster, actors::hand_over_all{});
+    actors::post(cluster, actors::hand_over_all{});
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
     known = status();
   } while (known && leads_any(*known) && std::chrono::steady_clock::now() < deadline);

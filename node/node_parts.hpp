@@ -45,6 +45,7 @@
 #include "config/memory_plan.hpp"
 #include "core/replica/automatic_rejoin.hpp"
 #include "messages/connection/broker_system.hpp"
+#include "messages/wall_clock.hpp"
 #include "node/monitoring/disk_latency_monitor.hpp"
 #include "node/monitoring/file_checker.hpp"
 #include "node/monitoring/node_door.hpp"
@@ -103,7 +104,7 @@ struct running_node::implementation {
         events(event_log_of(given, log_writing::at_once)),
         elections(event_log_of(given, log_writing::in_background)),
         pace(given.data_dir, disk_pace_of(given), *events),
-        clock(actors::system_wall_ms, actors::system_boot_time),
+        clock(unix_now_ms, actors::system_boot_time),
         secured(options, *events),
         config(partition_threads),
         system(config) {}

@@ -12,6 +12,7 @@
 #include "core/base/protobuf.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {

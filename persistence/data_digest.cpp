@@ -9,6 +9,7 @@
 #include "core/api/answer_digest.hpp"
 #include "core/base/check.hpp"
 #include "core/routing/hash_slices.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
 
 namespace kahuna::persistence {

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "core/routing/disk_room.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/disk_space.hpp"
 #include "persistence/record.hpp"

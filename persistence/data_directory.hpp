@@ -26,7 +26,7 @@
 #include "core/access/access_record.hpp"
 #include "core/base/fields.hpp"
 #include "core/routing/partition_map.hpp"
-#include "messages/codec/class_versions.hpp"
+#include "messages/codec/growth.hpp"
 #include "persistence/disk_calls.hpp"
 #include "persistence/fatal_handler.hpp"
 #include "persistence/ordered_store.hpp"

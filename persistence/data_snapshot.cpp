@@ -7,6 +7,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/record.hpp"
 

@@ -7,6 +7,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/kv/mvcc/operations/decision.hpp"
 #include "core/routing/partition_map.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {

@@ -5,6 +5,7 @@
 
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/record.hpp"
 

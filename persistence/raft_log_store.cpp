@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "core/base/errc.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 
 namespace kahuna::persistence {
 

@@ -11,8 +11,9 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/security/scram.hpp"
 
 namespace kahuna::actors {
@@ -110,7 +111,7 @@ const access::access_record& cluster_access::newest() const { return *self_->sta
 void cluster_access::tell_gateway() {
   const auto& state = self_->state;
   if (state.members->is_wired())
-    self_->send(state.members->wiring().gateway,
+    post(self_, state.members->wiring().gateway,
                 access_changed{state.settings.access->newest(), is_compared_, is_followed_, has_waited_});
 }
 
@@ -152,7 +153,7 @@ void cluster_access::adopt(access::access_record record) {
   tell_gateway();
   const auto& wiring = state.members->wiring();
   for (const auto& [peer, link] : wiring.links) send_record(peer);
-  if (wiring.replica_host) self_->send(wiring.replica_host, access_changed{state.settings.access->newest()});
+  if (wiring.replica_host) post(self_, wiring.replica_host, access_changed{state.settings.access->newest()});
 }
 
 void cluster_access::note_compared_with(node_id peer) {
@@ -166,7 +167,7 @@ void cluster_access::answer(std::uint64_t token, messages::access_reply reply) {
   if (!change) return;
   auto& asked = change.mapped().asked;
   reply.token = asked.request.token;
-  self_->send(self_->state.members->wiring().gateway,
+  post(self_, self_->state.members->wiring().gateway,
               access_answered{asked.connection, std::move(reply), std::move(asked.asked)});
 }
 
@@ -216,7 +217,7 @@ void cluster_access::begin() {
   wired_at_ = now_of(*self_);
   tell_gateway();
   const auto& host = self_->state.members->wiring().replica_host;
-  if (host && newest().version != 0) self_->send(host, access_changed{self_->state.settings.access->newest()});
+  if (host && newest().version != 0) post(self_, host, access_changed{self_->state.settings.access->newest()});
 }
 
 void cluster_access::lead(bool is_leading) { step(access::system_leadership{is_leading}); }
@@ -312,7 +313,7 @@ void cluster_access::watch() {
   const bool has_older_ones_alone = !reached.empty() && std::all_of(reached.begin(), reached.end(), is_older);
   const bool is_silent = !others_of(state).empty() && !has_older_ones_alone && spread_.is_silent(wired_at_, now_of(*self_));
   if (std::exchange(is_silence_told_, is_silent) == is_silent) return;
-  self_->send(self_,
+  post_to_self<cluster_message>(self_,
               trouble_told{"users and rights",
                            is_silent ? "no other node has reported its users and rights for 10 s; this node uses version " +
                                            std::to_string(newest().version) + "; check the network between the nodes"

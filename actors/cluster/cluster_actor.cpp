@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
 
 namespace kahuna::actors {
@@ -35,17 +36,17 @@ void on_tick(self_pointer self) {
   auto& state = self->state;
   auto& members = *state.members;
   const auto& wiring = members.wiring();
-  self->delayed_send(self, state.settings.tick_interval, node_tick{});
+  post_to_self<cluster_message>(self, node_tick{}, state.settings.tick_interval);
   if (takes_part(state))
-    for (const auto& [partition, peer] : wiring.raft_peers) self->send(peer, node_tick{});
+    for (const auto& [partition, peer] : wiring.raft_peers) post(self, peer, node_tick{});
   members.send_to_all(node_tick{});
-  self->send(wiring.gateway, node_tick{});
-  if (wiring.confirmer) self->send(wiring.confirmer, node_tick{});
+  post(self, wiring.gateway, node_tick{});
+  if (wiring.confirmer) post(self, wiring.confirmer, node_tick{});
 
   ++state.ticks;
   if (state.ticks % sweep_interval_ticks == 0) {
-    for (const auto& [id, partition] : wiring.partitions) self->send(partition, sweep_tick{members.map().history});
-    self->send(wiring.log_writer, node_tick{});
+    for (const auto& [id, partition] : wiring.partitions) post(self, partition, sweep_tick{members.map().history});
+    post(self, wiring.log_writer, node_tick{});
   }
 
   members.step(routing::membership_tick{});
@@ -105,7 +106,7 @@ struct status_round {
 void tell_raft(self_pointer self, const raft_peer_handle& peer, raft::raft_input input) {
   raft_inputs news;
   news.inputs.push_back(std::move(input));
-  self->send(peer, std::move(news));
+  post(self, peer, std::move(news));
 }
 
 void collect_status(self_pointer self, std::function<void(node_status&)> done) {
@@ -155,7 +156,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
   state.disk = std::make_unique<cluster_disk>(self);
   state.readiness = std::make_unique<cluster_readiness>(self);
   state.condition = std::make_unique<cluster_condition>(self);
-  return {
+  return {on_each<cluster_message>(
       [=](const cluster_wiring& wiring) {
         self->state.members->take_wiring(wiring);
         self->state.condition->tell();  // to those that were connected before
@@ -212,17 +213,16 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
       [=](const hosting_settled& news) { self->state.members->take_settled(news); },
       [=](const pace_seen& seen) { self->state.pace->take(seen); },
       [=](const hand_over_all&) { self->state.leaders->hand_over_all(); },
-      [=](const get_status&) -> caf::result<node_status> {
-        auto promise = self->make_response_promise<node_status>();
-        collect_status(self, [promise](node_status& status) mutable { promise.deliver(std::move(status)); });
-        return promise;
-      },
       [=](const node_tick&) { on_tick(self); },
       [=](const stop&) {
         self->state.members->send_to_all(stop{});
         self->quit();
-      },
-  };
+      }),
+      [=](const get_status&) -> caf::result<node_status> {
+        auto promise = self->make_response_promise<node_status>();
+        collect_status(self, [promise](node_status& status) mutable { promise.deliver(std::move(status)); });
+        return promise;
+      }};
 }
 
 }  // namespace kahuna::actors

@@ -81,16 +81,6 @@ struct cluster_state {
   std::uint64_t ticks = 0;
 };
 
-template <class Message>
-void cluster_members::send_to(node_id node, Message message) const {
-  if (const auto link = wiring_.links.find(node); link != wiring_.links.end()) self_->send(link->second, std::move(message));
-}
-
-template <class Message>
-void cluster_members::send_to_all(const Message& message) const {
-  for (const auto& [peer, link] : wiring_.links) self_->send(link, message);
-}
-
 cluster_handle::behavior_type cluster_actor(cluster_pointer self, cluster_settings settings);
 
 // Asks each replica here where it stands; `done` gets what was answered in time.

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "actors/post.hpp"
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/disk/disk_monitor.hpp"
 #include "core/replica/leaders/leader_colocation.hpp"
@@ -73,7 +74,7 @@ void cluster_disk::tell_partitions() {
     auto& told = told_rooms_[id];
     if (told == std::pair(partition, news)) continue;
     told = {partition, news};
-    self_->send(partition, news);
+    post(self_, partition, news);
   }
 }
 
@@ -90,7 +91,7 @@ void cluster_disk::put(messages::node_condition& condition) const {
 void cluster_disk::compact_all_files() {
   const auto& compactor = self_->state.members->wiring().compactor;
   if (!compactor || std::exchange(merged_.is_under_way, true)) return;
-  self_->send(compactor, compact_everything{});
+  post(self_, compactor, compact_everything{});
 }
 
 void cluster_disk::take_compacted(const everything_compacted& report) {

@@ -3,6 +3,7 @@
 #include <thread>
 #include <utility>
 
+#include "actors/post.hpp"
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
 #include "core/replica/leaders/leader_colocation.hpp"
@@ -75,19 +76,19 @@ void cluster_leaders::take_own(const leaders_changed& news) {
   // Until another node leads, requests go on to a damaged replica, whose error says what is wrong.
   if (self_->state.settings.damages->found())
     std::erase_if(changed.partitions, [](const auto& entry) { return entry.leader == no_node; });
-  self_->send(self_->state.members->wiring().gateway, std::move(changed));
+  post(self_, self_->state.members->wiring().gateway, std::move(changed));
 }
 
 void cluster_leaders::take_heard(const leaders_heard& news) {
   auto changed = take(news.partitions, &replica::leader_table::take_heard);
-  if (!changed.partitions.empty()) self_->send(self_->state.members->wiring().gateway, std::move(changed));
+  if (!changed.partitions.empty()) post(self_, self_->state.members->wiring().gateway, std::move(changed));
 }
 
 void cluster_leaders::forget_own(partition_id partition) { table_.forget_own(partition, self_->state.settings.self); }
 
 void cluster_leaders::forget_silent() {
   leaders_changed changed{table_.forget_silent(self_->state.settings.self)};
-  if (!changed.partitions.empty()) self_->send(self_->state.members->wiring().gateway, std::move(changed));
+  if (!changed.partitions.empty()) post(self_, self_->state.members->wiring().gateway, std::move(changed));
 }
 
 void cluster_leaders::tell(const leaders_changed& led_here) {
@@ -142,7 +143,7 @@ void cluster_leaders::place_logs() {
   if (joins && !joins_.begin(map, chosen->partition, state.settings.self, state.peers.connected(), now_of(*self_))) return;
   const auto& partitions = state.members->wiring().partitions;
   const auto to = partitions.find(chosen->partition);
-  if (to != partitions.end()) self_->send(to->second, log_move_ordered{*chosen});
+  if (to != partitions.end()) post(self_, to->second, log_move_ordered{*chosen});
 }
 
 bool cluster_leaders::is_drained() const {

@@ -9,8 +9,9 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/connection/certificate_rules.hpp"
 
 namespace kahuna::actors {
@@ -40,7 +41,7 @@ void cluster_members::send_map(node_id to) {
 // Where replicas never change they are settled by any map.
 void cluster_members::tell_host() {
   if (wiring_.replica_host)
-    self_->send(wiring_.replica_host, map_changed{map_});
+    post(self_, wiring_.replica_host, map_changed{map_});
   else
     take_settled({map_.version});
 }
@@ -53,7 +54,7 @@ void cluster_members::spread_map() {
   if (own == nullptr)
     die(fatal_status::refused, "this node was removed from its cluster, the node stops; its data directory is of no use any more: delete it");
   keep_links();
-  self_->send(wiring_.gateway, map_changed{map_});
+  post(self_, wiring_.gateway, map_changed{map_});
   tell_host();
 }
 
@@ -80,7 +81,7 @@ void cluster_members::answer(routing::command_answer& answered) {
   auto asked = commands_.extract(answered.token);
   if (!asked) return;
   auto& command = asked.mapped();
-  self_->send(wiring_.gateway,
+  post(self_, wiring_.gateway,
               membership_answered{command.connection,
                                   {command.request.token, std::move(answered.refusal), answered.outcome.node, std::move(answered.outcome.map)},
                                   std::move(command.asked)});
@@ -89,9 +90,9 @@ void cluster_members::answer(routing::command_answer& answered) {
 void cluster_members::ask_system(replica::system_question asked) {
   const auto& partitions = wiring_.partitions;
   if (const auto system = partitions.find(partition_id{0}); system != partitions.end())
-    self_->send(system->second, system_operation{asked.token, std::move(asked.op)});
+    post(self_, system->second, system_operation{asked.token, std::move(asked.op)});
   else
-    self_->send(self_, system_answer{asked.token, error{errc::not_leader, "partition 0 is not hosted here"}});
+    post_to_self<cluster_message>(self_, system_answer{asked.token, error{errc::not_leader, "partition 0 is not hosted here"}});
 }
 
 void cluster_members::step(routing::membership_input input) {
@@ -111,6 +112,14 @@ void cluster_members::step(routing::membership_input input) {
 // What goes wrong without this: 1. Links are made, and replicas opened, which takes a while. 2. A link connects and brings a newer map than this
 // node was started with. 3. Only then the wiring comes. No actor was known that the map could have been given to, and no node sends it again, since
 // this one says that it has it. The replicas that it wants are never made, and the change of members stands still.
+void cluster_members::send_to(node_id node, link_message message) const {
+  if (const auto link = wiring_.links.find(node); link != wiring_.links.end()) post(self_, link->second, std::move(message));
+}
+
+void cluster_members::send_to_all(const link_message& message) const {
+  for (const auto& [peer, link] : wiring_.links) post(self_, link, message);
+}
+
 void cluster_members::take_wiring(const cluster_wiring& wiring) {
   auto& state = self_->state;
   wiring_ = wiring;
@@ -148,7 +157,7 @@ void cluster_members::take_system_answer(system_answer& answered) {
 void cluster_members::take_group_order(group_ordered& ordered) {
   if (ordered.order.version < map_.version) return;
   if (const auto held = wiring_.partitions.find(ordered.order.partition); held != wiring_.partitions.end())
-    self_->send(held->second, std::move(ordered));
+    post(self_, held->second, std::move(ordered));
 }
 
 void cluster_members::take_group_report(group_reported& reported) {
@@ -159,7 +168,7 @@ void cluster_members::take_group_report(group_reported& reported) {
 void cluster_members::take_command(membership_asked& asked) {
   // Whoever comes by TLS has a name.
   if (auto why = why_out_of_reach(self_->state, !asked.asked.user.empty()))
-    return self_->send(wiring_.gateway,
+    return post(self_, wiring_.gateway,
                        membership_answered{asked.connection, {asked.request.token, std::move(why), no_node, {}}, std::move(asked.asked)});
   const auto token = ++last_token_;
   auto what = asked.request.what;
@@ -181,7 +190,7 @@ void cluster_members::take_replicas(const replicas_changed& news) {
   std::map<partition_id, raft_peer_handle> made;
   for (const auto& [partition, peer] : news.raft_peers)
     if (!wiring_.raft_peers.contains(partition)) made[partition] = peer;
-  for (const auto& [partition, peer] : made) self_->send(peer, links_changed{wiring_.links});
+  for (const auto& [partition, peer] : made) post(self_, peer, links_changed{wiring_.links});
   state.pace->tell_storage(made);
   for (const auto& [partition, peer] : wiring_.raft_peers)
     if (!news.raft_peers.contains(partition)) state.leaders->forget_own(partition);
@@ -208,7 +217,7 @@ void cluster_members::keep_links() {
     const auto* m = routing::find_member(map_, peer);
     // One to a member that has moved is made anew.
     if (m != nullptr && !routing::is_superseded(map_, *m) && linked_[peer] == m->address) continue;
-    self_->send(link, stop{});
+    post(self_, link, stop{});
     gone.push_back(peer);
   }
   for (const auto peer : gone) {
@@ -225,9 +234,9 @@ void cluster_members::keep_links() {
   if (!has_changed) return;
   if (!gone.empty()) tell_reachable();
   const links_changed news{wiring_.links};
-  self_->send(wiring_.gateway, news);
-  for (const auto& [partition, peer] : wiring_.raft_peers) self_->send(peer, news);
-  if (wiring_.replica_host) self_->send(wiring_.replica_host, news);
+  post(self_, wiring_.gateway, news);
+  for (const auto& [partition, peer] : wiring_.raft_peers) post(self_, peer, news);
+  if (wiring_.replica_host) post(self_, wiring_.replica_host, news);
 }
 
 void cluster_members::tell_version() {

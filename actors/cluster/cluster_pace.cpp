@@ -3,6 +3,7 @@
 #include <limits>
 #include <utility>
 
+#include "actors/post.hpp"
 #include "actors/cluster/cluster_actor.hpp"
 
 namespace kahuna::actors {
@@ -32,7 +33,7 @@ void cluster_pace::take(const pace_seen& seen) {
   for (const auto& [peer, condition] : state.peers.conditions()) others.emplace_back(condition.sync_us);
   const auto before = std::exchange(verdict_, compare_disks(reading_, std::move(others), verdict_));
   if (verdict_ == before) return;
-  self_->send(self_, trouble_told{"pace of the disk", trouble_of(reading_, verdict_)});
+  post_to_self<cluster_message>(self_, trouble_told{"pace of the disk", trouble_of(reading_, verdict_)});
   if (is_hanging() != (before == disk_verdict::hanging)) state.leaders->postpone_placing();
 }
 

@@ -76,10 +76,8 @@ class cluster_members {
   bool is_wired() const { return is_wired_; }  // before that, links may already report, and bring maps
 
   // Sends to another node, if there is a link.
-  template <class Message>
-  void send_to(node_id node, Message message) const;
-  template <class Message>
-  void send_to_all(const Message& message) const;
+  void send_to(node_id node, link_message message) const;
+  void send_to_all(const link_message& message) const;
 
   // Passes the input to the core, and does what the core decides.
   void step(routing::membership_input input);

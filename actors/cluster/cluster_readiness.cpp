@@ -4,6 +4,7 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
 #include "core/routing/addressing.hpp"
 #include "messages/connection/handshake.hpp"
@@ -115,7 +116,7 @@ void cluster_readiness::take_unreached(const peer_unreached& news) {
   if (m == nullptr) return;
   state.peers.take_unreached(news);
   // An earlier link's last report may have arrived after its replacement.
-  if (state.peers.connected().contains(news.peer)) self_->send(self_, peer_seen{news.peer, false});
+  if (state.peers.connected().contains(news.peer)) post_to_self<cluster_message>(self_, peer_seen{news.peer, false});
   if (!news.is_refused) return;
   if (routing::is_outvoted(map, state.settings.self, state.peers.contradicting(), false))
     die(fatal_status::refused,

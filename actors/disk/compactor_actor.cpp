@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 
 namespace kahuna::actors {
 
@@ -64,8 +65,8 @@ compactor_handle::behavior_type compactor_actor(self_pointer self, std::shared_p
   die_on_exceptions(self);
   self->state.settings = std::move(settings);
   // Immediately: the disk may fill up within a second.
-  self->send(self, drain{});
-  return {
+  post_to_self<compactor_message>(self, drain{});
+  return {on_each<compactor_message>(
       [=](const compact_everything&) {
         auto& settings = *self->state.settings;
         // Data in memory must not count as growth.
@@ -75,15 +76,14 @@ compactor_handle::behavior_type compactor_actor(self_pointer self, std::shared_p
         everything_compacted report{settings.data->file_bytes() + settings.log->file_bytes(), 0};
         for (const auto& store : {settings.data, settings.log}) merge(self->state, *store, merging::everything);
         report.bytes_after = settings.data->file_bytes() + settings.log->file_bytes();
-        self->send(caf::actor_cast<cluster_handle>(self->current_sender()), report);
+        post(self, caf::actor_cast<cluster_handle>(self->current_sender()), report);
       },
-      [=](const make_room& asked) { free_space(self->state, asked.until); },
       [=](const stop&) { self->quit(); },
       [=](const drain&) {
         on_tick(self);
-        self->delayed_send(self, interval, drain{});
-      },
-  };
+        post_to_self<compactor_message>(self, drain{}, interval);
+      }),
+      [=](const make_room& asked) { free_space(self->state, asked.until); }};
 }
 
 }  // namespace kahuna::actors

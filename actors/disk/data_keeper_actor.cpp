@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 
 namespace kahuna::actors {
 
@@ -19,7 +20,7 @@ void flush(self_pointer self) {
   const auto waiting = std::exchange(state.waiting, {});
   if (const auto failure = state.data->flush())
     die(status_of(*failure), "the data could not be flushed, the node stops: " + failure->message);
-  for (const auto& partition : waiting) self->send(partition, data_flushed{});
+  for (const auto& partition : waiting) post(self, partition, data_flushed{});
 }
 
 }  // namespace
@@ -27,20 +28,20 @@ void flush(self_pointer self) {
 data_keeper_handle::behavior_type data_keeper_actor(self_pointer self, std::shared_ptr<persistence::ordered_store> data) {
   die_on_exceptions(self);
   self->state.data = std::move(data);
-  return {
+  return {on_each<data_keeper_message>(
       [=](const hosted_partitions& hosted) {
         auto& state = self->state;
         state.partitions = hosted.partitions;
         // Whoever is gone does not prepare any more.
         state.preparing = 0;
         if (state.waiting.empty() || std::exchange(state.is_drain_sent, true)) return;
-        self->send(self, drain{});
+        post_to_self<data_keeper_message>(self, drain{});
       },
       [=](const log_grown&) {
         auto& state = self->state;
         // One that went away in the last round does not hold up the next ones.
         state.preparing = state.partitions.size();
-        for (const auto& partition : state.partitions) self->send(partition, prepare_flush{});
+        for (const auto& partition : state.partitions) post(self, partition, prepare_flush{});
       },
       [=](const flush_data& asked) {
         auto& state = self->state;
@@ -49,11 +50,10 @@ data_keeper_handle::behavior_type data_keeper_actor(self_pointer self, std::shar
         // Those that prepare wait for each other; who asks by himself does not.
         if (state.is_drain_sent || (asked.is_prepared && state.preparing > 0)) return;
         state.is_drain_sent = true;
-        self->send(self, drain{});
+        post_to_self<data_keeper_message>(self, drain{});
       },
       [=](const stop&) { self->quit(); },
-      [=](const drain&) { flush(self); },
-  };
+      [=](const drain&) { flush(self); })};
 }
 
 }  // namespace kahuna::actors

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "messages/connection/caf_logger.hpp"
 
 namespace kahuna::actors {
@@ -26,7 +27,7 @@ void write(self_pointer self, const log_batch& batch) {
 
 void write_and_tell(self_pointer self, const log_batch& batch) {
   write(self, batch);
-  self->send(caf::actor_cast<log_writer_handle>(self->current_sender()), log_batch_synced{});
+  post(self, caf::actor_cast<log_writer_handle>(self->current_sender()), log_batch_synced{});
   self->state.device->note_commit();
 }
 
@@ -44,33 +45,30 @@ log_disk_handle::behavior_type log_disk_actor(self_pointer self, std::shared_ptr
   self->state.device = std::move(device);
   self->state.metrics = metrics;
   self->state.next = std::move(next);
-  return {
+  return {on_each<log_disk_message>(
       [=](const log_batch& batch) {
         self->state.next->begin();
         write_and_tell(self, batch);
         write_what_came_meanwhile(self);
       },
-      [=](const member_note_asked& note) {
+      [=](const remember_members& asked) {
         self->state.next->begin();
-        const auto& asked = note.asked;
         if (!asked.met.empty())
           if (const auto failure = self->state.device->remember_members(asked.met))
             die(status_of(*failure), "members could not be noted, the node stops: " + failure->message);
-        caf::anon_send(note.by, members_remembered{asked.connection, asked.attempt});
+        std::visit([&](const auto& by) { post(by, members_remembered{asked.connection, asked.attempt}); }, asked.by);
         self->state.device->note_commit();
         write_what_came_meanwhile(self);
       },
-      [=](const replica_record_asked& asked) {
+      [=](const record_replica& record) {
         self->state.next->begin();
-        const auto& record = asked.record;
         if (const auto failure = self->state.device->record_replica(record.partition, record.is_hosted))
           die(status_of(*failure), "a replica could not be recorded, the node stops: " + failure->message);
-        self->send(asked.by, replica_recorded{record.partition, record.is_hosted});
+        post(self, record.by, replica_recorded{record.partition, record.is_hosted});
         self->state.device->note_commit();
         write_what_came_meanwhile(self);
       },
-      [=](const stop&) { self->quit(); },
-  };
+      [=](const stop&) { self->quit(); })};
 }
 
 }  // namespace kahuna::actors

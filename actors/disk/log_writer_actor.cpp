@@ -3,6 +3,7 @@
 #include <set>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "core/base/check.hpp"
 
 namespace kahuna::actors {
@@ -36,10 +37,9 @@ std::size_t fill(log_writer_state& state, amount how_much, log_batch& batch, std
   return bytes;
 }
 
-template <class Message>
-void send_to_disk(self_pointer self, Message message) {
+void send_to_disk(self_pointer self, log_disk_message message) {
   ++self->state.messages_sent;
-  self->send(self->state.disk, std::move(message));
+  post(self, self->state.disk, std::move(message));
 }
 
 void send_collected(self_pointer self, amount how_much) {
@@ -74,18 +74,18 @@ void want_sent(self_pointer self) {
   if (state.is_drain_sent) return;
   if (self->mailbox().size() == 0) return pass_on_collected(self);
   state.is_drain_sent = true;
-  self->send(self, drain{});
+  post_to_self<log_writer_message>(self, drain{});
 }
 
 void take_synced(self_pointer self) {
   auto& state = self->state;
   KAHUNA_CHECK(!state.on_the_way.empty());
-  for (auto& [address, done] : state.on_the_way.front()) self->send(done.first, log_persisted{done.second});
+  for (auto& [address, done] : state.on_the_way.front()) post(self, done.first, log_persisted{done.second});
   state.on_the_way.pop_front();
   if (!state.collected.empty()) want_sent(self);
   if (state.bytes_written < state.bytes_to_flush) return;
   state.bytes_written = 0;
-  self->send(state.data_keeper, log_grown{});
+  post(self, state.data_keeper, log_grown{});
 }
 
 }  // namespace
@@ -99,7 +99,7 @@ log_writer_handle::behavior_type log_writer_actor(self_pointer self, log_disk_ha
   self->state.data_keeper = std::move(data_keeper);
   self->state.bytes_to_flush = bytes_to_flush;
   self->state.next = std::move(next);
-  return {
+  return {on_each<log_writer_message>(
       [=](append_to_log& append) {
         auto& state = self->state;
         std::size_t bytes = 0;
@@ -114,20 +114,17 @@ log_writer_handle::behavior_type log_writer_actor(self_pointer self, log_disk_ha
         pass_on_collected(self);
       },
       // At once: so it is on disk before any entry that its sender took later.
-      [=](const remember_members& asked) {
-        send_to_disk(self, member_note_asked{asked, caf::actor_cast<caf::actor>(self->current_sender())});
-      },
+      [=](remember_members& asked) { send_to_disk(self, std::move(asked)); },
       [=](const record_replica& record) {
         send_collected(self, amount::everything);
-        send_to_disk(self, replica_record_asked{record, caf::actor_cast<replica_host_handle>(self->current_sender())});
+        send_to_disk(self, record);
       },
       [=](const node_tick&) { self->state.metrics->mailbox_seen(self->name(), self->mailbox().size()); },
       [=](const stop&) {
         send_collected(self, amount::everything);
         send_to_disk(self, stop{});
         self->quit();
-      },
-  };
+      })};
 }
 
 }  // namespace kahuna::actors

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/gateway/handshaker_actor.hpp"
 #include "actors/gateway/connection_acceptor.hpp"
@@ -104,7 +105,7 @@ void take_ended(gateway_pointer self, const gateway_connection& connection) {
 void on_tick(gateway_pointer self) {
   auto& state = self->state;
   const auto now = now_of(*self);
-  if (auto trouble = state.clock->look(now)) self->send(state.cluster, trouble_told{"clock", std::move(*trouble)});
+  if (auto trouble = state.clock->look(now)) post(self, state.cluster, trouble_told{"clock", std::move(*trouble)});
   state.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
   answer_late(self, now);
   state.connections->close_overdue(now);
@@ -133,7 +134,7 @@ void on_stop(gateway_pointer self) {
   tick_load(self);
   state.outbox->drain();
   if (state.connections->unread_bytes() == 0) return leave(self);
-  self->delayed_send(self, state.settings.farewell_timeout, stop{});
+  post_to_self<gateway_message>(self, stop{}, state.settings.farewell_timeout);
 }
 
 void take_transferred(gateway_pointer self, const caf::io::data_transferred_msg& message) {
@@ -180,18 +181,11 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   // The multiplexer looks at its sockets before it runs what was posted.
   state.settings.inbox->open([&network = self->backend(), gateway = caf::actor(self)] { network.post([gateway] { caf::anon_send(gateway, inbox_filled{}); }); });
 
-  return {
-      // What comes with every operation first: CAF tries them one after the other.
-      [=](caf::io::new_data_msg& message) { take_data(self, message); },
+  return {[=](caf::io::new_data_msg& message) { take_data(self, message); },
+      on_each<gateway_message>(
       [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },
-      [=](const inbox_filled&) { take_inbox(self); },
       [=](manager_requests& asked) { take_manager_requests(self, asked); },
-      [=](const caf::io::new_connection_msg& message) { self->state.connections->open(message.handle, self->state.is_stopping, now_of(*self)); },
-      [=](const caf::io::connection_closed_msg& message) {
-        if (auto* connection = self->state.connections->find(message.handle)) self->state.connections->forget(*connection);
-      },
-      [=](const caf::io::data_transferred_msg& message) { take_transferred(self, message); },
       [=](const partition_carried& news) { self->state.routes.take(news); },
       [=](const gateway_wiring& wiring) { self->state.routes.take(wiring); },
       [=](const leaders_changed& news) { take_leaders(self, news); },
@@ -206,9 +200,14 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
       [=](const link_broken& broken) { take_link_broken(self, broken); },
       [=](const link_changed& change) { self->state.routes.take(change); },
       [=](const node_tick&) { on_tick(self); },
-      [=](greeting& done) { take_handshake_result(self, done); },
-      [=](const stop&) { on_stop(self); },
-  };
+      [=](const stop&) { on_stop(self); }),
+      [=](const inbox_filled&) { take_inbox(self); },
+      [=](const caf::io::new_connection_msg& message) { self->state.connections->open(message.handle, self->state.is_stopping, now_of(*self)); },
+      [=](const caf::io::connection_closed_msg& message) {
+        if (auto* connection = self->state.connections->find(message.handle)) self->state.connections->forget(*connection);
+      },
+      [=](const caf::io::data_transferred_msg& message) { take_transferred(self, message); },
+      [=](greeting& done) { take_handshake_result(self, done); }};
 }
 
 }  // namespace kahuna::actors

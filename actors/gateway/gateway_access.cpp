@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/post.hpp"
 #include "actors/gateway/command_text.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/gateway/write_audit.hpp"
@@ -345,7 +346,7 @@ void take_access_changed(gateway_pointer self, const access_changed& news) {
     // Before may_judge(), no user is let in, and other nodes may know of a newer loss.
     if (news.is_followed && access.may_judge()) access.losses.take_followed(now_ms(state));
   }
-  self->send(state.cluster, access_taken{news.record->version});
+  post(self, state.cluster, access_taken{news.record->version});
 }
 
 }  // namespace kahuna::actors

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/post.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "core/base/refusals.hpp"
 #include "core/kv/partition/request_cost.hpp"
@@ -115,7 +116,7 @@ void accept_node(gateway_pointer self, gateway_connection& connection) {
     state.connections->send(connection, frame_kind::introduction, messages::introduction{state.settings.acquaintances->all()});
   else
     say_welcome(self, connection, std::get<std::uint16_t>(verdict));
-  self->send(state.cluster, zone_heard{connection.node, connection.hello.zone});
+  post(self, state.cluster, zone_heard{connection.node, connection.hello.zone});
 }
 
 // Compares the node's report on the members, at least on itself, with what is known here, and returns a refusal if they differ.
@@ -129,7 +130,8 @@ std::optional<messages::refusal> meet(gateway_pointer self, gateway_connection& 
     return met.wrong->member == node ? messages::refusal_of_lost_data(met.wrong->name)
                                      : messages::refusal_of_former_cluster(met.wrong->name);
   if (!met.is_noted)
-    self->send(state.routes.wiring().log_writer, remember_members{connection.number, 0, std::move(met.learned)});
+    post(self, state.routes.wiring().log_writer,
+               remember_members{connection.number, 0, std::move(met.learned), caf::actor_cast<gateway_handle>(self)});
   else if (connection.is_handshaking())
     accept_node(self, connection);
   return std::nullopt;
@@ -318,22 +320,22 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::f
 complaint take(gateway_pointer self, gateway_connection& connection, messages::leaders& body) {
   // Nodes may only speak for themselves.
   std::erase_if(body.partitions, [&](const auto& entry) { return entry.leader != connection.node; });
-  self->send(self->state.cluster, leaders_heard{std::move(body.partitions)});
+  post(self, self->state.cluster, leaders_heard{std::move(body.partitions)});
   return std::nullopt;
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::map_news& body) {
-  self->send(self->state.cluster, map_heard{connection.node, std::move(body)});
+  post(self, self->state.cluster, map_heard{connection.node, std::move(body)});
   return std::nullopt;
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::access_news& body) {
-  self->send(self->state.cluster, access_heard{connection.node, std::move(body)});
+  post(self, self->state.cluster, access_heard{connection.node, std::move(body)});
   return std::nullopt;
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::group_order& body) {
-  self->send(self->state.cluster, group_ordered{connection.node, std::move(body)});
+  post(self, self->state.cluster, group_ordered{connection.node, std::move(body)});
   return std::nullopt;
 }
 
@@ -349,13 +351,13 @@ complaint take(gateway_pointer self, gateway_connection& connection, const raft:
 }
 
 complaint take(gateway_pointer self, gateway_connection&, messages::group_report& body) {
-  self->send(self->state.cluster, group_reported{self->state.settings.self, std::move(body)});
+  post(self, self->state.cluster, group_reported{self->state.settings.self, std::move(body)});
   return std::nullopt;
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::node_condition& body) {
   body.node = connection.node;
-  self->send(self->state.cluster, condition_heard{std::move(body)});
+  post(self, self->state.cluster, condition_heard{std::move(body)});
   return std::nullopt;
 }
 

@@ -2,6 +2,7 @@
 // node.
 //
 // An order or its reply may be lost on the way. Clients repeat orders until they see the result.
+#include "actors/post.hpp"
 #include "actors/gateway/gateway_orders.hpp"
 
 #include <algorithm>
@@ -75,7 +76,7 @@ void begin_transfer(gateway_pointer self, const messages::transfer_leader& order
   if (peer == nullptr || order.to == no_node) return;
   raft_inputs news;
   news.inputs.emplace_back(raft::transfer_leadership{order.to, raft::handover_kind::planned});
-  self->send(*peer, std::move(news));
+  post(self, *peer, std::move(news));
 }
 
 void follow_order(gateway_pointer self, std::uint64_t connection, messages::relayed_order order, const audit_event& event) {
@@ -83,12 +84,12 @@ void follow_order(gateway_pointer self, std::uint64_t connection, messages::rela
   std::visit(overloaded{
                  [&](messages::cluster_request& asked) { report_state(self, connection, asked); },
                  [&](messages::transfer_leader& asked) { begin_transfer(self, asked); },
-                 [&](messages::merge_files&) { self->send(state.cluster, compact_everything{}); },
+                 [&](messages::merge_files&) { post(self, state.cluster, compact_everything{}); },
                  [&](messages::membership_request& asked) {
-                   self->send(state.cluster, membership_asked{connection, std::move(asked), event});
+                   post(self, state.cluster, membership_asked{connection, std::move(asked), event});
                  },
                  [&](messages::access_request& asked) {
-                   self->send(state.cluster, access_asked{connection, std::move(asked), order.asker, order.is_administrator,
+                   post(self, state.cluster, access_asked{connection, std::move(asked), order.asker, order.is_administrator,
                                                           unix_ms(state.settings.clock->now()), event});
                  },
              },
@@ -186,7 +187,7 @@ void take_from_client(gateway_pointer self, gateway_connection& connection, mess
     state.orders.awaited[token] = {reply.kind,        connection.number, std::exchange(*reply.token, token),
                                    std::move(*event), order.to,          deadline};
   }
-  self->send(*link, std::move(order));
+  post(self, *link, std::move(order));
 }
 
 // `came`: nullptr if the reply is lost.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/post.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "messages/batch.hpp"
 
@@ -28,7 +29,7 @@ std::shared_ptr<const memory_claim> claim_large(const std::vector<kv::partition_
 
 void gateway_outbox::want_drain() {
   if (std::exchange(is_drain_sent_, true)) return;
-  self_->send(self_, actors::drain{});
+  post_to_self<gateway_message>(self_, actors::drain{});
 }
 
 void gateway_outbox::to_partition(partition_id partition, kv::partition_request&& request) {
@@ -45,7 +46,7 @@ void gateway_outbox::drop_waiting(partition_id partition, std::uint64_t token) {
   want_drain();
 }
 
-void gateway_outbox::to_manager(const caf::actor& manager, kv::partition_reply reply) {
+void gateway_outbox::to_manager(const transaction_manager_handle& manager, kv::partition_reply reply) {
   to_managers_[manager].push_back(std::move(reply));
   want_drain();
 }
@@ -89,19 +90,19 @@ void gateway_outbox::drain() {
     auto held = claim_large(requests, mailed_);
     carried[state.routes.log_of(partition)].by_partition.push_back({std::move(requests), partition, 0, std::move(held)});
   }
-  for (auto& [carrier, operations] : carried) self_->send(carrier, std::move(operations));
+  for (auto& [carrier, operations] : carried) post(self_, carrier, std::move(operations));
   // Must follow the requests above, which may include these.
   for (auto& [partition, origins] : std::exchange(dropped_, {}))
     if (const auto there = wiring.partitions.find(partition); there != wiring.partitions.end())
-      self_->send(there->second, requesters_gone{std::move(origins)});
+      post(self_, there->second, requesters_gone{std::move(origins)});
   for (auto& [partition, input] : std::exchange(to_raft_peers_, {}))
-    self_->send(wiring.raft_peers.at(partition), peer_input{std::move(input)});
+    post(self_, wiring.raft_peers.at(partition), peer_input{std::move(input)});
   for (auto& [peer, requests] : std::exchange(to_forward_, {}))
-    self_->send(wiring.links.at(peer), forward_requests{std::move(requests)});
-  for (auto& [manager, replies] : std::exchange(to_managers_, {})) self_->send(manager, manager_answers{std::move(replies)});
+    post(self_, wiring.links.at(peer), forward_requests{std::move(requests)});
+  for (auto& [manager, replies] : std::exchange(to_managers_, {})) post(self_, manager, manager_answers{std::move(replies)});
   for (auto& [peer, replies] : std::exchange(to_return_, {}))
     if (const auto link = wiring.links.find(peer); link != wiring.links.end())
-      self_->send(link->second, forward_replies{std::move(replies)});
+      post(self_, link->second, forward_replies{std::move(replies)});
   // Before time has begun here, now() is the last stamp from before the restart, and a client would date its next writes by
   // that.
   const auto now = connections_with_replies_.empty() ? timestamp{} : state.settings.clock->told_to_nodes();

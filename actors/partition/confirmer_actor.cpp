@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 
 namespace kahuna::actors {
 
@@ -14,11 +15,11 @@ void honour(self_pointer self) {
   auto& state = self->state;
   auto outputs =
       state.settings.replica_states->read([&](const raft::replica_states& own) { return state.rounds->take_outputs(own); });
-  for (auto& [peer, question] : outputs.questions) self->send(state.links.at(peer), std::move(question));
+  for (auto& [peer, question] : outputs.questions) post(self, state.links.at(peer), std::move(question));
   const auto tell = [&](std::vector<raft::leadership_rounds::reads_of>& all, bool is_confirmed) {
     for (auto& reads : all) {
       const auto& to = state.partitions.at(reads.led.partition);
-      self->send(to, reads_judged{std::move(reads), is_confirmed});
+      post(self, to, reads_judged{std::move(reads), is_confirmed});
     }
   };
   tell(outputs.confirmed, true);
@@ -31,7 +32,7 @@ void settle(self_pointer self) {
   if (state.is_drain_sent) return;
   if (self->mailbox().size() == 0) return honour(self);
   state.is_drain_sent = true;
-  self->send(self, drain{});
+  post_to_self<confirmer_message>(self, drain{});
 }
 
 }  // namespace
@@ -41,7 +42,7 @@ confirmer_handle::behavior_type confirmer_actor(self_pointer self, confirmer_set
   auto& state = self->state;
   state.rounds = std::make_unique<raft::leadership_rounds>(settings.self, settings.timeout);
   state.settings = std::move(settings);
-  return {
+  return {on_each<confirmer_message>(
       [=](reads_to_confirm& asked) {
         auto& current = self->state;
         current.partitions[asked.reads.led.partition] = std::move(asked.by);
@@ -69,8 +70,7 @@ confirmer_handle::behavior_type confirmer_actor(self_pointer self, confirmer_set
         self->state.is_drain_sent = false;
         honour(self);
       },
-      [=](const stop&) { self->quit(); },
-  };
+      [=](const stop&) { self->quit(); })};
 }
 
 }  // namespace kahuna::actors

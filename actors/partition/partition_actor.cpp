@@ -5,12 +5,13 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "actors/partition/transaction_manager_actor.hpp"
 #include "core/base/overloaded.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/logs/log_moves.hpp"
 #include "core/routing/leader_setting.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/codec/receipts.hpp"
 #include "messages/connection/caf_logger.hpp"
 
@@ -63,10 +64,10 @@ void deliver_moves(self_pointer self) {
     std::visit(overloaded{
                    [&](replica::addressed_message& sent) {
                      const auto home = home_of(self, sent.message.partition);
-                     if (const auto to = home_of(self, sent.to).home) self->send(to, move_step{std::move(sent.message), home});
+                     if (const auto to = home_of(self, sent.to).home) post(self, to, move_step{std::move(sent.message), home});
                    },
                    [&](const replica::carrier_change& change) {
-                     if (const auto by = home_of(self, change.log).home) self->send(self->state.gateway, partition_carried{change.partition, by, change.log});
+                     if (const auto by = home_of(self, change.log).home) post(self, self->state.gateway, partition_carried{change.partition, by, change.log});
                    },
                    [&](replica::driver_outputs& outputs) { honour(self, std::move(outputs)); },
                },
@@ -80,7 +81,7 @@ void withdraw_leaderships(self_pointer self) {
   for (const auto partition : driver.partitions())
     if (const auto role = driver.role_of(partition); role.role == raft::role_kind::leader)
       withdrawn.partitions.push_back({partition, role.term, no_node});
-  if (!withdrawn.partitions.empty()) self->send(self->state.cluster, std::move(withdrawn));
+  if (!withdrawn.partitions.empty()) post(self, self->state.cluster, std::move(withdrawn));
 }
 
 void report_fault(self_pointer self) {
@@ -91,7 +92,7 @@ void report_fault(self_pointer self) {
   state.is_fault_told = true;
   partition_outputs last_words;
   last_words.is_out_of_service = true;
-  self->send(state.raft_peer, std::move(last_words));
+  post(self, state.raft_peer, std::move(last_words));
   state.settings.damages->note(fault->message);
   state.settings.events->write(severity::error, "partition out of service", {{"partition", std::to_string(partition_of(state).value)}, {"reason", fault->message}});
   withdraw_leaderships(self);
@@ -105,21 +106,21 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
   const auto log = partition_of(state);
   state.settings.clock->observe(state.driver->last_stamp());
   if (state.confirmer && !outputs.raft.reads.empty())
-    self->send(state.confirmer,
+    post(self, state.confirmer,
                reads_to_confirm{{{log, state.driver->role().term}, std::exchange(outputs.raft.reads, {})}, partition_handle(self)});
-  if (!outputs.raft.is_empty()) self->send(state.raft_peer, std::move(outputs.raft));
-  if (!outputs.questions.empty()) self->send(state.gateway, manager_requests{std::move(outputs.questions)});
+  if (!outputs.raft.is_empty()) post(self, state.raft_peer, std::move(outputs.raft));
+  if (!outputs.questions.empty()) post(self, state.gateway, manager_requests{std::move(outputs.questions)});
   for (auto& [partition, news] : outputs.managers) {
-    self->send(partition == log ? state.transaction_manager : state.homes.at(partition).manager, manager_update{std::move(news)});
+    post(self, partition == log ? state.transaction_manager : state.homes.at(partition).manager, manager_update{std::move(news)});
   }
   std::erase_if(outputs.replies, [&](kv::partition_reply& reply) {
     const auto* failure = std::get_if<error>(&reply.response);
     if (failure != nullptr && failure->code == errc::data_corrupted) state.settings.damages->note(failure->message);
     if (!replica::is_from_system(reply.origin)) return false;
-    self->send(state.cluster, system_answer{reply.origin & ~system_origin, std::move(reply.response)});
+    post(self, state.cluster, system_answer{reply.origin & ~system_origin, std::move(reply.response)});
     return true;
   });
-  if (!outputs.replies.empty()) self->send(state.gateway, partition_replies{std::move(outputs.replies)});
+  if (!outputs.replies.empty()) post(self, state.gateway, partition_replies{std::move(outputs.replies)});
 
   for (const auto& input : outputs.inputs)
     if (const auto* opened = std::get_if<raft::snapshot_opened>(&input))
@@ -127,19 +128,19 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
                    {{"partition", std::to_string(log.value)},
                     {"to", std::to_string(opened->peer.value)},
                     {"index", std::to_string(opened->index.value)}});
-  if (!outputs.inputs.empty()) self->send(state.raft_peer, raft_inputs{std::move(outputs.inputs)});
+  if (!outputs.inputs.empty()) post(self, state.raft_peer, raft_inputs{std::move(outputs.inputs)});
   for (const auto& [partition, index] : outputs.installed) {
     if (index != outputs.returned_at)
       events.write(severity::info, "snapshot installed",
                    {{"partition", std::to_string(partition.value)}, {"index", std::to_string(index.value)}});
-    if (partition == log) self->send(state.data_keeper, flush_data{false});
+    if (partition == log) post(self, state.data_keeper, flush_data{false});
   }
   state.moves->take_outputs(outputs, now_of(*self));
   deliver_moves(self);
   if (const auto& ended = outputs.transactions; ended.committed != 0 || ended.given_up != 0)
     state.settings.metrics->transactions_ended(ended.committed, ended.given_up);
   if (!outputs.leaders.empty()) {
-    self->send(state.cluster, leaders_changed{std::move(outputs.leaders)});
+    post(self, state.cluster, leaders_changed{std::move(outputs.leaders)});
     if (state.is_fault_told) withdraw_leaderships(self);
   }
   report_fault(self);
@@ -156,8 +157,8 @@ void finish_turn(self_pointer self) {
   auto& state = self->state;
   honour(self, state.driver->finish_turn(std::exchange(state.joint_commits, {}), state.settings.clock->now(), now_of(*self)));
   const auto pause = state.driver->next_turn();
-  if (pause == duration{} && !std::exchange(state.is_drain_sent, true)) self->send(self, drain{});
-  if (pause > duration{} && !std::exchange(state.is_pause_timed, true)) self->delayed_send(self, *pause, pause_ended{});
+  if (pause == duration{} && !std::exchange(state.is_drain_sent, true)) post_to_self<partition_message>(self, drain{});
+  if (pause > duration{} && !std::exchange(state.is_pause_timed, true)) post_to_self<partition_message>(self, pause_ended{}, *pause);
 }
 
 // Ends every input: at once where nothing else waits, else after what does, so that it all goes together.
@@ -166,7 +167,7 @@ void settle(self_pointer self) {
   if (state.is_drain_sent) return;
   if (self->mailbox().size() == 0) return finish_turn(self);
   state.is_drain_sent = true;
-  self->send(self, drain{});
+  post_to_self<partition_message>(self, drain{});
 }
 
 replica::carried_partition carried_of(const partition_settings& settings) {
@@ -228,11 +229,11 @@ void take_for(self_pointer self, Message& message, const Step& step) {
       for (const auto& request : message.requests)
         if (!kv::is_from_manager(request.origin))
           refused.replies.push_back({request.origin, error{errc::not_leader, "the partition is changing its log; retry"}});
-      if (!refused.replies.empty()) self->send(state.gateway, std::move(refused));
+      if (!refused.replies.empty()) post(self, state.gateway, std::move(refused));
       return;
     }
   message.partition = partition;
-  if (to) self->send(to, std::move(message));
+  if (to) post(self, to, std::move(message));
 }
 
 void take_operations(self_pointer self, client_operations& operations) {
@@ -251,7 +252,7 @@ void change_log(self_pointer self, const replica::log_move& move) {
   if (move.partition == partition_of(state)) {
     // An older version would lower the log's change_id, and so permit an outdated order to join a former host.
     if (move.version < raft_state_of(state).members.change_id) return;
-    if (const auto host = other_log_of(self, move.partition)) self->send(host, log_move_ordered{move});
+    if (const auto host = other_log_of(self, move.partition)) post(self, host, log_move_ordered{move});
     return;
   }
   // An older partition map may name former voters. Those of partitions that share a log are the same, and stay so.
@@ -266,7 +267,7 @@ void sweep(self_pointer self, const sweep_tick& due) {
   const auto at = std::lower_bound(all.begin(), all.end(), due.partition.value_or(partition_id{}));
   if (at == all.end()) return;
   state.driver->find(*at)->step(kv::sweep{state.settings.clock->now(), due.history}, now_of(*self));
-  if (const auto next = std::next(at); next != all.end()) self->send(self, sweep_tick{due.history, *next});
+  if (const auto next = std::next(at); next != all.end()) post_to_self<partition_message>(self, sweep_tick{due.history, *next});
 }
 
 }  // namespace
@@ -296,8 +297,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
   state.settings = std::move(settings);
   announce(state.raft_peer);
 
-  // CAF tries the handlers in order, so the frequent ones come first.
-  return {
+  return {on_each<partition_message>(
       [=](client_operations& operations) {
         take_operations(self, operations);
         settle(self);
@@ -316,7 +316,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         if (current.driver->find(anchor) != nullptr)
           current.joint_commits.push_back(std::move(asked.wanted));
         else if (const auto shared = other_log_of(self, anchor); shared && anchor == partition_of(current))
-          self->send(shared, std::move(asked));
+          post(self, shared, std::move(asked));
         settle(self);
       },
       [=](raft_events& events) {
@@ -332,7 +332,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         } else if (current.driver->leads_in(judged.reads.led.term)) {
           partition_outputs asked;
           asked.reads = std::move(judged.reads.reads);
-          self->send(current.raft_peer, std::move(asked));
+          post(self, current.raft_peer, std::move(asked));
         }
         settle(self);
       },
@@ -368,10 +368,10 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       },
       [=](const log_move_ordered& ordered) { change_log(self, ordered.move); },
       [=](group_ordered& ordered) {
-        if (self->state.driver->is_alone_at_home()) self->send(self->state.raft_peer, std::move(ordered));
+        if (self->state.driver->is_alone_at_home()) post(self, self->state.raft_peer, std::move(ordered));
       },
       [=](group_reported& reported) {
-        if (self->state.driver->is_alone_at_home()) self->send(self->state.cluster, std::move(reported));
+        if (self->state.driver->is_alone_at_home()) post(self, self->state.cluster, std::move(reported));
       },
       [=](system_operation& asked) {
         take_system_operation(self, asked);
@@ -383,7 +383,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       },
       [=](const prepare_flush&) {
         self->state.driver->prepare_to_flush();
-        self->send(self->state.data_keeper, flush_data{true});
+        post(self, self->state.data_keeper, flush_data{true});
       },
       [=](const data_flushed&) { honour(self, self->state.driver->take_flushed()); },
       [=](const room_changed& news) { self->state.driver->take_room(news.room, news.takes_snapshots, now_of(*self)); },
@@ -396,11 +396,17 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         honour(self, current.driver->go_on_storing(now_of(*self)));
         current.moves->tick(now_of(*self));
         deliver_moves(self);
-        self->send(current.transaction_manager, node_tick{});
+        post(self, current.transaction_manager, node_tick{});
         current.settings.metrics->mailbox_seen(self->name(), self->mailbox().size());
         sweep(self, due);
         finish_turn(self);
       },
+      // What was proposed and not heard of was promised to nobody.
+      [=](const stop&) {
+        self->state.moves->stop(now_of(*self));
+        deliver_moves(self);
+        self->quit(caf::exit_reason::user_shutdown);
+      }),
       [=](const get_status&) -> caf::result<partition_status> {
         const auto& current = self->state;
         const auto shared = other_log_of(self, partition_of(current));
@@ -408,14 +414,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
           return self->delegate(shared, get_status_of{partition_of(current)});
         return status_of(current, partition_of(current));
       },
-      [=](const get_status_of& asked) { return status_of(self->state, asked.partition); },
-      // What was proposed and not heard of was promised to nobody.
-      [=](const stop&) {
-        self->state.moves->stop(now_of(*self));
-        deliver_moves(self);
-        self->quit(caf::exit_reason::user_shutdown);
-      },
-  };
+      [=](const get_status_of& asked) { return status_of(self->state, asked.partition); }};
 }
 
 }  // namespace kahuna::actors

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 
 namespace kahuna::actors {
 
@@ -18,7 +19,7 @@ void look_at_exit(self_pointer self) {
   if (found == outcome::leaves)
     state.core->step(raft::propose{state.core->term(), {state.exit.last_entry()}}, now);
   else if (found == outcome::stays)
-    self->send(state.partition, raft_events{.stays = true});
+    post(self, state.partition, raft_events{.stays = true});
 }
 
 void step(self_pointer self, raft::raft_input input) {
@@ -45,21 +46,21 @@ void honour(self_pointer self, raft::ready ready) {
   if (ready.role && !ready.leadership_reason.empty())
     state.settings.elections->write(severity::info, ready.role->role == raft::role_kind::leader ? "leadership gained" : "leadership lost",
                                     {{"log", std::to_string(partition.value)}, {"term", std::to_string(ready.role->term.value)}, {"reason", std::string(ready.leadership_reason)}});
-  if (auto report = state.orders->take_news(ready)) self->send(state.partition, group_reported{report->to, std::move(report->report)});
+  if (auto report = state.orders->take_news(ready)) post(self, state.partition, group_reported{report->to, std::move(report->report)});
   for (const auto& message : ready.messages)
     if (const auto* append = std::get_if<raft::append_request>(&message.body); append != nullptr && !append->entries.empty())
       state.settings.metrics->append_sent(append->entries.size());
 
   auto outputs = replica::sort_out(partition, std::move(ready));
-  if (outputs.write) self->send(state.log_writer, append_to_log{partition, std::move(*outputs.write)});
+  if (outputs.write) post(self, state.log_writer, append_to_log{partition, std::move(*outputs.write)});
   for (auto& [peer, bodies] : outputs.messages)
     if (const auto link = state.links.find(peer); link != state.links.end())
-      self->send(link->second, peer_output{partition, std::move(bodies)});
+      post(self, link->second, peer_output{partition, std::move(bodies)});
   if (const auto ended = state.exit.note_committed(outputs.events.committed)) state.core->step(*ended, now_of(*self));
   // The leader of a partition that has left is that of the shared log.
-  if (outputs.leader && !state.exit.is_left()) self->send(state.cluster, leaders_changed{{*outputs.leader}});
-  if (!outputs.events.is_empty()) self->send(state.partition, std::move(outputs.events));
-  if (!outputs.snapshots.is_empty()) self->send(state.partition, std::move(outputs.snapshots));
+  if (outputs.leader && !state.exit.is_left()) post(self, state.cluster, leaders_changed{{*outputs.leader}});
+  if (!outputs.events.is_empty()) post(self, state.partition, std::move(outputs.events));
+  if (!outputs.snapshots.is_empty()) post(self, state.partition, std::move(outputs.snapshots));
 }
 
 void honour_all(self_pointer self) {
@@ -73,7 +74,7 @@ void settle(self_pointer self) {
   if (state.is_drain_sent || !state.core->has_ready()) return;
   if (self->mailbox().size() == 0) return honour_all(self);
   state.is_drain_sent = true;
-  self->send(self, drain{});
+  post_to_self<raft_peer_message>(self, drain{});
 }
 
 // Whether a follower's wait for its silent leader may end before the next tick.
@@ -86,7 +87,7 @@ bool is_election_near(self_pointer self) {
 void tick_at_election_deadline(self_pointer self) {
   const auto deadline = self->state.core->election_deadline();
   if (std::exchange(self->state.extra_tick_at, deadline) == deadline) return;
-  self->delayed_send(self, std::max(deadline - now_of(*self), duration{}), node_tick{});
+  post_to_self<raft_peer_message>(self, node_tick{}, std::max(deadline - now_of(*self), duration{}));
 }
 
 replica_status status_of(const raft_peer_state& state) {
@@ -114,7 +115,7 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
   state.cluster = std::move(cluster);
   state.links = std::move(links);
 
-  return {
+  return {on_each<raft_peer_message>(
       [=](partition_outputs& outputs) {
         if (outputs.is_out_of_service) self->state.is_out_of_service = true;
         const auto leaves = outputs.leaves;
@@ -157,9 +158,8 @@ raft_peer_handle::behavior_type raft_peer_actor(self_pointer self, raft_peer_set
         step(self, raft::tick{});
         if (is_election_near(self)) tick_at_election_deadline(self);
         settle(self);
-      },
-      [=](const get_status&) { return status_of(self->state); },
-  };
+      }),
+      [=](const get_status&) { return status_of(self->state); }};
 }
 
 }  // namespace kahuna::actors

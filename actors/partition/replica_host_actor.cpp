@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 
 namespace kahuna::actors {
 
@@ -18,7 +19,7 @@ void tell_logs(self_pointer self) {
   const auto logs = std::make_shared<std::vector<partition_handle>>(state.settings.map.partitions);
   for (const auto& [id, replica] : state.hosted) logs->at(id.value) = replica.partition;
   for (const auto* replicas : {&state.hosted, &state.stopping})
-    for (const auto& [id, replica] : *replicas) self->send(replica.partition, logs_told{logs});
+    for (const auto& [id, replica] : *replicas) post(self, replica.partition, logs_told{logs});
 }
 
 void tell_hosted(self_pointer self) {
@@ -31,9 +32,9 @@ void tell_hosted(self_pointer self) {
     news.raft_peers[id] = replica.raft_peer;
     kept.partitions.push_back(replica.partition);
   }
-  self->send(state.peers.data_keeper, std::move(kept));
-  self->send(state.peers.gateway, news);
-  self->send(state.peers.cluster, std::move(news));
+  post(self, state.peers.data_keeper, std::move(kept));
+  post(self, state.peers.gateway, news);
+  post(self, state.peers.cluster, std::move(news));
 }
 
 void clear(self_pointer self, partition_id partition) {
@@ -47,7 +48,7 @@ void note(self_pointer self, const char* what, partition_id partition) {
 }
 
 void record(self_pointer self, partition_id partition, bool is_hosted) {
-  self->send(self->state.peers.log_writer, record_replica{partition, is_hosted});
+  post(self, self->state.peers.log_writer, record_replica{partition, is_hosted, replica_host_handle(self)});
 }
 
 void watch(self_pointer self, partition_id partition) {
@@ -72,7 +73,7 @@ void stop_after_the_news(self_pointer self, const std::vector<partition_handle>&
   const auto awaited = std::make_shared<std::size_t>(state.hosted.size() + state.stopping.size());
   const auto count = [=] {
     if (--*awaited == 0)
-      for (const auto& partition : dropped) self->send(partition, stop{});
+      for (const auto& partition : dropped) post(self, partition, stop{});
   };
   for (const auto* replicas : {&state.hosted, &state.stopping})
     for (const auto& [id, replica] : *replicas)
@@ -92,7 +93,7 @@ void compare(self_pointer self) {
       dropped.push_back(state.stopping.insert(state.hosted.extract(step.partition)).position->second.partition);
   }
   if (!dropped.empty()) stop_after_the_news(self, dropped);
-  if (steps.settled) self->send(state.peers.cluster, hosting_settled{*steps.settled});
+  if (steps.settled) post(self, state.peers.cluster, hosting_settled{*steps.settled});
 }
 
 void take_recorded(self_pointer self, const replica_recorded& done) {
@@ -101,7 +102,7 @@ void take_recorded(self_pointer self, const replica_recorded& done) {
   if (state.is_stopping) return;
   if (done.is_hosted) {
     auto opened = state.settings.open(done.partition);
-    self->send(opened.raft_peer, links_changed{state.links});
+    post(self, opened.raft_peer, links_changed{state.links});
     state.hosted.emplace(done.partition, std::move(opened));
     watch(self, done.partition);
     note(self, "replica made", done.partition);
@@ -152,7 +153,7 @@ replica_host_handle::behavior_type replica_host_actor(self_pointer self, std::sh
   state.hosting = std::make_unique<replica::hosting>(state.settings.self, state.settings.map, std::move(hosted));
   tell_logs(self);
   self->set_down_handler([=](const caf::down_msg& down) { take_down(self, down); });
-  return {
+  return {on_each<replica_host_message>(
       [=](const map_changed& news) {
         auto& current = self->state;
         if (current.hosting->take_map(news.map)) current.settings.remember(news.map);
@@ -166,11 +167,10 @@ replica_host_handle::behavior_type replica_host_actor(self_pointer self, std::sh
       [=](const stop&) {
         auto& current = self->state;
         current.is_stopping = true;
-        for (auto& [id, replica] : current.hosted) self->send(replica.partition, stop{});
+        for (auto& [id, replica] : current.hosted) post(self, replica.partition, stop{});
         current.stopping.merge(current.hosted);
         if (current.stopping.empty()) self->quit();
-      },
-  };
+      })};
 }
 
 }  // namespace kahuna::actors

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/fatal.hpp"
+#include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
 
 namespace kahuna::actors {
@@ -15,10 +16,10 @@ using self_pointer = evaluating_pointer<transaction_manager_handle, transaction_
 void honour(self_pointer self) {
   auto& state = self->state;
   auto ready = state.core->take_ready();
-  if (!ready.own.empty()) self->send(state.carrier, client_operations{std::move(ready.own), state.settings.options.self});
-  for (auto& wanted : ready.joint) self->send(state.carrier, joint_commit_asked{std::move(wanted)});
-  if (!ready.remote.empty()) self->send(state.gateway, manager_requests{std::move(ready.remote)});
-  if (!ready.replies.empty()) self->send(state.gateway, partition_replies{std::move(ready.replies)});
+  if (!ready.own.empty()) post(self, state.carrier, client_operations{std::move(ready.own), state.settings.options.self});
+  for (auto& wanted : ready.joint) post(self, state.carrier, joint_commit_asked{std::move(wanted)});
+  if (!ready.remote.empty()) post(self, state.gateway, manager_requests{std::move(ready.remote)});
+  if (!ready.replies.empty()) post(self, state.gateway, partition_replies{std::move(ready.replies)});
 }
 
 // At once where nothing else waits, else behind what does, so that it all goes together.
@@ -27,11 +28,11 @@ void step(self_pointer self, kv::manager_input input) {
   state.core->step(std::move(input), state.settings.clock->now(), now_of(*self));
   // After a pause, so that the other actors of this thread come first.
   if (state.core->has_running_scripts() && !std::exchange(state.is_turn_sent, true))
-    self->delayed_send(self, std::chrono::microseconds(100), pause_ended{});
+    post_to_self<transaction_manager_message>(self, pause_ended{}, std::chrono::microseconds(100));
   if (state.is_drain_sent) return;
   if (self->mailbox().size() == 0) return honour(self);
   state.is_drain_sent = true;
-  self->send(self, drain{});
+  post_to_self<transaction_manager_message>(self, drain{});
 }
 
 void report(transaction_manager_state& state) {
@@ -51,7 +52,7 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
   state.settings = std::move(settings);
   state.carrier = std::move(partition);
   state.gateway = std::move(gateway);
-  return {
+  return {on_each<transaction_manager_message>(
       [=](manager_update& update) {
         self->state.carrier = caf::actor_cast<partition_handle>(self->current_sender());
         step(self, std::move(update.news));
@@ -68,8 +69,7 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
       [=](const pause_ended&) {
         self->state.is_turn_sent = false;
         step(self, kv::manager_turn{});
-      },
-  };
+      })};
 }
 
 }  // namespace kahuna::actors

@@ -7,12 +7,13 @@
 #include "client/internal/client_implementation.hpp"
 #include "client/internal/machine.hpp"
 #include "core/base/prng.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::client {
 
 namespace {
 
-timestamp wall_clock() { return timestamp_at(wall_clock_ms()); }
+timestamp wall_clock() { return timestamp_at(unix_now_ms()); }
 
 // A partition waits for a moment at most this far ahead of its clock.
 constexpr std::uint64_t moment_ahead_ms_max = 500;

@@ -25,12 +25,6 @@ inline instant boot_time_now() {
       std::chrono::duration_cast<duration>(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec)));
 }
 
-// Unix time in ms.
-inline std::uint64_t wall_clock_ms() {
-  return static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count());
-}
-
 // Never 0. Identifies sessions, watches and clients, so no program may guess it.
 inline std::uint64_t random_number() {
   std::random_device device;

@@ -4,8 +4,6 @@
 // level: the same lines of serialize() leave out what the class version did not have.
 #pragma once
 
-#include <boost/serialization/version.hpp>
-
 #include <array>
 #include <cstddef>
 
@@ -13,6 +11,7 @@
 #include "core/base/errc.hpp"
 #include "core/base/format_level.hpp"
 #include "core/routing/partition_map.hpp"
+#include "messages/codec/growth.hpp"
 
 // Only named: a client includes nothing of Raft, nor of what is stored.
 namespace kahuna::raft {
@@ -64,16 +63,6 @@ BOOST_CLASS_VERSION(kahuna::kv::mode_response, 1)
 BOOST_CLASS_VERSION(kahuna::access::user, 1)
 
 namespace kahuna::messages {
-
-// From this level on it has this number: a class its class version, a variant so many alternatives.
-struct growth {
-  format_level level;
-  unsigned number;
-};
-
-// By rising levels, from level 1 on. Empty: it has not grown since level 1, or is newer than that as a whole.
-template <class T>
-inline constexpr std::array<growth, 0> growths_of{};
 
 template <>
 inline constexpr std::array<growth, 5> growths_of<routing::partition_map>{{{1, 1}, {2, 2}, {3, 3}, {5, 4}, {7, 5}}};

@@ -37,6 +37,7 @@
 #include "core/base/ids.hpp"
 #include "core/base/shared_bytes.hpp"
 #include "messages/codec/class_versions.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/codec/enum_maximum.hpp"
 #include "messages/codec/trial_growth.hpp"
 
@@ -326,14 +327,13 @@ class portable_input {
   const char* failure_ = nullptr;
 };
 
-// Appends the encoding of `x` at a level.
 template <class Buffer, class T>
-void encode_to(Buffer& out, const T& x, format_level level = format_level_max) {
+void encode_to(Buffer& out, const T& x, format_level level) {
   portable_output<Buffer>(out, level) & x;
 }
 
 template <class T>
-std::string encode(const T& x, format_level level = format_level_max) {
+std::string encode(const T& x, format_level level) {
   std::string out;
   // Most records fit, and would else be moved four times while they grow.
   out.reserve(255);
@@ -341,7 +341,6 @@ std::string encode(const T& x, format_level level = format_level_max) {
   return out;
 }
 
-// The object that the bytes hold, all of them. Error: data_corrupted, with what is wrong.
 template <class T>
 result<T> decode(std::string_view bytes) {
   portable_input in(bytes);
@@ -353,3 +352,11 @@ result<T> decode(std::string_view bytes) {
 }
 
 }  // namespace kahuna::messages
+
+// These compile the functions of codec.hpp for other files. They stand in the namespace kahuna::messages.
+// NOLINTBEGIN(bugprone-macro-parentheses): the names of types can't have any.
+#define KAHUNA_COMPILE_ENCODING(type) template void encode_to(std::vector<char>&, const type&, format_level);
+#define KAHUNA_COMPILE_DECODING(type) template result<type> decode<type>(std::string_view);
+#define KAHUNA_COMPILE_FRAME(type) KAHUNA_COMPILE_ENCODING(type) KAHUNA_COMPILE_DECODING(type)
+#define KAHUNA_COMPILE_RECORD(type) KAHUNA_COMPILE_DECODING(type) template std::string encode(const type&, format_level);
+// NOLINTEND(bugprone-macro-parentheses)

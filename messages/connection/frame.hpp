@@ -15,8 +15,9 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/check.hpp"
 #include "core/base/errc.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/client_protocol.hpp"
 #include "messages/frame_table.hpp"
 

@@ -12,6 +12,7 @@
 
 #include "actors/node_clock.hpp"
 #include "messages/json/bytes.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::node {
 
@@ -140,7 +141,7 @@ audit_log::~audit_log() {
 }
 
 void audit_log::note(audit_event event) {
-  const auto now = actors::system_wall_ms();
+  const auto now = unix_now_ms();
   const std::lock_guard guard(mutex_);
   if (event.kind == audit_kind::login) ++counts_.logins;
   if (event.kind == audit_kind::refusal) ++counts_.refusals;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/node_clock.hpp"
+#include "messages/wall_clock.hpp"
 #include "persistence/rocksdb/table_check.hpp"
 
 namespace kahuna::node {
@@ -46,7 +47,7 @@ void file_checker::check_all() {
       if (failure && failure->code == errc::data_corrupted) return damaged_(*failure);
       is_complete &= !failure;
     }
-  if (is_complete) finished_ms_ = actors::system_wall_ms();
+  if (is_complete) finished_ms_ = unix_now_ms();
 }
 
 std::optional<error> file_checker::check(const persistence::ordered_store& store, const std::string& path) {

@@ -6,7 +6,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/kv/partition/partition_core.hpp"
 #include "core/replica/logs/epoch.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 
 namespace kahuna::node {
 

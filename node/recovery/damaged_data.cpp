@@ -16,6 +16,7 @@
 #include "actors/node_clock.hpp"
 #include "core/replica/automatic_rejoin.hpp"
 #include "core/routing/disk_room.hpp"
+#include "messages/wall_clock.hpp"
 #include "node/monitoring/prometheus_metrics.hpp"
 #include "node/startup/join_request.hpp"
 #include "persistence/disk_space.hpp"
@@ -66,7 +67,7 @@ std::string note_damage(const config::node_options& options, const std::string& 
   if (!own) return "its data directory does not say whose it is";
   if (addresses_of_others(*own).empty()) return "no other node has its data; restore a backup into a new cluster";
   auto note = persistence::data_directory::inspect_rejoin(options.data_dir);
-  const auto now_ms = actors::system_wall_ms();
+  const auto now_ms = unix_now_ms();
   if (auto why = replica::why_not_again({note.rejoined_ms, note.refused_ms}, found_ms, now_ms); !why.empty()) return why;
   if (auto why = find_lack_of_room(options); !why.empty()) return why;
   note.incarnation = own->incarnation;
@@ -100,13 +101,13 @@ std::optional<std::variant<membership, start_failure>> rejoin_if_noted(const con
   if (!answer) {
     if (!found) return start_failure{2, "the node has given up damaged data and can't rejoin: " + answer.error().message};
     note.incarnation = 0;
-    note.refused_ms = actors::system_wall_ms();
+    note.refused_ms = unix_now_ms();
     static_cast<void>(persistence::data_directory::remember(directory, note));
     events.write(severity::error, "not rejoining", {{"reason", answer.error().message}});
     return std::nullopt;
   }
   note.is_granted = true;
-  note.rejoined_ms = actors::system_wall_ms();
+  note.rejoined_ms = unix_now_ms();
   if (const auto failure = persistence::data_directory::remember(directory, note)) return failure_of(*failure);
   if (found)
     if (const auto failure = persistence::data_directory::put_aside(directory)) return failure_of(*failure);
@@ -134,7 +135,7 @@ void begin_anew() {
 
 error begin_anew_if_damaged(const config::node_options& options, error e) {
   if (e.code != errc::data_corrupted) return e;
-  const auto reason = note_damage(options, e.message, actors::system_wall_ms());
+  const auto reason = note_damage(options, e.message, unix_now_ms());
   if (reason.empty()) begin_anew();
   e.message += "; the node can't replace its data: " + reason;
   return e;

@@ -17,7 +17,7 @@ constexpr std::uint64_t wall_ms_at_start = 1'700'000'000'000;
 constexpr std::int64_t step_us = 500;
 
 void tell_askable(const actor_node& n, const actor_node& other, bool is_askable) {
-  if (n.confirmer) caf::anon_send(n.confirmer, link_askable{other.id, is_askable ? n.links.at(other.id) : link_handle()});
+  if (n.confirmer) post(n.confirmer, link_askable{other.id, is_askable ? n.links.at(other.id) : link_handle()});
 }
 
 }  // namespace
@@ -203,8 +203,8 @@ void actor_cluster::crash_and_start(std::vector<int> nodes, int turns, bool are_
 void actor_cluster::tell_connected(int node, bool is_connected) {
   for (auto& other : nodes_) {
     if (other->number == node || !other->is_up || (!is_connected && dice_.chance(1, 4))) continue;
-    caf::anon_send(other->cluster, peer_seen{at(node).id, is_connected});
-    if (is_connected) caf::anon_send(at(node).cluster, peer_seen{other->id, true});
+    post(other->cluster, peer_seen{at(node).id, is_connected});
+    if (is_connected) post(at(node).cluster, peer_seen{other->id, true});
     tell_askable(*other, at(node), is_connected);
     if (is_connected) tell_askable(at(node), *other, true);
   }
@@ -218,7 +218,7 @@ void actor_cluster::transfer_leaderships(int from, int to, bool is_optional) {
   for (auto& peer : at(from).raft_peers) {
     raft_inputs order;
     order.inputs.emplace_back(raft::transfer_leadership{at(to).id, is_optional ? raft::handover_kind::optional : raft::handover_kind::forced});
-    caf::anon_send(peer, std::move(order));
+    post(peer, std::move(order));
   }
 }
 
@@ -229,7 +229,7 @@ void actor_cluster::change_log(partition_id partition) {
   replica::log_move move{partition, map_.version + ++log_orders_, {}};
   const bool is_sharing = replica::is_shared_epoch(replica::epoch_of(n.leaders[partition].term));
   if (is_sharing) move.members = {routing::replicas_of(map_, partition), {}, {}, move.version};
-  caf::anon_send(n.hosted[is_sharing ? replica::shared_log.value : partition.value], log_move_ordered{move});
+  post(n.hosted[is_sharing ? replica::shared_log.value : partition.value], log_move_ordered{move});
 }
 
 std::uint64_t actor_cluster::log_changes(partition_id partition) {
@@ -287,7 +287,7 @@ void actor_cluster::arrive(int to, partition_id partition, kv::partition_request
   work.requests.push_back(std::move(request));
   work.partition = partition;
   const auto carrier = n.carriers.find(partition);
-  caf::anon_send(carrier != n.carriers.end() ? carrier->second : n.hosted[partition.value], std::move(work));
+  post(carrier != n.carriers.end() ? carrier->second : n.hosted[partition.value], std::move(work));
 }
 
 void actor_cluster::carry(node_id from, node_id to, const peer_output& output) {
@@ -298,13 +298,13 @@ void actor_cluster::carry(node_id from, node_id to, const peer_output& output) {
              auto& n = at(to);
              if (!n.is_up) return;
              static_cast<void>(n.clock->take_told(from, now));
-             caf::anon_send(n.raft_peers[partition.value], input);
+             post(n.raft_peers[partition.value], input);
            });
 }
 
 void actor_cluster::carry(node_id from, node_id to, const leaders_changed& news) {
   net.send(static_cast<int>(from.value) - 1, static_cast<int>(to.value) - 1, network::copies::one, [this, to, news] {
-    if (auto& n = at(to); n.is_up) caf::anon_send(n.cluster, leaders_heard{news.partitions});
+    if (auto& n = at(to); n.is_up) post(n.cluster, leaders_heard{news.partitions});
   });
 }
 
@@ -315,7 +315,7 @@ void actor_cluster::carry(node_id from, node_id to, const raft::leadership_quest
     if (!at(to).is_up) return;
     const leadership_answered answered{to, at(to).replica_states->answer(question)};
     net.send(way(to), way(from), network::copies::maybe_two, [this, from, life, answered] {
-      if (at(from).is_up && at(from).life == life) caf::anon_send(at(from).confirmer, answered);
+      if (at(from).is_up && at(from).life == life) post(at(from).confirmer, answered);
     });
   });
 }
@@ -345,7 +345,7 @@ void actor_cluster::ask_for_manager(int node, const manager_requests& asked, con
           static_cast<void>(asking.clock->observe_remote(a.now));
           manager_answers answers;
           answers.replies.push_back({token, a.response});
-          caf::anon_send(manager, std::move(answers));
+          post(manager, std::move(answers));
         });
   }
 }
@@ -363,8 +363,7 @@ void actor_cluster::note_leaders(int node, const leaders_changed& news) {
 gateway_handle actor_cluster::make_gateway(int node) {
   const auto behavior = [this, node](gateway_handle::pointer self) -> gateway_handle::behavior_type {
     const auto is_alive = [this, node] { return !is_ending_ && at(node).is_up; };
-    return {
-        [](const gateway_wiring&) {},
+    return {on_some<gateway_message>(
         [=, this](const partition_replies& replies) {
           if (is_alive()) take_replies(node, replies);
         },
@@ -374,48 +373,27 @@ gateway_handle actor_cluster::make_gateway(int node) {
         [=, this](const leaders_changed& news) {
           if (!is_ending_) note_leaders(node, news);
         },
-        [](const members_remembered&) {},
         [=, this](const partition_carried& news) {
           if (is_alive()) at(node).carriers[news.partition] = news.by;
         },
-        [](const link_broken&) {},
-        [](const link_changed&) {},
-        [](const map_changed&) {},
-        [](const links_changed&) {},
-        [](const replicas_changed&) {},
-        [](const membership_answered&) {},
-        [](const access_changed&) {},
-        [](const access_answered&) {}, [](const order_answered&) {},
-        [](const node_tick&) {},
-        [=](const stop&) { self->quit(); },
-    };
+        [=](const stop&) { self->quit(); })};
   };
   return actors_.sys.spawn(behavior);
 }
 
 link_handle actor_cluster::make_link(node_id from, node_id to) {
   const auto behavior = [this, from, to](link_handle::pointer self) -> link_handle::behavior_type {
-    return {
+    return {on_some<link_message>(
         [=, this](const peer_output& output) {
           if (!is_ending_) carry(from, to, output);
         },
         [=, this](const raft::leadership_question& question) {
           if (!is_ending_) carry(from, to, question);
         },
-        [](const forward_requests&) {},
-        [](const forward_replies&) {},
         [=, this](const leaders_changed& news) {
           if (!is_ending_) carry(from, to, news);
         },
-        // Members stay who they are here.
-        [](const messages::map_news&) {},
-        [](const messages::group_order&) {},
-        [](const messages::group_report&) {},
-        [](const messages::node_condition&) {},
-        [](const messages::access_news&) {}, [](const messages::relayed_order&) {},
-        [](const node_tick&) {},
-        [=](const stop&) { self->quit(); },
-    };
+        [=](const stop&) { self->quit(); })};
   };
   return actors_.sys.spawn(behavior);
 }

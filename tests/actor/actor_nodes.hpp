@@ -20,6 +20,7 @@
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 #include "persistence/raft_log_store.hpp"
+#include "tests/actor/stand_in.hpp"
 
 namespace kahuna::testing {
 
@@ -152,10 +153,10 @@ inline void start_actors(actor_node& n, caf::actor_system& sys, const routing::p
   std::map<partition_id, partition_handle> hosted;
   for (std::uint32_t p = 0; p < map.partitions; ++p) raft_peers[partition_id{p}] = peers->at(p);
   for (std::uint32_t p = 0; p < map.partitions; ++p) hosted[partition_id{p}] = n.hosted[p];
-  caf::anon_send(n.cluster, cluster_wiring{n.gateway, n.links, raft_peers, hosted, n.log_writer, {}, {}, n.confirmer});
-  caf::anon_send(n.data_keeper, hosted_partitions{n.hosted});
+  post(n.cluster, cluster_wiring{n.gateway, n.links, raft_peers, hosted, n.log_writer, {}, {}, n.confirmer});
+  post(n.data_keeper, hosted_partitions{n.hosted});
   if (given.may_share_log)
-    for (const auto& partition : n.hosted) caf::anon_send(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
+    for (const auto& partition : n.hosted) post(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
   n.is_up = true;
   run_jobs();
 }

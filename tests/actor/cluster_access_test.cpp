@@ -3,7 +3,7 @@
 #define FAIL CAF_FAIL
 #include "caf/test/dsl.hpp"
 
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "tests/actor/actor_nodes.hpp"
 
 using namespace kahuna;
@@ -62,7 +62,7 @@ struct fixture : test_coordinator_fixture<> {
     }
     for (auto& [id, n] : nodes)
       for (auto& [other, its] : nodes)
-        if (other != id) anon_send(n.cluster, peer_seen{other, true, format_level_max});
+        if (other != id) post(n.cluster, peer_seen{other, true, format_level_max});
     for (int i = 0; i < 300 && leader() == no_node; ++i) pass(std::chrono::milliseconds(10));
     CAF_REQUIRE(leader() != no_node);
     pass(std::chrono::milliseconds(300));
@@ -84,31 +84,18 @@ struct fixture : test_coordinator_fixture<> {
 
   gateway_handle make_gateway(node& n) {
     const auto behavior = [this, &n](gateway_handle::pointer self) -> gateway_handle::behavior_type {
-      return {
-          [](const gateway_wiring&) {},
-          [](const partition_replies&) {},
-          [](const manager_requests&) {},
+      return {on_some<gateway_message>(
           [&n](const leaders_changed& news) {
             for (const auto& entry : news.partitions) n.leaders[entry.partition] = entry;
           },
-          [](const members_remembered&) {},
-          [](const partition_carried&) {},
-          [](const link_broken&) {},
-          [](const link_changed&) {},
-          [](const map_changed&) {},
-          [](const links_changed&) {},
-          [](const replicas_changed&) {},
           [&n](const membership_answered& answered) { n.members_answered.push_back(answered.reply); },
           [this, &n, self](const access_changed& news) {
             n.access = news;
             if (news.is_compared && !n.compared_first) n.compared_first = news;
-            if (!is_ending && !n.is_gateway_stuck) self->send(n.cluster, access_taken{news.record->version});
+            if (!is_ending && !n.is_gateway_stuck) post(self, n.cluster, access_taken{news.record->version});
           },
           [&n](const access_answered& answered) { n.answered.push_back(answered); },
-          [](const order_answered&) {},
-          [](const node_tick&) {},
-          [self](const stop&) { self->quit(); },
-      };
+          [self](const stop&) { self->quit(); })};
     };
     return sys.spawn(behavior);
   }
@@ -118,28 +105,17 @@ struct fixture : test_coordinator_fixture<> {
       const auto is_cut = [this, from, to] {
         return is_ending || unreachable.contains(from) || unreachable.contains(to) || !nodes[to].is_up;
       };
-      return {
+      return {on_some<link_message>(
           [=, this](const peer_output& output) {
             if (is_cut()) return;
             peer_input input;
             for (const auto& body : output.bodies) input.messages.push_back({from, body});
-            self->send(nodes[to].raft_peers.at(output.partition.value), std::move(input));
+            post(self, nodes[to].raft_peers.at(output.partition.value), std::move(input));
           },
-          [](const raft::leadership_question&) {},
-          [](const forward_requests&) {},
-          [](const forward_replies&) {},
-          [](const leaders_changed&) {},
-          [](const messages::map_news&) {},
-          [](const messages::group_order&) {},
-          [](const messages::group_report&) {},
-          [](const messages::node_condition&) {},
           [=, this](const messages::access_news& news) {
-            if (!is_cut() && !untold.contains({from, to})) self->send(nodes[to].cluster, access_heard{from, news});
+            if (!is_cut() && !untold.contains({from, to})) post(self, nodes[to].cluster, access_heard{from, news});
           },
-          [](const messages::relayed_order&) {},
-          [](const node_tick&) {},
-          [=](const stop&) { self->quit(); },
-      };
+          [=](const stop&) { self->quit(); })};
     };
     return sys.spawn(behavior);
   }
@@ -161,7 +137,7 @@ struct fixture : test_coordinator_fixture<> {
     asked.asker = asker;
     asked.is_administrator = true;
     asked.now_ms = 1'700'000'000'000 + passed_ms();
-    anon_send(nodes[at].cluster, std::move(asked));
+    post(nodes[at].cluster, std::move(asked));
   }
 
   messages::access_reply answer(node_id at) {
@@ -183,7 +159,7 @@ struct fixture : test_coordinator_fixture<> {
     nodes[at].members_answered.clear();
     membership_asked asked{7, {9, routing::remove_member{"n9"}}};
     asked.asked.user = user;
-    anon_send(nodes[at].cluster, std::move(asked));
+    post(nodes[at].cluster, std::move(asked));
     run_jobs();
     CAF_REQUIRE_EQUAL(nodes[at].members_answered.size(), 1u);
     const auto& reply = nodes[at].members_answered[0];
@@ -239,7 +215,7 @@ CAF_TEST(a node that is cut off does not delay a change and applies it later) {
   const auto away = another_than(at);
   unreachable.insert(away);
   for (auto& [id, n] : nodes)
-    if (id != away) anon_send(n.cluster, peer_seen{away, false});
+    if (id != away) post(n.cluster, peer_seen{away, false});
   run_jobs();
   ask(at, access::add_user{"ann"});
   pass(std::chrono::milliseconds(50));
@@ -321,7 +297,7 @@ CAF_TEST(of several leaders of partition zero in one message the last one counts
   before.leader = no_node;
   leaders_changed news;
   news.partitions = {before, known};
-  anon_send(nodes[at].cluster, std::move(news));
+  post(nodes[at].cluster, std::move(news));
   pass(std::chrono::milliseconds(50));
   ask(at, access::add_user{"ann"});
   pass(std::chrono::milliseconds(50));
@@ -341,7 +317,7 @@ CAF_TEST(only the leader of partition zero changes users and rights) {
 CAF_TEST(a leader that is too old for users and rights is named by the others) {
   start_all();
   const auto old = leader(), at = another_than(old);
-  anon_send(nodes[at].cluster, peer_seen{old, true, 2});
+  post(nodes[at].cluster, peer_seen{old, true, 2});
   const auto words = "unavailable: partition 0 is led by " + name_of(old) + ", which runs an older release";
   CAF_CHECK(refusal(at).starts_with(words));
   CAF_CHECK(refusal(at, "").starts_with(words));
@@ -349,7 +325,7 @@ CAF_TEST(a leader that is too old for users and rights is named by the others) {
   run_jobs();
   CAF_CHECK(answer(at).refusal.has_value());
   // It may no longer lead.
-  anon_send(nodes[at].cluster, peer_seen{old, false});
+  post(nodes[at].cluster, peer_seen{old, false});
   CAF_CHECK(refusal(at).starts_with("not_leader: "));
 }
 
@@ -360,7 +336,7 @@ CAF_TEST(a leader that the client can not reach is named while a cluster is bein
   const auto words = "unavailable: partition 0 is led by " + name_of(led_by);
   messages::node_condition condition;
   condition.node = led_by;
-  anon_send(nodes[at].cluster, condition_heard{condition});
+  post(nodes[at].cluster, condition_heard{condition});
   CAF_CHECK(refusal(at).starts_with(words + ", which has no certificates yet"));
   CAF_CHECK(refusal_of_member(at, "user admin").starts_with(words + ", which has no certificates yet"));
   CAF_CHECK(refusal(at, "").starts_with("not_leader: "));
@@ -368,11 +344,11 @@ CAF_TEST(a leader that the client can not reach is named while a cluster is bein
 
   condition.certificate_until_ms = 1'900'000'000'000;
   condition.openness = messages::openness::also_plain;
-  anon_send(nodes[at].cluster, condition_heard{condition});
+  post(nodes[at].cluster, condition_heard{condition});
   for (const std::string asker : {"admin", ""}) CAF_CHECK(refusal(at, asker).starts_with("not_leader: "));
 
   condition.openness = messages::openness::secured;
-  anon_send(nodes[at].cluster, condition_heard{condition});
+  post(nodes[at].cluster, condition_heard{condition});
   CAF_CHECK(refusal(at).starts_with("not_leader: "));
   CAF_CHECK(refusal(at, "").starts_with(words + ", which speaks TLS alone"));
   CAF_CHECK(refusal_of_member(at, "").starts_with(words + ", which speaks TLS alone"));
@@ -402,7 +378,7 @@ CAF_TEST(below its format level the access record can be read and not changed) {
   map.level = map.noted_level = 2;
   start_all();
   const auto at = leader();
-  anon_send(nodes[at].cluster, peer_seen{another_than(at), true, 2});
+  post(nodes[at].cluster, peer_seen{another_than(at), true, 2});
   ask(at, access::add_user{"ann"});
   run_jobs();
   const auto reply = answer(at);

@@ -52,15 +52,8 @@ class kept_audit final : public audit {
 };
 
 raft_peer_handle::behavior_type idle_raft_peer(raft_peer_handle::pointer) {
-  return {[](const partition_outputs&) {},
-          [](const raft_inputs&) {},
-          [](const peer_input&) {},
-          [](const group_ordered&) {},
-          [](const links_changed&) {},
-          [](const log_persisted&) {},
-          [](const node_tick&) {},
-          [](const get_status&) { return replica_status{}; },
-          [](const drain&) {}};
+  return {on_some<raft_peer_message>(),
+      [](const get_status&) { return replica_status{}; }};
 }
 
 struct door : gateway_on_port {
@@ -132,7 +125,7 @@ CAF_TEST(a node is disconnected when a newer map says that it was removed) {
   CAF_REQUIRE(answer.kind == messages::frame_kind::welcome);
   ++map.version;
   map.former.push_back({node_id{10}, "n8"});
-  caf::anon_send(gateway, map_changed{map});
+  post(gateway, map_changed{map});
   CAF_CHECK(newcomer->is_closed_within(door_timeout));
 }
 
@@ -149,13 +142,13 @@ CAF_TEST(the audit log has certificates that are refused during the handshake) {
 // Clients send the order to every node, every few milliseconds, until it is done.
 CAF_TEST(the audit log has an order to transfer a leadership once and only from the node that leads) {
   const auto peer = sys.spawn(idle_raft_peer);
-  caf::anon_send(gateway, replicas_changed{{}, {{partition_id{0}, peer}}});
+  post(gateway, replicas_changed{{}, {{partition_id{0}, peer}}});
   auto record = std::make_shared<access::access_record>();
   record->version = 1;
   record->users.resize(1);
   record->users.front().name = "ann";
   record->users.front().grants = {{access::right::operate}};
-  caf::anon_send(gateway, access_changed{record, true, true});
+  post(gateway, access_changed{record, true, true});
   const auto own = certs.load(owner_kind::user, "ann");
   std::unique_ptr<wire_client> ann;
   CAF_REQUIRE(eventually(door_timeout, [&] {
@@ -163,7 +156,7 @@ CAF_TEST(the audit log has an order to transfer a leadership once and only from 
     return ann->shake_hands(5).has_value();
   }));
   const auto is_led_by = [&](node_id leader, std::uint64_t term) {
-    caf::anon_send(gateway, leaders_changed{{{partition_id{0}, term_id{term}, leader}}});
+    post(gateway, leaders_changed{{{partition_id{0}, term_id{term}, leader}}});
     while (const auto heard = ann->hear(door_timeout)) {
       if (heard->kind != messages::frame_kind::leaders) continue;
       const auto news = messages::decode<messages::leaders>(heard->body);

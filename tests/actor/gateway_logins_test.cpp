@@ -61,14 +61,14 @@ struct restarted_gateway : gateway_on_port {
   }
   ~restarted_gateway() { end(); }
 
-  void wait_in_vain() { caf::anon_send(gateway, access_changed{record, false, true, true}); }
-  void compare() { caf::anon_send(gateway, access_changed{record, true, true, true}); }
+  void wait_in_vain() { post(gateway, access_changed{record, false, true, true}); }
+  void compare() { post(gateway, access_changed{record, true, true, true}); }
 
   // A login's refusal is sent with a tick.
   std::optional<testing::raw_frame> answer_to(wire_client& client) const {
     std::optional<testing::raw_frame> heard;
     eventually(login_timeout, [&] {
-      caf::anon_send(gateway, node_tick{});
+      post(gateway, node_tick{});
       heard = client.hear(milliseconds(50));
       return heard.has_value();
     });

@@ -11,6 +11,8 @@
 #include "actors/gateway/gateway.hpp"
 #include "caf/test/unit_test.hpp"
 #include "messages/connection/listener.hpp"
+#include "messages/wall_clock.hpp"
+#include "tests/actor/stand_in.hpp"
 
 namespace kahuna::actors {
 
@@ -38,15 +40,15 @@ struct gateway_on_port {
     others.map = settings.map;
     cluster = sys.spawn(cluster_actor, std::move(others));
     gateway = caf::actor_cast<gateway_handle>(sys.middleman().spawn_broker(gateway_actor, std::move(settings), cluster));
-    caf::anon_send(gateway, std::move(wiring));
+    post(gateway, std::move(wiring));
   }
 
   // To be called after the test's actors have stopped, before anything used by the gateway is destroyed.
   void end() {
     // The second `stop` does not wait for readers.
-    caf::anon_send(gateway, stop{});
-    caf::anon_send(gateway, stop{});
-    caf::anon_send(cluster, stop{});
+    post(gateway, stop{});
+    post(gateway, stop{});
+    post(cluster, stop{});
     sys.await_all_actors_done();
   }
 
@@ -58,7 +60,7 @@ struct gateway_on_port {
     }
   };
 
-  node_clock clock{system_wall_ms, system_boot_time};
+  node_clock clock{unix_now_ms, system_boot_time};
   system_config config;
   caf::actor_system sys{config};
   cluster_handle cluster;

@@ -54,36 +54,19 @@ class told {
 };
 
 partition_handle::behavior_type silent_partition(partition_handle::pointer self, std::shared_ptr<told> heard) {
-  return {[](const client_operations&) {},
-          [](const pause_ended&) {},
-          [=](const requesters_gone& gone) { heard->take(gone); },
-          [](const raft_events&) {},
-          [](const reads_judged&) {},
-          [](const manager_answers&) {},
-          [=](const carried_operations& carried) {
+  return {on_some<partition_message>(
+      [=](const requesters_gone& gone) { heard->take(gone); },
+      [=](const carried_operations& carried) {
             for (const auto& operations : carried.by_partition) heard->take(operations);
           },
-          [](const snapshot_work&) {},
-          [](const prepare_flush&) {},
-          [](const data_flushed&) {},
-          [](const joint_commit_asked&) {},
-          [](const move_step&) {},
-          [](const logs_told&) {},
-          [](const log_move_ordered&) {},
-          [](const group_ordered&) {},
-          [](const group_reported&) {},
-          [](const system_operation&) {},
-          [](const room_changed&) {},
-          [](const sweep_tick&) {},
-          [](const get_status&) { return partition_status{}; },
-          [](const get_status_of&) { return partition_status{}; },
-          [=](const stop&) { self->quit(); },
-          [](const drain&) {}};
+      [=](const stop&) { self->quit(); }),
+      [](const get_status&) { return partition_status{}; },
+      [](const get_status_of&) { return partition_status{}; }};
 }
 
 struct fixture : gateway_on_port {
   ~fixture() {
-    caf::anon_send(partition, stop{});
+    post(partition, stop{});
     end();
   }
 
@@ -93,7 +76,7 @@ struct fixture : gateway_on_port {
     gateway_wiring wiring;
     wiring.partitions[partition_id{0}] = partition;
     gateway_on_port::start(std::move(settings), std::move(wiring));
-    caf::anon_send(gateway, leaders_changed{{{partition_id{0}, term_id{1}, n1}}});
+    post(gateway, leaders_changed{{{partition_id{0}, term_id{1}, n1}}});
   }
 
   void start_secured(const kahuna::tests::certificate_folder& certs) {
@@ -116,7 +99,7 @@ struct fixture : gateway_on_port {
   }
 
   void judge_by(const access::access_record& record) {
-    caf::anon_send(gateway, access_changed{std::make_shared<const access::access_record>(record), true, true});
+    post(gateway, access_changed{std::make_shared<const access::access_record>(record), true, true});
   }
 
   // Returns when the request has reached the partition, so that requests keep their order.
@@ -173,7 +156,7 @@ CAF_TEST(a transaction manager reaches the log that carries a partition and gets
   start();
   const caf::scoped_actor log(sys, true);
   const caf::scoped_actor manager(sys, true);
-  caf::anon_send(gateway, partition_carried{partition_id{0}, caf::actor_cast<partition_handle>(log)});
+  post(gateway, partition_carried{partition_id{0}, caf::actor_cast<partition_handle>(log)});
   manager_requests asked;
   for (const std::uint64_t token : {7, 8}) {
     auto& request = asked.requests.emplace_back();
@@ -181,19 +164,20 @@ CAF_TEST(a transaction manager reaches the log that carries a partition and gets
     request.op = kv::get_request{.key = "k"};
     request.budget_ms = 30'000;
   }
-  manager->send(gateway, std::move(asked));
+  post(manager.ptr(), gateway, std::move(asked));
   log->receive(
-      [&](const carried_operations& carried) {
+      [&](const partition_message& message) {
+        const auto& carried = std::get<carried_operations>(message);
         CAF_REQUIRE_EQUAL(carried.by_partition.size(), 1u);
         const auto& operations = carried.by_partition.front();
         CAF_CHECK(operations.partition == partition_id{0});
         CAF_REQUIRE_EQUAL(operations.requests.size(), 2u);
         partition_replies replies;
         replies.replies.push_back({operations.requests.back().origin, error{errc::not_leader, "no"}});
-        caf::anon_send(gateway, std::move(replies));
+        post(gateway, std::move(replies));
       },
       caf::after(timeout) >> [] { CAF_ERROR("the log has got nothing"); });
-  manager->receive([](const manager_answers& answers) { CAF_CHECK_EQUAL(answers.replies.at(0).origin, 8u); },
+  manager->receive([](const transaction_manager_message& told) { CAF_CHECK_EQUAL(std::get<manager_answers>(told).replies.at(0).origin, 8u); },
                    caf::after(timeout) >> [] { CAF_ERROR("the manager has got nothing"); });
   CAF_CHECK_EQUAL(heard->asked(), 0u);
 }
@@ -217,7 +201,7 @@ CAF_TEST(a node that stops answers waiting requests at once) {
   start();
   const auto client = let_in(5);
   ask(*client, 1, watch_of("k"));
-  caf::anon_send(gateway, stop{});
+  post(gateway, stop{});
   const auto why = failure(*client, 1);
   CAF_CHECK(why.code == errc::unavailable);
   CAF_CHECK_EQUAL(why.message, "this node is stopping; ask another");
@@ -238,8 +222,8 @@ CAF_TEST(forwarded requests are answered at once if the connection for their ans
   gateway_wiring wiring;
   wiring.links[n2] = caf::actor_cast<link_handle>(link);
   gateway_on_port::start(std::move(settings), std::move(wiring));
-  caf::anon_send(gateway, link_changed{n2, true});
-  caf::anon_send(gateway, leaders_changed{{{partition_id{0}, term_id{1}, n2}}});
+  post(gateway, link_changed{n2, true});
+  post(gateway, leaders_changed{{{partition_id{0}, term_id{1}, n2}}});
   const auto client = let_in(5);
   const auto dial = [&] {
     auto node = std::make_unique<wire_client>(port);
@@ -252,7 +236,7 @@ CAF_TEST(forwarded requests are answered at once if the connection for their ans
   const auto forward = [&](std::uint64_t sequence, kv::operation op) {
     CAF_REQUIRE(client->send(sequence, std::move(op), milliseconds(60'000)));
     std::uint64_t token = 0;
-    link->receive([&](const forward_requests& forwarded) { token = forwarded.requests.front().token; },
+    link->receive([&](const link_message& told) { token = std::get<forward_requests>(told).requests.front().token; },
                   caf::after(timeout) >> [] { CAF_FAIL("nothing is forwarded"); });
     return token;
   };

@@ -4,7 +4,7 @@
 #include "caf/test/dsl.hpp"
 
 #include "core/replica/logs/epoch.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "tests/actor/actor_nodes.hpp"
 
@@ -33,7 +33,7 @@ cluster_handle cluster_behind(const network& net, node_id from, node_id to) {
 
 // In the place of a link: hands messages over, or loses them.
 link_handle::behavior_type wire(link_handle::pointer self, node_id from, node_id to, std::shared_ptr<network> net) {
-  return {
+  return {on_some<link_message>(
       [=](const peer_output& output) {
         if (net->unreachable.contains(from) || net->unreachable.contains(to) || net->deaf.contains({to, output.partition})) return;
         peer_input input;
@@ -41,26 +41,22 @@ link_handle::behavior_type wire(link_handle::pointer self, node_id from, node_id
         const auto there = net->raft_peers.find(to);
         if (there == net->raft_peers.end() || there->second.empty()) return;
         const auto& peer = there->second.at(output.partition.value);
-        net->delay.count() == 0 ? self->send(peer, std::move(input)) : self->delayed_send(peer, net->delay, std::move(input));
+        net->delay.count() == 0 ? post(self, peer, std::move(input)) : post(self, peer, std::move(input), net->delay);
       },
-      [](const raft::leadership_question&) {}, [](const forward_requests&) {}, [](const forward_replies&) {}, [](const leaders_changed&) {},
       [=](const messages::map_news& news) {
-        if (const auto there = cluster_behind(*net, from, to)) self->send(there, map_heard{from, news});
+        if (const auto there = cluster_behind(*net, from, to)) post(self, there, map_heard{from, news});
       },
       [=](const messages::group_order& order) {
-        if (const auto there = cluster_behind(*net, from, to)) self->send(there, group_ordered{from, order});
+        if (const auto there = cluster_behind(*net, from, to)) post(self, there, group_ordered{from, order});
       },
       [=](const messages::group_report& report) {
         net->reports.push_back(report);
-        if (const auto there = cluster_behind(*net, from, to)) self->send(there, group_reported{to, report});
+        if (const auto there = cluster_behind(*net, from, to)) post(self, there, group_reported{to, report});
       },
-      [](const messages::access_news&) {}, [](const messages::relayed_order&) {},
       [=](const messages::node_condition& condition) {
-        if (const auto there = cluster_behind(*net, from, to)) self->send(there, condition_heard{condition});
+        if (const auto there = cluster_behind(*net, from, to)) post(self, there, condition_heard{condition});
       },
-      [](const node_tick&) {},
-      [=](const stop&) { self->quit(); },
-  };
+      [=](const stop&) { self->quit(); })};
 }
 
 // In the place of the gateway: remembers what it is told.
@@ -72,8 +68,7 @@ struct told {
   std::uint64_t map_version = 0;
 };
 gateway_handle::behavior_type listening_gateway(gateway_handle::pointer self, std::shared_ptr<told> heard) {
-  return {
-      [](const gateway_wiring&) {},
+  return {on_some<gateway_message>(
       [=](const partition_replies& replies) {
         for (const auto& reply : replies.replies) CAF_REQUIRE(heard->replies.emplace(reply.origin, reply.response).second);
       },
@@ -81,24 +76,15 @@ gateway_handle::behavior_type listening_gateway(gateway_handle::pointer self, st
       [=](const manager_requests& asked) {
         manager_answers answers;
         for (const auto& request : asked.requests) answers.replies.push_back({request.token, error{errc::not_leader, "no way"}});
-        self->send(caf::actor_cast<transaction_manager_handle>(self->current_sender()), std::move(answers));
+        post(self, caf::actor_cast<transaction_manager_handle>(self->current_sender()), std::move(answers));
       },
       [=](const leaders_changed& news) {
         for (const auto& entry : news.partitions) heard->leaders[entry.partition] = entry;
       },
       [=](const members_remembered& done) { heard->remembered.push_back(done.connection); },
-      [](const partition_carried&) {},
-      [](const link_broken&) {},
-      [](const link_changed&) {},
-      [](const node_tick&) {},
       [=](const map_changed& news) { heard->map_version = news.map.version; },
-      [](const links_changed&) {},
-      [](const replicas_changed&) {},
       [=](const membership_answered& answered) { heard->changed.push_back(answered); },
-      [](const access_changed&) {},
-      [](const access_answered&) {}, [](const order_answered&) {},
-      [=](const stop&) { self->quit(); },
-  };
+      [=](const stop&) { self->quit(); })};
 }
 
 constexpr std::uint32_t partitions = 2;
@@ -207,7 +193,7 @@ struct fixture : test_coordinator_fixture<> {
     request.op = std::move(op);
     client_operations work;
     work.requests.push_back(std::move(request));
-    anon_send(nodes[at].hosted[partition], std::move(work));
+    post(nodes[at].hosted[partition], std::move(work));
     return origin;
   }
 
@@ -230,9 +216,9 @@ struct fixture : test_coordinator_fixture<> {
     const auto shared = await_leader(0);
     const auto own = await_leader(1);
     for (auto& [id, n] : nodes)
-      for (const auto& partition : n.hosted) anon_send(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
+      for (const auto& partition : n.hosted) post(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
     pass(std::chrono::milliseconds(200));
-    anon_send(nodes[own].hosted[1], log_move_ordered{{partition_id{1}, map.version + 1, {}}});
+    post(nodes[own].hosted[1], log_move_ordered{{partition_id{1}, map.version + 1, {}}});
     pass(std::chrono::milliseconds(200));
     CAF_CHECK_EQUAL(epoch_at(shared), 1u);
     return shared;
@@ -244,7 +230,7 @@ struct fixture : test_coordinator_fixture<> {
   void tell_who_is_up() {
     for (auto& [id, n] : nodes)
       for (auto& [other, its] : nodes)
-        if (other != id && n.is_up) anon_send(n.cluster, peer_seen{other, its.is_up});
+        if (other != id && n.is_up) post(n.cluster, peer_seen{other, its.is_up});
     run_jobs();
   }
 
@@ -301,7 +287,7 @@ CAF_TEST(a member that is dead is removed from all groups) {
   pass(std::chrono::milliseconds(200));
   const auto ask_to_remove = [&](node_id at, const std::string& name) -> std::optional<error> {
     nodes[at].heard->changed.clear();
-    anon_send(nodes[at].cluster, membership_asked{7, {9, routing::remove_member{name}}});
+    post(nodes[at].cluster, membership_asked{7, {9, routing::remove_member{name}}});
     pass(std::chrono::milliseconds(100));
     CAF_REQUIRE_EQUAL(nodes[at].heard->changed.size(), 1u);
     CAF_CHECK_EQUAL(nodes[at].heard->changed[0].connection, 7u);
@@ -348,7 +334,7 @@ CAF_TEST(a group reports although its rounds take longer than orders are apart) 
   slow.pass(std::chrono::milliseconds(500));
   slow.net->reports.clear();
   for (int i = 0; i < 20; ++i) {
-    anon_send(slow.nodes[leader].cluster, group_ordered{driver, {partition_id{1}, slow.map.version, slow.map.placements[1].voters}});
+    post(slow.nodes[leader].cluster, group_ordered{driver, {partition_id{1}, slow.map.version, slow.map.placements[1].voters}});
     slow.pass(std::chrono::milliseconds(100));
   }
   CAF_CHECK(slow.net->reports.size() >= 5);
@@ -364,8 +350,8 @@ CAF_TEST(a group is settled when it has committed the order or a later one) {
     net->reports.clear();
     auto newer = map;
     newer.version = version;
-    anon_send(nodes[leader].cluster, map_heard{driver, {version, newer}});
-    anon_send(nodes[leader].cluster, group_ordered{driver, {partition_id{1}, version, map.placements[1].voters}});
+    post(nodes[leader].cluster, map_heard{driver, {version, newer}});
+    post(nodes[leader].cluster, group_ordered{driver, {partition_id{1}, version, map.placements[1].voters}});
     run_jobs();
     pass(time);
     CAF_REQUIRE_EQUAL(net->reports.size(), 1u);
@@ -382,8 +368,8 @@ CAF_TEST(a group is settled when it has committed the order or a later one) {
   const auto& peer = net->raft_peers[leader].at(1);
   raft_inputs transfer;
   transfer.inputs.push_back(raft::transfer_leadership{driver});
-  anon_send(peer, std::move(transfer));
-  anon_send(peer, group_ordered{driver, {partition_id{1}, map.version + 3, map.placements[1].voters}});
+  post(peer, std::move(transfer));
+  post(peer, group_ordered{driver, {partition_id{1}, map.version + 3, map.placements[1].voters}});
   run_jobs();
   CAF_REQUIRE_EQUAL(net->reports.size(), 1u);
   CAF_CHECK_EQUAL(net->reports.front().version, map.version + 3);
@@ -395,9 +381,9 @@ CAF_TEST(an order that is older than the map changes nothing) {
   pass(std::chrono::milliseconds(200));
   auto newer = map;
   newer.version += 5;
-  anon_send(nodes[leader].cluster, map_heard{node_id{leader.value % 3 + 1}, {newer.version, newer}});
+  post(nodes[leader].cluster, map_heard{node_id{leader.value % 3 + 1}, {newer.version, newer}});
   const auto voters_after = [&](std::uint64_t version) {
-    anon_send(nodes[leader].cluster, group_ordered{leader, {partition_id{1}, version, {leader}}});
+    post(nodes[leader].cluster, group_ordered{leader, {partition_id{1}, version, {leader}}});
     pass(std::chrono::milliseconds(500));
     self->send(net->raft_peers[leader].at(1), get_status{});
     run_jobs();
@@ -499,7 +485,7 @@ CAF_TEST(a leadership is handed over at once and nothing is lost) {
   const node_id to{old_leader.value % 3 + 1};
   raft_inputs order;
   order.inputs.emplace_back(raft::transfer_leadership{to});
-  anon_send(net->raft_peers[old_leader].at(1), std::move(order));
+  post(net->raft_peers[old_leader].at(1), std::move(order));
   for (int i = 5; i < 10; ++i) writes.push_back(set(old_leader, 1, "k", std::to_string(i), ++sequence));
   // Without a tick: nothing of it waits for a timeout.
   run_jobs();
@@ -521,7 +507,7 @@ CAF_TEST(a node that is about to stop leads nothing any more) {
   static_cast<void>(await_leader(1));
   pass(std::chrono::milliseconds(200));
   const auto leaving = leader_of(0);
-  anon_send(nodes[leaving].cluster, hand_over_all{});
+  post(nodes[leaving].cluster, hand_over_all{});
   run_jobs();
   for (std::uint32_t p = 0; p < partitions; ++p) CAF_CHECK(leader_of(p) != leaving && leader_of(p) != no_node);
   // Also not when the others go: it does not campaign.
@@ -538,7 +524,7 @@ CAF_TEST(leaders spread and take ephemeral keys along) {
   if (leader_of(1) != crowded) {
     raft_inputs order;
     order.inputs.emplace_back(raft::transfer_leadership{crowded});
-    anon_send(net->raft_peers[leader_of(1)].at(1), std::move(order));
+    post(net->raft_peers[leader_of(1)].at(1), std::move(order));
     run_jobs();
   }
   CAF_REQUIRE(leader_of(1) == crowded);
@@ -552,7 +538,7 @@ CAF_TEST(leaders spread and take ephemeral keys along) {
     CAF_REQUIRE_EQUAL(answer(crowded, write), "r0");
   }
   for (auto& [id, n] : nodes)
-    for (auto& [other, link] : n.links) anon_send(n.cluster, peer_seen{other, true});
+    for (auto& [other, link] : n.links) post(n.cluster, peer_seen{other, true});
   pass(std::chrono::milliseconds(12'000));
   CAF_CHECK(leader_of(0) != leader_of(1));
   kv::get_request get;
@@ -571,8 +557,8 @@ CAF_TEST(a broken connection to the leader is as good as a timeout) {
   kill(old_leader);
   for (auto& [id, n] : nodes) {
     if (!n.is_up) continue;
-    anon_send(n.cluster, peer_seen{old_leader, true});
-    anon_send(n.cluster, peer_seen{old_leader, false});
+    post(n.cluster, peer_seen{old_leader, true});
+    post(n.cluster, peer_seen{old_leader, false});
   }
   pass(std::chrono::milliseconds(380));
   for (std::uint32_t p = 0; p < partitions; ++p) CAF_CHECK(leader_of(p) != no_node && leader_of(p) != old_leader);
@@ -699,8 +685,8 @@ CAF_TEST(what is waiting is written with one sync) {
   write.number = 1;
   write.state = raft::hard_state{term_id{100}, node_id{1}};
   auto self_handle = nodes[leader].log_writer;
-  anon_send(self_handle, append_to_log{partition_id{7}, write});
-  anon_send(self_handle, append_to_log{partition_id{8}, write});
+  post(self_handle, append_to_log{partition_id{7}, write});
+  post(self_handle, append_to_log{partition_id{8}, write});
   // In the order of their arrival: the lot is for others.
   sched.run();
   CAF_CHECK_EQUAL(device.added, added + 2);
@@ -710,15 +696,17 @@ CAF_TEST(what is waiting is written with one sync) {
 CAF_TEST(what comes while a batch is on its way is the next batch) {
   const auto batches = std::make_shared<std::vector<std::size_t>>();
   const log_disk_handle disk = sys.spawn([batches]() -> log_disk_handle::behavior_type {
-    return {[=](const log_batch& batch) { batches->push_back(batch.writes.size()); }, [](const member_note_asked&) {},
-            [](const replica_record_asked&) {}, [](const stop&) {}};
+    return {on_some<log_disk_message>(
+        [=](const log_batch& batch) { batches->push_back(batch.writes.size()); }),
+        [](const member_note_asked&) {},
+        [](const replica_record_asked&) {}};
   });
   const auto writer = sys.spawn(log_writer_actor, disk, &silent_metrics(), nodes[node_id{1}].data_keeper, std::size_t{1} << 20,
                                 std::make_shared<next_log_batch>());
   const auto append = [&](std::uint32_t partition) {
     raft::log_write write;
     write.number = 1;
-    anon_send(writer, append_to_log{partition_id{partition}, write});
+    post(writer, append_to_log{partition_id{partition}, write});
   };
   append(1);
   sched.run();
@@ -726,15 +714,15 @@ CAF_TEST(what comes while a batch is on its way is the next batch) {
   append(3);
   sched.run();
   CAF_CHECK((*batches == std::vector<std::size_t>{1}));
-  anon_send(writer, log_batch_synced{});
+  post(writer, log_batch_synced{});
   sched.run();
   CAF_CHECK((*batches == std::vector<std::size_t>{1, 2}));
   // What must come after everything that was to be written before does not wait for the batch that is on its way.
   append(4);
-  anon_send(writer, record_replica{partition_id{1}, false});
+  post(writer, record_replica{partition_id{1}, false});
   sched.run();
   CAF_CHECK((*batches == std::vector<std::size_t>{1, 2, 1}));
-  anon_send(writer, stop{});
+  post(writer, stop{});
   sched.run();
 }
 
@@ -773,13 +761,13 @@ CAF_TEST(what comes during a sync is written right after it and in its order) {
   const auto append = [&](std::uint32_t partition, std::uint64_t number) {
     raft::log_write write;
     write.number = number;
-    anon_send(writer, append_to_log{partition_id{partition}, write});
+    post(writer, append_to_log{partition_id{partition}, write});
     sched.run();
   };
   const auto device = std::make_shared<scripted_device>([&] {
     append(1, 2);
     append(2, 1);
-    anon_send(writer, record_replica{partition_id{5}, true});
+    post(writer, record_replica{partition_id{5}, true});
     sched.run();
     // After the record, although the disk has not begun that yet.
     append(1, 3);
@@ -789,7 +777,7 @@ CAF_TEST(what comes during a sync is written right after it and in its order) {
   writer = sys.spawn(log_writer_actor, disk, &silent_metrics(), nodes[node_id{1}].data_keeper, std::size_t{1} << 20, next);
   append(1, 1);
   CAF_CHECK((device->done == std::vector<std::string>{"1#1 ", "1#2 2#1 ", "record 5", "1#3 ", ""}));
-  anon_send(writer, stop{});
+  post(writer, stop{});
   sched.run();
 }
 
@@ -797,11 +785,13 @@ CAF_TEST(large writes take turns and small ones pass them) {
   using batch_partitions = std::vector<std::uint32_t>;
   const auto batches = std::make_shared<std::vector<batch_partitions>>();
   const log_disk_handle disk = sys.spawn([batches]() -> log_disk_handle::behavior_type {
-    return {[=](const log_batch& batch) {
+    return {on_some<log_disk_message>(
+        [=](const log_batch& batch) {
               batches->emplace_back();
               for (const auto& write : batch.writes) batches->back().push_back(write.partition.value);
-            },
-            [](const member_note_asked&) {}, [](const replica_record_asked&) {}, [](const stop&) {}};
+            }),
+        [](const member_note_asked&) {},
+        [](const replica_record_asked&) {}};
   });
   const auto writer = sys.spawn(log_writer_actor, disk, &silent_metrics(), nodes[node_id{1}].data_keeper, std::size_t{1} << 30,
                                 std::make_shared<next_log_batch>());
@@ -809,7 +799,7 @@ CAF_TEST(large writes take turns and small ones pass them) {
     raft::log_write write;
     write.number = 1;
     write.entries.push_back({term_id{1}, log_index{1}, raft::entry_kind::command, shared_bytes(std::string(bytes, 'v'))});
-    anon_send(writer, append_to_log{partition_id{partition}, write});
+    post(writer, append_to_log{partition_id{partition}, write});
   };
   append(1, 900 << 10);
   append(2, 900 << 10);
@@ -818,24 +808,24 @@ CAF_TEST(large writes take turns and small ones pass them) {
   append(4, 900 << 10);
   sched.run();
   for (int i = 0; i < 3; ++i) {
-    anon_send(writer, log_batch_synced{});
+    post(writer, log_batch_synced{});
     sched.run();
   }
   CAF_CHECK((*batches == std::vector<batch_partitions>{{1, 3}, {2, 2}, {4}}));
-  anon_send(writer, stop{});
+  post(writer, stop{});
   sched.run();
 }
 
 CAF_TEST(the log says when it has noted by which data a node was met) {
   auto& n = nodes[node_id{1}];
   const std::vector<routing::acquaintance> met{{node_id{2}, 11}, {node_id{3}, 12}};
-  caf::send_as(n.gateway, n.log_writer, remember_members{7, 0, met});
+  post(n.log_writer, remember_members{7, 0, met, n.gateway});
   run_jobs();
   n.log_disk->lose_unsynced();
   CAF_CHECK((n.heard->remembered == std::vector<std::uint64_t>{7}));
   CAF_CHECK(*n.log->met_members() == met);
   // With nothing to be written it still comes after all that was.
-  caf::send_as(n.gateway, n.log_writer, remember_members{8, 0, {}});
+  post(n.log_writer, remember_members{8, 0, {}, n.gateway});
   run_jobs();
   CAF_CHECK((n.heard->remembered == std::vector<std::uint64_t>{7, 8}));
 }
@@ -845,7 +835,7 @@ CAF_TEST(the cluster knows where its replicas stand) {
   static_cast<void>(await_leader(1));
   pass(std::chrono::milliseconds(200));
   auto& n = nodes[node_id{1}];
-  anon_send(n.cluster, peer_seen{node_id{2}, true});
+  post(n.cluster, peer_seen{node_id{2}, true});
   run_jobs();
   self->send(n.cluster, get_status{});
   run_jobs();
@@ -895,12 +885,12 @@ CAF_TEST(a replica that hears nothing of its group leaves its log by an entry of
   const auto shared = await_leader(0);
   const auto own = await_leader(1);
   for (auto& [id, n] : nodes)
-    for (const auto& partition : n.hosted) anon_send(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
+    for (const auto& partition : n.hosted) post(partition, logs_told{std::make_shared<std::vector<partition_handle>>(n.hosted)});
   pass(std::chrono::milliseconds(200));
   node_id late{1};
   while (late == shared || late == own) ++late;
   net->deaf.insert({late, partition_id{1}});
-  anon_send(nodes[own].hosted[1], log_move_ordered{{partition_id{1}, map.version + 1, {}}});
+  post(nodes[own].hosted[1], log_move_ordered{{partition_id{1}, map.version + 1, {}}});
   pass(std::chrono::milliseconds(100));
   static_cast<void>(set(shared, 1, "k", "v", 1));
   static_cast<void>(set(shared, 0, "k", "v", 2));
@@ -932,7 +922,7 @@ CAF_TEST(a partition does not return to its own log by a map with other voters) 
   const auto shared = group.share_log();
   const auto order = [&](const std::vector<node_id>& voters) {
     const auto version = group.map.version + 2;
-    anon_send(group.nodes[shared].hosted[0], log_move_ordered{{partition_id{1}, version, {voters, {}, {}, version}}});
+    post(group.nodes[shared].hosted[0], log_move_ordered{{partition_id{1}, version, {voters, {}, {}, version}}});
     group.pass(std::chrono::milliseconds(100));
   };
   order({node_id{1}, node_id{2}});
@@ -946,7 +936,7 @@ CAF_TEST(a late order to return does not count for a later stay in the shared lo
   const auto shared = group.share_log();
   const auto epoch_after_order = [&](std::uint64_t later_by, const std::vector<node_id>& voters) {
     const auto version = group.map.version + later_by;
-    for (auto& [id, n] : group.nodes) anon_send(n.hosted[1], log_move_ordered{{partition_id{1}, version, {voters, {}, {}, version}}});
+    for (auto& [id, n] : group.nodes) post(n.hosted[1], log_move_ordered{{partition_id{1}, version, {voters, {}, {}, version}}});
     group.pass(std::chrono::milliseconds(1000));
     return group.epoch_at(shared);
   };
@@ -969,7 +959,7 @@ CAF_TEST(a damaged partition that can not join the shared log takes that out of 
     return has_caught_up;
   };
   CAF_CHECK(serves());
-  anon_send(nodes[hurt].hosted[0], move_step{{partition_id{1}, replica::damage_reported{{errc::data_corrupted, "a record is damaged"}}}, {}});
+  post(nodes[hurt].hosted[0], move_step{{partition_id{1}, replica::damage_reported{{errc::data_corrupted, "a record is damaged"}}}, {}});
   pass(std::chrono::milliseconds(100));
   CAF_CHECK(!serves());
 }
@@ -989,7 +979,7 @@ CAF_TEST(whoever waits for a change hears of it unless they are gone or the lead
   const auto gone = ask(leader, 0, watch_of("k"), 2);
   const auto staying = ask(leader, 0, watch_of("k"), 3);
   const auto quiet = ask(leader, 0, watch_of("q"), 4);
-  anon_send(nodes[leader].hosted[0], requesters_gone{{gone}});
+  post(nodes[leader].hosted[0], requesters_gone{{gone}});
   pass(std::chrono::milliseconds(300));
   for (const auto origin : {gone, staying, quiet}) CAF_CHECK_EQUAL(answer(leader, origin), "none");
   set(leader, 0, "k", "w", 5);
@@ -1003,7 +993,7 @@ CAF_TEST(whoever waits for a change hears of it unless they are gone or the lead
 
   raft_inputs order;
   order.inputs.emplace_back(raft::transfer_leadership{leader == node_id{1} ? node_id{2} : node_id{1}});
-  anon_send(nodes[leader].raft_peers[0], std::move(order));
+  post(nodes[leader].raft_peers[0], std::move(order));
   pass(std::chrono::milliseconds(500));
   CAF_CHECK_EQUAL(answer(leader, quiet), "not_leader");
 }

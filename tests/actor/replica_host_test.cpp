@@ -12,6 +12,7 @@
 #include "actors/partition/replica_host_actor.hpp"
 #include "persistence/memory_store.hpp"
 #include "persistence/raft_log_store.hpp"
+#include "tests/actor/stand_in.hpp"
 
 using namespace kahuna;
 using namespace kahuna::actors;
@@ -21,30 +22,23 @@ namespace {
 constexpr node_id self_id{4};
 
 raft_peer_handle::behavior_type idle_raft_peer(raft_peer_handle::pointer) {
-  return {[](const partition_outputs&) {}, [](const raft_inputs&) {},   [](const peer_input&) {},
-          [](const group_ordered&) {},     [](const links_changed&) {}, [](const log_persisted&) {},
-          [](const node_tick&) {},         [](const get_status&) { return replica_status{}; },
-          [](const drain&) {}};
+  return {on_some<raft_peer_message>(),
+      [](const get_status&) { return replica_status{}; }};
 }
 
 // Ends when it is told to, and its raft_peer with it, unless that has still something to do.
 enum class raft_peer_end : std::uint8_t { with_its_partition, later };
 partition_handle::behavior_type idle_partition(partition_handle::pointer self, raft_peer_handle raft_peer, raft_peer_end end) {
   if (end == raft_peer_end::with_its_partition) self->link_to(raft_peer);
-  return {[](const client_operations&) {}, [](const pause_ended&) {}, [](const requesters_gone&) {},      [](const raft_events&) {},      [](const reads_judged&) {}, [](const manager_answers&) {}, [](const carried_operations&) {}, [](const snapshot_work&) {},
-          [](const prepare_flush&) {},     [](const data_flushed&) {},
-          [](const joint_commit_asked&) {}, [](const move_step&) {}, [](const logs_told&) {},
-          [](const log_move_ordered&) {}, [](const group_ordered&) {}, [](const group_reported&) {},
-          [](const system_operation&) {}, [](const room_changed&) {}, [](const sweep_tick&) {},
-          [](const get_status&) { return partition_status{}; }, [](const get_status_of&) { return partition_status{}; },
-          [=](const stop&) { self->quit(caf::exit_reason::user_shutdown); },
-          [](const drain&) {}};
+  return {on_some<partition_message>(
+      [=](const stop&) { self->quit(caf::exit_reason::user_shutdown); }),
+      [](const get_status&) { return partition_status{}; },
+      [](const get_status_of&) { return partition_status{}; }};
 }
 
 link_handle::behavior_type idle_link(link_handle::pointer self) {
-  return {[](const peer_output&) {},           [](const raft::leadership_question&) {}, [](const forward_requests&) {},    [](const forward_replies&) {}, [](const leaders_changed&) {},
-          [](const messages::map_news&) {},    [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const messages::relayed_order&) {},
-          [](const node_tick&) {},             [=](const stop&) { self->quit(); }};
+  return {on_some<link_message>(
+      [=](const stop&) { self->quit(); })};
 }
 
 struct told {
@@ -55,22 +49,18 @@ struct told {
 };
 
 gateway_handle::behavior_type listening_gateway(gateway_handle::pointer, std::shared_ptr<told> heard) {
-  return {[](const gateway_wiring&) {},  [](const partition_replies&) {}, [](const manager_requests&) {}, [](const leaders_changed&) {},
-          [](const members_remembered&) {}, [](const partition_carried&) {}, [](const link_broken&) {},       [](const link_changed&) {},
-          [=](const map_changed& news) { heard->map_version = news.map.version; },
-          [](const links_changed&) {},
-          [=](const replicas_changed& news) {
+  return {on_some<gateway_message>(
+      [=](const map_changed& news) { heard->map_version = news.map.version; },
+      [=](const replicas_changed& news) {
             heard->by_gateway.clear();
             for (const auto& [id, partition] : news.partitions) heard->by_gateway.insert(id);
           },
-          [=](const membership_answered& answered) { heard->replies.push_back(answered.reply); },
-          [](const access_changed&) {}, [](const access_answered&) {}, [](const order_answered&) {},
-          [](const node_tick&) {}, [](const stop&) {}};
+      [=](const membership_answered& answered) { heard->replies.push_back(answered.reply); })};
 }
 
 data_keeper_handle::behavior_type listening_keeper(data_keeper_handle::pointer, std::shared_ptr<told> heard) {
-  return {[=](const hosted_partitions& hosted) { heard->kept = hosted.partitions.size(); }, [](const log_grown&) {},
-          [](const flush_data&) {}, [](const stop&) {}, [](const drain&) {}};
+  return {on_some<data_keeper_message>(
+      [=](const hosted_partitions& hosted) { heard->kept = hosted.partitions.size(); })};
 }
 
 struct fixture : test_coordinator_fixture<> {
@@ -114,7 +104,7 @@ struct fixture : test_coordinator_fixture<> {
   }
 
   ~fixture() {
-    anon_send(host, stop{});
+    post(host, stop{});
     for (const auto& handle : {caf::actor_cast<caf::actor>(cluster), caf::actor_cast<caf::actor>(gateway), caf::actor_cast<caf::actor>(writer),
                                caf::actor_cast<caf::actor>(keeper)})
       anon_send_exit(handle, caf::exit_reason::kill);
@@ -123,7 +113,7 @@ struct fixture : test_coordinator_fixture<> {
 
   void tell() {
     ++map.version;
-    anon_send(host, map_changed{map});
+    post(host, map_changed{map});
     run();
   }
 
@@ -187,11 +177,11 @@ CAF_TEST(what a map wants is made and known to everybody) {
   CAF_CHECK(heard->by_gateway == std::set<partition_id>{partition_id{2}});
   CAF_CHECK_EQUAL(heard->kept, 1u);
   // The same again, and older news, change nothing.
-  anon_send(host, map_changed{map});
+  post(host, map_changed{map});
   auto older = map;
   older.version = 1;
   older.placements[2].target.clear();
-  anon_send(host, map_changed{older});
+  post(host, map_changed{older});
   run();
   CAF_CHECK_EQUAL(openings, 1);
   CAF_CHECK(heard->by_gateway.contains(partition_id{2}));
@@ -233,7 +223,7 @@ CAF_TEST(the replica of the shared log stops only after the others have heard th
   tell();
   map.placements[0].target.clear();
   ++map.version;
-  anon_send(host, map_changed{map});
+  post(host, map_changed{map});
   // All actors but the other partition's take their turns.
   const auto run_others = [&] {
     for (const auto& actor : {caf::actor_cast<caf::actor>(host), caf::actor_cast<caf::actor>(partitions.at(partition_id{0}))})
@@ -252,8 +242,8 @@ CAF_TEST(a node stops while a replica waits for that of the shared log to go) {
   tell();
   for (const std::uint32_t p : {0u, 2u}) map.placements[p].target.clear();
   ++map.version;
-  anon_send(host, map_changed{map});
-  anon_send(host, stop{});
+  post(host, map_changed{map});
+  post(host, stop{});
   self->monitor(host);
   run();
   CAF_CHECK(!self->mailbox().empty());
@@ -263,20 +253,19 @@ CAF_TEST(a node stops while a replica waits for that of the shared log to go) {
 CAF_TEST(a version is told to be settled when all is made and dropped that it wants) {
   std::map<std::uint64_t, bool> was_recorded;  // the replica of partition 2, by the version that was told
   const link_handle link = sys.spawn([&](link_handle::pointer) -> link_handle::behavior_type {
-    return {[](const peer_output&) {}, [](const raft::leadership_question&) {}, [](const forward_requests&) {}, [](const forward_replies&) {}, [](const leaders_changed&) {},
-            [&](const messages::map_news& news) { was_recorded.emplace(news.settled_version, is_recorded(2)); },
-            [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const messages::relayed_order&) {}, [](const node_tick&) {}, [](const stop&) {}};
+    return {on_some<link_message>(
+        [&](const messages::map_news& news) { was_recorded.emplace(news.settled_version, is_recorded(2)); })};
   });
   cluster_wiring wiring;
   wiring.gateway = gateway;
   wiring.links[node_id{1}] = link;
   wiring.log_writer = writer;
   wiring.replica_host = host;
-  anon_send(cluster, wiring);
+  post(cluster, wiring);
   sched.run();
   const auto tell_without_ticks = [&] {
     ++map.version;
-    anon_send(host, map_changed{map});
+    post(host, map_changed{map});
     sched.run();
   };
   map.placements[2].target = {node_id{1}, node_id{3}, self_id};
@@ -286,7 +275,7 @@ CAF_TEST(a version is told to be settled when all is made and dropped that it wa
   map.placements[2].target.clear();
   tell_without_ticks();
   CAF_CHECK((was_recorded == std::map<std::uint64_t, bool>{{made, true}, {map.version, false}}));
-  anon_send(cluster, stop{});
+  post(cluster, stop{});
   anon_send_exit(link, caf::exit_reason::kill);
 }
 
@@ -294,14 +283,13 @@ CAF_TEST(a version is told to be settled when all is made and dropped that it wa
 CAF_TEST(nothing is told to be settled before the log has recorded it) {
   std::vector<record_replica> records;
   const log_writer_handle slow = sys.spawn([&](log_writer_handle::pointer) -> log_writer_handle::behavior_type {
-    return {[](const append_to_log&) {}, [](const log_batch_synced&) {}, [](const remember_members&) {},
-            [&](const record_replica& record) { records.push_back(record); }, [](const node_tick&) {}, [](const stop&) {}, [](const drain&) {}};
+    return {on_some<log_writer_message>(
+        [&](const record_replica& record) { records.push_back(record); })};
   });
   std::uint64_t settled = 0;
   const link_handle link = sys.spawn([&](link_handle::pointer) -> link_handle::behavior_type {
-    return {[](const peer_output&) {}, [](const raft::leadership_question&) {}, [](const forward_requests&) {}, [](const forward_replies&) {}, [](const leaders_changed&) {},
-            [&](const messages::map_news& news) { settled = std::max(settled, news.settled_version); },
-            [](const messages::group_order&) {}, [](const messages::group_report&) {}, [](const messages::node_condition&) {}, [](const messages::access_news&) {}, [](const messages::relayed_order&) {}, [](const node_tick&) {}, [](const stop&) {}};
+    return {on_some<link_message>(
+        [&](const messages::map_news& news) { settled = std::max(settled, news.settled_version); })};
   });
   const auto slow_host = sys.spawn(replica_host_actor, host_settings(), replica_host_peers{cluster, gateway, keeper, slow});
   cluster_wiring wiring;
@@ -309,17 +297,17 @@ CAF_TEST(nothing is told to be settled before the log has recorded it) {
   wiring.links[node_id{1}] = link;
   wiring.log_writer = slow;
   wiring.replica_host = slow_host;
-  anon_send(cluster, wiring);
+  post(cluster, wiring);
   const auto tell_slow_host = [&] {
     ++map.version;
-    anon_send(slow_host, map_changed{map});
+    post(slow_host, map_changed{map});
     sched.run();
   };
   const auto record = [&](bool is_hosted) {
     CAF_REQUIRE_EQUAL(records.size(), 1u);
     CAF_CHECK_EQUAL(records.front().is_hosted, is_hosted);
     records.clear();
-    anon_send(slow_host, replica_recorded{partition_id{2}, is_hosted});
+    post(slow_host, replica_recorded{partition_id{2}, is_hosted});
     sched.run();
   };
   for (const bool is_made : {true, false}) {
@@ -333,8 +321,8 @@ CAF_TEST(nothing is told to be settled before the log has recorded it) {
     record(is_made);
     CAF_CHECK_EQUAL(settled, map.version);
   }
-  anon_send(slow_host, stop{});
-  anon_send(cluster, stop{});
+  post(slow_host, stop{});
+  post(cluster, stop{});
   for (const auto& handle : {caf::actor_cast<caf::actor>(link), caf::actor_cast<caf::actor>(slow)}) anon_send_exit(handle, caf::exit_reason::kill);
   sched.run();
 }
@@ -352,10 +340,10 @@ CAF_TEST(a replica is recorded as dropped behind all that it had written) {
   write.number = 1;
   write.state = raft::hard_state{term_id{9}, node_id{1}};
   write.entries = {raft::log_entry{term_id{9}, log_index{1}, raft::entry_kind::command, "late"}};
-  self->send(writer, append_to_log{partition_id{2}, std::move(write)});
+  post(self.ptr(), writer, append_to_log{partition_id{2}, std::move(write)});
   anon_send_exit(raft_peers.at(partition_id{2}), caf::exit_reason::user_shutdown);
   run();
-  self->receive([](const log_persisted& done) { CAF_CHECK_EQUAL(done.write_number, 1u); });
+  self->receive([](const raft_peer_message& done) { CAF_CHECK_EQUAL(std::get<log_persisted>(done).write_number, 1u); });
   CAF_CHECK(!is_recorded(2));
   const auto left = log->load(partition_id{2}, {});
   CAF_REQUIRE(left.has_value());
@@ -393,21 +381,21 @@ CAF_TEST(a map that is heard of before the node has started is not lost) {
   ++newer.next_node;
   newer.placements[2].target = {node_id{1}, node_id{3}, self_id};
   ++newer.version;
-  anon_send(starting, map_heard{node_id{1}, {newer.version, newer}});
+  post(starting, map_heard{node_id{1}, {newer.version, newer}});
   run();
   // Those that there are come with the wiring: a second one to the same node would tell of connections that nobody uses.
   CAF_CHECK_EQUAL(links_made, 0);
   std::map<node_id, link_handle> links;
   for (std::uint32_t peer = 1; peer <= 3; ++peer) links[node_id{peer}] = sys.spawn(idle_link);
-  anon_send(host, map_changed{map});
-  anon_send(starting, cluster_wiring{gateway, links, {}, {}, writer, host});
+  post(host, map_changed{map});
+  post(starting, cluster_wiring{gateway, links, {}, {}, writer, host});
   sched.run();
   CAF_CHECK_EQUAL(links_made, 1);
   CAF_CHECK_EQUAL(remembered, newer.version);
   CAF_CHECK_EQUAL(heard->map_version, newer.version);
   CAF_CHECK(is_recorded(2));
   CAF_CHECK_EQUAL(openings, 1);
-  anon_send(starting, stop{});
+  post(starting, stop{});
   run();
 }
 
@@ -418,29 +406,29 @@ CAF_TEST(a replica that is gone leads nothing) {
     held.raft_peers[partition_id{p}] = sys.spawn(idle_raft_peer);
     held.partitions[partition_id{p}] = sys.spawn(idle_partition, held.raft_peers[partition_id{p}], raft_peer_end::with_its_partition);
   }
-  anon_send(wired, cluster_wiring{gateway, {}, held.raft_peers, held.partitions, writer, host});
-  for (const std::uint32_t p : {0u, 2u}) anon_send(wired, leaders_changed{{{partition_id{p}, term_id{9}, self_id}}});
+  post(wired, cluster_wiring{gateway, {}, held.raft_peers, held.partitions, writer, host});
+  for (const std::uint32_t p : {0u, 2u}) post(wired, leaders_changed{{{partition_id{p}, term_id{9}, self_id}}});
   sched.run();
-  anon_send(wired, replicas_changed{});
-  anon_send(wired, leaders_heard{{{partition_id{2}, term_id{9}, node_id{1}}}});
-  anon_send(wired, membership_asked{7, {9, routing::remove_member{"n1"}}});
+  post(wired, replicas_changed{});
+  post(wired, leaders_heard{{{partition_id{2}, term_id{9}, node_id{1}}}});
+  post(wired, membership_asked{7, {9, routing::remove_member{"n1"}}});
   sched.run();
   CAF_REQUIRE_EQUAL(heard->replies.size(), 1u);
   CAF_CHECK(heard->replies[0].refusal && heard->replies[0].refusal->code == errc::not_leader);
   CAF_CHECK(leader_known_to(wired, 0) == no_node);
   CAF_CHECK(leader_known_to(wired, 2) == node_id{1});
-  anon_send(wired, stop{});
-  for (const auto& [id, partition] : held.partitions) anon_send(partition, stop{});
+  post(wired, stop{});
+  for (const auto& [id, partition] : held.partitions) post(partition, stop{});
   run();
 }
 
 // Its group let it go while it was down, in a term that it had begun alone.
 CAF_TEST(the word of a leader counts for a node whose own replica is of a later term and knows nobody) {
-  anon_send(cluster, leaders_changed{{{partition_id{2}, term_id{9}, no_node}}});
-  anon_send(cluster, leaders_heard{{{partition_id{2}, term_id{8}, node_id{1}}}});
+  post(cluster, leaders_changed{{{partition_id{2}, term_id{9}, no_node}}});
+  post(cluster, leaders_heard{{{partition_id{2}, term_id{8}, node_id{1}}}});
   CAF_CHECK(leader_known_to(cluster, 2) == node_id{1});
-  anon_send(cluster, leaders_changed{{{partition_id{2}, term_id{10}, node_id{3}}}});
-  anon_send(cluster, leaders_heard{{{partition_id{2}, term_id{8}, node_id{1}}}});
+  post(cluster, leaders_changed{{{partition_id{2}, term_id{10}, node_id{3}}}});
+  post(cluster, leaders_heard{{{partition_id{2}, term_id{8}, node_id{1}}}});
   CAF_CHECK(leader_known_to(cluster, 2) == node_id{3});
 }
 

@@ -7,6 +7,7 @@
 
 #include "client/internal/client_core.hpp"
 #include "client/internal/whole_list.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "messages/connection/handshake.hpp"
 #include "tests/fuzz/byte_source.hpp"
 #include "tests/fuzz/codec_check.hpp"

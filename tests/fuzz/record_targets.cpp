@@ -5,6 +5,7 @@
 
 #include "core/kv/mvcc/write_batch.hpp"
 #include "core/raft/raft_types.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/raft_log_store.hpp"
 #include "persistence/record.hpp"

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/base/check.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 #include "persistence/raft_log_store.hpp"

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "messages/codec/portable_archive.hpp"
 #include "messages/connection/frame.hpp"
 #include "messages/protocol.hpp"
 

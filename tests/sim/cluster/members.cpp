@@ -5,7 +5,7 @@
 
 #include "core/base/check.hpp"
 #include "core/replica/logs/epoch.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "tests/sim/cluster/node.hpp"
 
 namespace kahuna::testing {

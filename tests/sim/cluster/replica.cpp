@@ -6,7 +6,7 @@
 #include "core/base/check.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/replica/logs/joint_entry.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/codec/receipts.hpp"
 #include "tests/sim/cluster/node.hpp"
 

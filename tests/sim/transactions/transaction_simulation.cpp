@@ -6,7 +6,7 @@
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/api/answer_digest.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/codec/receipts.hpp"
 
 namespace kahuna::testing {

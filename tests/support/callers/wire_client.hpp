@@ -19,9 +19,9 @@ namespace kahuna::testing {
 // A frame's bytes: header, kind and the body's encoding.
 template <class Body>
 std::string frame_bytes(messages::frame_kind kind, const Body& body) {
-  std::string bytes;
+  std::vector<char> bytes;
   messages::append_frame(bytes, kind, body);
-  return bytes;
+  return {bytes.begin(), bytes.end()};
 }
 
 // Any bytes as a frame with a right length.

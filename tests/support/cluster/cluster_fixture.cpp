@@ -274,9 +274,9 @@ std::optional<cluster_view> cluster::view_over_tls(int node) const {
   const auto welcome = asking.shake_hands(static_cast<std::uint64_t>(process_id(node)), patience);
   if (!welcome) return std::nullopt;
   // The node may be of an earlier release.
-  std::string question;
+  std::vector<char> question;
   messages::append_frame(question, messages::frame_kind::cluster_request, messages::cluster_request{1, {}}, welcome->version);
-  if (!asking.say(question)) return std::nullopt;
+  if (!asking.say({question.begin(), question.end()})) return std::nullopt;
   std::optional<messages::cluster_reply> said;
   while (!said) {
     const auto frame = asking.hear(patience);

@@ -8,6 +8,7 @@
 
 #include "core/base/prng.hpp"
 #include "messages/access_messages.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "messages/peer_protocol.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/partition_probe.hpp"

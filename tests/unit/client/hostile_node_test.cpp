@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/client.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "messages/connection/frame.hpp"
 #include "messages/security/tls_channel.hpp"
 #include "tests/support/eventually.hpp"

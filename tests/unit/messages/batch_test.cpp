@@ -3,6 +3,7 @@
 
 #include "core/base/prng.hpp"
 #include "messages/batch.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "messages/connection/frame.hpp"
 
 using namespace kahuna;

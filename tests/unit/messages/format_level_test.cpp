@@ -10,6 +10,7 @@
 #include "core/replica/logs/joint_entry.hpp"
 #include "messages/access_messages.hpp"
 #include "messages/codec/known_answers.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "messages/connection/frame.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/peer_protocol.hpp"

@@ -2,6 +2,7 @@
 #include "caf/test/unit_test.hpp"
 
 #include "core/base/prng.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "messages/connection/frame.hpp"
 
 using namespace kahuna;

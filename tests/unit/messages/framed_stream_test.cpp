@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/base/prng.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "messages/connection/framed_stream.hpp"
 
 using namespace kahuna;

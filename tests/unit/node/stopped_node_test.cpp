@@ -11,7 +11,7 @@
 #include "caf/test/unit_test.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/replica/logs/joint_entry.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "tests/support/process.hpp"
 
 using namespace kahuna;

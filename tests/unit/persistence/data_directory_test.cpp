@@ -8,6 +8,7 @@
 #include <fstream>
 #include <set>
 
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/rocksdb/journal_end.hpp"
 #include "persistence/record.hpp"

@@ -5,6 +5,7 @@
 
 #include "core/api/coordination_operation.hpp"
 #include "core/base/prng.hpp"
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 #include "persistence/record.hpp"

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/rocksdb/journal_end.hpp"
 #include "persistence/memory_store.hpp"
 #include "persistence/raft_log_store.hpp"

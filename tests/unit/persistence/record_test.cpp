@@ -1,6 +1,7 @@
 #define CAF_SUITE record
 #include "caf/test/unit_test.hpp"
 
+#include "messages/codec/portable_archive.hpp"
 #include "persistence/record.hpp"
 
 using namespace kahuna;

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "caf/test/unit_test.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 

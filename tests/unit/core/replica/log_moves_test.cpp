@@ -11,7 +11,7 @@
 #include "caf/test/unit_test.hpp"
 #include "core/base/overloaded.hpp"
 #include "core/replica/logs/joint_entry.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 #include "tests/support/raft_replica.hpp"

@@ -10,7 +10,7 @@
 #include "caf/test/unit_test.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/logs/log_driver.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/codec/receipts.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"

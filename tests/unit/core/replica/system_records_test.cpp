@@ -3,7 +3,7 @@
 #include "core/replica/system_records.hpp"
 
 #include "caf/test/unit_test.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 
 using namespace kahuna;
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/kv/partition/partition_core.hpp"
-#include "messages/codec/portable_archive.hpp"
+#include "messages/codec/codec.hpp"
 #include "messages/codec/receipts.hpp"
 #include "messages/protocol.hpp"
 #include "persistence/data_store.hpp"
