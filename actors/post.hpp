@@ -1,7 +1,7 @@
 // Sends and receives the messages of actors/interfaces.hpp.
 //
-// CAF compiles about 65 functions for each type of message that a file sends. So each actor takes one variant, and only post.cpp
-// sends it.
+// CAF compiles about 65 functions for each type of message that a file sends. So each actor takes one variant, and only
+// post.cpp sends it.
 #pragma once
 
 #include <optional>

@@ -158,7 +158,7 @@ set(kahuna_united_names "#undef self_pointer
 #define KAHUNA_JOIN(a, b) KAHUNA_JOIN_(a, b)
 #define self_pointer KAHUNA_JOIN(self_, KAHUNA_UNITY_ID)")
 function(kahuna_unite target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 12 UNITY_BUILD_UNIQUE_ID KAHUNA_UNITY_ID)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 24 UNITY_BUILD_UNIQUE_ID KAHUNA_UNITY_ID)
   set_property(TARGET ${target} PROPERTY UNITY_BUILD_CODE_BEFORE_INCLUDE "${kahuna_united_names}")
 endfunction()
 

@@ -2,8 +2,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "actors/post.hpp"
 #include "actors/gateway/connection_thread.hpp"
+#include "actors/post.hpp"
 #include "config/version.hpp"
 #include "core/routing/membership/formation.hpp"
 #include "node/node_parts.hpp"

@@ -39,7 +39,7 @@ bool running_node::implementation::is_to_rejoin() {
   if (damaged_since_ms == 0) {
     damaged_since_ms = unix_now_ms();
     actors::post(cluster,
-                   actors::trouble_told{"damage", *damage + "; the node replaces its data if the others can do without it"});
+                 actors::trouble_told{"damage", *damage + "; the node replaces its data if the others can do without it"});
   }
   const auto seen = status();
   if (!seen) return false;

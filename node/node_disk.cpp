@@ -6,9 +6,9 @@
 #include <chrono>
 #include <cstdio>
 
-#include "actors/post.hpp"
 #include "actors/disk/log_disk_actor.hpp"
 #include "actors/disk/monitored_log_device.hpp"
+#include "actors/post.hpp"
 #include "node/node_parts.hpp"
 #include "persistence/disk_space.hpp"
 

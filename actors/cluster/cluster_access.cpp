@@ -11,8 +11,8 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/fatal.hpp"
-#include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
+#include "actors/post.hpp"
 #include "messages/codec/codec.hpp"
 #include "messages/security/scram.hpp"
 
@@ -112,7 +112,7 @@ void cluster_access::tell_gateway() {
   const auto& state = self_->state;
   if (state.members->is_wired())
     post(self_, state.members->wiring().gateway,
-                access_changed{state.settings.access->newest(), is_compared_, is_followed_, has_waited_});
+         access_changed{state.settings.access->newest(), is_compared_, is_followed_, has_waited_});
 }
 
 // While the cluster was open, any client could become administrator.
@@ -168,7 +168,7 @@ void cluster_access::answer(std::uint64_t token, messages::access_reply reply) {
   auto& asked = change.mapped().asked;
   reply.token = asked.request.token;
   post(self_, self_->state.members->wiring().gateway,
-              access_answered{asked.connection, std::move(reply), std::move(asked.asked)});
+       access_answered{asked.connection, std::move(reply), std::move(asked.asked)});
 }
 
 // Answers the changes that all nodes apply, or that timed out.
@@ -313,11 +313,11 @@ void cluster_access::watch() {
   const bool has_older_ones_alone = !reached.empty() && std::all_of(reached.begin(), reached.end(), is_older);
   const bool is_silent = !others_of(state).empty() && !has_older_ones_alone && spread_.is_silent(wired_at_, now_of(*self_));
   if (std::exchange(is_silence_told_, is_silent) == is_silent) return;
-  post_to_self<cluster_message>(self_,
-              trouble_told{"users and rights",
-                           is_silent ? "no other node has reported its users and rights for 10 s; this node uses version " +
-                                           std::to_string(newest().version) + "; check the network between the nodes"
-                                     : std::string()});
+  post_to_self<cluster_message>(
+      self_, trouble_told{"users and rights",
+                          is_silent ? "no other node has reported its users and rights for 10 s; this node uses version " +
+                                          std::to_string(newest().version) + "; check the network between the nodes"
+                                    : std::string()});
 }
 
 }  // namespace kahuna::actors

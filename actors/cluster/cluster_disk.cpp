@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
-#include "actors/post.hpp"
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/disk/disk_monitor.hpp"
+#include "actors/post.hpp"
 #include "core/replica/leaders/leader_colocation.hpp"
 
 namespace kahuna::actors {

@@ -3,9 +3,9 @@
 #include <thread>
 #include <utility>
 
-#include "actors/post.hpp"
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
+#include "actors/post.hpp"
 #include "core/replica/leaders/leader_colocation.hpp"
 #include "core/replica/leaders/leader_spread.hpp"
 #include "core/replica/logs/epoch.hpp"

@@ -3,8 +3,8 @@
 #include <limits>
 #include <utility>
 
-#include "actors/post.hpp"
 #include "actors/cluster/cluster_actor.hpp"
+#include "actors/post.hpp"
 
 namespace kahuna::actors {
 

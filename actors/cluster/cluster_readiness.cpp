@@ -4,8 +4,8 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/fatal.hpp"
-#include "actors/post.hpp"
 #include "actors/partition/raft_peer_actor.hpp"
+#include "actors/post.hpp"
 #include "core/routing/addressing.hpp"
 #include "messages/connection/handshake.hpp"
 

@@ -67,23 +67,23 @@ compactor_handle::behavior_type compactor_actor(self_pointer self, std::shared_p
   // Immediately: the disk may fill up within a second.
   post_to_self<compactor_message>(self, drain{});
   return {on_each<compactor_message>(
-      [=](const compact_everything&) {
-        auto& settings = *self->state.settings;
-        // Data in memory must not count as growth.
-        for (const auto& store : {settings.data, settings.log})
-          if (const auto failure = store->flush())
-            die(status_of(*failure), "the files could not be written out, the node stops: " + failure->message);
-        everything_compacted report{settings.data->file_bytes() + settings.log->file_bytes(), 0};
-        for (const auto& store : {settings.data, settings.log}) merge(self->state, *store, merging::everything);
-        report.bytes_after = settings.data->file_bytes() + settings.log->file_bytes();
-        post(self, caf::actor_cast<cluster_handle>(self->current_sender()), report);
-      },
-      [=](const stop&) { self->quit(); },
-      [=](const drain&) {
-        on_tick(self);
-        post_to_self<compactor_message>(self, drain{}, interval);
-      }),
-      [=](const make_room& asked) { free_space(self->state, asked.until); }};
+              [=](const compact_everything&) {
+                auto& settings = *self->state.settings;
+                // Data in memory must not count as growth.
+                for (const auto& store : {settings.data, settings.log})
+                  if (const auto failure = store->flush())
+                    die(status_of(*failure), "the files could not be written out, the node stops: " + failure->message);
+                everything_compacted report{settings.data->file_bytes() + settings.log->file_bytes(), 0};
+                for (const auto& store : {settings.data, settings.log}) merge(self->state, *store, merging::everything);
+                report.bytes_after = settings.data->file_bytes() + settings.log->file_bytes();
+                post(self, caf::actor_cast<cluster_handle>(self->current_sender()), report);
+              },
+              [=](const stop&) { self->quit(); },
+              [=](const drain&) {
+                on_tick(self);
+                post_to_self<compactor_message>(self, drain{}, interval);
+              }),
+          [=](const make_room& asked) { free_space(self->state, asked.until); }};
 }
 
 }  // namespace kahuna::actors

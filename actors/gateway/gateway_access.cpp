@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "actors/post.hpp"
 #include "actors/gateway/command_text.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/gateway/write_audit.hpp"
+#include "actors/post.hpp"
 #include "messages/connection/certificate_rules.hpp"
 
 namespace kahuna::actors {

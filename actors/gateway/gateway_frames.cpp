@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "actors/post.hpp"
 #include "actors/gateway/gateway_parts.hpp"
+#include "actors/post.hpp"
 #include "core/base/refusals.hpp"
 #include "core/kv/partition/request_cost.hpp"
 #include "messages/connection/handshake.hpp"
@@ -131,7 +131,7 @@ std::optional<messages::refusal> meet(gateway_pointer self, gateway_connection& 
                                      : messages::refusal_of_former_cluster(met.wrong->name);
   if (!met.is_noted)
     post(self, state.routes.wiring().log_writer,
-               remember_members{connection.number, 0, std::move(met.learned), caf::actor_cast<gateway_handle>(self)});
+         remember_members{connection.number, 0, std::move(met.learned), caf::actor_cast<gateway_handle>(self)});
   else if (connection.is_handshaking())
     accept_node(self, connection);
   return std::nullopt;

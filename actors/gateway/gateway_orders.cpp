@@ -2,8 +2,8 @@
 // node.
 //
 // An order or its reply may be lost on the way. Clients repeat orders until they see the result.
-#include "actors/post.hpp"
 #include "actors/gateway/gateway_orders.hpp"
+#include "actors/post.hpp"
 
 #include <algorithm>
 #include <string>
@@ -89,8 +89,9 @@ void follow_order(gateway_pointer self, std::uint64_t connection, messages::rela
                    post(self, state.cluster, membership_asked{connection, std::move(asked), event});
                  },
                  [&](messages::access_request& asked) {
-                   post(self, state.cluster, access_asked{connection, std::move(asked), order.asker, order.is_administrator,
-                                                          unix_ms(state.settings.clock->now()), event});
+                   post(self, state.cluster,
+                        access_asked{connection, std::move(asked), order.asker, order.is_administrator,
+                                     unix_ms(state.settings.clock->now()), event});
                  },
              },
              order.what);

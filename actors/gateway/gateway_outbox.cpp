@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/post.hpp"
 #include "actors/gateway/gateway_parts.hpp"
+#include "actors/post.hpp"
 #include "messages/batch.hpp"
 
 namespace kahuna::actors {

@@ -228,8 +228,8 @@ kv::operation_response state_machine::answer_again(const kv::partition_request&,
 }
 
 bool state_machine::is_admitted(const kv::partition_request& request) {
-  auto refusal = host_.admit_to_disk(request);
-  if (!refusal) refusal = host_.admit_to_window(request);
+  auto refusal = host_.why_not_written(request);
+  if (!refusal) refusal = host_.why_window_is_full(request);
   if (refusal) host_.reply_now(request.origin, std::move(*refusal));
   return !refusal;
 }

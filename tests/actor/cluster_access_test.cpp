@@ -94,8 +94,7 @@ struct fixture : test_coordinator_fixture<> {
             if (news.is_compared && !n.compared_first) n.compared_first = news;
             if (!is_ending && !n.is_gateway_stuck) post(self, n.cluster, access_taken{news.record->version});
           },
-          [&n](const access_answered& answered) { n.answered.push_back(answered); },
-          [self](const stop&) { self->quit(); })};
+          [&n](const access_answered& answered) { n.answered.push_back(answered); }, [self](const stop&) { self->quit(); })};
     };
     return sys.spawn(behavior);
   }

@@ -52,8 +52,7 @@ class kept_audit final : public audit {
 };
 
 raft_peer_handle::behavior_type idle_raft_peer(raft_peer_handle::pointer) {
-  return {on_some<raft_peer_message>(),
-      [](const get_status&) { return replica_status{}; }};
+  return {on_some<raft_peer_message>(), [](const get_status&) { return replica_status{}; }};
 }
 
 struct door : gateway_on_port {

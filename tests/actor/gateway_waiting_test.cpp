@@ -54,14 +54,12 @@ class told {
 };
 
 partition_handle::behavior_type silent_partition(partition_handle::pointer self, std::shared_ptr<told> heard) {
-  return {on_some<partition_message>(
-      [=](const requesters_gone& gone) { heard->take(gone); },
-      [=](const carried_operations& carried) {
-            for (const auto& operations : carried.by_partition) heard->take(operations);
-          },
-      [=](const stop&) { self->quit(); }),
-      [](const get_status&) { return partition_status{}; },
-      [](const get_status_of&) { return partition_status{}; }};
+  return {on_some<partition_message>([=](const requesters_gone& gone) { heard->take(gone); },
+                                     [=](const carried_operations& carried) {
+                                       for (const auto& operations : carried.by_partition) heard->take(operations);
+                                     },
+                                     [=](const stop&) { self->quit(); }),
+          [](const get_status&) { return partition_status{}; }, [](const get_status_of&) { return partition_status{}; }};
 }
 
 struct fixture : gateway_on_port {
@@ -177,8 +175,11 @@ CAF_TEST(a transaction manager reaches the log that carries a partition and gets
         post(gateway, std::move(replies));
       },
       caf::after(timeout) >> [] { CAF_ERROR("the log has got nothing"); });
-  manager->receive([](const transaction_manager_message& told) { CAF_CHECK_EQUAL(std::get<manager_answers>(told).replies.at(0).origin, 8u); },
-                   caf::after(timeout) >> [] { CAF_ERROR("the manager has got nothing"); });
+  manager->receive(
+      [](const transaction_manager_message& told) {
+        CAF_CHECK_EQUAL(std::get<manager_answers>(told).replies.at(0).origin, 8u);
+      },
+      caf::after(timeout) >> [] { CAF_ERROR("the manager has got nothing"); });
   CAF_CHECK_EQUAL(heard->asked(), 0u);
 }
 

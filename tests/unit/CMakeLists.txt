@@ -26,8 +26,11 @@ set(support ${PROJECT_SOURCE_DIR}/tests/support)
 unit_test(base FOLDERS core/base core/routing DEPENDS core_base core_routing TIMEOUT 180)
 unit_test(access FOLDERS core/access DEPENDS core_access codec)
 unit_test(raft FOLDERS core/raft DEPENDS core_raft)
-unit_test(kv FOLDERS core/api core/etcd core/kv/coordination core/kv/mvcc core/kv/partition core/kv/txn
-  DEPENDS core_partition codec persistence)
+unit_test(mvcc FOLDERS core/api core/kv/mvcc DEPENDS core_mvcc persistence)
+unit_test(txn FOLDERS core/kv/txn DEPENDS core_partition persistence)
+unit_test(coordination FOLDERS core/kv/coordination DEPENDS core_partition persistence)
+unit_test(etcd FOLDERS core/etcd DEPENDS core_partition persistence)
+unit_test(partition FOLDERS core/kv/partition DEPENDS core_partition persistence)
 unit_test(script FOLDERS core/script SOURCES ${support}/scripts/random_script.cpp ${support}/scripts/script_model.cpp
   DEPENDS core_script LINK nlohmann_json)
 unit_test(redis FOLDERS core/redis DEPENDS core_txn codec)

@@ -254,7 +254,7 @@ void session_manager::note_done(const claim_identity& claim, std::uint64_t floor
 
 void session_manager::keep_answer(const partition_request& request, timestamp stamp, std::uint64_t expires_at_ms) {
   // If the window is full, a repetition is evaluated again.
-  if (!has_kept_answer(request) || host_.admit_to_window(request)) return;
+  if (!has_kept_answer(request) || host_.why_window_is_full(request)) return;
   write_result result{request.sequence, true, no_revision, stamp};
   if (expires_at_ms != 0) result.number = static_cast<std::int64_t>(expires_at_ms);
   host_.remember(request, result);

@@ -29,7 +29,7 @@ void request_window::load(client_window window, bool is_resident) {
   clients_[window.client] = std::move(window);
 }
 
-std::optional<error> request_window::recall(std::uint64_t client, const partition_store& store) {
+std::optional<error> request_window::why_not_recalled(std::uint64_t client, const partition_store& store) {
   if (!has_shed() || clients_.contains(client) || KAHUNA_PLANTED("partition.shed_answers_not_recalled")) return std::nullopt;
   auto stored = store.load_window(client);
   if (!stored) return stored.error();

@@ -7,7 +7,7 @@
 // (partition_core), so that forgetting never lets one be applied twice.
 //
 // Memory holds the answers of recent clients only. Of the others it holds 16 bytes each, for forgetting them in order; their answers
-// are in the store, from where recall() brings them back. Which answers are in memory differs between replicas, and changes no result.
+// are in the store, from where why_not_recalled() brings them back. Which answers are in memory differs between replicas, and changes no result.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ class request_window {
 
   // Brings the client's answers into memory, if the store has any. What follows requires that of each client that it is asked about.
   // Error: data_corrupted.
-  std::optional<error> recall(std::uint64_t client, const partition_store& store);
+  std::optional<error> why_not_recalled(std::uint64_t client, const partition_store& store);
   // Drops all answers from memory. Requires that the store has taken all changes.
   void shed();
   // Whether some clients' answers are in the store alone.

@@ -3,6 +3,9 @@
 // Owned by a partition actor (or a test, or a simulation). The log carries effects (docs/internals/partitions.md): the leader
 // evaluates an operation once, against applied state overlaid with the writes that are in the log ahead of it.
 //
+// It joins parts that own their state and have invariants of their own: proposal_queue, waiting_answers, request_memory,
+// kept_answers and mode_keeper.
+//
 // Invariants:
 //   1. A reply leaves only when everything that it was computed from is committed and applied, and only while it was
 //      certain that no other leader had acknowledged anything unknown here: by the commit of an entry of this term that was
@@ -26,36 +29,33 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
-#include <absl/container/flat_hash_map.h>
-
-#include "core/base/memory_claim.hpp"
 #include "core/base/clocks/hlc.hpp"
 #include "core/etcd/host.hpp"
 #include "core/kv/mvcc/ephemeral_space.hpp"
 #include "core/kv/mvcc/history_sweep.hpp"
-#include "core/kv/mvcc/mode_record.hpp"
 #include "core/api/validation.hpp"
 #include "core/kv/coordination/change_feed.hpp"
 #include "core/kv/partition/ephemeral_state.hpp"
+#include "core/kv/partition/kept_answers.hpp"
+#include "core/kv/partition/mode_keeper.hpp"
 #include "core/kv/partition/partition_figures.hpp"
 #include "core/kv/partition/partition_input.hpp"
 #include "core/kv/partition/partition_options.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/mvcc/request_window.hpp"
-#include "core/kv/mvcc/served_time.hpp"
 #include "core/kv/coordination/session_manager.hpp"
 #include "core/kv/mvcc/replicated_transactions.hpp"
 #include "core/kv/mvcc/persistent_space.hpp"
+#include "core/kv/partition/proposal_queue.hpp"
+#include "core/kv/partition/request_memory.hpp"
+#include "core/kv/partition/waiting_answers.hpp"
 #include "core/kv/txn/participant.hpp"
 
 namespace kahuna::etcd {
@@ -81,7 +81,7 @@ class partition_core final : private etcd::host {
   // As a step with `operations`, but it ends after the first request with a large answer or effect.
   progress take(std::span<partition_request> requests, timestamp stamp, instant now);
   // Whether a step with `next_slice` is due.
-  bool has_slice() const { return is_unfinished_ ? may_evaluate() : is_serving() && (session_manager_.has_slice() || feed_.has_slice()); }
+  bool has_slice() const { return long_.is_unfinished ? may_evaluate() : is_serving() && (session_manager_.has_slice() || feed_.has_slice()); }
   // Stores a slice of the versions of the next entry, which is committed. Returns true once applying that entry is no long step.
   bool store_ahead(const raft::log_entry& entry);
   // Whether the store has a part of the next entry.
@@ -95,9 +95,9 @@ class partition_core final : private etcd::host {
   // Has the store write out how far was applied, so that a restart after its flush need apply nothing again.
   void checkpoint();
   // Whether the request window needs one to free memory. The driver decides, since partitions that share a log make theirs together.
-  bool wants_checkpoint() const;
+  bool wants_checkpoint() const { return kept_.wants_checkpoint(); }
   // While its log carries other partitions too, only checkpoint() writes one, because theirs must be written first.
-  void defer_checkpoints(bool are_deferred) { are_checkpoints_deferred_ = are_deferred; }
+  void defer_checkpoints(bool are_deferred) { kept_.defer_checkpoints(are_deferred); }
 
   // A part of a joint commit: whether it can be done at this stamp, and then doing it, in the same moment. The anchor's part has the
   // client's identity.
@@ -117,7 +117,7 @@ class partition_core final : private etcd::host {
   std::optional<std::vector<write_batch>> copy_ephemeral_keys(std::size_t bytes_max) const;
   // Returns what the leadership `from` has copied, as its log carries it; nullptr: a payload is damaged.
   std::unique_ptr<ephemeral_state> read_copied_keys(term_id from, const std::vector<std::string_view>& payloads) const;
-  bool has_proposals() const { return !proposals_.empty(); }
+  bool has_proposals() const { return !proposals_.is_empty(); }
   // The leadership that has left its ephemeral keys to this one; 0: none has.
   term_id ephemeral_keys_from() const { return ephemeral_from_; }
 
@@ -134,7 +134,7 @@ class partition_core final : private etcd::host {
   // 0: this replica does not lead.
   term_id leading_term() const { return is_leader() && !fault_ ? role_.term : term_id{}; }
   // Of the entries that this leader has proposed and not applied.
-  std::size_t proposed_bytes() const { return proposed_bytes_ + open_batch_bytes_; }
+  std::size_t proposed_bytes() const { return proposals_.bytes(); }
   log_index applied_index() const { return applied_index_; }
   // Every modification up to this stamp is applied here, and no other will come: not by what is on its way, nor by a promise, nor by a
   // later leader. Rises; the same on every replica that has applied as much.
@@ -155,35 +155,27 @@ class partition_core final : private etcd::host {
  private:
   friend class whole_transaction_runner;
 
-  struct pending_reply {
-    partition_reply reply;
-    std::size_t bytes = 0;  // what it holds while it waits
-    bool is_write = false;  // its effect may come to be applied whatever becomes of this leader
-    // It rests on an entry that was proposed before it was evaluated: that this is committed says nothing of who led since.
-    bool is_to_be_confirmed = false;
-  };
-
-  struct proposal_under_way {
-    std::shared_ptr<const write_batch> batch;
-    std::vector<pending_reply> waiting;
-    std::size_t bytes = 0;                   // of the batch, once it is closed
-    std::uint64_t confirmed_reads_upto = 0;  // by id; they were asked before it was proposed
-  };
-
   struct entry_ahead {
     std::shared_ptr<const write_batch> batch{};
     std::size_t versions_stored = 0;  // its removals, and then its mutations
+  };
+
+  struct long_work {
+    bool is_unfinished = false;  // etcd's state machine wants another slice; a request for it is the first that waits
+    proposal_number paused_for = 0;
+    bool is_sweep_missed = false;
   };
 
   static constexpr std::size_t request_overhead_bytes = 256;  // of one that waits, beside what it carries
 
   bool is_leader() const { return role_.role == raft::role_kind::leader; }
   bool may_evaluate() const { return is_in_charge() && !is_storing_ahead(); }
-  bool is_busy() const { return is_unfinished_ || paused_for_ > applied_proposals_; }
+  bool is_busy() const { return long_.is_unfinished || long_.paused_for > proposals_.applied(); }
   bool is_disk_tight() const { return room_.tightest != routing::disk_room::enough; }
   bool is_own(const raft::log_entry& entry) const { return is_leader() && entry.term == role_.term; }
-  std::size_t pending_requests() const { return pending_requests_ + participant_.waiting_requests(); }
-  std::size_t pending_bytes() const { return pending_bytes_ + participant_.waiting_bytes(); }
+  request_memory::elsewhere held_elsewhere() const { return {proposals_.bytes(), participant_.waiting_requests(), participant_.waiting_bytes()}; }
+  std::size_t pending_requests() const { return memory_.requests() + participant_.waiting_requests(); }
+  std::size_t pending_bytes() const { return memory_.bytes() + participant_.waiting_bytes(); }
 
   void take_committed(const committed_entries& input, instant now);
   void take_role(const raft::role_change& change, instant now);
@@ -200,8 +192,6 @@ class partition_core final : private etcd::host {
   void forget(const gone_requesters& gone);
 
   void apply(const raft::log_entry& entry, instant now);
-  void note_checkpoint();
-  bool recall_clients(const write_batch& batch);
   void apply_batch(log_index index, const write_batch& batch);
   void drop_overlay();
   void fail(error damage) override;
@@ -224,27 +214,26 @@ class partition_core final : private etcd::host {
   void write_ephemeral(const partition_request& request, const std::string& key, std::optional<version> effect,
                        write_result result, operation_response response, instant now);
   // Brings into memory what the window remembers of the request's client, if the request needs that. Error: data_corrupted.
-  std::optional<error> recall_client(const partition_request& request);
+  std::optional<error> why_not_recalled(const partition_request& request);
   // Answers a repeated write from the window, or makes it wait for the proposal that carries it; false: it is fresh.
   bool answer_repeated(const partition_request& request);
   bool refuse_reused_number(const partition_request& request, const write_result& result) override;
   operation_response answer_again(const partition_request& request, const write_result& result) const;
   bool answer_gone(const partition_request& request, const write_result& result);
 
-  std::optional<error> admit(const partition_request& request) const;
-  bool is_overfull() const;
-  std::optional<error> admit_to_window(const request_window& window, const partition_request& request) const;
-  std::uint64_t unserved_ms(timestamp stamp) const;
+  std::optional<error> why_not_admitted(const partition_request& request) const;
+  std::optional<error> why_window_is_full(const request_window& window, const partition_request& request) const;
   // What adds data where no majority has room for it, and what the mode refuses. To be asked only of what was not done before.
-  std::optional<error> admit_to_disk(const partition_request& request) const override;
-  std::optional<error> admit_to_window(const partition_request& request) const override { return admit_to_window(window_, request); }
-  // Without an effect, only the answer goes into the log.
-  void propose(const partition_request& request, const std::string& key, std::optional<version> effect,
-               const write_result& result, pending_reply reply);
+  std::optional<error> why_not_written(const partition_request& request) const override;
+  std::optional<error> why_window_is_full(const partition_request& request) const override { return why_window_is_full(window(), request); }
+  // Puts the result into the open batch, and `put_effect` adds what else belongs to the request.
+  template <class PutEffect>
+  void propose(const partition_request& request, const write_result& result, waiting_answer reply, const PutEffect& put_effect);
   void remember(const partition_request& request, const write_result& result) override;
-  void write(const std::string& key, version effect, bool keeps_session) override;
-  bool replace_without_history(const std::string& key, const version& effect);
-  void open_batch();
+  void write(const std::string& key, version effect, bool keeps_session) override { write(key, std::move(effect), keeps_session, nullptr); }
+  void write(const std::string& key, version effect, bool keeps_session, const session_reference* attaching);
+  version* replaced_without_history(const std::string& key);
+  write_batch& open_batch() { return *proposals_.open(clock_.last()); }
   // What is put in next has so many bytes: it must not make an entry out of a full batch that no frame takes.
   void make_room(std::size_t bytes) override;
   void close_batch() override;
@@ -255,45 +244,23 @@ class partition_core final : private etcd::host {
   std::optional<operation_response> read_keys_as_follower(const Request& request, std::uint64_t now_ms);
 
   // --- partition_modes.cpp
-  result<mode_record> read_mode() const;
-  // Refuses all other clients while one restores a backup.
-  std::optional<error> refuse_guests(const partition_request& request) const;
-  // Refuses a write of persistent keys by the mode. To be asked only of what was not done before.
-  std::optional<error> refuse_write(const partition_request& request) const;
   mode_response answer_of_mode() const;
   void evaluate_mode(const partition_request& request, instant now);
   void evaluate_restore(const partition_request& request, instant now);
-  void load_applied_mode();
-  // Follows the mode record on every replica, and begins the verification that an applied entry asks for.
-  void take_applied_mode(const write_batch& batch);
-  void go_on_verifying();
 
   // --- partition_replies.cpp
-  static error not_leader(partition_id id);
   error overloaded_here() const;
-  // A request or a reply of this size begins to wait here, or ends to.
-  void hold(std::size_t bytes);
-  void let_go(std::size_t bytes);
-  // The bytes of large requests, answers and entries that are here.
-  std::size_t large_bytes() const;
-  // Whether a large request or answer may be added to them.
-  bool has_room(std::size_t bytes, std::size_t bytes_max) const;
   std::optional<error> why_no_more_answers() const override;
-  bool has_lease(instant now) const;
   void take_read_answers(const std::vector<raft::read_answer>& answers);
-  static pending_reply waiting_reply(std::uint64_t origin, operation_response response, bool is_write,
-                                     std::size_t request_bytes = 0);
+  waiting_answer waiting_reply(std::uint64_t origin, operation_response response, bool is_write, std::size_t request_bytes = 0) const;
   void reply_now(std::uint64_t origin, operation_response response) override;
   // The reply rests on the proposal (0: on applied state) and on what was found to have expired.
-  void reply_when_certain(proposal_number rests_on, pending_reply reply, instant now);
+  void reply_when_certain(proposal_number rests_on, waiting_answer reply, instant now);
   // The reply was computed from applied state: it leaves under the lease, or once a read confirms the leadership.
-  void reply_when_read_is_safe(pending_reply reply, instant now);
-  void reply_when_applied(proposal_number proposal, pending_reply reply);
-  void confirm_writes_by_entry();
-  void release_reads_upto(std::uint64_t read_id);
+  void reply_when_read_is_safe(waiting_answer reply, instant now);
+  void reply_when_applied(proposal_number proposal, waiting_answer reply);
   void deliver(partition_reply reply);
-  void release(pending_reply& reply);
-  void refuse(pending_reply& reply);
+  void release(waiting_answer& reply, bool is_certain = true);
 
   // --- partition_transactions.cpp
   void begin_serving(instant now);
@@ -316,12 +283,12 @@ class partition_core final : private etcd::host {
                            bool is_write = false) override;
   void ask(manager_news::question question) override;
   replica_view view() const override;
-  const request_window& window() const override { return window_; }
+  const request_window& window() const override { return kept_.window(); }
   proposal_number proposal_with(const partition_request& request) const override;
   void propose_answer(const partition_request& request, const write_result& result, operation_response answer) override;
   void await_proposal(proposal_number proposal, const partition_request& request, instant now) override;
   void continue_later(const partition_request* request) override;
-  void pause_until_applied(proposal_number proposal) override { paused_for_ = proposal; }
+  void pause_until_applied(proposal_number proposal) override { long_.paused_for = proposal; }
 
   partition_id id_;
   partition_options options_;
@@ -329,12 +296,9 @@ class partition_core final : private etcd::host {
   batch_decoder decode_;
 
   raft::role_change role_;
-  std::optional<raft::lease_grant> lease_;
   bool is_handing_over_ = false;  // what comes waits: this leadership ends, or goes on, in a moment
-  bool is_unfinished_ = false;    // etcd's state machine wants another slice; a request for it is the first that waits
-  proposal_number paused_for_ = 0;
+  long_work long_;
   entry_ahead ahead_;
-  bool is_sweep_missed_ = false;  // because of long work
   log_index applied_index_;
   hlc clock_;
   timestamp stamp_;               // of the operations being evaluated
@@ -344,8 +308,7 @@ class partition_core final : private etcd::host {
 
   history_hold held_;
   persistent_space persistent_;
-  request_window window_;
-  served_time served_{request_window::retention_ms};
+  kept_answers kept_;
 
   ephemeral_space ephemeral_;
   term_id ephemeral_from_;           // see ephemeral_keys_from()
@@ -355,18 +318,11 @@ class partition_core final : private etcd::host {
   participant participant_;
   session_table sessions_;
   session_manager session_manager_;
-  const session_reference* attaching_ = nullptr;  // what the write at hand hangs on
-  bool keeps_session_ = false;                    // likewise: as of write_decision
   change_feed feed_;
   bool has_begun_serving_ = false;
   std::unique_ptr<etcd::state_machine> etcd_;
 
-  mode_record mode_;  // while serving: the newest one, applied or under way
-  mode_record applied_mode_;
-  std::int64_t mode_revision_found_ = no_revision;  // in the store when this core was made
-  replica_digest digest_;
-  std::unique_ptr<digest_view> digested_;  // while the digest is being computed
-
+  mode_keeper modes_;
   routing::partition_room room_;
   history_sweep history_;
   proposal_number sweep_under_way_ = 0;  // what the last sweep found, until it is applied
@@ -374,33 +330,9 @@ class partition_core final : private etcd::host {
   std::uint64_t follower_reads_ = 0;
 
   std::deque<std::pair<partition_request, std::size_t>> waiting_for_no_op_;  // or for the end of a handover, or of long work
-  absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, std::pair<proposal_number, write_result>> window_overlay_;
-
-  std::unordered_set<std::uint64_t> clients_under_way_;  // with a first write that is not applied yet
-
-  // Proposals of this term that are not applied: the first has number applied_proposals_ + 1. The last may be the open
-  // batch, which is not handed out yet.
-  std::deque<proposal_under_way> proposals_;
-  proposal_number applied_proposals_ = 0;
-  std::uint32_t entries_since_checkpoint_ = 0;
-  bool are_checkpoints_deferred_ = false;
-  std::shared_ptr<write_batch> open_batch_;
-  std::size_t open_batch_bytes_ = 0;
-  // Where in it those keys are of which only the newest version stays.
-  std::unordered_map<std::string, std::size_t> open_without_history_;
-
-  std::map<std::uint64_t, std::vector<pending_reply>> reads_under_way_;  // by read id
-  std::uint64_t next_read_id_ = 1;
-  std::vector<pending_reply> unconfirmed_;  // collected for the next read
-
-  std::size_t pending_requests_ = 0;  // without those that wait at the participant
-  std::size_t pending_bytes_ = 0;
-  std::size_t large_pending_bytes_ = 0;  // of them
-  std::size_t proposed_bytes_ = 0;       // of the closed batches in proposals_
-  // Large answers since the last take_ready(): those that have left at once, and those that were dropped for lack of room.
-  std::size_t delivered_bytes_ = 0;
-  std::size_t dropped_bytes_ = 0;
-  memory_claim claim_;  // large_bytes() after the last step
+  proposal_queue proposals_;
+  waiting_answers answers_;
+  request_memory memory_;
   partition_ready ready_;
 };
 

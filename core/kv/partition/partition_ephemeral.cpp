@@ -28,7 +28,7 @@ bool partition_core::pass_ephemeral_write(const partition_request& request, inst
     reply_when_read_is_safe(waiting_reply(request.origin, repeated_answer(request.op, known.result), true), now);
     return false;
   }
-  auto refusal = admit_to_window(ephemeral_window_, request);
+  auto refusal = why_window_is_full(ephemeral_window_, request);
   if (ephemeral_window_.may_have_forgotten(request.issued_at))
     refusal = error{errc::timeout, "so many clients have written since that the outcome is forgotten; read the key"};
   if (known.what == request_window::verdict::forgotten)
@@ -48,7 +48,7 @@ void partition_core::write_ephemeral(const partition_request& request, const std
   result.digest = request.digest;
   if (is_accepted || request.attempt > 1)
     ephemeral_window_.note(request.client, request.floor, result, stamp_, options_.ephemeral_window_clients_max,
-                           unserved_ms(stamp_));
+                           kept_.unserved_ms(stamp_));
   reply_when_read_is_safe(waiting_reply(request.origin, std::move(response), is_accepted), now);
 }
 
@@ -56,7 +56,7 @@ void partition_core::write_ephemeral(const partition_request& request, const std
 
 std::unique_ptr<ephemeral_state> partition_core::hand_on_ephemeral_keys() {
   if (!is_leader() || fault_) return nullptr;
-  KAHUNA_CHECK(proposals_.empty(), describe());
+  KAHUNA_CHECK(proposals_.is_empty(), describe());
   auto promises = participant_.ephemeral_promises_to_hand_on();
   const bool is_unused = ephemeral_.store().keys() == 0 && ephemeral_window_.clients() == 0;
   if (is_unused && promises.writes.empty() && promises.locks.empty()) return nullptr;
@@ -75,7 +75,7 @@ void partition_core::take_over(std::unique_ptr<ephemeral_state> handed) {
 }
 
 std::optional<std::vector<write_batch>> partition_core::copy_ephemeral_keys(std::size_t bytes_max) const {
-  KAHUNA_CHECK(is_leader() && proposals_.empty(), describe());
+  KAHUNA_CHECK(is_leader() && proposals_.is_empty(), describe());
   const auto promises = participant_.ephemeral_promises_to_hand_on();
   if (!promises.writes.empty() || !promises.locks.empty()) return std::nullopt;
   return copy_of(ephemeral_.store(), ephemeral_window_, clock_.last(), bytes_max, options_.batch_bytes_max);

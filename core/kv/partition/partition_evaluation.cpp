@@ -24,8 +24,6 @@ namespace {
 static_assert(request_age_ms_max <= request_window::retention_ms / 2);
 static_assert(request_lead_ms_max + request_age_ms_max < request_window::retention_ms);
 
-// Of answers that were built in vain in one turn. Further reads are refused unseen, so that the turn ends.
-constexpr std::size_t dropped_bytes_max = 8 << 20;
 // Enough for the answer to a few deletions, which make room.
 constexpr std::size_t receipt_bytes_on_full_disks_max = 1024;
 
@@ -57,9 +55,9 @@ void partition_core::take_request(partition_request request, instant now) {
   if (fault_) return reply_now(request.origin, *fault_);
   if (!is_leader()) {
     auto answer = read_as_follower(request);
-    return reply_now(request.origin, answer ? std::move(*answer) : not_leader(id_));
+    return reply_now(request.origin, answer ? std::move(*answer) : not_leader_of(id_));
   }
-  if (auto refusal = admit(request)) return reply_now(request.origin, std::move(*refusal));
+  if (auto refusal = why_not_admitted(request)) return reply_now(request.origin, std::move(*refusal));
   if (!is_serving()) return wait_until_serving(std::move(request));
   stamp_ = clock_.last();
   evaluate(std::move(request), now);
@@ -67,17 +65,17 @@ void partition_core::take_request(partition_request request, instant now) {
 
 void partition_core::wait_until_serving(partition_request request, bool is_first) {
   const auto bytes = payload_bytes(request.op) + request_overhead_bytes;
-  hold(bytes);
+  memory_.hold(bytes);
   waiting_for_no_op_.emplace(is_first ? waiting_for_no_op_.begin() : waiting_for_no_op_.end(), std::move(request), bytes);
 }
 
 void partition_core::continue_later(const partition_request* request) {
-  is_unfinished_ = true;
+  long_.is_unfinished = true;
   if (request != nullptr) wait_until_serving(*request, true);
 }
 
 // Checks all that does not depend on keys.
-std::optional<error> partition_core::admit(const partition_request& request) const {
+std::optional<error> partition_core::why_not_admitted(const partition_request& request) const {
   if (!request.is_internal)
     if (auto e = validate(request.op, options_.bounds)) return e;
   // Requests that end a transaction release what others wait for, so they are always admitted.
@@ -92,15 +90,9 @@ std::optional<error> partition_core::admit(const partition_request& request) con
   if (const auto* read = std::get_if<etcd_read_request>(&request.op);
       read != nullptr && read->method == etcd_method::lease_keep_alive && read->message.size() <= request_overhead_bytes)
     return std::nullopt;
-  // Reads have a higher limit, or bursts of large reads would be refused: they share their bytes with the cache, and wait only
-  // until a majority confirms them.
-  const auto bytes_max =
-      std::holds_alternative<get_request>(request.op) ? 4 * options_.pending_bytes_max : options_.pending_bytes_max;
-  const auto bytes = payload_bytes(request.op);
-  const auto small_bytes = pending_bytes() - large_pending_bytes_;
-  const bool fits = bytes > small_bytes_max ? has_room(bytes, bytes_max) : small_bytes == 0 || small_bytes + bytes <= bytes_max;
-  if (!fits || is_overfull()) return overloaded_here();
-  if (dropped_bytes_ > dropped_bytes_max && !is_write(request.op)) return overloaded_here();
+  const auto what = std::holds_alternative<get_request>(request.op) ? request_memory::kind::get : request_memory::kind::other;
+  if (!memory_.fits_request(payload_bytes(request.op), what, held_elsewhere())) return overloaded_here();
+  if (memory_.refuses_reads() && !is_write(request.op)) return overloaded_here();
   if (!is_write(request.op) && !is_claim(request.op)) return std::nullopt;
   if (unix_ms(request.issued_at) + request_age_ms_max < unix_ms(clock_.last()))
     return error{errc::timeout, "the request was first sent more than " + std::to_string(request_age_ms_max / 1000) +
@@ -109,41 +101,14 @@ std::optional<error> partition_core::admit(const partition_request& request) con
   return std::nullopt;
 }
 
-// A small request may have a large effect or answer, which shows only when it is evaluated. An extension writes the value
-// again.
-bool partition_core::is_overfull() const {
-  if (pending_requests() >= options_.pending_requests_max) return true;
-  const auto& budget = options_.request_budget;
-  const auto own = large_bytes();
-  return own > small_bytes_max && (own > 5 * options_.pending_bytes_max ||
-                                   (budget != nullptr && budget->used() - claim_.bytes() + own > budget->bytes_max() / 2 * 3));
-}
-
-// Bounds the request window. Always admits a client's oldest open write: its answer raises the floor, below which everything is
-// forgotten.
-std::optional<error> partition_core::admit_to_window(const request_window& window, const partition_request& request) const {
-  if (request.is_internal) return std::nullopt;
-  const bool is_known = window.has_client(request.client) || clients_under_way_.contains(request.client);
-  if (is_known && request.sequence == request.floor) return std::nullopt;
-  const bool is_client_full = window.results_of(request.client, request.floor) >= options_.window_results_per_client_max;
-  // Replicas of older releases would not forget more clients at the same pace.
-  const auto clients_max = store_.level() >= format_level_of_receipts
-                               ? options_.window_clients_max
-                               : std::min(options_.window_clients_max, request_window::few_clients);
-  const bool is_full = window.results() >= options_.window_results_max ||
-                       (!is_known && window.clients() + clients_under_way_.size() >= clients_max);
-  if (!is_client_full && (!is_full || window.has_overdue(clock_.last(), unserved_ms(clock_.last())))) return std::nullopt;
+std::optional<error> partition_core::why_window_is_full(const request_window& window, const partition_request& request) const {
+  if (kept_.has_room(window, request, clock_.last())) return std::nullopt;
   return overloaded_for(std::chrono::milliseconds(1000), "partition " + std::to_string(id_.value) +
                                                              " remembers too many answers that clients have not confirmed");
 }
 
-// Below that level the entry would not carry it to the followers.
-std::uint64_t partition_core::unserved_ms(timestamp stamp) const {
-  return store_.level() >= format_level_of_served_time ? served_.unserved_ms(unix_ms(stamp)) : 0;
-}
-
-std::optional<error> partition_core::admit_to_disk(const partition_request& request) const {
-  if (auto refusal = refuse_write(request)) return refusal;
+std::optional<error> partition_core::why_not_written(const partition_request& request) const {
+  if (auto refusal = modes_.why_not_written(request)) return refusal;
   const bool is_large = adds_data(request.op) || request.receipt.size() > receipt_bytes_on_full_disks_max;
   if (room_.takes_data || request.is_internal || !is_large || KAHUNA_PLANTED("partition.full_disks_take_data"))
     return std::nullopt;
@@ -153,8 +118,8 @@ std::optional<error> partition_core::admit_to_disk(const partition_request& requ
 
 void partition_core::evaluate(partition_request request, instant now, std::optional<txn::transaction_id> holder) {
   expired_ms_ = 0;
-  auto refusal = refuse_guests(request);
-  if (!refusal) refusal = recall_client(request);
+  auto refusal = modes_.why_not_served(request);
+  if (!refusal) refusal = why_not_recalled(request);
   if (refusal) {
     if (holder) participant_.release(*holder);
     return reply_now(request.origin, std::move(*refusal));
@@ -249,8 +214,8 @@ void partition_core::evaluate_write(partition_request request, instant now) {
 
 bool partition_core::pass_persistent_write(const partition_request& request) {
   if (answer_repeated(request)) return false;
-  auto refusal = admit_to_disk(request);
-  if (!refusal) refusal = admit_to_window(window_, request);
+  auto refusal = why_not_written(request);
+  if (!refusal) refusal = why_window_is_full(request);
   if (refusal) reply_now(request.origin, std::move(*refusal));
   return !refusal;
 }
@@ -272,27 +237,29 @@ void partition_core::evaluate_write(const partition_request& request, const Requ
 
   note_expiry(passed_expiry_ms(current->newest, unix_ms(stamp)));
   auto reply = waiting_reply(request.origin, answer_of(decision), true, payload_bytes(request.op));
+  const session_reference* attaching = nullptr;
   if constexpr (std::is_same_v<Request, attach_request>) {
     const auto opened = session_manager_.opened(op.session.number, decision.effect ? stamp : timestamp{});
     reply.reply.response = attach_response{decision.response, opened};
-    if (decision.effect) attaching_ = &op.session;
+    attaching = &op.session;
   }
-  keeps_session_ = decision.keeps_session;
-  if (decision.effect) return propose(request, op.key, std::move(decision.effect), result, std::move(reply));
+  if (decision.effect)
+    return propose(request, result, std::move(reply),
+                   [&] { write(op.key, std::move(*decision.effect), decision.keeps_session, attaching); });
 
   // Another attempt may be on its way, here or to a later leader: it must change nothing once this refusal has left. A first
   // attempt needs no record, since the client ignores its refusal after a retry.
   if (request.attempt > 1 && !KAHUNA_PLANTED("partition.refusal_of_a_retry_not_kept"))
-    return propose(request, op.key, std::nullopt, result, std::move(reply));
+    return propose(request, result, std::move(reply), [] {});
   // Not in the log, but dependent on the state from which it was computed.
   reply.is_write = false;
   reply_when_certain(current->rests_on, std::move(reply), now);
 }
 
-std::optional<error> partition_core::recall_client(const partition_request& request) {
-  if (!window_.has_shed() || is_for_manager(request.op) || space_of(request.op) == durability::ephemeral) return std::nullopt;
+std::optional<error> partition_core::why_not_recalled(const partition_request& request) {
+  if (!window().has_shed() || is_for_manager(request.op) || space_of(request.op) == durability::ephemeral) return std::nullopt;
   const bool is_of_commit = is_internal(request.op) && request.sequence != 0;
-  return is_of_commit || has_kept_answer(request.op) ? window_.recall(request.client, store_) : std::nullopt;
+  return is_of_commit || has_kept_answer(request.op) ? kept_.why_not_recalled(request.client) : std::nullopt;
 }
 
 bool partition_core::refuse_reused_number(const partition_request& request, const write_result& result) {
@@ -303,15 +270,14 @@ bool partition_core::refuse_reused_number(const partition_request& request, cons
 
 bool partition_core::answer_repeated(const partition_request& request) {
   if (KAHUNA_PLANTED("partition.request_window_not_consulted")) return false;
-  const auto identity = std::pair(request.client, request.sequence);
-  if (const auto found = window_overlay_.find(identity); found != window_overlay_.end()) {
+  if (const auto* found = kept_.find_proposed(request)) {
     KAHUNA_SOMETIMES("partition.retry_meets_its_first_attempt_under_way");
-    const auto& [proposal, result] = found->second;
+    const auto& [proposal, result] = *found;
     if (refuse_reused_number(request, result) || answer_gone(request, result)) return true;
     reply_when_applied(proposal, waiting_reply(request.origin, answer_again(request, result), true));
     return true;
   }
-  const auto known = window_.lookup(request.client, request.sequence);
+  const auto known = window().lookup(request.client, request.sequence);
   switch (known.what) {
     case request_window::verdict::fresh:
       return false;
@@ -352,86 +318,62 @@ bool partition_core::answer_gone(const partition_request& request, const write_r
   return true;
 }
 
-void partition_core::propose(const partition_request& request, const std::string& key, std::optional<version> effect,
-                             const write_result& result, pending_reply reply) {
+template <class PutEffect>
+void partition_core::propose(const partition_request& request, const write_result& result, waiting_answer reply,
+                             const PutEffect& put_effect) {
   open_batch();
   // Internal writes have no client that repeats them.
   if (!request.is_internal) remember(request, result);
-  open_batch_bytes_ += 64;
-  if (effect) write(key, std::move(*effect), std::exchange(keeps_session_, false));
+  proposals_.count(64);
+  put_effect();
+  reply_when_applied(proposals_.last(), std::move(reply));
+  if (proposals_.open_bytes() >= options_.batch_bytes_max) close_batch();
+}
 
-  hold(reply.bytes);
-  reply.reply.evaluated_at = now_;
-  proposals_.back().waiting.push_back(std::move(reply));
-  if (open_batch_bytes_ >= options_.batch_bytes_max) close_batch();
+void partition_core::propose_answer(const partition_request& request, const write_result& result, operation_response answer) {
+  propose(request, result, waiting_reply(request.origin, std::move(answer), true, payload_bytes(request.op)), [] {});
 }
 
 void partition_core::remember(const partition_request& request, const write_result& result) {
-  auto& batch = *open_batch_;
-  auto update = std::find_if(batch.windows.begin(), batch.windows.end(),
-                             [&](const window_update& u) { return u.client == request.client; });
-  if (update == batch.windows.end()) update = batch.windows.insert(update, window_update{request.client, 0, {}});
-  update->floor = std::max(update->floor, request.floor);
-  auto& kept = update->results.emplace_back(result);
-  // Below that level the entry would not carry the digest to the followers.
-  if (store_.level() >= format_level_of_receipts) kept.digest = request.digest;
-  if (result.is_accepted) kept.receipt = request.receipt;
-  open_batch_bytes_ += kept.receipt.size();
-  window_overlay_[{request.client, request.sequence}] = {applied_proposals_ + proposals_.size(), kept};
-  if (!window_.has_client(request.client)) clients_under_way_.insert(request.client);
+  proposals_.count(kept_.propose(request, result, proposals_.batch(), proposals_.last()));
 }
 
-void partition_core::write(const std::string& key, version effect, bool keeps_session) {
-  open_batch_bytes_ += key.size() + effect.value.size();
-  if (is_without_history(key) && replace_without_history(key, effect)) return;
-  const bool is_of_session =
-      session_manager_.key_written(key, effect.created, std::exchange(attaching_, nullptr), keeps_session, now_);
-  effect.is_of_session = is_of_session && !KAHUNA_PLANTED("version.session_forgotten");
-  persistent_.write(key, effect, applied_proposals_ + proposals_.size(), unix_ms(stamp_));
-  participant_.note_modified(durability::persistent, key, open_batch_->stamp);
-  open_batch_->mutations.push_back({key, std::move(effect)});
-}
-
-// The entry also removes the replaced version; if it holds that version itself, the new one takes its place.
-bool partition_core::replace_without_history(const std::string& key, const version& effect) {
-  const auto [place, is_new] = open_without_history_.try_emplace(key, open_batch_->mutations.size());
-  if (!is_new) {
-    open_batch_->mutations[place->second].version = effect;
-    persistent_.write(key, effect, applied_proposals_ + proposals_.size(), unix_ms(stamp_));
-    participant_.note_modified(durability::persistent, key, open_batch_->stamp);
-    return true;
+void partition_core::write(const std::string& key, version effect, bool keeps_session, const session_reference* attaching) {
+  proposals_.count(key.size() + effect.value.size());
+  auto* replaced = is_without_history(key) ? replaced_without_history(key) : nullptr;
+  if (replaced == nullptr) {
+    const bool is_of_session = session_manager_.key_written(key, effect.created, attaching, keeps_session, now_);
+    effect.is_of_session = is_of_session && !KAHUNA_PLANTED("version.session_forgotten");
   }
-  const auto before = persistent_.written(key);
-  if (before && before->newest) open_batch_->removals.push_back({key, before->newest->revision, before->newest->is_tombstone});
-  return false;
+  persistent_.write(key, effect, proposals_.last(), unix_ms(stamp_));
+  participant_.note_modified(durability::persistent, key, proposals_.batch().stamp);
+  if (replaced != nullptr)
+    *replaced = std::move(effect);
+  else
+    proposals_.batch().mutations.push_back({key, std::move(effect)});
 }
 
-// The batch's contents have at most the clock's last stamp.
-void partition_core::open_batch() {
-  if (!open_batch_) {
-    open_batch_ = std::make_shared<write_batch>();
-    proposals_.emplace_back();
-  }
-  open_batch_->stamp = clock_.last();
+// Returns the key's version in the open batch, whose place the new one takes. If it has none, the entry removes the former
+// version.
+version* partition_core::replaced_without_history(const std::string& key) {
+  if (auto* earlier = proposals_.replaceable_version(key)) return earlier;
+  if (const auto before = persistent_.written(key); before && before->newest)
+    proposals_.batch().removals.push_back({key, before->newest->revision, before->newest->is_tombstone});
+  return nullptr;
 }
 
 void partition_core::make_room(std::size_t bytes) {
-  if (open_batch_bytes_ + bytes > options_.batch_bytes_max) close_batch();
+  if (proposals_.open_bytes() + bytes > options_.batch_bytes_max) close_batch();
 }
 
 void partition_core::close_batch() {
-  if (!open_batch_) return;
-  etcd_->finish_batch(*open_batch_);
-  participant_.finish_batch(*open_batch_);
-  open_batch_->unserved_ms = unserved_ms(open_batch_->stamp);
-  proposals_.back().batch = open_batch_;
-  proposals_.back().bytes = open_batch_bytes_;
-  proposed_bytes_ += open_batch_bytes_;
+  if (!proposals_.is_open()) return;
+  auto& batch = proposals_.batch();
+  etcd_->finish_batch(batch);
+  participant_.finish_batch(batch);
+  batch.unserved_ms = kept_.unserved_ms(batch.stamp);
   ready_.proposal_term = role_.term;
-  ready_.proposals.push_back(std::move(open_batch_));
-  open_batch_.reset();
-  open_batch_bytes_ = 0;
-  open_without_history_.clear();
+  ready_.proposals.push_back(proposals_.close());
 }
 
 }  // namespace kahuna::kv

@@ -22,10 +22,10 @@ bool may_block_read(const prepared_transaction& promise, std::string_view prefix
 
 void partition_core::name_read_point(std::uint64_t origin, raft::log_position applied, bool is_confirmed, timestamp stamp,
                                      instant now) {
-  if (!is_serving() || has_guest(mode_.mode)) return reply_now(origin, not_leader(id_));
+  if (!is_serving() || has_guest(modes_.current().mode)) return reply_now(origin, not_leader_of(id_));
   clock_.observe(stamp);
-  operation_response point = participant_response(read_point{
-      applied_index_, clock_.last(), applied_proposals_, applied_proposals_ + proposals_.size(), applied.term, applied.index});
+  operation_response point = participant_response(
+      read_point{applied_index_, clock_.last(), proposals_.applied(), proposals_.last(), applied.term, applied.index});
   if (is_confirmed) return reply_now(origin, std::move(point));
   reply_when_read_is_safe(waiting_reply(origin, std::move(point), false), now);
 }
@@ -56,7 +56,7 @@ std::optional<operation_response> partition_core::read_keys_as_follower(const Re
 
 // A follower may be ahead of its leader's partition. It must not show a write that a later read at the leader would miss.
 std::optional<operation_response> partition_core::read_as_follower(const partition_request& request) {
-  if (request.read_index == log_index{} || is_storing_ahead() || admit(request)) return std::nullopt;
+  if (request.read_index == log_index{} || is_storing_ahead() || why_not_admitted(request)) return std::nullopt;
   if (applied_index_ < request.read_index && !KAHUNA_PLANTED("follower.reads_before_it_has_applied")) return std::nullopt;
   if (applied_index_ > request.read_index && !KAHUNA_PLANTED("follower.reads_ahead_of_its_leader")) return std::nullopt;
   auto answer = std::visit(
@@ -70,10 +70,7 @@ std::optional<operation_response> partition_core::read_as_follower(const partiti
       },
       request.op);
   if (!answer) return answer;
-  if (const auto bytes = payload_bytes(*answer); bytes > small_bytes_max && !has_room(bytes, options_.pending_bytes_max)) {
-    dropped_bytes_ += bytes;
-    return std::nullopt;
-  }
+  if (!memory_.keeps_answer(payload_bytes(*answer), request_memory::kind::other, held_elsewhere())) return std::nullopt;
   KAHUNA_SOMETIMES("follower.answers_a_read");
   ++follower_reads_;
   return answer;

@@ -25,9 +25,7 @@ std::string prefix_of_keys(const operation& op) {
 // --- serving ------------------------------------------------------------------------------------------------------
 
 void partition_core::begin_serving(instant now) {
-  const auto mode = read_mode();
-  if (!mode) return fail(mode.error());
-  if (!KAHUNA_PLANTED("mode.lost_with_leader")) mode_ = *mode;
+  if (auto damage = modes_.begin()) return fail(std::move(*damage));
   has_begun_serving_ = true;
   // The first entry of a group is its first leader's no-op: before that there was no reader.
   if (role_.no_op_index > log_index{1}) held_.hold_all();
@@ -42,7 +40,7 @@ void partition_core::begin_serving(instant now) {
 }
 
 void partition_core::end_serving() {
-  mode_ = {};
+  modes_.end();
   const error why{errc::not_leader, "this node does not lead partition " + std::to_string(id_.value) + " any more"};
   participant_.end(why);
   session_manager_.end(why);
@@ -67,7 +65,7 @@ void partition_core::evaluate_participant(const partition_request& request, inst
 
 void partition_core::wake(instant now) {
   while (is_serving()) {
-    auto due = participant_.take_due(applied_proposals_);
+    auto due = participant_.take_due(proposals_.applied());
     if (due.empty()) return;
     for (auto& [request, holder] : due) {
       stamp_ = clock_.last();
@@ -84,12 +82,12 @@ void partition_core::wake(instant now) {
 
 // If anything prevents the joint commit, a usual commit finds out what to do.
 bool partition_core::can_commit(const partition_request& part, timestamp stamp, instant now) {
-  if (!is_serving() || refuse_guests(part) || admit_to_disk(part) || recall_client(part)) return false;
+  if (!is_serving() || modes_.why_not_served(part) || why_not_written(part) || why_not_recalled(part)) return false;
   const auto& asked = std::get<participant_request>(part.op);
   if (part.sequence != 0) {
-    const bool is_fresh = !window_overlay_.contains({part.client, part.sequence}) &&
-                          window_.lookup(part.client, part.sequence).what == request_window::verdict::fresh;
-    if (asked.term != role_.term || !is_fresh || admit_to_window(window_, part)) return false;
+    const bool is_fresh = kept_.find_proposed(part) == nullptr &&
+                          window().lookup(part.client, part.sequence).what == request_window::verdict::fresh;
+    if (asked.term != role_.term || !is_fresh || why_window_is_full(part)) return false;
   }
   now_ = now;
   expired_ms_ = 0;
@@ -119,9 +117,9 @@ timestamp partition_core::next_stamp(timestamp above) {
 void partition_core::note_expiry(std::uint64_t expired_ms) { expired_ms_ = std::max(expired_ms_, expired_ms); }
 
 participant_host::open_proposal partition_core::open_entry(std::size_t bytes) {
-  open_batch();
-  open_batch_bytes_ += bytes;
-  return {open_batch_, applied_proposals_ + proposals_.size()};
+  auto batch = proposals_.open(clock_.last());
+  proposals_.count(bytes);
+  return {std::move(batch), proposals_.last()};
 }
 
 void partition_core::answer_when_certain(proposal_number rests_on, std::uint64_t origin, operation_response response,
@@ -142,8 +140,8 @@ etcd::host::replica_view partition_core::view() const {
   return {options_.self,
           role_.term,
           applied_index_,
-          applied_proposals_,
-          mode_.mode,
+          proposals_.applied(),
+          modes_.current().mode,
           room_.tightest,
           options_.bounds.value_bytes_max,
           options_.slice_keys,
@@ -152,12 +150,8 @@ etcd::host::replica_view partition_core::view() const {
 }
 
 proposal_number partition_core::proposal_with(const partition_request& request) const {
-  const auto found = window_overlay_.find({request.client, request.sequence});
-  return found == window_overlay_.end() ? 0 : found->second.first;
-}
-
-void partition_core::propose_answer(const partition_request& request, const write_result& result, operation_response answer) {
-  propose(request, {}, std::nullopt, result, waiting_reply(request.origin, std::move(answer), true, payload_bytes(request.op)));
+  const auto* found = kept_.find_proposed(request);
+  return found == nullptr ? 0 : found->proposal;
 }
 
 void partition_core::await_proposal(proposal_number proposal, const partition_request& request, instant now) {
@@ -177,9 +171,7 @@ timestamp partition_core::settled_stamp() const {
 bool partition_core::awaits_moment(const partition_request& request, timestamp moment, instant now) {
   if (moment <= store_.applied_stamp() || KAHUNA_PLANTED("transaction.moment_not_settled")) return false;
   clock_.observe(moment);
-  const bool is_on_its_way = !open_batch_ && !proposals_.empty() && proposals_.back().batch->stamp >= moment;
-  if (!is_on_its_way) open_batch();
-  participant_.await_proposal(applied_proposals_ + proposals_.size(), request, now);
+  participant_.await_proposal(proposals_.reach(moment, clock_.last()), request, now);
   return true;
 }
 

@@ -81,16 +81,17 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
   work_ += work_of_key * keys.keys.size();
   // The manager knows what each mode and a full disk refuse.
   const auto is_plain = [](const auto& part) {
-    return part.second->is_serving() && part.second->mode_.mode == partition_mode::open && part.second->room_.takes_data;
+    return part.second->is_serving() && part.second->modes_.current().mode == partition_mode::open &&
+           part.second->room_.takes_data;
   };
   if (!std::ranges::all_of(all, is_plain)) return false;
   if (whole.may_write()) {
-    if (anchor.window_.recall(request.client, anchor.store_)) return false;
+    if (anchor.kept_.why_not_recalled(request.client)) return false;
     if (!KAHUNA_PLANTED("transaction.whole_applied_twice") && !anchor.pass_persistent_write(request)) return true;
   }
   // It was admitted before the earlier transactions of this turn had run, and only by its anchor.
   for (const auto& [partition, core] : all)
-    if (core->is_overfull()) {
+    if (core->memory_.is_overfull(core->held_elsewhere())) {
       anchor.reply_now(request.origin, core->overloaded_here());
       return true;
     }

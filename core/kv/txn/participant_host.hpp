@@ -28,8 +28,8 @@ class participant_host {
   virtual void note_expiry(std::uint64_t expired_ms) = 0;
 
   // --- the log
-  virtual std::optional<error> admit_to_disk(const partition_request& request) const = 0;
-  virtual std::optional<error> admit_to_window(const partition_request& request) const = 0;
+  virtual std::optional<error> why_not_written(const partition_request& request) const = 0;
+  virtual std::optional<error> why_window_is_full(const partition_request& request) const = 0;
   // Without room for this much in the open batch, the next entry gets a batch of its own.
   virtual void make_room(std::size_t bytes) = 0;
   struct open_proposal {

@@ -233,7 +233,7 @@ void participant::evaluate(const partition_request& request, const participant_r
   if (const auto known = replicated_.prepared().find(id); known != replicated_.prepared().end())
     return host_.answer_when_certain(0, request.origin, vote{true, {}, known->second.prepared, known->second.valid_until_ms}, now);
 
-  if (auto refusal = host_.admit_to_disk(request)) {
+  if (auto refusal = host_.why_not_written(request)) {
     transaction_ended(id);
     return host_.reply_now(request.origin, std::move(*refusal));
   }
@@ -401,7 +401,7 @@ void participant::evaluate(const partition_request& request, const participant_r
   if (request.sequence != 0 && request.attempt > 1) {
     // As with any refused write: an earlier attempt, and the steps before it, may still come, here or at a leader to come, and must
     // not commit any more once this answer is out. A first attempt needs nothing of that: there is no other.
-    if (auto refusal = host_.admit_to_window(request)) return host_.reply_now(request.origin, std::move(*refusal));
+    if (auto refusal = host_.why_window_is_full(request)) return host_.reply_now(request.origin, std::move(*refusal));
     const auto entry = host_.open_entry(64);
     host_.remember(request, {request.sequence, false, no_revision, {}});
     return host_.answer_when_applied(entry.number, request.origin, aborted("it is over, or its coordinator is gone"));

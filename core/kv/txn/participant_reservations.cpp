@@ -28,7 +28,7 @@ void participant::evaluate(const partition_request& request, const participant_r
   const bool is_new =
       known_transactions_.try_emplace(id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now, {}}).second;
   // A request that has waited is unknown only if it was given up meanwhile.
-  if ((is_new && request.waits != 0) || host_.admit_to_disk(request)) return vote_no();
+  if ((is_new && request.waits != 0) || host_.why_not_written(request)) return vote_no();
   // A transaction whose outcome is being logged needs no further lock, so waiting for it cannot deadlock.
   for (const auto& wanted : body.keys) {
     const auto writer = locks_.promised_writer(resource_of_key(space, wanted.key));

@@ -45,8 +45,8 @@ struct feed_fixture : participant_host {
     return clock.next();
   }
   void note_expiry(std::uint64_t) override {}
-  std::optional<error> admit_to_disk(const partition_request&) const override { return std::nullopt; }
-  std::optional<error> admit_to_window(const partition_request&) const override { return std::nullopt; }
+  std::optional<error> why_not_written(const partition_request&) const override { return std::nullopt; }
+  std::optional<error> why_window_is_full(const partition_request&) const override { return std::nullopt; }
   void make_room(std::size_t) override {}
   open_proposal open_entry(std::size_t) override {
     if (!open) open = std::make_shared<write_batch>();
