@@ -60,7 +60,7 @@ void take_opened(self_pointer self) {
   auto& state = self->state;
   state.is_connected = true;
   state.told_reason.clear();
-  state.settings.acquaintances->take_known_by(state.settings.peer, state.connection->level() >= messages::level_of(frame_kind::introduction));
+  state.settings.acquaintances->on_known_by(state.settings.peer, state.connection->level() >= messages::level_of(frame_kind::introduction));
   state.settings.events->write(severity::info, "connected to node", {{"node", state.settings.peer_name}});
   post(self, state.cluster, peer_seen{state.settings.peer, true, state.connection->level()});
   tell_askable(self, state.connection->level() >= messages::level_of(frame_kind::leadership_question));

@@ -42,9 +42,9 @@ class shared_acquaintances {
     known_.wait_for_others();
     look_whether_to_wait();
   }
-  void take_known_by(node_id member, bool has_told) {
+  void on_known_by(node_id member, bool has_told) {
     const std::lock_guard lock(mutex_);
-    known_.take_known_by(member, has_told);
+    known_.on_known_by(member, has_told);
     look_whether_to_wait();
   }
   // Returns whether this node will never take part.

@@ -341,12 +341,12 @@ void held_lock::state::unlock(std::function<void(result<kv::release_response>)> 
   const auto self = shared_from_this();
   of->ask_until_answered(std::move(last), {until, [self] { return self->is_timed || self->of->is_current(self->in_session); },
                                            [self](kv::operation_response response, bool is_last) {
-                                             self->take_unlock_outcome(std::move(response), is_last);
+                                             self->on_unlock_outcome(std::move(response), is_last);
                                            },
                                            unlock_timeout});
 }
 
-void held_lock::state::take_unlock_outcome(kv::operation_response response, bool is_last) {
+void held_lock::state::on_unlock_outcome(kv::operation_response response, bool is_last) {
   const auto answer = answer_as<kv::release_response>(std::move(response));
   std::vector<std::shared_ptr<unlock_owed>> waiting;
   {

@@ -134,7 +134,7 @@ void data_store::remove(std::span<const kv::removal> removals) {
     erased_bytes_ += bytes / places.size() + 1;
   }
   if (erased_bytes_ < erased_bytes_noted) return;
-  // At rest nothing else would bring it about.
+  // An idle store would not write these deletions by itself.
   unwritten_.write_all();
   store_->note_erased(std::exchange(erased_, {}), std::exchange(erased_bytes_, 0));
 }

@@ -80,13 +80,13 @@ void server::listen(std::vector<messages::listener> listening, const conversatio
 
 void server::handle(std::uint64_t number, std::uint32_t events) {
   if (number < first_connection) {
-    if (number < listening_.size()) take_connections(number);
+    if (number < listening_.size()) on_connections(number);
     return;
   }
   if (const auto found = connections_.find(number); found != connections_.end()) found->second->handle(events);
 }
 
-void server::take_connections(std::size_t port) {
+void server::on_connections(std::size_t port) {
   for (int i = 0; i < taken_in_a_row; ++i) {
     const auto taken = taker_.take(listening_[port].socket);
     if (taken.was_closed) continue;

@@ -83,7 +83,7 @@ class server final : private connection_keeper {
 
  private:
   void handle(std::uint64_t number, std::uint32_t events);
-  void take_connections(std::size_t port);
+  void on_connections(std::size_t port);
   server& choose_server();
   void adopt(int socket, std::size_t port);
   bool make_place();

@@ -250,7 +250,7 @@ void cluster_access::take_heard(access_heard& heard) {
   settle();
 }
 
-void cluster_access::take_taken(const access_taken& taken) {
+void cluster_access::on_version_followed(const access_taken& taken) {
   if (taken.version <= spread_.own()) return settle();
   spread_.take_own(taken.version);
   tell_version();
@@ -280,7 +280,7 @@ void cluster_access::take_command(access_asked& asked) {
   step(std::move(command));
 }
 
-void cluster_access::take_peer(const peer_seen& seen) {
+void cluster_access::on_peer(const peer_seen& seen) {
   if (!seen.is_connected) {
     spread_.lose(seen.peer);
   } else if (seen.level < level_of_access) {

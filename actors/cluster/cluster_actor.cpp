@@ -21,7 +21,7 @@ constexpr std::uint64_t sweep_interval_ticks = 4;  // of partitions: what they d
 void take_seen(self_pointer self, const peer_seen& seen) {
   auto& state = self->state;
   const bool is_news = state.peers.take_seen(seen);
-  state.access->take_peer(seen);
+  state.access->on_peer(seen);
   if (!is_news) return;
   state.disk->tell_partitions();
   state.leaders->postpone_placing();
@@ -178,7 +178,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
       [=](const peer_seen& seen) {
         take_seen(self, seen);
       },
-      [=](const peer_unreached& news) { self->state.readiness->take_unreached(news); },
+      [=](const peer_unreached& news) { self->state.readiness->on_unreached(news); },
       [=](const map_heard& heard) { self->state.members->take_map(heard.peer, heard.news); },
       [=](const trouble_told& told) { self->state.condition->take(told); },
       [=](condition_heard& heard) {
@@ -201,13 +201,13 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         self->state.condition->tell();
       },
       [=](const compact_everything&) { self->state.disk->compact_all_files(); },
-      [=](const everything_compacted& report) { self->state.disk->take_compacted(report); },
+      [=](const everything_compacted& report) { self->state.disk->on_compacted(report); },
       [=](system_answer& answer) { self->state.members->take_system_answer(answer); },
       [=](group_ordered& ordered) { self->state.members->take_group_order(ordered); },
       [=](group_reported& reported) { self->state.members->take_group_report(reported); },
       [=](membership_asked& asked) { self->state.members->take_command(asked); },
       [=](access_heard& heard) { self->state.access->take_heard(heard); },
-      [=](const access_taken& taken) { self->state.access->take_taken(taken); },
+      [=](const access_taken& taken) { self->state.access->on_version_followed(taken); },
       [=](access_asked& asked) { self->state.access->take_command(asked); },
       [=](const replicas_changed& news) { self->state.members->take_replicas(news); },
       [=](const hosting_settled& news) { self->state.members->take_settled(news); },

@@ -94,7 +94,7 @@ void cluster_disk::compact_all_files() {
   post(self_, compactor, compact_everything{});
 }
 
-void cluster_disk::take_compacted(const everything_compacted& report) {
+void cluster_disk::on_compacted(const everything_compacted& report) {
   merged_ = {false, merged_.count + 1, report.bytes_before, report.bytes_after};
 }
 

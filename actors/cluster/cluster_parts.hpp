@@ -49,7 +49,7 @@ class cluster_peers {
 
   // Returns whether the node has come or gone.
   bool take_seen(const peer_seen& seen);
-  void take_unreached(const peer_unreached& news);
+  void on_unreached(const peer_unreached& news);
   // Returns the node's previous condition.
   messages::node_condition take_condition(messages::node_condition heard);
   void note_reached() { has_been_reached_ = true; }
@@ -130,10 +130,10 @@ class cluster_access {
   // Returns false if the answer is not to a question about the record.
   bool take_answer(const system_answer& answered);
   void take_heard(access_heard& heard);
-  void take_taken(const access_taken& taken);
+  void on_version_followed(const access_taken& taken);
   void take_command(access_asked& asked);
   // Must be called after the peer's connection is noted.
-  void take_peer(const peer_seen& seen);
+  void on_peer(const peer_seen& seen);
   void tick();
   // Once a second.
   void watch();
@@ -259,7 +259,7 @@ class cluster_disk {
   // Fills in the disk and the security of this node.
   void put(messages::node_condition& condition) const;
   void compact_all_files();
-  void take_compacted(const everything_compacted& report);
+  void on_compacted(const everything_compacted& report);
 
  private:
   void hand_over_led();
@@ -282,7 +282,7 @@ class cluster_readiness {
   // A node has come or gone.
   void expect_lag() { may_be_late_ = true; }
   // Stops this node if a majority of the members will never take it.
-  void take_unreached(const peer_unreached& news);
+  void on_unreached(const peer_unreached& news);
 
  private:
   void note_waiting(const routing::readiness_verdict& verdict);

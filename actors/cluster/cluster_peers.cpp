@@ -19,7 +19,7 @@ bool cluster_peers::take_seen(const peer_seen& seen) {
   return connected_.insert(seen.peer).second;
 }
 
-void cluster_peers::take_unreached(const peer_unreached& news) {
+void cluster_peers::on_unreached(const peer_unreached& news) {
   unreached_[news.peer] = news.reason;
   refusing_.erase(news.peer);
   contradicting_.erase(news.peer);

@@ -109,12 +109,12 @@ void cluster_readiness::watch() {
     collect_status(self_, [this](const node_status& status) { note_waiting(status.readiness); });
 }
 
-void cluster_readiness::take_unreached(const peer_unreached& news) {
+void cluster_readiness::on_unreached(const peer_unreached& news) {
   auto& state = self_->state;
   const auto& map = state.members->map();
   const auto* m = routing::find_member(map, news.peer);
   if (m == nullptr) return;
-  state.peers.take_unreached(news);
+  state.peers.on_unreached(news);
   // An earlier link's last report may have arrived after its replacement.
   if (state.peers.connected().contains(news.peer)) post_to_self<cluster_message>(self_, peer_seen{news.peer, false});
   if (!news.is_refused) return;

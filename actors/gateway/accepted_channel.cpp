@@ -47,7 +47,7 @@ std::optional<error> accepted_channel::open(std::string_view received, messages:
   return std::nullopt;
 }
 
-void accepted_channel::take_handshake_result(greeting done) {
+void accepted_channel::on_handshake_result(greeting done) {
   tls_ = std::move(done.channel);
   to_socket_.insert(to_socket_.end(), done.to_socket.begin(), done.to_socket.end());
   said_ = std::move(done.said);

@@ -34,7 +34,7 @@ struct greeting {
 
 class accepted_channel final : public messages::byte_channel {
  public:
-  // `ask` passes a step to the handshaker; take_handshake_result() takes it back.
+  // `ask` passes a step to the handshaker; on_handshake_result() takes it back.
   accepted_channel(std::uint64_t connection, std::shared_ptr<const security::credentials> own, bool is_urgent,
                    std::function<void(greeting)> ask)
       : connection_(connection), own_(std::move(own)), is_urgent_(is_urgent), ask_(std::move(ask)) {}
@@ -47,7 +47,7 @@ class accepted_channel final : public messages::byte_channel {
   bool has_partial_record() const override { return state_ == state::secured && tls_->has_partial_record(); }
 
   // Takes a step back. Then call open(), if only with nothing, and send the output of seal().
-  void take_handshake_result(greeting done);
+  void on_handshake_result(greeting done);
 
   // nullptr: clear text, or not known yet.
   const security::tls_channel* tls() const { return state_ == state::secured ? tls_.get() : nullptr; }

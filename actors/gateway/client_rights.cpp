@@ -109,7 +109,7 @@ void user_losses::take(const access::access_record& before, const access::access
     if (user.lost_at_ms != 0 && access::find_user(before, user.name) == nullptr) losing_.insert(user.name);
 }
 
-void user_losses::take_followed(std::uint64_t now_ms) {
+void user_losses::on_followed(std::uint64_t now_ms) {
   for (const auto& user : losing_) lost_at_ms_[user] = now_ms;
   losing_.clear();
 }

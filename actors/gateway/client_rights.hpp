@@ -64,7 +64,7 @@ class user_losses {
   explicit user_losses(const access::access_record& found);
 
   void take(const access::access_record& before, const access::access_record& after);
-  void take_followed(std::uint64_t now_ms);
+  void on_followed(std::uint64_t now_ms);
 
   // Unix time; 0: never.
   std::uint64_t of(const client_rights& client, std::uint64_t now_ms) const;

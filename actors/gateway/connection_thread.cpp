@@ -80,7 +80,7 @@ class client_sockets {
     report_sending(*socket, true);
   }
 
-  void take_closed(caf::io::connection_handle handle) {
+  void on_closed(caf::io::connection_handle handle) {
     if (auto* socket = find(handle)) lose(*socket, std::nullopt);
   }
 
@@ -162,7 +162,7 @@ caf::behavior connection_thread(messages::turn_taking_broker* self, std::shared_
         for (const auto& frame : passed.frames) sockets->send(frame);
       },
       [=](const caf::io::data_transferred_msg& message) { sockets->take_transferred(message); },
-      [=](const caf::io::connection_closed_msg& message) { sockets->take_closed(message.handle); },
+      [=](const caf::io::connection_closed_msg& message) { sockets->on_closed(message.handle); },
       [=](const handed_socket& handed) { sockets->add(handed); },
       [=](const stop&) { sockets->leave(); },
   };

@@ -147,7 +147,7 @@ void take_transferred(gateway_pointer self, const caf::io::data_transferred_msg&
 
 void take_inbox(gateway_pointer self) {
   const auto now = now_of(*self);
-  for (auto& frame : self->state.settings.inbox->take()) take_passed(self, frame, now);
+  for (auto& frame : self->state.settings.inbox->take()) on_passed(self, frame, now);
   if (self->state.is_stopping && self->state.connections->unread_bytes() == 0) leave(self);
 }
 
@@ -185,18 +185,18 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
       on_each<gateway_message>(
       [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },
-      [=](manager_requests& asked) { take_manager_requests(self, asked); },
+      [=](manager_requests& asked) { on_manager_requests(self, asked); },
       [=](const partition_carried& news) { self->state.routes.take(news); },
       [=](const gateway_wiring& wiring) { self->state.routes.take(wiring); },
       [=](const leaders_changed& news) { take_leaders(self, news); },
       [=](const map_changed& news) { take_map(self, news); },
       [=](const links_changed& news) { take_links(self, news); },
       [=](const replicas_changed& news) { take_replicas(self, news); },
-      [=](const membership_answered& answered) { take_membership_answered(self, answered); },
-      [=](const access_changed& news) { take_access_changed(self, news); },
-      [=](const access_answered& answered) { take_access_answered(self, answered); },
-      [=](order_answered& answered) { take_order_answered(self, answered); },
-      [=](const members_remembered& done) { take_members_remembered(self, done); },
+      [=](const membership_answered& answered) { on_membership_answered(self, answered); },
+      [=](const access_changed& news) { on_access_changed(self, news); },
+      [=](const access_answered& answered) { on_access_answered(self, answered); },
+      [=](order_answered& answered) { on_order_answered(self, answered); },
+      [=](const members_remembered& done) { on_members_remembered(self, done); },
       [=](const link_broken& broken) { take_link_broken(self, broken); },
       [=](const link_changed& change) { self->state.routes.take(change); },
       [=](const node_tick&) { on_tick(self); },
@@ -207,7 +207,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
         if (auto* connection = self->state.connections->find(message.handle)) self->state.connections->forget(*connection);
       },
       [=](const caf::io::data_transferred_msg& message) { take_transferred(self, message); },
-      [=](greeting& done) { take_handshake_result(self, done); }};
+      [=](greeting& done) { on_handshake_result(self, done); }};
 }
 
 }  // namespace kahuna::actors

@@ -303,7 +303,7 @@ std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection
   return event_of(self, connection, audit_kind::access, std::move(words.what), std::move(words.detail));
 }
 
-void take_access_answered(gateway_pointer self, const access_answered& answered) {
+void on_access_answered(gateway_pointer self, const access_answered& answered) {
   auto& state = self->state;
   if (!answered.reply.refusal && !answered.asked.what.empty()) state.settings.audited->note(answered.asked);
   auto* connection = state.connections->find(answered.connection);
@@ -315,7 +315,7 @@ void take_access_answered(gateway_pointer self, const access_answered& answered)
     state.connections->close(*connection, invalid_login, "", now_of(*self));
 }
 
-void take_access_changed(gateway_pointer self, const access_changed& news) {
+void on_access_changed(gateway_pointer self, const access_changed& news) {
   auto& state = self->state;
   if (state.access) {
     auto& access = *state.access;
@@ -344,7 +344,7 @@ void take_access_changed(gateway_pointer self, const access_changed& news) {
           invalid_login, now_of(*self));
     }
     // Before may_judge(), no user is let in, and other nodes may know of a newer loss.
-    if (news.is_followed && access.may_judge()) access.losses.take_followed(now_ms(state));
+    if (news.is_followed && access.may_judge()) access.losses.on_followed(now_ms(state));
   }
   post(self, state.cluster, access_taken{news.record->version});
 }

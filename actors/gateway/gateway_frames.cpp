@@ -187,7 +187,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, const messa
     return "a malformed introduction";
   const auto refused = meet(self, connection, told);
   if (!refused) {
-    self->state.settings.acquaintances->take_known_by(connection.hello.node, true);
+    self->state.settings.acquaintances->on_known_by(connection.hello.node, true);
     return std::nullopt;
   }
   if (!connection.is_handshaking()) return refused->reason.message;
@@ -228,7 +228,7 @@ std::optional<error> why_invalid(gateway_pointer self, const gateway_connection&
   return rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt;
 }
 
-void take_requests(gateway_pointer self, gateway_connection& connection, messages::client_requests& body, instant now) {
+void on_requests(gateway_pointer self, gateway_connection& connection, messages::client_requests& body, instant now) {
   auto& state = self->state;
   const auto& settings = state.settings;
   observe(self, body.observed);
@@ -273,12 +273,12 @@ void take_requests(gateway_pointer self, gateway_connection& connection, message
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::client_requests& body) {
-  take_requests(self, connection, body, connection.heard_at);
+  on_requests(self, connection, body, connection.heard_at);
   return std::nullopt;
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::node_order order) {
-  take_order(self, connection, std::move(order));
+  on_order(self, connection, std::move(order));
   return std::nullopt;
 }
 
@@ -369,7 +369,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, const messa
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::relayed_order& order) {
-  take_relayed(self, connection, std::move(order));
+  on_relayed(self, connection, std::move(order));
   return std::nullopt;
 }
 
@@ -463,7 +463,7 @@ void close_failed(gateway_pointer self, gateway_connection& connection, const er
   self->state.connections->close(connection, is_refused ? "no TLS with it" : "malformed input", wrong.message, now);
 }
 
-void take_frames(gateway_pointer self, gateway_connection* connection, std::size_t received_bytes, instant now) {
+void on_frames(gateway_pointer self, gateway_connection* connection, std::size_t received_bytes, instant now) {
   auto& connections = *self->state.connections;
   const auto number = connection->number;
   bool had_frames = false;
@@ -483,17 +483,17 @@ void take_frames(gateway_pointer self, gateway_connection* connection, std::size
   connections.settle_received(*connection, connection->stream.progress(received_bytes, had_frames), now);
 }
 
-void take_bytes(gateway_pointer self, gateway_connection& connection, caf::io::new_data_msg& message) {
+void on_bytes(gateway_pointer self, gateway_connection& connection, caf::io::new_data_msg& message) {
   const auto now = now_of(*self);
   connection.heard_at = now;
   const auto received_bytes = message.buf.size();
   connection.stream.take(message);
-  take_frames(self, &connection, received_bytes, now);
+  on_frames(self, &connection, received_bytes, now);
 }
 
 // CAF reads each socket once in a round of its loop, and a round may include a long turn of a partition. A heartbeat would
 // then wait for one such turn for each read's worth of bytes before it. So everything that a node has sent by now is read.
-void take_arrived(gateway_pointer self, caf::io::connection_handle handle) {
+void on_arrived(gateway_pointer self, caf::io::connection_handle handle) {
   auto& connections = *self->state.connections;
   const auto socket = static_cast<int>(handle.id());
   int left = 0;
@@ -505,7 +505,7 @@ void take_arrived(gateway_pointer self, caf::io::connection_handle handle) {
     if (count <= 0) return;
     more.buf.resize(count);
     left -= static_cast<int>(count);
-    take_bytes(self, *connection, more);
+    on_bytes(self, *connection, more);
   }
 }
 
@@ -515,12 +515,12 @@ void take_data(gateway_pointer self, caf::io::new_data_msg& message) {
   auto* connection = self->state.connections->find(message.handle);
   if (connection == nullptr) return;
   const bool may_have_more = connection->is_node() && message.buf.size() >= messages::read_bytes_max;
-  take_bytes(self, *connection, message);
-  if (may_have_more) take_arrived(self, message.handle);
+  on_bytes(self, *connection, message);
+  if (may_have_more) on_arrived(self, message.handle);
   if (auto* open = self->state.connections->find(message.handle)) self->state.connections->hand_to_thread(*open);
 }
 
-void take_passed(gateway_pointer self, messages::passed_frame& frame, instant now) {
+void on_passed(gateway_pointer self, messages::passed_frame& frame, instant now) {
   auto& connections = *self->state.connections;
   if (const auto* opened = std::get_if<messages::stream_opened>(&frame.what))
     return connections.open(frame.connection, *opened, now);
@@ -529,10 +529,10 @@ void take_passed(gateway_pointer self, messages::passed_frame& frame, instant no
   if (const auto* sent = std::get_if<messages::send_progress>(&frame.what)) return connections.transferred(*connection, *sent);
   connection->heard_at = now;
   if (auto* asked = std::get_if<messages::client_requests>(&frame.what)) {
-    if (connection->is_client() && !connection->is_leaving) take_requests(self, *connection, *asked, now);
+    if (connection->is_client() && !connection->is_leaving) on_requests(self, *connection, *asked, now);
   } else if (const auto* encoded = std::get_if<messages::encoded_frames>(&frame.what)) {
     connection->stream.feed(encoded->bytes.data(), encoded->bytes.size());
-    take_frames(self, connection, 0, now);
+    on_frames(self, connection, 0, now);
   } else if (const auto* read = std::get_if<messages::receive_progress>(&frame.what)) {
     connections.settle_received(*connection, *read, now);
   } else if (const auto& failure = std::get<messages::stream_ended>(frame.what).failure) {
@@ -542,17 +542,17 @@ void take_passed(gateway_pointer self, messages::passed_frame& frame, instant no
   }
 }
 
-void take_handshake_result(gateway_pointer self, greeting& done) {
+void on_handshake_result(gateway_pointer self, greeting& done) {
   auto* connection = self->state.connections->find(done.connection);
   if (connection == nullptr) return;
-  connection->channel->take_handshake_result(std::move(done));
+  connection->channel->on_handshake_result(std::move(done));
   // Handles the data that came meanwhile.
   connection->stream.feed(nullptr, 0);
   connection->stream.flush();
-  take_frames(self, connection, 0, now_of(*self));
+  on_frames(self, connection, 0, now_of(*self));
 }
 
-void take_members_remembered(gateway_pointer self, const members_remembered& done) {
+void on_members_remembered(gateway_pointer self, const members_remembered& done) {
   auto& state = self->state;
   state.settings.acquaintances->note_done();
   auto* connection = state.connections->find(done.connection);

@@ -169,7 +169,7 @@ void count_order(gateway_connection& connection, const wanted_reply& reply) {
 }
 
 // `link`: to the node that is to follow the order; nullptr: this one is.
-void take_from_client(gateway_pointer self, gateway_connection& connection, messages::relayed_order order,
+void on_from_client(gateway_pointer self, gateway_connection& connection, messages::relayed_order order,
                       const link_handle* link) {
   auto& state = self->state;
   const auto reply = reply_to(order.what);
@@ -203,22 +203,22 @@ void finish_relayed(gateway_pointer self, const awaited_reply& one, decltype(ord
     return finish_inquiry(self, one.connection, std::get_if<messages::cluster_reply>(came));
   if (one.kind == frame_kind::membership_reply) {
     const auto* reply = std::get_if<messages::membership_reply>(came);
-    return take_membership_answered(
+    return on_membership_answered(
         self,
         {one.connection, reply != nullptr ? *reply : messages::membership_reply{one.token, lost, no_node, {}}, one.asked});
   }
   const auto* reply = std::get_if<messages::access_reply>(came);
-  take_access_answered(
+  on_access_answered(
       self, {one.connection, reply != nullptr ? *reply : messages::access_reply{one.token, lost, {}, {}}, one.asked});
 }
 
 }  // namespace
 
-void take_order(gateway_pointer self, gateway_connection& connection, messages::node_order order) {
-  take_from_client(self, connection, {self->state.settings.self, std::move(order)}, nullptr);
+void on_order(gateway_pointer self, gateway_connection& connection, messages::node_order order) {
+  on_from_client(self, connection, {self->state.settings.self, std::move(order)}, nullptr);
 }
 
-void take_relayed(gateway_pointer self, gateway_connection& connection, messages::relayed_order order) {
+void on_relayed(gateway_pointer self, gateway_connection& connection, messages::relayed_order order) {
   const auto& state = self->state;
   const auto reply = reply_to(order.what);
   if (connection.is_node()) {
@@ -230,12 +230,12 @@ void take_relayed(gateway_pointer self, gateway_connection& connection, messages
   // While a cluster is being secured, the link may have less protection than the client's connection, or more.
   const bool is_safe = !reply.is_of_change() || !state.settings.is_plain_allowed;
   if (const auto* link = is_known && is_safe ? state.routes.link_to(to) : nullptr)
-    take_from_client(self, connection, {to, std::move(order.what)}, link);
+    on_from_client(self, connection, {to, std::move(order.what)}, link);
   else if (reply.is_of_change() || to == state.settings.self)
-    take_order(self, connection, std::move(order.what));
+    on_order(self, connection, std::move(order.what));
 }
 
-void take_order_answered(gateway_pointer self, order_answered& answered) {
+void on_order_answered(gateway_pointer self, order_answered& answered) {
   auto& awaited = self->state.orders.awaited;
   auto& token = std::visit([](auto& reply) -> std::uint64_t& { return reply.token; }, answered.reply);
   const auto found = awaited.find(token);
@@ -253,7 +253,7 @@ void tick_orders(gateway_pointer self) {
   });
 }
 
-void take_membership_answered(gateway_pointer self, const membership_answered& answered) {
+void on_membership_answered(gateway_pointer self, const membership_answered& answered) {
   if (!answered.reply.refusal && !answered.asked.what.empty()) self->state.settings.audited->note(answered.asked);
   auto* connection = self->state.connections->find(answered.connection);
   if (connection == nullptr) return;

@@ -17,11 +17,11 @@ namespace kahuna::actors {
 // --- gateway_frames.cpp
 
 void take_data(gateway_pointer self, caf::io::new_data_msg& message);
-void take_passed(gateway_pointer self, messages::passed_frame& frame, instant now);
+void on_passed(gateway_pointer self, messages::passed_frame& frame, instant now);
 // A step of a handshake is done.
-void take_handshake_result(gateway_pointer self, greeting& done);
+void on_handshake_result(gateway_pointer self, greeting& done);
 // The node's report on the members is on disk.
-void take_members_remembered(gateway_pointer self, const members_remembered& done);
+void on_members_remembered(gateway_pointer self, const members_remembered& done);
 // If the peer has an older one.
 void send_map(gateway_pointer self, gateway_connection& connection);
 // Ends the connection.
@@ -30,10 +30,10 @@ void refuse_hello(gateway_pointer self, gateway_connection& connection, const co
 // --- gateway_orders.cpp
 
 // A client's order for this node. It is ignored if the client has too many unanswered ones.
-void take_order(gateway_pointer self, gateway_connection& connection, messages::node_order order);
-void take_relayed(gateway_pointer self, gateway_connection& connection, messages::relayed_order order);
-void take_order_answered(gateway_pointer self, order_answered& answered);
-void take_membership_answered(gateway_pointer self, const membership_answered& answered);
+void on_order(gateway_pointer self, gateway_connection& connection, messages::node_order order);
+void on_relayed(gateway_pointer self, gateway_connection& connection, messages::relayed_order order);
+void on_order_answered(gateway_pointer self, order_answered& answered);
+void on_membership_answered(gateway_pointer self, const membership_answered& answered);
 void tick_orders(gateway_pointer self);
 
 // --- gateway_access.cpp
@@ -72,8 +72,8 @@ void note_unknown(const gateway_state& state, std::uint64_t token);
 std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection,
                                         const messages::membership_request& asked);
 std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection, messages::access_request& asked);
-void take_access_answered(gateway_pointer self, const access_answered& answered);
-void take_access_changed(gateway_pointer self, const access_changed& news);
+void on_access_answered(gateway_pointer self, const access_answered& answered);
+void on_access_changed(gateway_pointer self, const access_changed& news);
 
 // --- gateway_load.cpp
 
@@ -105,7 +105,7 @@ void answer_client(gateway_pointer self, std::uint64_t connection, std::uint64_t
                    kv::operation_response&& response);
 // Answers requests whose deadlines have passed.
 void answer_late(gateway_pointer self, instant now);
-void take_manager_requests(gateway_pointer self, manager_requests& asked);
+void on_manager_requests(gateway_pointer self, manager_requests& asked);
 // Returns an error if the node is stopping, or has too many requests or bytes under way. Clients have further limits.
 // `node`: this node's name in the message.
 std::optional<error> refusal_now(const gateway_state& state, const kv::operation& op, std::string_view node);

@@ -264,7 +264,7 @@ std::optional<error> refusal_now(const gateway_state& state, const kv::operation
   return std::nullopt;
 }
 
-void take_manager_requests(gateway_pointer self, manager_requests& asked) {
+void on_manager_requests(gateway_pointer self, manager_requests& asked) {
   auto& state = self->state;
   const auto manager = caf::actor_cast<transaction_manager_handle>(self->current_sender());
   for (auto& request : asked.requests) {

@@ -40,7 +40,7 @@ struct peer_node {  // its gateway forwarded the request
   node_id node;
   std::uint64_t token = 0;  // that gateway's
 };
-struct local_manager {  // a transaction manager of this node, or a follower that asks for a read point
+struct local_manager {  // a transaction manager of this node, or a follower that asks for a read index
   transaction_manager_handle actor;
   std::uint64_t token = 0;  // the manager's
 };

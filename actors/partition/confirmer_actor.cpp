@@ -46,7 +46,7 @@ confirmer_handle::behavior_type confirmer_actor(self_pointer self, confirmer_set
       [=](reads_to_confirm& asked) {
         auto& current = self->state;
         current.partitions[asked.reads.led.partition] = std::move(asked.by);
-        current.rounds->take_reads(asked.reads);
+        current.rounds->on_reads(asked.reads);
         settle(self);
       },
       [=](const leadership_answered& answered) {
@@ -55,7 +55,7 @@ confirmer_handle::behavior_type confirmer_actor(self_pointer self, confirmer_set
       },
       [=](const link_askable& news) {
         auto& current = self->state;
-        current.rounds->take_peer(news.peer, static_cast<bool>(news.link));
+        current.rounds->on_peer(news.peer, static_cast<bool>(news.link));
         if (news.link)
           current.links[news.peer] = news.link;
         else

@@ -337,7 +337,7 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
         settle(self);
       },
       [=](const manager_answers& answers) {
-        self->state.driver->take_read_points(answers.replies, now_of(*self));
+        self->state.driver->on_read_indexes(answers.replies, now_of(*self));
         settle(self);
       },
       [=](const pause_ended&) {

@@ -91,7 +91,7 @@ class guard_process {
       signalfd_siginfo ignored{};
       while (::read(ended, &ignored, sizeof ignored) > 0) {
       }
-      take_orders();
+      on_orders();
       reap();
       const auto now = clock::now();
       const auto elapsed = std::chrono::duration_cast<milliseconds>(now - std::exchange(looked_at, now));
@@ -101,7 +101,7 @@ class guard_process {
   }
 
  private:
-  void take_orders() {
+  void on_orders() {
     while (!is_left_) {
       auto order = receive(socket_);
       if (!order) return;

@@ -124,20 +124,20 @@ struct client::running_transaction : std::enable_shared_from_this<running_transa
     is_body_over = false;
     if (attempts.locks().empty()) return run_body();
     attempt->submit(kv::lock_step{attempts.locks()}, [self, run_body](kv::operation_response response) {
-      if (auto* failure = std::get_if<error>(&response)) return self->take_outcome(std::move(*failure));
+      if (auto* failure = std::get_if<error>(&response)) return self->on_outcome(std::move(*failure));
       run_body();
     });
   }
 
   void body_ended(std::optional<error> failure) {
-    if (failure) return take_outcome(std::move(*failure));
+    if (failure) return on_outcome(std::move(*failure));
     attempt->submit(kv::commit_step{}, [self = shared_from_this()](kv::operation_response response) {
       if (const auto* refusal = std::get_if<kv::commit_refusal>(&response)) return self->finish(error_of(*refusal));
-      self->take_outcome(answer_as<kv::commit_response>(std::move(response)));
+      self->on_outcome(answer_as<kv::commit_response>(std::move(response)));
     });
   }
 
-  void take_outcome(result<kv::commit_response> outcome) {
+  void on_outcome(result<kv::commit_response> outcome) {
     if (outcome || outcome.error().code != errc::aborted) return finish(std::move(outcome));
     const auto pause = attempts.lost(attempt->touched());
     if (std::chrono::steady_clock::now() + pause >= deadline) return finish(std::move(outcome));

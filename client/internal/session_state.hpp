@@ -159,7 +159,7 @@ struct held_lock::state : std::enable_shared_from_this<held_lock::state> {
   bool check();
 
  private:
-  void take_unlock_outcome(kv::operation_response response, bool is_last);
+  void on_unlock_outcome(kv::operation_response response, bool is_last);
 };
 
 // Gives up after `options.wait`.

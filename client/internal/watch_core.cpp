@@ -252,7 +252,7 @@ void watch_core::answer_came(std::uint64_t number, kv::operation_response answer
   if (failure_) return;
   auto& p = parts_[number / 2 % parts_.size()];
   if (number % 2 == 1) {
-    if (p.clock_asked == number) take_clock(p, answer, now);
+    if (p.clock_asked == number) on_clock(p, answer, now);
     return;
   }
   if (p.asked != number) return;
@@ -275,7 +275,7 @@ void watch_core::answer_came(std::uint64_t number, kv::operation_response answer
 }
 
 void watch_core::take_changes(part& p, kv::changes_response answer, instant now) {
-  if (answer.is_reset) return take_reset(now);
+  if (answer.is_reset) return on_reset(now);
   if (answer.upto < p.upto || answer.upto == timestamp{}) {
     failure_ = error{errc::internal, "a node answered with changes older than those it was asked for"};
     return;
@@ -353,7 +353,7 @@ void watch_core::take_page(part& p, kv::list_response page) {
   p.is_listed = p.listed_to.empty();
 }
 
-void watch_core::take_clock(part& p, const kv::operation_response& answer, instant now) {
+void watch_core::on_clock(part& p, const kv::operation_response& answer, instant now) {
   p.clock_asked = 0;
   if (const auto* failure = std::get_if<error>(&answer)) return take_failure(p, *failure, now);
   const auto* clock = std::get_if<kv::clock_response>(&answer);
@@ -398,7 +398,7 @@ void watch_core::take_collected(timestamp oldest, instant now) {
 }
 
 // The next leader may have none of the reported ephemeral keys.
-void watch_core::take_reset(instant now) {
+void watch_core::on_reset(instant now) {
   is_state_due_ = true;
   is_reset_due_ |= phase_ == phase::following;
   begin_anew(now);

@@ -135,10 +135,10 @@ class watch_core {
   std::optional<std::chrono::steady_clock::time_point> complete_at() const;
   std::uint32_t wait_ms() const;
   void take_page(part& p, kv::list_response page);
-  void take_clock(part& p, const kv::operation_response& answer, instant now);
+  void on_clock(part& p, const kv::operation_response& answer, instant now);
   void take_failure(part& p, error failure, instant now);
   void take_collected(timestamp oldest, instant now);
-  void take_reset(instant now);
+  void on_reset(instant now);
   void begin_anew(instant now);
   void end_beginning();
   void hold(part& p, std::vector<kv::key_change> changes);

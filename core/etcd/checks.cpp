@@ -17,9 +17,9 @@ namespace {
 std::optional<failure> check_operations(const txn_request& asked, std::size_t allowed);
 
 std::optional<failure> check_operation(const request_op& op, std::size_t allowed) {
-  if (op.request_range) return check(*op.request_range);
-  if (op.request_put) return check(*op.request_put);
-  if (op.request_delete_range) return check(*op.request_delete_range);
+  if (op.request_range) return why_invalid(*op.request_range);
+  if (op.request_put) return why_invalid(*op.request_put);
+  if (op.request_delete_range) return why_invalid(*op.request_delete_range);
   if (op.request_txn) return check_operations(*op.request_txn, allowed);
   return failure::key_not_found;
 }
@@ -111,22 +111,22 @@ bool has_too_many_parts(std::string_view txn) {
   return !count_parts(txn, 0, left);
 }
 
-std::optional<failure> check(const range_request& asked) {
+std::optional<failure> why_invalid(const range_request& asked) {
   return asked.key.empty() ? std::optional(failure::key_not_provided) : std::nullopt;
 }
 
-std::optional<failure> check(const put_request& asked) {
+std::optional<failure> why_invalid(const put_request& asked) {
   if (asked.key.empty()) return failure::key_not_provided;
   if (asked.ignore_value && !asked.value.empty()) return failure::value_provided;
   if (asked.ignore_lease && asked.lease != 0) return failure::lease_provided;
   return std::nullopt;
 }
 
-std::optional<failure> check(const delete_range_request& asked) {
+std::optional<failure> why_invalid(const delete_range_request& asked) {
   return asked.key.empty() ? std::optional(failure::key_not_provided) : std::nullopt;
 }
 
-std::optional<failure> check(const txn_request& asked) {
+std::optional<failure> why_invalid(const txn_request& asked) {
   if (const auto wrong = check_operations(asked, operations_max)) return wrong;
   if (!written_by(asked.success) || !written_by(asked.failure)) return failure::duplicate_key;
   return std::nullopt;

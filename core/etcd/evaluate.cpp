@@ -90,7 +90,7 @@ class sliced_evaluation::evaluator {
   template <class Request>
   void decode(std::string_view message, Request& into) {
     auto decoded = protobuf::decode<Request>(message);
-    if (const auto wrong = decoded ? check(*decoded) : std::optional(failure::malformed))
+    if (const auto wrong = decoded ? why_invalid(*decoded) : std::optional(failure::malformed))
       fail(error_of(*wrong));
     else
       into = std::move(*decoded);

@@ -448,7 +448,7 @@ std::optional<kv::operation_response> state_machine::read_as_follower(const kv::
 result<std::string> state_machine::answer_range(const kv::etcd_read_request& asked, std::string& next) {
   const auto range = protobuf::decode<range_request>(asked.message.view());
   if (!range) return error_of(failure::malformed);
-  if (const auto wrong = check(*range)) return error_of(*wrong);
+  if (const auto wrong = why_invalid(*range)) return error_of(*wrong);
   const auto revision = range->revision > 0 ? range->revision : asked.revision;
   const auto why = why_not_at(revision, space_view(*this, false));
   if (why && !(KAHUNA_PLANTED("etcd.compacted_revision_read") && revision <= applied_revision_)) return *why;

@@ -38,7 +38,7 @@ leadership_answer replica_states::answer(const leadership_question& question) co
 
 // --- the rounds ---------------------------------------------------------------------------------------------------
 
-void leadership_rounds::take_reads(const reads_of& asked) {
+void leadership_rounds::on_reads(const reads_of& asked) {
   const auto& led = asked.led;
   if (asked.reads.empty()) return;
   auto& of = waiting_[led.partition];
@@ -69,7 +69,7 @@ void leadership_rounds::take_answer(node_id from, const leadership_answer& answe
   asked.place = answered_in_race_++;
 }
 
-void leadership_rounds::take_peer(node_id peer, bool is_askable) {
+void leadership_rounds::on_peer(node_id peer, bool is_askable) {
   // A question under way may be lost with the connection.
   peers_.erase(peer);
   if (is_askable) peers_[peer];

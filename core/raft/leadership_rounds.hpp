@@ -90,10 +90,10 @@ class leadership_rounds {
     std::vector<read> reads;
   };
 
-  void take_reads(const reads_of& asked);
+  void on_reads(const reads_of& asked);
   void take_answer(node_id peer, const leadership_answer& answer);
   // `is_askable`: the node is connected, and speaks the format level.
-  void take_peer(node_id peer, bool is_askable);
+  void on_peer(node_id peer, bool is_askable);
   void tick();
 
   struct outputs {

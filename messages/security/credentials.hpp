@@ -46,7 +46,7 @@ class credentials {
   const std::optional<error>& refused_by_nodes() const;
 
   // Checks whether the peer's certificate is still trusted. `is_expiry_overlooked`: even if it has expired since.
-  std::optional<error> check(const x509_st& certificate, stack_st_X509* others, bool is_expiry_overlooked) const;
+  std::optional<error> why_untrusted(const x509_st& certificate, stack_st_X509* others, bool is_expiry_overlooked) const;
   // Returns the owner of a trusted certificate. One without a URI belongs to the user of its common name, as in etcd, if
   // client-ca.crt exists and has signed it.
   result<identity> check_at_http_port(const x509_st& certificate, stack_st_X509* others) const;

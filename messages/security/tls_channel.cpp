@@ -204,7 +204,7 @@ std::string tls_channel::binding() const {
 std::optional<error> tls_channel::check_again(const credentials& newest, bool is_expiry_overlooked) const {
   const auto* shown = SSL_get0_peer_certificate(ssl_.get());
   if (shown == nullptr) return std::nullopt;
-  return newest.check(*shown, SSL_get_peer_cert_chain(ssl_.get()), is_expiry_overlooked);
+  return newest.why_untrusted(*shown, SSL_get_peer_cert_chain(ssl_.get()), is_expiry_overlooked);
 }
 
 }  // namespace kahuna::security

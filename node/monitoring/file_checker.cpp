@@ -43,14 +43,14 @@ void file_checker::check_all() {
   for (const auto& store : stores_)
     for (const auto& path : store->table_files()) {
       if (!wait({})) return;
-      const auto failure = check(*store, path);
+      const auto failure = why_damaged(*store, path);
       if (failure && failure->code == errc::data_corrupted) return damaged_(*failure);
       is_complete &= !failure;
     }
   if (is_complete) finished_ms_ = unix_now_ms();
 }
 
-std::optional<error> file_checker::check(const persistence::ordered_store& store, const std::string& path) {
+std::optional<error> file_checker::why_damaged(const persistence::ordered_store& store, const std::string& path) {
   // An open file keeps its space after a merge has deleted it.
   const auto go_on = [&](std::size_t bytes) {
     bytes_read_ += bytes;

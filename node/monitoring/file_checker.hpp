@@ -43,7 +43,7 @@ class file_checker {
   // Returns false once the checker is stopped.
   bool wait(std::chrono::microseconds time);
   void check_all();
-  std::optional<error> check(const persistence::ordered_store& store, const std::string& path);
+  std::optional<error> why_damaged(const persistence::ordered_store& store, const std::string& path);
 
   std::vector<std::shared_ptr<persistence::ordered_store>> stores_;
   persistence::damage_handler damaged_;

@@ -142,7 +142,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
   // Does not use `call`, so a worker may run it.
   void add_results(const kv::transaction_step& step, const kv::operation_response& response) {
     if (const auto* several = std::get_if<kv::several_response>(&response))
-      take_answers(several->answers);
+      on_answers(several->answers);
     else if (std::holds_alternative<kv::list_response>(response))
       results.push_back(result_of(bucket_being_read(), std::exchange(list, {})));
     else if (const auto* require = std::get_if<kv::require_request>(&step))
@@ -174,7 +174,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
     return true;
   }
 
-  void take_answers(const std::vector<kv::step_answer>& answers) {
+  void on_answers(const std::vector<kv::step_answer>& answers) {
     for (const auto& answer : answers) {
       const auto& asked = std::get<kv::step_operation>(order.operations.at(results.size()));
       if (!refused && is_refused(asked, answer)) refused = results.size();

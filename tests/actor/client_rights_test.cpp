@@ -138,7 +138,7 @@ CAF_TEST(until all nodes know that a right was lost all open transactions of its
   losses.take(before, after);
   CAF_CHECK_EQUAL(losses.of(client, 120), 120u);
   CAF_CHECK_EQUAL(losses.of(client, 130), 130u);
-  losses.take_followed(140);
+  losses.on_followed(140);
   CAF_CHECK_EQUAL(losses.of(client, 200), 140u);
   // This change takes no right.
   losses.take(after, after);
@@ -156,7 +156,7 @@ CAF_TEST(a gateway that starts treats an earlier loss of rights as a new one) {
   const client_rights client(by_certificate("ann"), said, found);
   user_losses losses(found);
   CAF_CHECK_EQUAL(losses.of(client, 150), 150u);
-  losses.take_followed(160);
+  losses.on_followed(160);
   CAF_CHECK_EQUAL(losses.of(client, 1000), 160u);
   CAF_CHECK_EQUAL(user_losses(never).of(client_rights(by_certificate("ann"), said, never), 150), 0u);
 }
@@ -170,7 +170,7 @@ CAF_TEST(a loss of rights counts also for a user that the previous record lacks)
   losses.take(before, after);
   const client_rights client(by_certificate("ann"), said, after);
   CAF_CHECK_EQUAL(losses.of(client, 150), 150u);
-  losses.take_followed(160);
+  losses.on_followed(160);
   CAF_CHECK_EQUAL(losses.of(client, 1000), 160u);
 }
 

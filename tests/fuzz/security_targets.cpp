@@ -111,7 +111,7 @@ void fuzz_certificate(std::string_view input) {
   const auto owner = identity_of(*certificate);
   if (owner) KAHUNA_CHECK(parse_identity(uri_of(*owner)) && *parse_identity(uri_of(*owner)) == *owner);
   // However changed, an accepted certificate has an owner for whom the authority signed.
-  if (!all_parties().user->check(*certificate, nullptr, false))
+  if (!all_parties().user->why_untrusted(*certificate, nullptr, false))
     KAHUNA_CHECK(owner && (owner->name == "n1" || owner->name == "ann"), owner ? owner->name : "");
 }
 

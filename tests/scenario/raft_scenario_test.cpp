@@ -351,14 +351,14 @@ class scenario {
 
   void ask(std::istringstream& in) {
     auto& replica = take_node(in);
-    nodes_.at(replica.id()).rounds.take_reads({{the_group, replica.core().term()}, {{take_number(in)}}});
+    nodes_.at(replica.id()).rounds.on_reads({{the_group, replica.core().term()}, {{take_number(in)}}});
     confirm(replica);
   }
 
   void confirm(raft_replica& replica) {
     auto& node = nodes_.at(replica.id());
     for (const auto& [id, other] : replicas_)
-      if (id != replica.id() && node.askable.insert(id).second) node.rounds.take_peer(id, true);
+      if (id != replica.id() && node.askable.insert(id).second) node.rounds.on_peer(id, true);
     const auto who = "  " + std::to_string(replica.id().value);
     const auto outputs = node.rounds.take_outputs(node.own);
     for (const auto& [peer, question] : outputs.questions) {

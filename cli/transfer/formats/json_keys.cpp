@@ -30,7 +30,7 @@ class json_reader {
     }
   }
 
-  void take_record(const json_node& record, const std::string& place) {
+  void on_record(const json_node& record, const std::string& place) {
     if (record.kind != json_kind::object)
       throw file_mistake{0,
                          place + " of the JSON array is not an object, so it has no key; " + std::string(whole_value_advice)};
@@ -104,7 +104,7 @@ void read_json(const std::vector<json_node>& roots, const reading_options& optio
     return source.take_fields(roots.front(), "");
   }
   std::size_t number = 0;
-  for (const auto& record : records_of(roots)) source.take_record(record, "item " + std::to_string(++number));
+  for (const auto& record : records_of(roots)) source.on_record(record, "item " + std::to_string(++number));
 }
 
 }  // namespace kahuna::cli::formats

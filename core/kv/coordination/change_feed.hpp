@@ -37,9 +37,9 @@ class change_feed {
     persistent_.evaluate(request, now);
   }
   // The entry is applied. Costs nothing without waiting requests.
-  void took_applied(const write_batch& batch) {
-    ephemeral_.took_applied();
-    persistent_.took_applied(batch);
+  void on_applied(const write_batch& batch) {
+    ephemeral_.on_applied();
+    persistent_.on_applied(batch);
   }
   // To be called after entries are applied.
   void answer_due(instant now) { persistent_.answer_due(now); }

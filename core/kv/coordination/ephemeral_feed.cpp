@@ -80,7 +80,7 @@ void ephemeral_feed::send(std::uint64_t origin, changes_response response, insta
 }
 
 // The entry may have ended a transaction.
-void ephemeral_feed::took_applied() {
+void ephemeral_feed::on_applied() {
   is_settled_ = true;
   waits_.wake_unsettled();
 }

@@ -26,7 +26,7 @@ class ephemeral_feed final : public watch_feed {
   // These functions are as in change_feed.
   void begin(term_id term);
   void end(const error& why);
-  void took_applied();
+  void on_applied();
   // Costs nothing unless there was a watch in this term.
   void answer_due(instant now);
   void sweep(instant now);

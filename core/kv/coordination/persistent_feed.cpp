@@ -135,7 +135,7 @@ void persistent_feed::send(std::uint64_t origin, changes_response response, inst
 
 // --- due answers --------------------------------------------------------------------------------------------------
 
-void persistent_feed::took_applied(const write_batch& batch) {
+void persistent_feed::on_applied(const write_batch& batch) {
   if (waits_.is_empty()) return;
   for (const auto& [key, version] : batch.mutations) {
     // An extension only concerns requests that ask for extensions.

@@ -23,7 +23,7 @@ class persistent_feed final : public watch_feed {
 
   // These functions are as in change_feed.
   void end(const error& why);
-  void took_applied(const write_batch& batch);
+  void on_applied(const write_batch& batch);
   void answer_due(instant now);
   void sweep(std::uint64_t now_ms, instant now);
   using watch_feed::check_invariants;

@@ -84,7 +84,7 @@ std::optional<error> persistent_space::keep_view(std::string_view, std::string_v
   return std::nullopt;
 }
 
-void persistent_space::took_applied(const write_batch& batch, bool is_leader) {
+void persistent_space::on_applied(const write_batch& batch, bool is_leader) {
   for (const auto& removal : batch.removals) cache_.drop(removal.key);
   for (const auto& mutation : batch.mutations) {
     if (is_leader)
@@ -94,7 +94,7 @@ void persistent_space::took_applied(const write_batch& batch, bool is_leader) {
   }
 }
 
-void persistent_space::took_proposal(const write_batch& batch, proposal_number proposal) {
+void persistent_space::on_proposal_applied(const write_batch& batch, proposal_number proposal) {
   for (const auto& mutation : batch.mutations)
     if (const auto found = overlay_.find(mutation.key); found != overlay_.end() && found->second.proposal == proposal)
       overlay_.erase(found);

@@ -37,9 +37,9 @@ class persistent_space final : public key_space {
   const version_reader& versions() const override { return store_; }
 
   // To be called after the store has applied `batch`. Only a leader caches its versions: others are unlikely to read them soon.
-  void took_applied(const write_batch& batch, bool is_leader);
+  void on_applied(const write_batch& batch, bool is_leader);
   // To be called then if `batch` was a proposal of this leader.
-  void took_proposal(const write_batch& batch, proposal_number proposal);
+  void on_proposal_applied(const write_batch& batch, proposal_number proposal);
   // No proposal is under way any more.
   void drop_overlay() { overlay_.clear(); }
 

@@ -18,7 +18,7 @@ void time_budget::spend(instant began, instant ended) {
 
 void admission_queue::take(host& log, partition_id partition, std::span<partition_request> requests,
                            const std::shared_ptr<const memory_claim>& held, instant now) {
-  // A replica that does not lead refuses everything at once, except reads that have their leader's read point.
+  // A replica that does not lead refuses everything at once, except reads that have their leader's read index.
   const auto term = log.leading_term(partition);
   costs_.clear();
   for (const auto& request : requests)

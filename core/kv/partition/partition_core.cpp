@@ -256,7 +256,7 @@ void partition_core::apply(const raft::log_entry& entry, instant now) {
   const auto batch = proposals_.take_first();
   const auto number = proposals_.applied();
   apply_batch(entry.index, *batch);
-  persistent_.took_proposal(*batch, number);
+  persistent_.on_proposal_applied(*batch, number);
   kept_.on_proposal_applied(*batch);
   participant_.take_applied(number);
   session_manager_.take_applied(number);
@@ -284,14 +284,14 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
                 batch.transactions.is_empty() ? nullptr : &batch.transactions, batch.sessions ? &*batch.sessions : nullptr, is_stored});
   kept_.on_entry_stored();
   // So many versions would only push others out of the cache.
-  persistent_.took_applied(batch, is_leader() && !is_stored);
+  persistent_.on_applied(batch, is_leader() && !is_stored);
   versions_collected_ += batch.removals.size();
   if (!batch.mutations.empty()) history_.note_written();
   applied_index_ = index;
   clock_.observe(stamp);
   kept_.on_serving(clock_.last());
   ready_.applied = index;
-  feed_.took_applied(batch);
+  feed_.on_applied(batch);
   modes_.on_applied(batch);
 }
 

@@ -106,7 +106,7 @@ class partition_core final : private etcd::host {
 
   // Answers a follower's read_point_request. `applied`: the last applied entry of the log. `is_confirmed`: a majority has confirmed
   // this leadership since the follower's reads arrived.
-  void name_read_point(std::uint64_t origin, raft::log_position applied, bool is_confirmed, timestamp stamp, instant now);
+  void name_read_index(std::uint64_t origin, raft::log_position applied, bool is_confirmed, timestamp stamp, instant now);
 
   // Takes the ephemeral keys away: this leadership ends, and everything that it has proposed is applied. nullptr: there are none.
   std::unique_ptr<ephemeral_state> hand_on_ephemeral_keys();

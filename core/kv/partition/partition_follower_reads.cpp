@@ -20,7 +20,7 @@ bool may_block_read(const prepared_transaction& promise, std::string_view prefix
 
 }  // namespace
 
-void partition_core::name_read_point(std::uint64_t origin, raft::log_position applied, bool is_confirmed, timestamp stamp,
+void partition_core::name_read_index(std::uint64_t origin, raft::log_position applied, bool is_confirmed, timestamp stamp,
                                      instant now) {
   if (!is_serving() || has_guest(modes_.current().mode)) return reply_now(origin, not_leader_of(id_));
   clock_.observe(stamp);

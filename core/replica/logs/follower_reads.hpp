@@ -1,6 +1,6 @@
 // The reads that wait at a follower of one partition (docs/internals/partitions.md). Pure; owned by the log's driver.
 //
-// The follower asks its leader for a read point, and evaluates the reads when it has applied exactly so far. One question is
+// The follower asks its leader for a read index, and evaluates the reads when it has applied exactly so far. One question is
 // under way at a time, and the reads that arrive meanwhile share the next one. A read that is refused here goes to the leader.
 //
 // Invariants:

@@ -233,7 +233,7 @@ std::optional<driver_outputs> log_driver::take(raft_events events, instant now) 
                       std::make_move_iterator(events.committed.end()));
     apply_committed(now);
   }
-  take_answers(events.reads, now);
+  on_answers(events.reads, now);
   if (auto* c = own(); events.stays && c != nullptr && std::exchange(c->is_leaving, false) && !is_handing_over_)
     pause(*c, false, now);
   return outputs;
@@ -244,10 +244,10 @@ void log_driver::take_confirmed(const raft::leadership_rounds::reads_of& reads, 
   std::vector<raft::read_answer> answers;
   answers.reserve(reads.reads.size());
   for (const auto& read : reads.reads) answers.push_back({read.read_id, true, {}});
-  take_answers(answers, now);
+  on_answers(answers, now);
 }
 
-void log_driver::take_answers(const std::vector<raft::read_answer>& answers, instant now) {
+void log_driver::on_answers(const std::vector<raft::read_answer>& answers, instant now) {
   std::map<partition_id, std::vector<raft::read_answer>> by_partition;
   for (auto answer : answers) {
     const auto guest = static_cast<std::uint32_t>(answer.read_id >> read_shift);

@@ -99,7 +99,7 @@ struct driver_outputs {
   std::vector<moving_partition> moving;              // for log_moves
   std::vector<routing::partition_leader> leaders;    // as this log's replica knows them now
   kv::whole_transaction_runner::tally transactions;  // that were run in one turn, for metrics
-  std::vector<kv::remote_request> questions;         // for leaders; the answers go to take_read_points()
+  std::vector<kv::remote_request> questions;         // for leaders; the answers go to on_read_indexes()
 
   bool is_empty() const {
     return raft.is_empty() && replies.empty() && managers.empty() && inputs.empty() && installed.empty() && moving.empty() &&
@@ -151,7 +151,7 @@ class log_driver {
   driver_outputs take(snapshot_work work, instant now);
   // Confirms reads that were evaluated before the node was found to lead.
   void take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now);
-  void take_read_points(const std::vector<kv::partition_reply>& answers, instant now);
+  void on_read_indexes(const std::vector<kv::partition_reply>& answers, instant now);
   driver_outputs take_ready();
 
   // Ends a turn, in place of take_ready(). It goes on with entries and requests that have waited. It commits these
@@ -245,7 +245,7 @@ class log_driver {
   void tell_lease(carried& c, instant now);
   void take_role(const raft::role_change& role, instant now);
   void serve_others(instant now);
-  void take_answers(const std::vector<raft::read_answer>& answers, instant now);
+  void on_answers(const std::vector<raft::read_answer>& answers, instant now);
 
   // --- log_driver_handovers.cpp
   void pause(carried& c, bool is_paused, instant now);
@@ -292,7 +292,7 @@ class log_driver {
   void propose_as_one(const std::set<partition_id>& partitions);
 
   // --- log_driver_snapshots.cpp
-  void take_order(const raft::snapshot_order& order, driver_outputs& outputs);
+  void on_order(const raft::snapshot_order& order, driver_outputs& outputs);
   void open_for(const raft::snapshot_order& order, driver_outputs& outputs);
   void read_for(const raft::snapshot_order& order, driver_outputs& outputs);
   void close_for(const raft::snapshot_order& order);

@@ -26,11 +26,11 @@ bool log_driver::take_for_follower(partition_id partition, kv::partition_request
   const auto state = settings_.raft_state();
   const auto confirms = [&](node_id node) { return node == settings_.self || node == question->follower ? 1 : 0; };
   const bool is_confirmed = state.term == role_.term && !state.members.voters.empty() && state.members.agreed(confirms) == 1;
-  find(partition)->name_read_point(request.origin, {own()->core->applied_index(), role_.term}, is_confirmed, stamp, now);
+  find(partition)->name_read_index(request.origin, {own()->core->applied_index(), role_.term}, is_confirmed, stamp, now);
   return true;
 }
 
-void log_driver::take_read_points(const std::vector<kv::partition_reply>& answers, instant now) {
+void log_driver::on_read_indexes(const std::vector<kv::partition_reply>& answers, instant now) {
   for (const auto& answer : answers) {
     const auto* point = std::get_if<kv::read_point>(std::get_if<kv::participant_response>(&answer.response));
     for (auto& [partition, c] : carried_)
@@ -40,7 +40,7 @@ void log_driver::take_read_points(const std::vector<kv::partition_reply>& answer
   serve_due_reads(now);
 }
 
-// Is called after each entry, because the next one may take a partition past its read point.
+// Is called after each entry, because the next one may take a partition past its read index.
 void log_driver::serve_due_reads(instant now) {
   for (auto& [partition, c] : carried_) {
     if (!c.reads.is_due(last_added(c))) continue;

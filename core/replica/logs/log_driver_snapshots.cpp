@@ -29,7 +29,7 @@ driver_outputs log_driver::take(snapshot_work work, instant now) {
   // From the state that the snapshot may replace.
   auto outputs = take_ready();
   if (fault()) return outputs;
-  for (const auto& order : work.orders) take_order(order, outputs);
+  for (const auto& order : work.orders) on_order(order, outputs);
   for (auto& piece : work.pieces) {
     // A new transfer replaces this one.
     if (piece.number == 0) pieces_.clear();
@@ -51,7 +51,7 @@ driver_outputs log_driver::go_on_storing(instant now) {
 
 // --- sending ------------------------------------------------------------------------------------------------------
 
-void log_driver::take_order(const raft::snapshot_order& order, driver_outputs& outputs) {
+void log_driver::on_order(const raft::snapshot_order& order, driver_outputs& outputs) {
   switch (order.wanted) {
     case raft::snapshot_order::what::open:
       return open_for(order, outputs);

@@ -10,7 +10,7 @@ namespace kahuna::replica {
 
 void log_moves::take(const move_message& message, instant now) {
   std::visit(overloaded{
-                 [&](const partition_moved& moved) { take_moved(message, *moved.moving, now); },
+                 [&](const partition_moved& moved) { on_moved(message, *moved.moving, now); },
                  [&](const epoch_reported& report) { driver_.note_elsewhere(message.partition, report.epoch, now); },
                  [&](const epoch_proven& proof) { take_proof(proof, now); },
                  // The shared log cannot go on here, so this node must not be elected to lead it.
@@ -98,7 +98,7 @@ void log_moves::report_epoch(std::uint64_t epoch, partition_id to) {
   if (to != log_ && is_held(to)) ready_.emplace_back(addressed_message{to, {log_, epoch_reported{epoch}}});
 }
 
-void log_moves::take_moved(const move_message& message, moving_partition& moving, instant now) {
+void log_moves::on_moved(const move_message& message, moving_partition& moving, instant now) {
   const auto partition = message.partition;
   if (partition != log_ && is_given_up(partition)) return;
   const auto applied = moving.core->applied_index();

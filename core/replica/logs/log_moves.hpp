@@ -67,7 +67,7 @@ class log_moves {
   void send_guests_home(instant now);
   void go_to_host(instant now);
   void report_epoch(std::uint64_t epoch, partition_id to = shared_log);
-  void take_moved(const move_message& message, moving_partition& moving, instant now);
+  void on_moved(const move_message& message, moving_partition& moving, instant now);
   void take_proof(const epoch_proven& proof, instant now);
 
   const partition_id log_;

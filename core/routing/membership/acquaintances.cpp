@@ -83,7 +83,7 @@ void acquaintances::wait_for_others() {
   look_whether_to_wait();
 }
 
-void acquaintances::take_known_by(node_id member, bool has_told) {
+void acquaintances::on_known_by(node_id member, bool has_told) {
   known_by_.insert(member);
   refused_by_.erase(member);
   may_be_others_ = may_be_others_ || !has_told;

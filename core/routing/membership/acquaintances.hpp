@@ -46,7 +46,7 @@ class acquaintances {
   void wait_for_others();
   // `member` has this node's incarnation on disk. `has_told`: this node has all that the member knows; earlier releases tell
   // nothing.
-  void take_known_by(node_id member, bool has_told);
+  void on_known_by(node_id member, bool has_told);
   // `member` knows this node by another incarnation.
   void take_refused_by(node_id member);
   bool takes_part() const { return !is_waiting_; }

@@ -169,7 +169,7 @@ class history {
     hold.token = stamp_of(record.at("token"));
     hold.from = record.at("from");
     hold.until = record.at("until");
-    locks_.take_record(any_partition, hold.lock, {{hold.claim, hold.token}}, 0, hold.from);
+    locks_.on_record(any_partition, hold.lock, {{hold.claim, hold.token}}, 0, hold.from);
     locks_.take_hold(std::move(hold));
   }
 

@@ -119,7 +119,7 @@ void coordination_history::take_lock(partition_id partition, const kv::mutation&
   for (const auto& one : record->holders)
     holders.push_back({{one.claim.session, one.claim.number}, one.seen.token, one.seen.mode, one.delay_ms});
   const std::string name(kv::lock_name(written.key));
-  claims.take_record(partition, name, holders, places, now, written.version.created, record->free_from_ms);
+  claims.on_record(partition, name, holders, places, now, written.version.created, record->free_from_ms);
   copies.take_lock(partition, {.kind = holders.empty() ? kv::change_kind::deleted : kv::change_kind::set,
                                .key = name,
                                .revision = written.version.revision,

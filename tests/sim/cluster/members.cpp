@@ -208,14 +208,14 @@ void node_members::take_system_answer(std::uint64_t token, const kv::operation_r
 
 void node_members::send_order(const routing::group_order& order) {
   const auto leader = leader_of(order.partition).leader;
-  if (leader == host_.id()) return take_order(host_.id(), order);
-  if (is_peer(leader)) host_.send_to_node(leader, [by = host_.id(), order](node& there) { there.members().take_order(by, order); });
+  if (leader == host_.id()) return on_order(host_.id(), order);
+  if (is_peer(leader)) host_.send_to_node(leader, [by = host_.id(), order](node& there) { there.members().on_order(by, order); });
 }
 
-void node_members::take_order(node_id by, const routing::group_order& order) {
+void node_members::on_order(node_id by, const routing::group_order& order) {
   if (order.version < map_->version) return;
   host_.post(world_.draw(1, 20), [this, by, order] {
-    if (auto* group = host_.find_replica(order.partition)) group->take_order(by, order);
+    if (auto* group = host_.find_replica(order.partition)) group->on_order(by, order);
   });
 }
 

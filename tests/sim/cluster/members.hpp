@@ -47,7 +47,7 @@ class node_members {
   void take_own_leader(const routing::partition_leader& word);
   void take_dropped(partition_id partition);
   void take_settled(std::uint64_t version);
-  void take_order(node_id by, const routing::group_order& order);
+  void on_order(node_id by, const routing::group_order& order);
   void send_report(node_id to, const routing::group_report& report);
   void take_system_answer(std::uint64_t token, const kv::operation_response& response);
 

@@ -11,7 +11,7 @@ bool node::confirms_reads() const {
 
 void node::confirm(raft::leadership_rounds::reads_of reads) {
   for (const auto& read : reads.reads) board_.watch.read_came(id(), reads.led, read);
-  rounds_->take_reads(reads);
+  rounds_->on_reads(reads);
   settle_rounds();
 }
 
@@ -23,7 +23,7 @@ void node::look_who_can_be_asked() {
     const auto known = askable_.find(other->id());
     if (can_be_asked ? known != askable_.end() && known->second == other->life_ : known == askable_.end()) continue;
     can_be_asked ? static_cast<void>(askable_[other->id()] = other->life_) : static_cast<void>(askable_.erase(other->id()));
-    rounds_->take_peer(other->id(), can_be_asked);
+    rounds_->on_peer(other->id(), can_be_asked);
   }
 }
 

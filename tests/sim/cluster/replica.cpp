@@ -373,7 +373,7 @@ void replica::honour(kahuna::replica::driver_outputs outputs) {
     host_.ask_remote(std::move(question), [this, life = std::weak_ptr(life_)](const kv::partition_reply& answer) {
       if (life.expired()) return;
       send(to_partition_, [this, answer] {
-        driver_->take_read_points({answer}, host_.steady_now());
+        driver_->on_read_indexes({answer}, host_.steady_now());
         settle_partition();
       });
     });

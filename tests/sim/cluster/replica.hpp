@@ -41,7 +41,7 @@ class replica {
   void take_connection_lost(node_id peer);
   void tell_raft(raft::raft_input input);
   void transfer_leadership(node_id to, raft::handover_kind kind);
-  void take_order(node_id by, const routing::group_order& order);
+  void on_order(node_id by, const routing::group_order& order);
   // What the disks of those that hold the partition mean for it.
   void take_room(const routing::partition_room& room, bool takes_snapshots);
   void tick();

@@ -8,7 +8,7 @@
 
 namespace kahuna::testing {
 
-void replica::take_order(node_id by, const routing::group_order& order) {
+void replica::on_order(node_id by, const routing::group_order& order) {
   if (raft_->role() != raft::role_kind::leader) return;
   exit_.note_change(order.version);
   for (auto& input : orders_.take(by, order)) step_raft(std::move(input));

@@ -40,7 +40,7 @@ struct fixture {
       CAF_CHECK_EQUAL(step.connection, 7u);
       step.failure = step.channel->open(step.received, [&](std::string_view said) { step.said += said; });
       step.channel->seal({}, step.to_socket);
-      node->take_handshake_result(std::move(step));
+      node->on_handshake_result(std::move(step));
       CAF_CHECK(!node->open({}, reader));
     }
   }

@@ -19,7 +19,7 @@ struct seen_locks {
   lock_checker checker;
 
   void record(std::vector<lock_checker::holder> holders, std::int64_t committed = 0, std::uint32_t places = 2) {
-    checker.take_record(here, "l", holders, places, committed);
+    checker.on_record(here, "l", holders, places, committed);
   }
   void hold(std::uint64_t session, std::uint64_t token, std::int64_t from, std::int64_t until,
             kv::claim_mode mode = exclusive) {
@@ -139,27 +139,27 @@ CAF_TEST(a lock that is granted before the delay of a lost holder is over is fou
     return lock_checker::holder{{session, 1}, written_at(ms), exclusive, 300};
   };
   seen_locks lost;
-  lost.checker.take_record(here, "l", {holder_since(1, 100)}, 2, 0, written_at(100));
-  lost.checker.take_record(here, "l", {}, 2, 0, written_at(200));
+  lost.checker.on_record(here, "l", {holder_since(1, 100)}, 2, 0, written_at(100));
+  lost.checker.on_record(here, "l", {}, 2, 0, written_at(200));
   auto early = lost;
-  lost.checker.take_record(here, "l", {holder_since(2, 500)}, 2, 0, written_at(500));
+  lost.checker.on_record(here, "l", {holder_since(2, 500)}, 2, 0, written_at(500));
   CAF_CHECK_EQUAL(lost.checker.check(), "");
   CAF_CHECK_EQUAL(lost.checker.delays(), 1u);
-  early.checker.take_record(here, "l", {holder_since(2, 499)}, 2, 0, written_at(499));
+  early.checker.on_record(here, "l", {holder_since(2, 499)}, 2, 0, written_at(499));
   CAF_CHECK(early.finds("1 ms before the delay is over"));
 
   // One entry passes the lock to the next holder.
   seen_locks passed_on;
-  passed_on.checker.take_record(here, "l", {holder_since(1, 100)}, 2, 0, written_at(100));
+  passed_on.checker.on_record(here, "l", {holder_since(1, 100)}, 2, 0, written_at(100));
   auto let_go = passed_on;
-  passed_on.checker.take_record(here, "l", {holder_since(2, 200)}, 2, 0, written_at(200));
+  passed_on.checker.on_record(here, "l", {holder_since(2, 200)}, 2, 0, written_at(200));
   CAF_CHECK(passed_on.finds("300 ms before the delay is over"));
   for (const auto how : {0, 1, 2}) {
     auto seen = let_go;
     if (how == 0) seen.checker.take_let_go(written_at(100));
     if (how == 1) seen.checker.take_let_go(lock_claim{1, 1});
     if (how == 2) seen.checker.take_let_go(std::uint64_t{1});
-    seen.checker.take_record(here, "l", {holder_since(2, 200)}, 2, 0, written_at(200));
+    seen.checker.on_record(here, "l", {holder_since(2, 200)}, 2, 0, written_at(200));
     CAF_CHECK_EQUAL(seen.checker.check(), "");
     CAF_CHECK_EQUAL(seen.checker.delays(), 0u);
   }
@@ -170,16 +170,16 @@ CAF_TEST(a place of a counted lock may be granted just before the holder of anot
     return lock_checker::holder{{session, 1}, timestamp_at(ms), counted, delay_ms};
   };
   seen_locks seen;
-  seen.checker.take_record(here, "l", {holder_since(1, 100, 0), holder_since(2, 110, 300)}, 2, 0, timestamp_at(110));
+  seen.checker.on_record(here, "l", {holder_since(1, 100, 0), holder_since(2, 110, 300)}, 2, 0, timestamp_at(110));
   auto early = seen;
   // One entry ends both holders. The second one's delay is kept, so the grant came before it.
-  seen.checker.take_record(here, "l", {holder_since(3, 200, 0)}, 2, 0, timestamp_at(200) + 1, 500);
+  seen.checker.on_record(here, "l", {holder_since(3, 200, 0)}, 2, 0, timestamp_at(200) + 1, 500);
   CAF_CHECK_EQUAL(seen.checker.check(), "");
   CAF_CHECK_EQUAL(seen.checker.delays(), 1u);
-  seen.checker.take_record(here, "l", {holder_since(3, 200, 0), holder_since(4, 499, 0)}, 2, 0, timestamp_at(499));
+  seen.checker.on_record(here, "l", {holder_since(3, 200, 0), holder_since(4, 499, 0)}, 2, 0, timestamp_at(499));
   CAF_CHECK(seen.finds("1 ms before the delay is over"));
   // A grant that ended the delay.
-  early.checker.take_record(here, "l", {holder_since(3, 200, 0)}, 2, 0, timestamp_at(200));
+  early.checker.on_record(here, "l", {holder_since(3, 200, 0)}, 2, 0, timestamp_at(200));
   CAF_CHECK(early.finds("300 ms before the delay is over"));
 }
 

@@ -27,14 +27,14 @@ struct asking_node {
   leadership_rounds rounds{n1, timeout};
 
   asking_node() {
-    for (const auto peer : {n2, n3, n4}) rounds.take_peer(peer, true);
+    for (const auto peer : {n2, n3, n4}) rounds.on_peer(peer, true);
   }
 
   void knows(partition_id partition, std::uint64_t term, configuration members) {
     tell(own, partition, term, std::move(members));
   }
   void read(partition_id partition, std::uint64_t term, std::uint64_t id) {
-    rounds.take_reads({{partition, term_id{term}}, {{id}}});
+    rounds.on_reads({{partition, term_id{term}}, {{id}}});
   }
 
   // Returns outputs as text: "2? 0@5,1@5" asks node 2 about partitions 0 and 1 in term 5, "0: 7 8" answers reads of partition
@@ -120,8 +120,8 @@ CAF_TEST(answers that are late or doubled confirm nothing) {
   node.rounds.take_answer(n2, {first, {}});
   CAF_CHECK_EQUAL(node.does(), "");
   // After a reconnection answers to earlier questions are ignored.
-  node.rounds.take_peer(n2, false);
-  node.rounds.take_peer(n2, true);
+  node.rounds.on_peer(n2, false);
+  node.rounds.on_peer(n2, true);
   const auto before = node.numbers.at(n2);
   CAF_CHECK_EQUAL(node.does(), "2? 0@5; ");
   node.rounds.take_answer(n2, {before, {}});
@@ -192,8 +192,8 @@ CAF_TEST(reads that no majority can confirm are left to the group) {
   CAF_CHECK_EQUAL(node.does(), "0> 2; ");
   // Older releases are not asked.
   node.read(p0, 6, 3);
-  node.rounds.take_peer(n2, false);
-  node.rounds.take_peer(n3, false);
+  node.rounds.on_peer(n2, false);
+  node.rounds.on_peer(n3, false);
   CAF_CHECK_EQUAL(node.does(), "0> 3; ");
 }
 
@@ -255,7 +255,7 @@ CAF_TEST(only the quickest nodes that make a majority are asked) {
   CAF_CHECK_EQUAL(node.does(), "2? 0@5; ");
   node.hear(n2);
   CAF_CHECK_EQUAL(node.does(), "0: 3; ");
-  node.rounds.take_peer(n3, false);
+  node.rounds.on_peer(n3, false);
   node.read(p0, 5, 4);
   CAF_CHECK_EQUAL(node.does(), "2? 0@5; ");
 }

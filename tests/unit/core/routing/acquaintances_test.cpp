@@ -39,8 +39,8 @@ bool meet(founder& a, founder& b) {
   if (!agrees) return false;
   a.learn(b.id, of_b);
   b.learn(a.id, of_a);
-  a.take_known_by(b.id, true);
-  b.take_known_by(a.id, true);
+  a.on_known_by(b.id, true);
+  b.on_known_by(a.id, true);
   return true;
 }
 
@@ -161,9 +161,9 @@ CAF_TEST(only one of two directories of a founder can join the others) {
 
 CAF_TEST(members of an earlier release say nothing of the others) {
   new_founder three(n3, 30);
-  three.take_known_by(n1, false);
+  three.on_known_by(n1, false);
   CAF_CHECK(!three.takes_part());
-  three.take_known_by(n2, false);
+  three.on_known_by(n2, false);
   CAF_CHECK(three.takes_part());
 }
 

@@ -77,7 +77,7 @@ struct feed_fixture : participant_host {
     store->apply({store->applied_index() + 1, stamp, &batch->mutations, &batch->removals,
                   std::max(store->collected_below_ms(), batch->collected_below_ms), &batch->transactions});
     for (const auto& m : batch->mutations) note(m);
-    feed->took_applied(*batch);
+    feed->on_applied(*batch);
     feed->answer_due(now);
     feed->check_invariants();
   }
