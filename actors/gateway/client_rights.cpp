@@ -75,8 +75,6 @@ void client_rights::judge_by(const access::access_record& record) {
   limits_ = limits_of(record, owner_.identity);
 }
 
-std::optional<error> client_rights::refusal(const kv::operation& op) const { return rights_.refusal(op); }
-
 std::optional<error> client_rights::refusal(const access::needs& wanted) const { return rights_.refusal(wanted); }
 
 std::uint64_t client_rights::number_of(std::uint64_t said) const {

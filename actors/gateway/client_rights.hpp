@@ -40,7 +40,6 @@ class client_rights {
   std::uint64_t number_of(std::uint64_t said) const;
 
   // permission_denied, or nothing.
-  std::optional<error> refusal(const kv::operation& op) const;
   std::optional<error> refusal(const access::needs& wanted) const;
   // Replaces the client's own number in transactions by that in the cluster. Clients that may not write get no locks.
   void make_own(kv::operation& op) const;

@@ -218,16 +218,13 @@ std::uint64_t lost_at_ms_of(const gateway_state& state, const client_rights& cli
 }
 
 std::optional<error> why_denied(gateway_pointer self, const gateway_connection& connection, const client_rights& client,
-                                const kv::operation& op) {
-  auto why = client.refusal(op);
-  if (!why) return std::nullopt;
-  access::for_each_need(op, [&](const access::need& wanted) {
-    if (client.rights().may(wanted)) return true;
-    auto event = event_of(self, connection, audit_kind::denial, std::string(access::text_of(wanted.what)), why->message);
-    event.key = std::string(wanted.name);
-    self->state.settings.audited->note(std::move(event));
-    return false;
-  });
+                                const kv::operation& op, const kv::request_summary& summary) {
+  const auto wanted = client.rights().first_lacking(op, summary);
+  if (!wanted) return std::nullopt;
+  auto why = client.refusal({*wanted});
+  auto event = event_of(self, connection, audit_kind::denial, std::string(access::text_of(wanted->what)), why->message);
+  event.key = std::string(wanted->name);
+  self->state.settings.audited->note(std::move(event));
   return why;
 }
 
@@ -260,7 +257,7 @@ audit_event writer_of(gateway_pointer self, const gateway_connection& connection
 }
 
 void note_writes(const gateway_state& state, const audited_write& asked, const kv::operation_response& response) {
-  for (auto& event : writes_of(asked.op, response)) {
+  for (auto& event : writes_of(asked.op, asked.summary, response)) {
     event.user = asked.by.user;
     event.address = asked.by.address;
     event.certificate = asked.by.certificate;

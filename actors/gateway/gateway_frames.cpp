@@ -10,7 +10,6 @@
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/post.hpp"
 #include "core/base/refusals.hpp"
-#include "core/kv/partition/request_cost.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/frame_table.hpp"
 
@@ -211,64 +210,54 @@ bool is_well_formed(const std::optional<messages::request_origin>& origin) {
   return !origin || (origin->client != 0 && origin->number != 0 && origin->tries != 0);
 }
 
-// Whether a client that has left too much unread may still send this request. The callers of an http port share a connection,
-// and those with small requests must not suffer for the others. A large answer to a read of one key is refused when it comes.
-bool goes_on_while_unread(const kv::operation& op) {
-  const auto kind = kv::cost_of(op).kind;
-  return !std::holds_alternative<kv::transaction_request>(op) && kind != kv::cost_class::scan &&
-         !(kind == kv::cost_class::read && kv::is_write(op));
-}
-
 // Returns why the request cannot succeed, however often it is repeated.
 std::optional<error> why_invalid(gateway_pointer self, const gateway_connection& connection, const client_rights* rights,
-                                 const messages::client_request& request) {
+                                 const messages::client_request& request, const kv::request_summary& summary) {
   if (kv::is_internal(request.op)) return error{errc::invalid_argument, "only nodes may ask this"};
   if (!is_well_formed(request.origin))
     return error{errc::invalid_argument, "a request's origin needs a client, a number and tries above 0"};
-  return rights != nullptr ? why_denied(self, connection, *rights, request.op) : std::nullopt;
+  return rights != nullptr ? why_denied(self, connection, *rights, request.op, summary) : std::nullopt;
 }
 
 void on_requests(gateway_pointer self, gateway_connection& connection, messages::client_requests& body, instant now) {
   auto& state = self->state;
   const auto& settings = state.settings;
   observe(self, body.observed);
-  const auto refuse = [&](const messages::client_request& request, error why) {
-    note_refused(self, connection, request, why);
-    answer_client(self, connection.number, request.sequence, request.attempt, std::move(why));
-  };
   const auto* rights = rights_of(state, connection);
   for (auto& request : body.requests) {
+    const kv::request_summary summary(request.op);
+    const auto refuse = [&](error why) {
+      note_refused(self, connection, request, summary, why);
+      answer_client(self, connection.number, request.sequence, request.attempt, std::move(why));
+    };
     if (state.is_stopping) {
-      refuse(request, {errc::unavailable, "this node is stopping; ask another"});
+      refuse({errc::unavailable, "this node is stopping; ask another"});
       continue;
     }
     const bool is_waiting = kv::wait_ms_of(request.op) != 0;
+    // The callers of an http port share a connection, so those with small requests go on while others leave answers unread.
+    // A large answer to a read of one key is refused when it comes.
     const bool has_too_much_unread =
         connection.unread_bytes + connection.reply_bytes > settings.connection_unread_bytes_max ||
         (connection.unread_bytes != 0 && state.connections->unread_bytes() > settings.unread_bytes_max);
-    auto invalid = why_invalid(self, connection, rights, request);
-    if (!invalid &&
-        ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
-         refusal_now(state, request.op, "this node") || (has_too_much_unread && !goes_on_while_unread(request.op)))) {
-      refuse(request, overloaded_for(std::chrono::milliseconds(50), "this node is overloaded"));
+    auto invalid = why_invalid(self, connection, rights, request, summary);
+    if (!invalid && ((!is_waiting && connection.requests >= settings.connection_requests_max) ||
+                     refusal_now(state, request.op, "this node") || (has_too_much_unread && summary.may_answer_much))) {
+      refuse(overloaded_for(std::chrono::milliseconds(50), "this node is overloaded"));
       continue;
     }
     // Invalid requests are load too, so they count toward the user's limits.
-    if (rights != nullptr && refuse_beyond_limits(self, connection, *rights, request)) continue;
+    if (rights != nullptr && refuse_beyond_limits(self, connection, *rights, request, summary)) continue;
     if (invalid) {
-      refuse(request, std::move(*invalid));
+      refuse(std::move(*invalid));
       continue;
     }
     if (!is_waiting) ++connection.requests;
     const client_connection asking{connection.number, request.sequence, request.attempt};
     const auto client = take_origin(connection, request);
-    if (rights == nullptr) {
-      route(self, asking, client, std::move(request), routing::may_go::anywhere, now);
-    } else {
-      rights->make_own(request.op);
-      route(self, asking, rights->number_of(client), std::move(request), routing::may_go::anywhere, now,
-            lost_at_ms_of(state, *rights));
-    }
+    if (rights != nullptr) rights->make_own(request.op);
+    route(self, asking, rights != nullptr ? rights->number_of(client) : client, std::move(request), routing::may_go::anywhere,
+          now, rights != nullptr ? lost_at_ms_of(state, *rights) : 0, &summary);
   }
 }
 

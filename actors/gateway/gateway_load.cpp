@@ -44,17 +44,18 @@ std::vector<kv::request_phase> phases_of(const gateway_state& state, const gatew
 }  // namespace
 
 bool refuse_beyond_limits(gateway_pointer self, gateway_connection& connection, const client_rights& client,
-                          const messages::client_request& request) {
+                          const messages::client_request& request, const kv::request_summary& summary) {
   const auto& limits = client.limits();
   if (limits.is_none()) return false;
   auto& load = *self->state.load;
   const auto now = now_of(*self);
-  auto why = access::is_exempt_from_limits(request.op) ? std::nullopt : load.limiter.refusal(connection.user, limits, now);
+  auto why =
+      access::is_exempt_from_limits(request.op, summary) ? std::nullopt : load.limiter.refusal(connection.user, limits, now);
   if (!why) {
-    load.limiter.charge(connection.user, limits, kv::operations_in(request.op), kv::payload_bytes(request.op), now);
+    load.limiter.charge(connection.user, limits, summary.operations, kv::payload_bytes(request.op), now);
     return false;
   }
-  note_refused(self, connection, request, *why);
+  note_refused(self, connection, request, summary, *why);
   // A refusal that comes after the attempt's deadline would leave the outcome unknown.
   if (load.refusals.size() < delayed_refusals_max && std::chrono::milliseconds(request.budget_ms) >= 3 * refusal_delay)
     load.refusals.push_back({connection.number, request.sequence, request.attempt, std::move(*why), now + refusal_delay});
@@ -64,14 +65,14 @@ bool refuse_beyond_limits(gateway_pointer self, gateway_connection& connection, 
 }
 
 void note_refused(gateway_pointer self, gateway_connection& connection, const messages::client_request& request,
-                  const error& why) {
-  const auto operations = kv::operations_in(request.op);
+                  const kv::request_summary& summary, const error& why) {
+  const auto operations = summary.operations;
   const access::load_count one{operations, kv::payload_bytes(request.op), why.code == errc::overloaded ? operations : 0};
   connection.load += one;
   const auto space = kv::space_of(request.op);
   self->state.settings.metrics->operation_answered(request.op.index(), space, why, duration{});
-  if (const auto subject = kv::subject_of(request.op); !subject.name.empty())
-    self->state.load->meter.count(access::load_kind::bucket, subject.bucket, qualifier_of(space), one, now_of(*self));
+  if (!summary.subject.name().empty())
+    self->state.load->meter.count(access::load_kind::bucket, summary.subject.bucket(), qualifier_of(space), one, now_of(*self));
 }
 
 void note_answered(gateway_state& state, gateway_connection* connection, const gateway_request& request,

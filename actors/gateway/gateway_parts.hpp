@@ -57,7 +57,7 @@ const client_rights* rights_of(gateway_state& state, const gateway_connection& c
 std::uint64_t lost_at_ms_of(const gateway_state& state, const client_rights& client);
 // Returns why the client may not do this, and notes it.
 std::optional<error> why_denied(gateway_pointer self, const gateway_connection& connection, const client_rights& client,
-                                const kv::operation& op);
+                                const kv::operation& op, const kv::request_summary& summary);
 // Returns whether the order was refused, because the client lacks this right. `token`: of its request; 0: none.
 bool refuse_order(gateway_pointer self, gateway_connection& connection, std::uint64_t token, access::right wanted);
 // Writes an operator's order to the audit log, once it is followed or denied.
@@ -79,10 +79,10 @@ void on_access_changed(gateway_pointer self, const access_changed& news);
 
 // Charges the request to its user. Returns true if it is beyond the user's limits: then it will be refused.
 bool refuse_beyond_limits(gateway_pointer self, gateway_connection& connection, const client_rights& client,
-                          const messages::client_request& request);
+                          const messages::client_request& request, const kv::request_summary& summary);
 // Counts a client's request that was refused before it was routed.
 void note_refused(gateway_pointer self, gateway_connection& connection, const messages::client_request& request,
-                  const error& why);
+                  const kv::request_summary& summary, const error& why);
 // Counts a client's request with its answer. `connection`: nullptr if it has ended. `evaluated_at`: see kv::partition_reply.
 void note_answered(gateway_state& state, gateway_connection* connection, const gateway_request& request,
                    const kv::operation_response& response, std::size_t answer_bytes, instant evaluated_at, instant now);
@@ -95,9 +95,9 @@ kv::load_report report_load(gateway_pointer self);
 // --- gateway_requests.cpp
 
 // Sends a request to its partition, and the answer back to `from`. `client`: the client that it is for; 0: none.
-// `lost_at_ms`: see kv::partition_request.
+// `lost_at_ms`: see kv::partition_request. `summary`: of a client's request, and otherwise nullptr.
 void route(gateway_pointer self, const requester& from, std::uint64_t client, messages::client_request&& request,
-           routing::may_go way, instant now, std::uint64_t lost_at_ms = 0);
+           routing::may_go way, instant now, std::uint64_t lost_at_ms = 0, const kv::request_summary* summary = nullptr);
 // Does nothing if the request has ended.
 void answer(gateway_pointer self, std::uint64_t token, kv::operation_response&& response);
 void answer_all(gateway_pointer self, std::vector<kv::partition_reply>& replies);

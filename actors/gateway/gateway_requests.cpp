@@ -186,7 +186,7 @@ counted counts_as(const kv::operation& op) {
 }  // namespace
 
 void route(gateway_pointer self, const requester& from, std::uint64_t client, messages::client_request&& request,
-           routing::may_go way, instant now, std::uint64_t lost_at_ms) {
+           routing::may_go way, instant now, std::uint64_t lost_at_ms, const kv::request_summary* summary) {
   auto& state = self->state;
   const auto wait_ms = std::min(kv::wait_ms_of(request.op), kv::changes_wait_ms_max);
   // A wait as long as the deadline must end with an answer, not an error.
@@ -210,15 +210,14 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
                                                    kv::is_repeatable_read(request.op),
                                                    kv::payload_bytes(request.op)},
                                                   deadline);
-  if (std::holds_alternative<client_connection>(from)) {
-    entry->subject.note(kv::subject_of(request.op));
-    entry->operations = kv::operations_in(request.op);
+  if (const auto* asking = std::get_if<client_connection>(&from)) {
+    entry->subject = summary->subject;
+    entry->operations = summary->operations;
+    if (state.settings.audited->takes_writes() &&
+        (entry->is_write || kv::is_claim(request.op) || std::holds_alternative<kv::transaction_request>(request.op)))
+      entry->audited = std::make_shared<const audited_write>(
+          audited_write{request.op, *summary, writer_of(self, *state.connections->find(asking->number))});
   }
-  if (const auto* asking = std::get_if<client_connection>(&from);
-      asking != nullptr && state.settings.audited->takes_writes() &&
-      (entry->is_write || kv::is_claim(request.op) || std::holds_alternative<kv::transaction_request>(request.op)))
-    entry->audited = std::make_shared<const audited_write>(
-        audited_write{request.op, writer_of(self, *state.connections->find(asking->number))});
 
   // Compared with real time: the read advances the partition's clock to its moment, which must not admit a later one.
   if (const auto moment = kv::moment_read(request.op); moment != timestamp{} && state.settings.clock->is_in_future(moment))
@@ -242,6 +241,7 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   if (next == state.settings.self || is_read_here) {
     kv::partition_request own{identity, token, request.term, std::move(request.op), false, deadline, lost_at_ms};
     own.is_for_follower = is_read_here;
+    if (summary != nullptr) own.cost = summary->cost;
     return state.outbox->to_partition(partition, std::move(own));
   }
   entry->forwarded_to = next;

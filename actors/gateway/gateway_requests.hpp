@@ -5,21 +5,17 @@
 // Requests that wait for a change or a lock (kv::wait_ms_of) are counted separately: there may be many, and they cost little.
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <set>
-#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "actors/interfaces.hpp"
-#include "core/access/load_meter.hpp"
-#include "core/api/operation.hpp"
+#include "core/api/request_summary.hpp"
 #include "core/base/audit.hpp"
 #include "core/base/clocks/deadline_wheel.hpp"
 #include "core/base/ids.hpp"
@@ -49,26 +45,11 @@ using requester = std::variant<client_connection, peer_node, local_manager, no_r
 
 struct audited_write {
   kv::operation op;
+  kv::request_summary summary;
   audit_event by;  // the client; its connection may end first
 };
 
 enum class counted : std::uint8_t { nothing, read, write };
-
-// The beginning of what a request names, for `top`. It has a fixed size, so that it costs no allocation.
-class noted_subject {
- public:
-  void note(const kv::request_subject& subject) {
-    size_ = static_cast<std::uint8_t>(subject.name.copy(bytes_.data(), bytes_.size()));
-    bucket_size_ = static_cast<std::uint8_t>(std::min<std::size_t>(subject.bucket.size(), size_));
-  }
-  std::string_view name() const { return {bytes_.data(), size_}; }
-  std::string_view bucket() const { return {bytes_.data(), bucket_size_}; }
-
- private:
-  std::array<char, access::load_meter::name_bytes_max> bytes_{};
-  std::uint8_t size_ = 0;
-  std::uint8_t bucket_size_ = 0;
-};
 
 struct gateway_request {
   requester from;
@@ -86,8 +67,8 @@ struct gateway_request {
   counted counts_as = counted::nothing;            // in answered_requests
   bool is_repeatable = false;                      // see kv::is_repeatable_read()
   std::size_t bytes = 0;                           // of its keys and values
-  std::size_t operations = 1;                      // of a client's request; see kv::operations_in()
-  noted_subject subject{};                         // of a client's request
+  std::size_t operations = 1;                      // of a client's request
+  kv::request_subject subject{};                   // of a client's request
 };
 
 class gateway_requests {

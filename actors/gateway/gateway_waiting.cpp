@@ -69,7 +69,7 @@ void judge_waiting(gateway_pointer self) {
     const auto* connection = state.connections->find(std::get<client_connection>(request.from).number);
     const auto* rights = connection != nullptr ? rights_of(state, *connection) : nullptr;
     if (rights == nullptr) continue;
-    auto why = why_denied(self, *connection, *rights, *request.judged);
+    auto why = why_denied(self, *connection, *rights, *request.judged, kv::request_summary(*request.judged));
     if (!why) continue;
     if (auto out = why_out(*state.access->record, rights->owner())) why = std::move(out);
     tell_gone(self, waiting.token, request);

@@ -8,9 +8,6 @@
 #include <utility>
 #include <variant>
 
-#include "core/api/etcd_ranges.hpp"
-#include "core/api/script_names.hpp"
-
 namespace kahuna::actors {
 
 namespace {
@@ -64,11 +61,9 @@ void add_write(const kv::relock_request& request, const kv::operation_response& 
 }
 
 // Notes the keys that an etcd client's request names for writing. A txn names them in both branches, of which one was taken.
-void add_etcd_writes(const kv::etcd_write_request& request, std::optional<std::uint64_t> revision,
-                     std::vector<audit_event>& events) {
-  const auto named = kv::ranges_of(request.method, request.message.view());
-  if (!named) return;
-  for (const auto& range : *named) {
+void add_etcd_writes(const kv::etcd_write_request& request, const kv::request_summary& summary,
+                     std::optional<std::uint64_t> revision, std::vector<audit_event>& events) {
+  for (const auto& range : summary.ranges) {
     if (!range.is_written) continue;
     audit_event event{audit_kind::write};
     event.what = kv::etcd_write_request::row.name;
@@ -82,12 +77,6 @@ void add_etcd_writes(const kv::etcd_write_request& request, std::optional<std::u
       event.detail += event.detail.empty() ? "if its branch of the txn was taken" : ", if its branch of the txn was taken";
     events.push_back(std::move(event));
   }
-}
-
-void add_write(const kv::etcd_write_request& request, const kv::operation_response& response,
-               std::vector<audit_event>& events) {
-  if (const auto* done = std::get_if<kv::etcd_response>(&response))
-    add_etcd_writes(request, static_cast<std::uint64_t>(done->revision), events);
 }
 
 void add_write(const kv::restore_request& request, const kv::operation_response& response, std::vector<audit_event>& events) {
@@ -150,14 +139,9 @@ void add_possible_write(std::string_view what, std::optional<std::string> key, s
 }
 
 // Notes the keys that a script names for writing, in any branch.
-void add_script_writes(const kv::script_step& step, std::string_view detail, std::vector<audit_event>& events) {
-  for (auto& named : kv::names_in(step).names)
-    if (named.is_written) add_possible_write("script", std::move(named.name), detail, events);
-}
-
-void add_all_of(const kv::script_step& step, const kv::operation_response& response, std::vector<audit_event>& events) {
-  const auto* ran = std::get_if<kv::script_response>(&response);
-  if (ran != nullptr && ran->is_done()) add_script_writes(step, "if its statement was reached and done", events);
+void add_script_writes(const kv::request_summary& summary, std::string_view detail, std::vector<audit_event>& events) {
+  for (const auto& named : summary.names)
+    if (named.is_written) add_possible_write("script", named.name, detail, events);
 }
 
 void add_redis_writes(const kv::redis_step& step, std::string_view detail, std::vector<audit_event>& events) {
@@ -190,8 +174,6 @@ void add_attempt([[maybe_unused]] const Request& request, [[maybe_unused]] std::
   if constexpr (std::is_same_v<Request, kv::claim_request> || std::is_same_v<Request, kv::release_request> ||
                 std::is_same_v<Request, kv::relock_request>) {
     add_unknown(Request::row.name, std::string(kv::lock_name(request.key)), events);
-  } else if constexpr (std::is_same_v<Request, kv::etcd_write_request>) {
-    add_etcd_writes(request, std::nullopt, events);
   } else if constexpr (std::is_same_v<Request, kv::restore_request>) {
     for (const auto& key : request.keys) add_unknown(Request::row.name, key.key, events);
   } else if constexpr (requires {
@@ -207,8 +189,9 @@ void add_attempts(const Requests& requests, std::vector<audit_event>& events) {
   for (const auto& each : requests) std::visit([&](const auto& request) { add_attempt(request, events); }, each);
 }
 
-std::vector<audit_event> attempts_of(const kv::operation& op) {
+std::vector<audit_event> attempts_of(const kv::operation& op, const kv::request_summary& summary) {
   std::vector<audit_event> events;
+  if (const auto* etcd = std::get_if<kv::etcd_write_request>(&op)) add_etcd_writes(*etcd, summary, std::nullopt, events);
   const auto* asked = std::get_if<kv::transaction_request>(&op);
   if (asked == nullptr) {
     std::visit([&](const auto& request) { add_attempt(request, events); }, op);
@@ -220,8 +203,8 @@ std::vector<audit_event> attempts_of(const kv::operation& op) {
     add_attempts(last->writes, events);
   else if (const auto* whole = std::get_if<kv::run_and_commit_step>(&asked->step))
     add_attempts(whole->operations, events);
-  else if (const auto* script = std::get_if<kv::script_step>(&asked->step))
-    add_script_writes(*script, unknown_words, events);
+  else if (std::holds_alternative<kv::script_step>(asked->step))
+    add_script_writes(summary, unknown_words, events);
   else if (const auto* redis = std::get_if<kv::redis_step>(&asked->step))
     add_redis_writes(*redis, unknown_words, events);
   else
@@ -238,15 +221,21 @@ void name_transaction(const kv::transaction_request& asked, std::vector<audit_ev
 
 }  // namespace
 
-std::vector<audit_event> writes_of(const kv::operation& op, const kv::operation_response& response) {
+std::vector<audit_event> writes_of(const kv::operation& op, const kv::request_summary& summary,
+                                   const kv::operation_response& response) {
   std::vector<audit_event> events;
   const auto* asked = std::get_if<kv::transaction_request>(&op);
   if (const auto* failure = std::get_if<error>(&response)) {
     if (!is_outcome_unknown(failure->code)) return events;
-    events = attempts_of(op);
+    events = attempts_of(op, summary);
     if (asked != nullptr) name_transaction(*asked, events);
     return events;
   }
+  const auto* etcd = std::get_if<kv::etcd_write_request>(&op);
+  if (const auto* done = std::get_if<kv::etcd_response>(&response); done != nullptr && etcd != nullptr)
+    add_etcd_writes(*etcd, summary, static_cast<std::uint64_t>(done->revision), events);
+  if (const auto* ran = std::get_if<kv::script_response>(&response); ran != nullptr && ran->is_done())
+    add_script_writes(summary, "if its statement was reached and done", events);
   if (asked == nullptr) {
     std::visit([&](const auto& request) { add_write(request, response, events); }, op);
     return events;

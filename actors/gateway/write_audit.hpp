@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "core/api/operation.hpp"
+#include "core/api/request_summary.hpp"
 #include "core/base/audit.hpp"
 
 namespace kahuna::actors {
@@ -13,6 +13,7 @@ namespace kahuna::actors {
 // both name the transaction, since uncommitted writes never take effect.
 //
 // If the answer leaves the outcome open (is_outcome_unknown), the events say so, and what was requested.
-std::vector<audit_event> writes_of(const kv::operation& op, const kv::operation_response& response);
+std::vector<audit_event> writes_of(const kv::operation& op, const kv::request_summary& summary,
+                                   const kv::operation_response& response);
 
 }  // namespace kahuna::actors

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "core/api/load_report.hpp"
+#include "core/api/request_summary.hpp"
 #include "core/base/time.hpp"
 
 namespace kahuna::access {
@@ -33,10 +34,10 @@ class load_meter {
  public:
   static constexpr std::chrono::seconds interval{5};
   static constexpr std::size_t intervals = 12;
-  static constexpr std::size_t names_max = 512;      // of a kind in an interval
-  static constexpr std::size_t name_bytes_max = 96;  // longer names are cut
-  static constexpr std::size_t slowest_max = 32;     // of an interval
-  static constexpr std::size_t rows_max = 256;       // of each list in a report
+  static constexpr std::size_t names_max = 512;                                  // of a kind in an interval
+  static constexpr std::size_t name_bytes_max = kv::request_subject::bytes_max;  // longer names are cut
+  static constexpr std::size_t slowest_max = 32;                                 // of an interval
+  static constexpr std::size_t rows_max = 256;                                   // of each list in a report
 
   explicit load_meter(instant now) : began_(now) {}
 

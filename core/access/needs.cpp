@@ -1,6 +1,5 @@
 #include "core/access/needs.hpp"
 
-#include "core/api/etcd_ranges.hpp"
 #include "core/base/key_range.hpp"
 #include "core/base/overloaded.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -102,21 +101,17 @@ few_needs needs_of_one(const kv::redis_key& named) {
   if (named.is_read && named.is_written) return {on_key(right::write, named.key), on_key(right::read, named.key)};
   return on_key(named.is_written ? right::write : right::read, named.key);
 }
+few_needs needs_of_one(const kv::named_range& named) {
+  const auto wanted = on_range(named.is_written ? right::write : right::read, named.first, named.range_end);
+  return named.is_read && named.is_written ? few_needs{wanted, {right::read, wanted.kind, wanted.name}} : wanted;
+}
+few_needs needs_of_one(kv::etcd_method method) {
+  if (method == kv::etcd_method::compact) return need_to_compact;
+  return method == kv::etcd_method::lease_leases ? need{right::read} : few_needs{};
+}
 few_needs needs_of_one(const kv::commit_step&) { return {}; }
 few_needs needs_of_one(const kv::commit_with_receipt&) { return {}; }
 few_needs needs_of_one(const kv::rollback_step&) { return {}; }
-
-// The partition refuses a message that can't be decoded.
-needs needs_of_message(kv::etcd_method method, std::string_view message) {
-  if (method == kv::etcd_method::compact) return {need_to_compact};
-  if (method == kv::etcd_method::lease_leases) return {need{right::read}};
-  needs all;
-  for (const auto& named : kv::ranges_of(method, message).value_or(std::vector<kv::named_range>())) {
-    if (named.is_written) all.push_back(on_range(right::write, named.first, named.range_end));
-    if (named.is_read) all.push_back(on_range(right::read, named.first, named.range_end));
-  }
-  return all;
-}
 
 needs needs_of(const routing::membership_command& command) {
   static constexpr need operating{right::operate};

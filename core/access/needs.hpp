@@ -12,8 +12,7 @@
 
 #include "core/access/access_command.hpp"
 #include "core/access/access_record.hpp"
-#include "core/api/operation.hpp"
-#include "core/api/script_names.hpp"
+#include "core/api/request_summary.hpp"
 #include "core/base/errc.hpp"
 #include "core/routing/membership_command.hpp"
 #include "core/routing/partition_map.hpp"
@@ -24,7 +23,7 @@ namespace kahuna::access {
 struct need {
   right what = right::read;
   range_kind kind = range_kind::everything;
-  std::string_view name{};  // into the request
+  std::string_view name{};  // into the request or its summary
 
   friend bool operator==(const need&, const need&) = default;
 };
@@ -80,17 +79,17 @@ few_needs needs_of_one(const kv::etcd_watch_request& request);
 few_needs needs_of_one(const kv::wanted_lock& lock);
 few_needs needs_of_one(const kv::script_name& named);
 few_needs needs_of_one(const kv::redis_key& named);
+few_needs needs_of_one(const kv::named_range& named);
+few_needs needs_of_one(kv::etcd_method method);
 few_needs needs_of_one(const kv::commit_step& step);
 few_needs needs_of_one(const kv::commit_with_receipt& step);
 few_needs needs_of_one(const kv::rollback_step& step);
-
-// For a request whose ranges are in an etcd message.
-std::vector<need> needs_of_message(kv::etcd_method method, std::string_view message);
 
 namespace detail {
 
 template <class Visit>
 struct need_visitor {
+  const kv::request_summary& summary;
   Visit& visit;
 
   template <class Request>
@@ -100,31 +99,18 @@ struct need_visitor {
       if (!visit(wanted)) return false;
     return true;
   }
-  bool operator()(const kv::lock_step& step) const {
-    for (const auto& lock : step.locks)
-      if (!(*this)(lock)) return false;
-    return true;
-  }
+  bool operator()(const kv::lock_step& step) const { return std::ranges::all_of(step.locks, *this); }
   bool operator()(const kv::several_step& step) const { return of_all(step.operations); }
   bool operator()(const kv::write_and_commit_step& step) const { return of_all(step.writes); }
   bool operator()(const kv::run_and_commit_step& step) const { return of_all(step.operations); }
-  bool operator()(const kv::script_step& step) const {
-    for (const auto& named : kv::names_in(step).names)
-      if (!(*this)(named)) return false;
-    return true;
-  }
+  bool operator()(const kv::script_step&) const { return std::ranges::all_of(summary.names, *this); }
   bool operator()(const kv::redis_step& step) const { return std::ranges::all_of(step.keys, *this); }
   bool operator()(const kv::transaction_request& request) const { return std::visit(*this, request.step); }
-  bool operator()(const kv::etcd_write_request& request) const { return of_message(request); }
-  bool operator()(const kv::etcd_read_request& request) const { return of_message(request); }
+  bool operator()(const kv::etcd_write_request& request) const { return of_message(request.method); }
+  bool operator()(const kv::etcd_read_request& request) const { return of_message(request.method); }
 
  private:
-  template <class Request>
-  bool of_message(const Request& request) const {
-    for (const auto& wanted : needs_of_message(request.method, request.message.view()))
-      if (!visit(wanted)) return false;
-    return true;
-  }
+  bool of_message(kv::etcd_method method) const { return (*this)(method) && std::ranges::all_of(summary.ranges, *this); }
   template <class Operations>
   bool of_all(const Operations& operations) const {
     for (const auto& operation : operations)
@@ -135,11 +121,10 @@ struct need_visitor {
 
 }  // namespace detail
 
-// Calls visit(const need&) until it returns false. Returns true if all were visited. The name in a need of a script
-// lasts only during its visit.
+// Calls visit(const need&) until it returns false. Returns true if all were visited.
 template <class Visit>
-bool for_each_need(const kv::operation& op, Visit visit) {
-  return std::visit(detail::need_visitor<Visit>{visit}, op);
+bool for_each_need(const kv::operation& op, const kv::request_summary& summary, Visit visit) {
+  return std::visit(detail::need_visitor<Visit>{summary, visit}, op);
 }
 
 needs needs_of(const routing::membership_command& command);

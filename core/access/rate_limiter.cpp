@@ -4,7 +4,6 @@
 #include <cmath>
 #include <variant>
 
-#include "core/api/etcd_ranges.hpp"
 #include "core/base/refusals.hpp"
 
 namespace kahuna::access {
@@ -12,12 +11,10 @@ namespace kahuna::access {
 namespace {
 
 // etcd's locks and elections name a key after its lease, whose ID is random: "jobs/694d7a1c0b3e5f02".
-bool gives_up_turn(const kv::etcd_write_request& write) {
+bool gives_up_turn(const kv::etcd_write_request& write, const std::vector<kv::named_range>& ranges) {
   constexpr std::size_t digits_min = 12;
-  if (write.method != kv::etcd_method::delete_range) return false;
-  const auto ranges = kv::ranges_of(write.method, write.message.view());
-  if (!ranges || ranges->size() != 1 || !ranges->front().range_end.empty()) return false;
-  const auto key = ranges->front().first;
+  if (write.method != kv::etcd_method::delete_range || ranges.size() != 1 || !ranges.front().range_end.empty()) return false;
+  const auto key = ranges.front().first;
   const auto slash = key.find_last_not_of("0123456789abcdef");
   return slash != std::string_view::npos && key[slash] == '/' && key.size() - slash > digits_min && key.size() - slash <= 17;
 }
@@ -29,12 +26,12 @@ bool is_renewal(const kv::operation& op) {
 
 }  // namespace
 
-bool is_exempt_from_limits(const kv::operation& op) {
+bool is_exempt_from_limits(const kv::operation& op, const kv::request_summary& summary) {
   if (is_renewal(op)) return true;
   if (const auto* step = std::get_if<kv::transaction_request>(&op))
     return step->number > 1 || std::holds_alternative<kv::rollback_step>(step->step);
   if (const auto* write = std::get_if<kv::etcd_write_request>(&op))
-    return write->method == kv::etcd_method::lease_revoke || gives_up_turn(*write);
+    return write->method == kv::etcd_method::lease_revoke || gives_up_turn(*write, summary.ranges);
   // These reads begin a revocation, the original's calls that extend or release a lock, and lists and watches.
   if (const auto* read = std::get_if<kv::etcd_read_request>(&op)) return read->method == kv::etcd_method::lease_time_to_live;
   if (std::holds_alternative<kv::holders_request>(op) || std::holds_alternative<kv::read_clock_request>(op)) return true;

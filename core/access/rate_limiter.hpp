@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "core/access/access_record.hpp"
-#include "core/api/operation.hpp"
+#include "core/api/request_summary.hpp"
 #include "core/base/errc.hpp"
 #include "core/base/time.hpp"
 
@@ -21,7 +21,7 @@ namespace kahuna::access {
 
 // Whether a request is served beyond its user's limits: it keeps a session or a lease alive, gives something back, or continues
 // a transaction, which may hold locks.
-bool is_exempt_from_limits(const kv::operation& op);
+bool is_exempt_from_limits(const kv::operation& op, const kv::request_summary& summary);
 
 class rate_limiter {
  public:

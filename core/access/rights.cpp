@@ -254,13 +254,13 @@ error rights::refuse(const need& wanted) const {
   return refusal_of(contents_->user, wanted);
 }
 
-std::optional<error> rights::refusal(const kv::operation& op) const {
-  std::optional<error> why;
-  for_each_need(op, [&](const need& wanted) {
-    if (!may(wanted)) why = refuse(wanted);
-    return !why;
+std::optional<need> rights::first_lacking(const kv::operation& op, const kv::request_summary& summary) const {
+  std::optional<need> lacking;
+  for_each_need(op, summary, [&](const need& wanted) {
+    if (!may(wanted)) lacking = wanted;
+    return !lacking;
   });
-  return why;
+  return lacking;
 }
 
 std::optional<error> rights::refusal(const needs& wanted) const {

@@ -31,8 +31,8 @@ class rights {
   static rights all();
 
   bool may(const need& wanted) const;
+  std::optional<need> first_lacking(const kv::operation& op, const kv::request_summary& summary) const;
   // permission_denied, naming the user, the key and the `grant` that would allow it; nullopt: allowed.
-  std::optional<error> refusal(const kv::operation& op) const;
   std::optional<error> refusal(const needs& wanted) const;
   // The transactions of such a user are always optimistic, so that they lock out no other user.
   bool may_write_nothing() const;

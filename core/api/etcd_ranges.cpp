@@ -106,20 +106,4 @@ std::optional<std::vector<named_range>> ranges_of(etcd_method method, std::strin
   return ranges;
 }
 
-std::string_view first_key_of(etcd_method method, std::string_view message) {
-  const auto first_field = [](std::string_view of, int number) {
-    for (field_reader fields(of); fields.next();)
-      if (number == 0 || fields.number() == number) return fields.bytes();
-    return std::string_view();
-  };
-  if (method == etcd_method::range || method == etcd_method::put || method == etcd_method::delete_range)
-    return first_field(message, range_message.first);
-  if (method != etcd_method::txn) return {};
-  field_reader parts(message);
-  if (!parts.next()) return {};
-  if (parts.number() == 1) return first_field(parts.bytes(), compare_message.first);
-  field_reader operation(parts.bytes());
-  return operation.next() && operation.number() != 4 ? first_field(operation.bytes(), range_message.first) : std::string_view();
-}
-
 }  // namespace kahuna::kv

@@ -21,7 +21,4 @@ struct named_range {
 // Includes operations of a txn that will not run. nullopt: the message does not belong to this method.
 std::optional<std::vector<named_range>> ranges_of(etcd_method method, std::string_view message);
 
-// The beginning of the first of those ranges; empty: there is none.
-std::string_view first_key_of(etcd_method method, std::string_view message);
-
 }  // namespace kahuna::kv

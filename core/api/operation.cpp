@@ -3,10 +3,7 @@
 #include <algorithm>
 #include <type_traits>
 
-#include "core/api/etcd_ranges.hpp"
 #include "core/api/script_level.hpp"
-#include "core/api/script_names.hpp"
-#include "core/routing/hash_slices.hpp"
 
 namespace kahuna::kv {
 
@@ -174,16 +171,6 @@ std::size_t bytes_of(const participant_request& r) {
       r.body);
 }
 
-template <class Request>
-std::size_t ranges_in_txn(const Request& request) {
-  if (request.method != etcd_method::txn) return 0;
-  std::vector<std::pair<std::string_view, std::string_view>> named;
-  if (const auto ranges = ranges_of(request.method, request.message.view()))
-    for (const auto& range : *ranges) named.emplace_back(range.first, range.range_end);
-  std::ranges::sort(named);
-  return static_cast<std::size_t>(std::unique(named.begin(), named.end()) - named.begin());
-}
-
 }  // namespace
 
 std::size_t bytes_of(const listed_lock& lock) {
@@ -238,22 +225,6 @@ std::size_t payload_bytes(const redis_step& step) {
   for (const auto& watch : step.watched) bytes += sizeof watch + watch.key.size();
   for (const auto& command : step.commands) bytes += kv::bytes_of(command.words);
   return bytes;
-}
-
-std::size_t operations_in(const operation& op) {
-  std::size_t count = 0;
-  if (const auto* asked = std::get_if<transaction_request>(&op)) {
-    for_each_keyed(asked->step, [&](const auto&) { ++count; });
-    if (const auto* script = std::get_if<script_step>(&asked->step)) count = names_in(*script).names.size();
-    if (const auto* redis = std::get_if<redis_step>(&asked->step)) count = std::max(count, redis->commands.size());
-  } else if (const auto* restore = std::get_if<restore_request>(&op)) {
-    count = restore->keys.size();
-  } else if (const auto* write = std::get_if<etcd_write_request>(&op)) {
-    count = ranges_in_txn(*write);
-  } else if (const auto* read = std::get_if<etcd_read_request>(&op)) {
-    count = ranges_in_txn(*read);
-  }
-  return std::max<std::size_t>(count, 1);
 }
 
 durability space_of(const operation& op) {
@@ -339,51 +310,6 @@ bool is_one_of(const operation& op) {
   return (std::holds_alternative<Requests>(op) || ...);
 }
 
-request_subject subject_named(std::string_view name) {
-  if (is_lock_key(name)) name = lock_name(name);
-  return {name, routing::bucket_of(name)};
-}
-
-// A name that the text has only with escapes is left out, since the subject is a view.
-request_subject subject_of_script(const script_step& script) {
-  const auto named = names_in(script);
-  if (named.names.empty()) return {};
-  const auto& first = named.names.front();
-  const auto text = script.text.view();
-  const auto at = text.find(first.name);
-  auto name = at == std::string_view::npos ? std::string_view() : text.substr(at, first.name.size());
-  for (const auto& parameter : script.parameters)
-    if (parameter.value.view() == first.name) name = parameter.value.view();
-  return first.kind == script_name_kind::bucket ? request_subject{name, name} : subject_named(name);
-}
-
-template <class Request>
-request_subject subject_in(const Request& request) {
-  if constexpr (std::is_same_v<Request, transaction_request>) {
-    if (const auto* list = std::get_if<get_by_bucket_request>(&request.step)) return subject_in(*list);
-    if (const auto* script = std::get_if<script_step>(&request.step)) return subject_of_script(*script);
-    request_subject first;
-    for_each_keyed(request.step, [&](const auto& keyed) {
-      if (first.name.empty()) first = subject_named(keyed.key);
-    });
-    return first;
-  } else if constexpr (std::is_same_v<Request, changes_request>) {
-    return request.kind == watched_kind::bucket ? request_subject{request.name, request.name} : subject_named(request.name);
-  } else if constexpr (requires { request.key; }) {
-    return subject_named(request.key);
-  } else if constexpr (requires { request.bucket; }) {
-    return {request.bucket, request.bucket};
-  } else if constexpr (requires { request.prefix; }) {
-    return subject_named(request.prefix);
-  } else if constexpr (requires { request.first; }) {
-    return subject_named(request.first);
-  } else if constexpr (requires { request.method; }) {
-    return subject_named(first_key_of(request.method, request.message.view()));
-  } else {
-    return {};
-  }
-}
-
 }  // namespace
 
 bool is_repeatable_read(const operation& op) {
@@ -400,10 +326,6 @@ bool is_follower_read(const operation& op) {
   if (const auto* scan = std::get_if<scan_by_prefix_request>(&op)) return is_first_page(scan);
   const auto* read = std::get_if<etcd_read_request>(&op);
   return read != nullptr && read->method == etcd_method::range && read->after.empty();
-}
-
-request_subject subject_of(const operation& op) {
-  return std::visit([](const auto& request) { return subject_in(request); }, op);
 }
 
 bool is_claim(const operation& op) { return operation_rows[op.index()].is_claim; }

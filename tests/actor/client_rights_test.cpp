@@ -37,6 +37,14 @@ access::user reader() {
   return ann;
 }
 
+bool may(const client_rights& client, const kv::operation& op) {
+  return !client.rights().first_lacking(op, kv::request_summary(op));
+}
+
+std::vector<audit_event> audited(const kv::operation& op, const kv::operation_response& response) {
+  return writes_of(op, kv::request_summary(op), response);
+}
+
 kv::transaction_request step_of(std::uint64_t client) {
   kv::transaction_request request;
   request.transaction.id = {timestamp{1}, client, 3};
@@ -74,12 +82,12 @@ CAF_TEST(revoked certificates and changed logins and unknown or disabled users a
 
 CAF_TEST(requests need granted rights) {
   client_rights ann(by_certificate("ann"), said, record_with(reader()));
-  CAF_CHECK(!ann.refusal(kv::get_request{"a/k"}));
-  CAF_CHECK(ann.refusal(kv::get_request{"b/k"}).has_value());
-  CAF_CHECK(ann.refusal(set_of("a/k")).has_value());
-  CAF_CHECK(!ann.refusal(step_of(said)));
+  CAF_CHECK(may(ann, kv::get_request{"a/k"}));
+  CAF_CHECK(!may(ann, kv::get_request{"b/k"}));
+  CAF_CHECK(!may(ann, set_of("a/k")));
+  CAF_CHECK(may(ann, step_of(said)));
   ann.judge_by(record_with({.name = "ann"}));
-  CAF_CHECK(ann.refusal(kv::get_request{"a/k"}).has_value());
+  CAF_CHECK(!may(ann, kv::get_request{"a/k"}));
 }
 
 CAF_TEST(a node that connects as a client may only observe) {
@@ -87,7 +95,7 @@ CAF_TEST(a node that connects as a client may only observe) {
                            access::access_record{});
   CAF_CHECK(!node.refusal(access::needs{{access::right::observe}}));
   CAF_CHECK(node.refusal(access::needs{{access::right::operate}}).has_value());
-  CAF_CHECK(node.refusal(kv::get_request{"a/k"}).has_value());
+  CAF_CHECK(!may(node, kv::get_request{"a/k"}));
 }
 
 CAF_TEST(users that name the same client number get different ones) {
@@ -179,48 +187,48 @@ CAF_TEST(the audit log has writes without their values) {
   done.is_set = true;
   done.revision = 4;
   done.modified = timestamp{9};
-  const auto events = writes_of(set_of("k"), done);
+  const auto events = audited(set_of("k"), done);
   CAF_REQUIRE_EQUAL(events.size(), 1u);
   CAF_CHECK_EQUAL(events[0].what, "set");
   CAF_CHECK(events[0].key == "k" && events[0].revision == 4u && events[0].stamp == timestamp{9});
   CAF_CHECK(events[0].detail.find("secret") == std::string::npos);
-  CAF_CHECK(writes_of(set_of("k"), kv::set_response{}).empty());
-  CAF_CHECK(writes_of(set_of("k"), error{errc::unavailable, ""}).empty());
-  CAF_CHECK(writes_of(kv::get_request{"k"}, kv::get_response{}).empty());
+  CAF_CHECK(audited(set_of("k"), kv::set_response{}).empty());
+  CAF_CHECK(audited(set_of("k"), error{errc::unavailable, ""}).empty());
+  CAF_CHECK(audited(kv::get_request{"k"}, kv::get_response{}).empty());
 
   auto last = step_of(said);
   last.step = kv::write_and_commit_step{{set_of("k"), kv::delete_request{"l"}}};
-  const auto committed = writes_of(last, kv::commit_response{timestamp{9}});
+  const auto committed = audited(last, kv::commit_response{timestamp{9}});
   CAF_REQUIRE_EQUAL(committed.size(), 3u);
   CAF_CHECK_EQUAL(committed[1].what, "delete");
   CAF_CHECK_EQUAL(committed[2].what, "commit");
   CAF_CHECK_EQUAL(committed[0].detail, committed[2].detail);
-  CAF_CHECK(writes_of(last, kv::commit_refusal{}).empty());
+  CAF_CHECK(audited(last, kv::commit_refusal{}).empty());
 }
 
 CAF_TEST(the audit log marks writes whose outcome is unknown) {
   const error late{errc::timeout, ""};
-  const auto events = writes_of(set_of("k"), late);
+  const auto events = audited(set_of("k"), late);
   CAF_REQUIRE_EQUAL(events.size(), 1u);
   CAF_CHECK(events[0].what == "set" && events[0].key == "k" && !events[0].revision && !events[0].stamp);
   CAF_CHECK_EQUAL(events[0].detail, "outcome unknown");
-  CAF_CHECK_EQUAL(writes_of(set_of("k"), error{errc::leadership_lost, ""}).size(), 1u);
-  CAF_CHECK(writes_of(kv::get_request{"k"}, late).empty());
+  CAF_CHECK_EQUAL(audited(set_of("k"), error{errc::leadership_lost, ""}).size(), 1u);
+  CAF_CHECK(audited(kv::get_request{"k"}, late).empty());
 
   kv::claim_request claim;
   claim.key = kv::lock_key("orders");
-  const auto claimed = writes_of(claim, late);
+  const auto claimed = audited(claim, late);
   CAF_REQUIRE_EQUAL(claimed.size(), 1u);
   CAF_CHECK(claimed[0].what == "lock" && claimed[0].key == "orders" && claimed[0].detail == "outcome unknown");
 
   auto step = step_of(said);
-  CAF_CHECK(writes_of(step, late).empty());
+  CAF_CHECK(audited(step, late).empty());
   step.step = kv::several_step{{kv::get_request{"a"}, set_of("b")}};
-  const auto several = writes_of(step, late);
+  const auto several = audited(step, late);
   CAF_REQUIRE_EQUAL(several.size(), 1u);
   CAF_CHECK(several[0].key == "b");
   step.step = kv::write_and_commit_step{{set_of("k"), kv::delete_request{"l"}}};
-  const auto committed = writes_of(step, late);
+  const auto committed = audited(step, late);
   CAF_REQUIRE_EQUAL(committed.size(), 3u);
   CAF_CHECK_EQUAL(committed[1].what, "delete");
   CAF_CHECK_EQUAL(committed[2].what, "commit");
@@ -241,17 +249,17 @@ CAF_TEST(the audit log names locks and never sessions) {
   kv::relock_response relocked;
   relocked.is_relocked = true;
   const std::vector<std::pair<std::string, std::vector<audit_event>>> noted{
-      {"lock", writes_of(claim, granted)},
-      {"unlock", writes_of(release, released)},
-      {"relock", writes_of(kv::relock_request{claim.key, timestamp{77}, 1'000}, relocked)}};
+      {"lock", audited(claim, granted)},
+      {"unlock", audited(release, released)},
+      {"relock", audited(kv::relock_request{claim.key, timestamp{77}, 1'000}, relocked)}};
   for (const auto& [what, events] : noted) {
     CAF_REQUIRE_EQUAL(events.size(), 1u);
     CAF_CHECK_EQUAL(events[0].what, what);
     CAF_CHECK(events[0].key == "orders");
     CAF_CHECK_EQUAL(events[0].detail, "token 77");
   }
-  CAF_CHECK(writes_of(claim, kv::claim_response{}).empty());
-  CAF_CHECK(writes_of(release, kv::release_response{}).empty());
+  CAF_CHECK(audited(claim, kv::claim_response{}).empty());
+  CAF_CHECK(audited(release, kv::release_response{}).empty());
 
   kv::attach_request attach;
   attach.key = "k";
@@ -259,7 +267,7 @@ CAF_TEST(the audit log names locks and never sessions) {
   kv::attach_response attached;
   attached.is_set = true;
   attached.revision = 2;
-  const auto events = writes_of(attach, attached);
+  const auto events = audited(attach, attached);
   CAF_REQUIRE_EQUAL(events.size(), 1u);
   CAF_CHECK(events[0].what == "attach" && events[0].key == "k" && events[0].revision == 2u);
   CAF_CHECK(events[0].detail.empty());
@@ -274,4 +282,21 @@ CAF_TEST(the audit log shows changes of logins without their verifiers) {
       words_of(access::access_command(access::give_rights{{{access::right::read, access::range_kind::prefix, "a/"}}, "web"}))
           .detail,
       "grant read on prefix a/ to web");
+}
+
+CAF_TEST(the keys that a script or an etcd message writes are audited) {
+  auto script = step_of(said);
+  script.step = kv::script_step{.text = "GET a SET b 1"};
+  const kv::etcd_write_request put{kv::etcd_method::put, "\n\1k\x12\1v"};
+  const auto keys = [](const kv::operation& op, const kv::operation_response& response) {
+    std::string all;
+    for (const auto& event : audited(op, response)) all += event.what + ' ' + event.key.value_or("") + ';';
+    return all;
+  };
+  for (const auto& response : {kv::operation_response(kv::script_response{}), kv::operation_response(error{errc::timeout, ""})})
+    CAF_CHECK_EQUAL(keys(script, response), "script b;commit ;");
+  for (const auto& response : {kv::operation_response(kv::etcd_response{}), kv::operation_response(error{errc::timeout, ""})})
+    CAF_CHECK_EQUAL(keys(put, response), "etcd_write k;");
+  CAF_CHECK_EQUAL(keys(script, kv::script_response{.outcome = kv::script_outcome::thrown}), "");
+  CAF_CHECK_EQUAL(keys(put, error{errc::unavailable, ""}), "");
 }

@@ -20,13 +20,14 @@ void admission_queue::take(host& log, partition_id partition, std::span<partitio
                            const std::shared_ptr<const memory_claim>& held, instant now) {
   // A replica that does not lead refuses everything at once, except reads that have their leader's read index.
   const auto term = log.leading_term(partition);
-  costs_.clear();
-  for (const auto& request : requests)
-    costs_.push_back(term != term_id{} || request.read_index != log_index{} ? cost_of(request.op) : request_cost{});
+  for (auto& request : requests) {
+    if (term == term_id{} && request.read_index == log_index{}) request.cost = request_cost{};
+    if (!request.cost) request.cost = cost_of(request.op);
+  }
   for (std::size_t at = 0; at < requests.size();) {
     auto end = at;
     const bool is_serving = log.is_serving(partition);
-    while (end < requests.size() && passes(costs_[end].kind, is_serving)) ++end;
+    while (end < requests.size() && passes(requests[end].cost->kind, is_serving)) ++end;
     const auto began = log.clock();
     if (end != at) {
       const auto done = log.evaluate(partition, requests.subspan(at, end - at));
@@ -37,13 +38,12 @@ void admission_queue::take(host& log, partition_id partition, std::span<partitio
       are_reads_paused_ = budget_->pause_at(ended) != duration{};
       continue;
     }
-    const auto& cost = costs_[at];
     auto& request = requests[at++];
-    if (lane_of(cost.kind).requests.empty() && budget_->pause_at(began) == duration{} &&
-        may_go(log, partition, request, cost, now))
-      evaluate(log, partition, request, cost, now);
+    if (lane_of(request.cost->kind).requests.empty() && budget_->pause_at(began) == duration{} &&
+        may_go(log, partition, request, now))
+      evaluate(log, partition, request, now);
     else
-      enqueue(log, {std::move(request), partition, term, cost, held});
+      enqueue(log, {std::move(request), partition, term, held});
   }
 }
 
@@ -52,17 +52,17 @@ bool admission_queue::passes(cost_class kind, bool is_serving) {
          (kind == cost_class::read && is_serving && !are_reads_paused_ && lane_of(kind).requests.empty());
 }
 
-bool admission_queue::may_go(host& log, partition_id partition, const partition_request& request, const request_cost& cost,
-                             instant now) const {
+bool admission_queue::may_go(host& log, partition_id partition, const partition_request& request, instant now) const {
   if (!log.is_serving(partition)) return false;
-  return cost.kind != cost_class::bulk || (log.proposed_bytes() < std::max(proposed_bytes_max, 2 * payload_bytes(request.op)) &&
-                                           (now >= paid_until_ || !log.is_store_lagging()));
+  return request.cost->kind != cost_class::bulk ||
+         (log.proposed_bytes() < std::max(proposed_bytes_max, 2 * payload_bytes(request.op)) &&
+          (now >= paid_until_ || !log.is_store_lagging()));
 }
 
-void admission_queue::evaluate(host& log, partition_id partition, partition_request& request, const request_cost& cost,
-                               instant now) {
+void admission_queue::evaluate(host& log, partition_id partition, partition_request& request, instant now) {
   // go_on() is called about so often while nothing else happens.
   constexpr std::chrono::milliseconds look_period{250};
+  const auto cost = *request.cost;
   if (cost.kind == cost_class::bulk && log.is_store_lagging())
     paid_until_ = std::max(paid_until_, now - look_period) + duration(cost.stored_bytes * 1'000'000 / lagging_bytes_a_second);
   const auto began = log.clock();
@@ -86,7 +86,7 @@ void admission_queue::enqueue(host& log, waiting one) {
   one.bytes = request_bytes + (bytes > small_bytes_max ? 0 : bytes);
   if (bytes <= small_bytes_max) one.held.reset();
   waiting_bytes_ += one.bytes;
-  lane_of(one.cost.kind).requests.push_back(std::move(one));
+  lane_of(one.request.cost->kind).requests.push_back(std::move(one));
 }
 
 // What a manager has asked ends with its leadership, and has no deadline here.
@@ -120,11 +120,11 @@ bool admission_queue::take_next(host& log, instant now) {
         all, [&](const waiting& one) { return log.is_serving(one.partition) || log.leading_term(one.partition) != one.term; });
     if (found == all.end()) continue;
     const bool is_stale = refuse_if_stale(log, *found, now);
-    if (!is_stale && !may_go(log, found->partition, found->request, found->cost, now)) continue;
+    if (!is_stale && !may_go(log, found->partition, found->request, now)) continue;
     auto one = std::move(*found);
     all.erase(found);
     waiting_bytes_ -= one.bytes;
-    if (!is_stale) evaluate(log, one.partition, one.request, one.cost, now);
+    if (!is_stale) evaluate(log, one.partition, one.request, now);
     return true;
   }
   return false;

@@ -19,7 +19,6 @@
 #include <vector>
 
 #include "core/kv/partition/partition_core.hpp"
-#include "core/kv/partition/request_cost.hpp"
 
 namespace kahuna::kv {
 
@@ -79,7 +78,6 @@ class admission_queue {
     partition_request request;
     partition_id partition;
     term_id term;
-    request_cost cost;
     std::shared_ptr<const memory_claim> held;
     std::size_t bytes = 0;  // toward waiting_bytes_max
   };
@@ -90,8 +88,8 @@ class admission_queue {
 
   lane& lane_of(cost_class kind) { return lanes_[static_cast<std::size_t>(kind)]; }
   bool passes(cost_class kind, bool is_serving);
-  bool may_go(host& log, partition_id partition, const partition_request& request, const request_cost& cost, instant now) const;
-  void evaluate(host& log, partition_id partition, partition_request& request, const request_cost& cost, instant now);
+  bool may_go(host& log, partition_id partition, const partition_request& request, instant now) const;
+  void evaluate(host& log, partition_id partition, partition_request& request, instant now);
   void charge(lane& to, instant began, instant ended);
   void enqueue(host& log, waiting one);
   // Returns true if the request has been refused.
@@ -101,8 +99,7 @@ class admission_queue {
 
   std::shared_ptr<time_budget> budget_;
   std::array<lane, static_cast<std::size_t>(cost_class::small)> lanes_;
-  duration last_served_{};           // of the lane that was served last, before that
-  std::vector<request_cost> costs_;  // used only by take()
+  duration last_served_{};  // of the lane that was served last, before that
   std::size_t waiting_bytes_ = 0;
   bool are_reads_paused_ = false;
   instant paid_until_{};  // by the bulk requests that went on while the store lagged

@@ -2,9 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
-#include "core/api/operation.hpp"
+#include "core/api/request_summary.hpp"
 #include "core/base/time.hpp"
 #include "core/kv/mvcc/write_batch.hpp"
 
@@ -38,6 +39,7 @@ struct partition_request : request_identity {
   bool is_for_follower = false;
   log_index read_index{};
   timestamp read_stamp{};
+  std::optional<request_cost> cost{};  // from its summary; the admission queue computes one that is missing
 };
 
 // Whether a repetition of the request is to get the answer that is kept of it. Clients of level 4 count only writes among what

@@ -109,31 +109,22 @@ CAF_TEST(a request above the limit succeeds and the refusal of the next names th
 }
 
 CAF_TEST(renewals and the rest of a transaction are exempt) {
-  CAF_CHECK(is_exempt_from_limits(kv::renew_request{}));
-  CAF_CHECK(is_exempt_from_limits(kv::etcd_read_request{kv::etcd_method::lease_keep_alive}));
-  CAF_CHECK(is_exempt_from_limits(kv::transaction_request{{}, 2, 0, kv::commit_step{}}));
-  CAF_CHECK(!is_exempt_from_limits(kv::transaction_request{{}, 1, 0, kv::get_request{}}));
-  CAF_CHECK(!is_exempt_from_limits(kv::etcd_read_request{kv::etcd_method::range}));
-  CAF_CHECK(is_exempt_from_limits(kv::etcd_write_request{kv::etcd_method::lease_revoke}));
-  CAF_CHECK(!is_exempt_from_limits(kv::etcd_write_request{kv::etcd_method::put}));
+  const auto is_exempt = [](const kv::operation& op) { return is_exempt_from_limits(op, kv::request_summary(op)); };
+  CAF_CHECK(is_exempt(kv::renew_request{}));
+  CAF_CHECK(is_exempt(kv::etcd_read_request{kv::etcd_method::lease_keep_alive}));
+  CAF_CHECK(is_exempt(kv::transaction_request{{}, 2, 0, kv::commit_step{}}));
+  CAF_CHECK(!is_exempt(kv::transaction_request{{}, 1, 0, kv::get_request{}}));
+  CAF_CHECK(!is_exempt(kv::etcd_read_request{kv::etcd_method::range}));
+  CAF_CHECK(is_exempt(kv::etcd_write_request{kv::etcd_method::lease_revoke}));
+  CAF_CHECK(!is_exempt(kv::etcd_write_request{kv::etcd_method::put}));
   const auto deletion = [](const std::string& key, const std::string& end = "") {
     const auto field = [](char tag, const std::string& text) {
       return std::string{tag, static_cast<char>(text.size())} + text;
     };
     return kv::etcd_write_request{kv::etcd_method::delete_range, field('\x0a', key) + field('\x12', end)};
   };
-  CAF_CHECK(is_exempt_from_limits(deletion("jobs/694d7a1c0b3e5f02")));
-  CAF_CHECK(!is_exempt_from_limits(deletion("jobs/694d7a1c0b3e5f02", "z")));
-  CAF_CHECK(!is_exempt_from_limits(deletion("jobs/123")));
-  CAF_CHECK(!is_exempt_from_limits(kv::get_request{}));
-}
-
-CAF_TEST(each operation of a request counts) {
-  const auto count = [](kv::transaction_step step) {
-    return kv::operations_in(kv::transaction_request{{}, 1, 0, std::move(step)});
-  };
-  CAF_CHECK_EQUAL(kv::operations_in(kv::get_request{.key = "a"}), 1U);
-  CAF_CHECK_EQUAL(count(kv::commit_step{}), 1U);
-  CAF_CHECK_EQUAL(count(kv::run_and_commit_step{std::vector<kv::step_operation>(300, kv::set_request{.key = "a"})}), 300U);
-  CAF_CHECK_EQUAL(count(kv::script_step{.text = "GET a SET a 1 SET b 2 GET BY BUCKET c"}), 3U);
+  CAF_CHECK(is_exempt(deletion("jobs/694d7a1c0b3e5f02")));
+  CAF_CHECK(!is_exempt(deletion("jobs/694d7a1c0b3e5f02", "z")));
+  CAF_CHECK(!is_exempt(deletion("jobs/123")));
+  CAF_CHECK(!is_exempt(kv::get_request{}));
 }

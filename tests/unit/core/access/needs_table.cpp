@@ -227,12 +227,13 @@ void check(const std::vector<row<Asked>>& rows, const std::string& table, const 
 
 std::vector<std::string> wrong_needs() {
   std::vector<std::string> wrong;
-  // The name in a need of a script lasts only during its visit.
+  // The name in a need of a script lasts only as long as the summary.
   std::deque<std::string> names;
   const auto of_operation = [&names](const auto& to_operation) {
     return [&names, &to_operation](const auto& asked) {
       needs all;
-      for_each_need(to_operation(asked), [&](need wanted) {
+      const kv::operation op = to_operation(asked);
+      for_each_need(op, kv::request_summary(op), [&](need wanted) {
         wanted.name = names.emplace_back(wanted.name);
         all.push_back(wanted);
         return true;

@@ -15,7 +15,7 @@ CAF_TEST(visiting the needed rights stops when the visitor returns false) {
   kv::transaction_request request;
   request.step = kv::several_step{{kv::get_request{.key = "a"}, kv::get_request{.key = "b"}, kv::get_request{.key = "c"}}};
   std::string visited;
-  CAF_CHECK(!for_each_need(request, [&](const need& wanted) {
+  CAF_CHECK(!for_each_need(request, kv::request_summary(request), [&](const need& wanted) {
     visited += wanted.name;
     return wanted.name != "b";
   }));

@@ -64,8 +64,11 @@ std::vector<grant> draw_grants(prng& dice) {
 }
 
 std::string why(const rights& held, const kv::operation& op) {
-  const auto refused = held.refusal(op);
-  if (!refused) return "";
+  const kv::request_summary summary(op);
+  const auto lacking = held.first_lacking(op, summary);
+  if (!lacking) return "";
+  const auto refused = held.refusal({*lacking});
+  CAF_REQUIRE(refused.has_value());
   CAF_CHECK(refused->code == errc::permission_denied);
   return refused->message;
 }
@@ -155,8 +158,8 @@ CAF_TEST(rights tell transactions whether their user may write and when a right 
 
 CAF_TEST(an open node allows every request) {
   const auto all = rights::all();
-  CAF_CHECK(!all.refusal(kv::get_request{.key = "__kahuna:access"}));
-  CAF_CHECK(!all.refusal(kv::participant_request{}));
+  CAF_CHECK_EQUAL(why(all, kv::get_request{.key = "__kahuna:access"}), "");
+  CAF_CHECK_EQUAL(why(all, kv::participant_request{}), "");
   CAF_CHECK(!all.refusal(needs{{right::admin}, {right::operate}, need_of_nodes}));
   CAF_CHECK(!all.may_write_nothing());
 }

@@ -7,7 +7,6 @@
 #include <string>
 
 #include "caf/test/unit_test.hpp"
-#include "core/etcd/messages.hpp"
 
 using namespace kahuna;
 using namespace kahuna::kv;
@@ -20,13 +19,6 @@ constexpr std::size_t mib = 1 << 20;
 operation set_of(std::size_t bytes) { return set_request{.key = "k", .value = shared_bytes(std::string(bytes, 'v'))}; }
 operation get_of(const std::string& key) { return get_request{.key = key}; }
 operation list() { return get_by_bucket_request{.bucket = "b"}; }
-
-// Each put has a key of its own.
-operation txn_of(int puts, const etcd::put_request& put) {
-  etcd::txn_request txn;
-  for (int i = 0; i < puts; ++i) txn.success.emplace_back().request_put.emplace(put).key = std::to_string(i);
-  return etcd_write_request{etcd_method::txn, protobuf::encode(txn)};
-}
 
 // A list takes 6 ms, and so does a get of the key "large".
 struct fixture : admission_queue::host {
@@ -85,23 +77,6 @@ struct fixture : admission_queue::host {
 };
 
 }  // namespace
-
-CAF_TEST(requests are classed by what they may cost) {
-  const auto range = [](std::string end) {
-    return etcd_read_request{etcd_method::range,
-                             protobuf::encode(etcd::range_request{.key = "a", .range_end = std::move(end)})};
-  };
-  auto ephemeral = std::get<set_request>(set_of(mib));
-  ephemeral.space = durability::ephemeral;
-  for (const auto& op : {set_of(10), operation(ephemeral), txn_of(8, {})}) CAF_CHECK(cost_of(op).kind == cost_class::small);
-  for (const auto& op : {get_of("k"), operation(range("")), txn_of(1, {.prev_kv = true})})
-    CAF_CHECK(cost_of(op).kind == cost_class::read);
-  for (const auto& op : {list(), operation(range("b")), txn_of(9, {})}) CAF_CHECK(cost_of(op).kind == cost_class::scan);
-  for (const auto& op : {set_of(mib), txn_of(100, {.value = std::string(10'000, 'v')})})
-    CAF_CHECK(cost_of(op).kind == cost_class::bulk);
-  CAF_CHECK_EQUAL(cost_of(txn_of(3, {.ignore_value = true})).stored_bytes / mib, 3u);
-  CAF_CHECK_EQUAL(cost_of(txn_of(100, {.ignore_value = true})).stored_bytes / mib, 4u);
-}
 
 CAF_TEST(expensive work gets three quarters of the time in bursts) {
   time_budget budget;
@@ -216,6 +191,15 @@ CAF_TEST(the requests that wait are bounded) {
   send(std::vector<operation>(1'000, scan_by_prefix_request{.prefix = std::string(16'000, 'p')}));
   CAF_CHECK(queue.size() > 500 && queue.size() < 530);
   CAF_CHECK(refused.at(1'000) == errc::overloaded);
+}
+
+CAF_TEST(the cost that a request brings is not computed again) {
+  proposed = admission_queue::proposed_bytes_max;
+  partition_request request;
+  request.op = set_of(10);
+  request.cost = {cost_class::bulk, mib};
+  queue.take(*this, {}, {&request, 1}, nullptr, now);
+  CAF_CHECK_EQUAL(queue.size(), 1u);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
