@@ -29,6 +29,7 @@ struct command_row {
   key_use use;
   reply (*run)(invocation&);  // nullptr for a script
 };
+using command_rows = std::vector<const command_row*>;
 
 // nullptr: there is no such command.
 const command_row* find_command(const shared_bytes& name);

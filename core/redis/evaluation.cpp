@@ -19,10 +19,11 @@ error too_large(std::string_view what, std::size_t bytes_max) {
 
 }  // namespace
 
-std::vector<kv::redis_key> keys_of(const kv::redis_step& step) {
+std::vector<kv::redis_key> keys_of(const kv::redis_step& step, const command_rows& rows) {
   std::vector<kv::redis_key> keys;
   keys.reserve(step.commands.size() + step.watched.size());
-  for (const auto& command : step.commands) add_keys(*find_command(command.words[0]), command, keys);
+  for (std::size_t i = 0; i < step.commands.size(); ++i)
+    add_keys(rows.empty() ? *find_command(step.commands[i].words[0]) : *rows[i], step.commands[i], keys);
   for (const auto& watch : step.watched) keys.push_back({watch.space, watch.key, true, false});
   return keys;
 }

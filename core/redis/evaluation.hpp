@@ -16,7 +16,8 @@ namespace kahuna::redis {
 class lua_script;
 
 // Returns the keys of the commands, and then the watched ones. Requires that all commands have passed check().
-std::vector<kv::redis_key> keys_of(const kv::redis_step& step);
+// `rows`: those of the commands, if the caller has looked them up.
+std::vector<kv::redis_key> keys_of(const kv::redis_step& step, const command_rows& rows = {});
 
 // Refuses a step that no Redis port would send, as any native client can send one. Requires that it has passed kv::validate().
 std::optional<error> validate(const kv::redis_step& step);

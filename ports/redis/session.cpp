@@ -179,17 +179,23 @@ void session::serve_data() {
   const auto* row = find_command(words()[0]);
   if (const auto wrong = check(row, command_)) return refuse(*wrong);
   name_ = row->name;
+  if (multi_ && !multi_->is_refused) multi_->rows.push_back(row);
   if (multi_) return queue(std::nullopt);
+  auto first = std::move(command_);
   std::vector<kv::redis_command> commands;
-  commands.push_back(std::move(command_));
-  if (!is_single_ && !row->is_script() && peek() != nullptr) join_pipeline(commands, key_places(*row, commands[0]).size());
+  command_rows rows;
+  if (!is_single_ && !row->is_script() && peek() != nullptr) join_pipeline(commands, rows, key_places(*row, first).size());
   // Older nodes refuse steps. If the native operations worked meanwhile, users could log in but not out.
-  if (commands.size() > 1 || !is_cluster_upgraded() || !run_natively(commands[0])) run_pipeline(std::move(commands));
+  if (commands.empty() && is_cluster_upgraded() && run_natively(first)) return;
+  commands.insert(commands.begin(), std::move(first));
+  rows.insert(rows.begin(), row);
+  send_step({.commands = std::move(commands), .is_pipeline = true}, std::move(rows),
+            [this](auto& step, const auto& ran) { take_pipeline(step, ran); });
 }
 
-// Adds the commands that have arrived, up to the first one that has to go alone.
-void session::join_pipeline(std::vector<kv::redis_command>& commands, std::size_t keys) {
-  for (auto* next = peek(); next != nullptr && next->refusal.empty() && commands.size() < joined_max_; next = peek()) {
+// Collects the commands that have arrived after the present one, up to the first that has to go alone.
+void session::join_pipeline(std::vector<kv::redis_command>& commands, command_rows& rows, std::size_t keys) {
+  for (auto* next = peek(); next != nullptr && next->refusal.empty() && commands.size() + 1 < joined_max_; next = peek()) {
     kv::redis_command command{database_, next->words};
     const auto* row = find_command(command.words[0]);
     if (check(row, command) || row->is_script()) return;
@@ -198,6 +204,7 @@ void session::join_pipeline(std::vector<kv::redis_command>& commands, std::size_
     if (keys > pipeline_keys_max || bytes > pipeline_bytes_max || !has_room_for(bytes)) return;
     serving_bytes_ = bytes;
     commands.push_back(std::move(command));
+    rows.push_back(row);
     waiting_.pop_front();
   }
 }

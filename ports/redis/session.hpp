@@ -70,6 +70,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   struct transaction {
     std::uint8_t database = 0;  // after its SELECTs
     std::vector<kv::redis_command> commands{};
+    command_rows rows{};                 // of `commands`
     std::vector<std::string> replies{};  // one for each queued command; empty: the next of `commands` gives it
     std::size_t bytes = 0;               // of their words
     std::size_t held_bytes = 0;
@@ -124,7 +125,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_next();
   void dispatch();
   void serve_data();
-  void join_pipeline(std::vector<kv::redis_command>& commands, std::size_t keys);
+  void join_pipeline(std::vector<kv::redis_command>& commands, command_rows& rows, std::size_t keys);
   std::size_t held_bytes() const;
   bool hold() { return carrier_->hold_body(held_bytes()); }
   void put_reply(std::string_view encoded);
@@ -137,10 +138,9 @@ class session final : public conversation, public std::enable_shared_from_this<s
 
   // --- session_steps
   using step_done = std::function<void(kv::redis_step&, result<kv::redis_response>)>;
-  void send_step(kv::redis_step step, step_done done);
+  void send_step(kv::redis_step step, command_rows rows, step_done done);
   bool has_room_for(std::size_t bytes) const;
   bool run_natively(const kv::redis_command& command);
-  void run_pipeline(std::vector<kv::redis_command> commands);
   void take_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran);
   // Queues the present command, or this reply in its place.
   void queue(const std::optional<reply>& ready);

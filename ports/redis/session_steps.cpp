@@ -12,12 +12,6 @@ namespace {
 // These are the limits of a transaction's keys.
 constexpr std::size_t watched_keys_max = 10'000, watched_bytes_max = 1 << 20;
 
-// Whether the step needs nothing of the cluster.
-bool is_local(const kv::redis_step& step) {
-  const auto is_script = [](const auto& command) { return find_command(command.words[0])->is_script(); };
-  return step.keys.empty() && std::ranges::none_of(step.commands, is_script);
-}
-
 // Whether a single command may be the cause, so that the others of its pipeline would succeed.
 bool may_concern_one(const error& why) {
   return why.code == errc::permission_denied || why.code == errc::invalid_argument || why.code == errc::read_only ||
@@ -37,21 +31,24 @@ std::optional<std::int64_t> plain_lifetime_ms(const std::vector<shared_bytes>& w
 
 bool session::has_room_for(std::size_t bytes) const { return bytes <= small_bytes_max || has_room_for_answer(bytes); }
 
-void session::send_step(kv::redis_step step, step_done done) {
+void session::send_step(kv::redis_step step, command_rows rows, step_done done) {
   step.is_resp3 = is_resp3_;
-  step.keys = keys_of(step);
-  if (is_local(step)) {
+  step.keys = keys_of(step, rows);
+  // Such a step needs nothing of the cluster.
+  if (step.keys.empty() && std::ranges::none_of(rows, &command_row::is_script)) {
     evaluation local(step, bounds(), 0);
     local.keys().now_ms = static_cast<std::int64_t>(unix_now_ms());
     auto steps = std::numeric_limits<std::uint64_t>::max();
     return done(step, *local.run(steps));
   }
-  auto then = await<result<kv::redis_response>>([this, step, done = std::move(done)](result<kv::redis_response> ran) mutable {
-    // A repetition has found the step applied, and its replies were too long to be kept.
-    if (ran && ran->are_replies_omitted) return ran->has_written ? end({}) : send_step(std::move(step), std::move(done));
-    if (ran && !ran->has_written && !has_room_for(kv::bytes_of(ran->replies))) ran = no_memory_left();
-    done(step, std::move(ran));
-  });
+  auto then = await<result<kv::redis_response>>(
+      [this, step, rows = std::move(rows), done = std::move(done)](result<kv::redis_response> ran) mutable {
+        // A repetition has found the step applied, and its replies were too long to be kept.
+        if (ran && ran->are_replies_omitted)
+          return ran->has_written ? end({}) : send_step(std::move(step), std::move(rows), std::move(done));
+        if (ran && !ran->has_written && !has_room_for(kv::bytes_of(ran->replies))) ran = no_memory_left();
+        done(step, std::move(ran));
+      });
   cluster().submit_redis(std::move(step), std::move(then));
 }
 
@@ -76,11 +73,6 @@ bool session::run_natively(const kv::redis_command& command) {
                       .expires_ms = *lifetime_ms},
       [this](const result<kv::set_response>& set) { set ? answer(ok()) : fail(set.error(), true); });
   return true;
-}
-
-void session::run_pipeline(std::vector<kv::redis_command> commands) {
-  send_step({.commands = std::move(commands), .is_pipeline = true},
-            [this](auto& step, const auto& ran) { take_pipeline(step, ran); });
 }
 
 void session::take_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran) {
@@ -134,16 +126,18 @@ void session::serve_exec() {
   if (is_refused) return answer(failure("EXECABORT Transaction discarded because of previous errors."));
   serving_bytes_ = kv::payload_bytes(step);
   if (serving_bytes_ > small_bytes_max && !hold()) return fail(no_memory_left());
-  send_step(std::move(step), [this, queued = std::move(queued)](const auto& sent, const result<kv::redis_response>& ran) {
-    if (!ran) return fail(ran.error(), sent.may_write());
-    if (ran->has_conflict) return put_reply(is_resp3_ ? "_\r\n" : "*-1\r\n");
-    database_ = queued.database;
-    std::string all;
-    put_head(all, '*', std::ssize(queued.replies));
-    auto next = ran->replies.begin();
-    for (const auto& ready : queued.replies) all += ready.empty() ? (next++)->view() : ready;
-    put_reply(all);
-  });
+  auto rows = std::move(queued.rows);
+  send_step(std::move(step), std::move(rows),
+            [this, queued = std::move(queued)](const auto& sent, const result<kv::redis_response>& ran) {
+              if (!ran) return fail(ran.error(), sent.may_write());
+              if (ran->has_conflict) return put_reply(is_resp3_ ? "_\r\n" : "*-1\r\n");
+              database_ = queued.database;
+              std::string all;
+              put_head(all, '*', std::ssize(queued.replies));
+              auto next = ran->replies.begin();
+              for (const auto& ready : queued.replies) all += ready.empty() ? (next++)->view() : ready;
+              put_reply(all);
+            });
 }
 
 void session::serve_discard() {
@@ -166,7 +160,7 @@ void session::serve_watch() {
     return answer(failure("ERR a connection may watch at most " + std::to_string(watched_keys_max) +
                           " keys, with 1 MiB of names; watch fewer"));
   if (!watched_.empty() && !hold()) return fail(no_memory_left());
-  send_step(std::move(step), [this, bytes](const auto&, const result<kv::redis_response>& ran) {
+  send_step(std::move(step), {}, [this, bytes](const auto&, const result<kv::redis_response>& ran) {
     if (!ran) return fail(ran.error());
     for (const auto& watch : ran->watched) watched_.emplace(watch.key, watch);
     watched_bytes_ = bytes;
