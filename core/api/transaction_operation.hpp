@@ -135,6 +135,9 @@ class transaction_step
   KAHUNA_VARIANT(transaction_step)
 };
 
+// A whole transaction with at most this many keys can run in one turn of its leader, without locks.
+inline constexpr std::size_t runner_keys_max = 64;
+
 // Whether the step is a whole transaction (docs/internals/transactions.md, "A transaction in one request").
 inline bool is_whole(const transaction_step& step) {
   return std::holds_alternative<run_and_commit_step>(step) || std::holds_alternative<script_step>(step) ||

@@ -10,7 +10,7 @@ namespace {
 // The bytes that are read ahead, and those that are answered in one go.
 constexpr std::size_t portion_bytes = 64 << 10;
 // A step of this size runs in one turn of its leader (core/kv/partition/whole_transaction_runner.cpp).
-constexpr std::size_t pipeline_keys_max = 64, pipeline_bytes_max = 128 << 10;
+constexpr std::size_t pipeline_bytes_max = 128 << 10;
 
 constexpr std::string_view timeout_text =
     "the cluster did not answer in time, and no key was changed; repeat the command, or give it less work";
@@ -201,7 +201,7 @@ void session::join_pipeline(std::vector<kv::redis_command>& commands, command_ro
     if (check(row, command) || row->is_script()) return;
     keys += std::max<std::size_t>(1, key_places(*row, command).size());
     const auto bytes = serving_bytes_ + kv::bytes_of(command.words);
-    if (keys > pipeline_keys_max || bytes > pipeline_bytes_max || !has_room_for(bytes)) return;
+    if (keys > kv::runner_keys_max || bytes > pipeline_bytes_max || !has_room_for(bytes)) return;
     serving_bytes_ = bytes;
     commands.push_back(std::move(command));
     rows.push_back(row);

@@ -15,7 +15,6 @@ namespace kahuna::kv {
 namespace {
 
 // These keep a turn short, and its entries small.
-constexpr std::size_t runner_keys_max = 64;
 constexpr std::size_t runner_text_bytes_max = 4 << 10;
 constexpr std::size_t runner_bytes_max = 256 << 10;  // each of the request, what it reads, what it writes, and its answer
 // A transaction that meets others this often takes locks, by which it is sure to get its turn.
