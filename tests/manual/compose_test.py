@@ -50,6 +50,8 @@ class Service:
 def main() -> None:
     if shutil.which("docker-compose"):
         print(bash(f"docker-compose -f {FILE} config --quiet && docker-compose version"))
+    else:
+        print("  -> skipped: docker-compose is not installed, so `config` has not validated compose.yaml")
     bash("""mount -t tmpfs run /run
             ip link add name services address 02:00:00:00:00:01 up type bridge; ip address add 10.78.0.1/24 dev services""")
     described = yaml.safe_load(FILE.read_text())["services"]

@@ -13,6 +13,9 @@ CAF_TEST(the texts stay as they were released) {
                   "this node's memory for requests and answers (--memory) is in use; ask for less, or retry after 100 ms");
   CAF_CHECK_EQUAL(request_ahead().message,
                   "the request's time is more than 120 s ahead of the cluster's; retry with the time that the node tells");
+  CAF_CHECK_EQUAL(closed_for_move().message, "this cluster is closed for a move; connect to the cluster that \"status\" names");
+  CAF_CHECK_EQUAL(closed_as_standby().message,
+                  "this cluster is a standby; connect to the cluster that it follows, or open it: \"cluster promote\"");
   CAF_CHECK_EQUAL(step_reads_too_much(7).message, "what is read in one step has at most 7 bytes; read it in several steps");
   CAF_CHECK(etcd_key_changed == "a key has changed since it was read; read it again");
   CAF_CHECK(changes_collected(timestamp{12}).message.ends_with(". The oldest position is 12"));
@@ -27,6 +30,8 @@ CAF_TEST(each refusal is recognized and no other) {
             !pause_in({errc::overloaded, "retry after ms"}));
   CAF_CHECK(is_no_memory_left(no_memory_left()) && !is_no_memory_left(other));
   CAF_CHECK(is_request_ahead(request_ahead()) && !is_request_ahead(other));
+  CAF_CHECK(is_closed_for_move(closed_for_move()) && !is_closed_for_move(closed_as_standby()));
+  CAF_CHECK(is_closed_as_standby(closed_as_standby()) && !is_closed_as_standby(closed_for_move()));
   CAF_CHECK(is_step_reading_too_much(step_reads_too_much(7)) && !is_step_reading_too_much(other));
   CAF_CHECK(oldest_position_in(changes_collected(timestamp{12})) == timestamp{12});
   CAF_CHECK(oldest_position_in(changes_collected({})) == timestamp{});
