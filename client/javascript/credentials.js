@@ -1,9 +1,12 @@
-// Passwords and certificates in files. These are replaced while a program runs, so they are read again.
+// Passwords and certificates in files. These are replaced while a program runs, so they are read again when they change.
 
 /** @import { Platform } from './platform.js' */
 
 import { kindOf } from './arguments.js';
 import { InvalidArgument } from './errors.js';
+
+// A file system may give the same time to two changes that are this many milliseconds apart.
+const timeResolution = 2000;
 
 /** @param {Uint8Array} bytes */
 function encodingOf([first, second]) {
@@ -19,6 +22,8 @@ export class CredentialFile {
   #remedy;
   /** @type {string | undefined} */
   #content;
+  /** Identifies the state of the file that was read last. It is empty if another state could look the same. */
+  #version = '';
 
   /** The password is the first line, as for kahuna-cli. @param {string | URL} path */
   static ofPassword(path) {
@@ -40,11 +45,15 @@ export class CredentialFile {
   }
 
   /** @param {Platform} platform */
-  read({ readFile }) {
-    if (!readFile) throw new InvalidArgument(`a browser cannot read files; leave ${this.#option} out`);
+  read({ files }) {
+    if (!files) throw new InvalidArgument(`a browser cannot read files; leave ${this.#option} out`);
     let why = `${this.#path} ${this.#remedy}`;
     try {
-      const bytes = readFile(this.#path);
+      const [now, { ino, size, ctimeMs }] = [Date.now(), files.statSync(this.#path)];
+      const version = `${ino} ${size} ${ctimeMs}`;
+      if (version === this.#version && this.#content !== undefined) return this.#content;
+      const bytes = files.readFileSync(this.#path);
+      this.#version = now - ctimeMs > timeResolution ? version : '';
       this.#content = this.#pattern.exec(new TextDecoder(encodingOf(bytes)).decode(bytes))?.[0] ?? this.#content;
     } catch (error) {
       why = `${/** @type {Error} */ (error).message}; check that the file exists, and that you may read it`;

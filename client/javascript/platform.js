@@ -9,7 +9,7 @@ import { NodeTransport } from './node_transport.js';
  * @typedef {object} Platform
  * @property {(bytes: Uint8Array<ArrayBuffer>) => void} fillRandomly
  * @property {() => Transport} [transport] Without it, requests are sent by fetch.
- * @property {(path: string | URL) => Uint8Array} [readFile]
+ * @property {Pick<typeof import('node:fs'), 'readFileSync' | 'statSync'>} [files]
  * @property {AsyncLocalStorage<{ depth: number, isRunning: boolean }>} [bodies] Identifies the transaction whose body makes a call.
  */
 
@@ -38,7 +38,7 @@ async function load() {
   return {
     fillRandomly: randomFillSync,
     transport: isImitated ? undefined : () => new NodeTransport(http, https),
-    readFile: fs.readFileSync,
+    files: { readFileSync: fs.readFileSync, statSync: fs.statSync },
     bodies: new hooks.AsyncLocalStorage(),
   };
 }

@@ -1,7 +1,7 @@
 // Paths, learned addresses, TLS and logins.
 
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { addresses, assert, eventually, failure, kahuna, programs, range, run } from '../support.mjs';
+import { addresses, assert, eventually, failure, kahuna, modulePath, programs, range, run, sleep } from '../support.mjs';
 
 const { InvalidArgument, Unauthenticated, Unavailable } = kahuna;
 
@@ -161,6 +161,26 @@ export async function authorityIsReplaced(f) {
   }
   for (const wrong of [f.connect(http, { ca }), f.connect(`https://${http}`, { ca, fetch })])
     await assert.rejects(wrong.get('a'), InvalidArgument);
+}
+
+export async function authorityIsReadOnlyWhenItChanges(f) {
+  const [{ cwd, http, secret }, other] = [await f.securedNode(), f.folder()];
+  const ca = `${other}/ca.crt`;
+  copyFileSync(`${cwd}/certs/ca/ca.crt`, ca);
+  const { files } = await (await import(new URL('platform.js', `file://${modulePath}`))).platform();
+  let reads = 0;
+  files.readFileSync = path => {
+    if (path === ca) reads++;
+    return readFileSync(path);
+  };
+  // The client does not rely on the time of a file that has just changed.
+  await sleep(2100);
+  const db = f.connect(`https://${http}`, { user: 'shop', password: secret, ca });
+  for (const sum of range(20)) assert.equal(await db.add(f.key('a')), sum + 1);
+  assert.equal(reads, 1);
+  // The damaged certificate has the same size.
+  writeFileSync(ca, readFileSync(ca, 'latin1').replace(/\n.{8}/, '\nAAAAAAAA'));
+  await assert.rejects(db.add(f.key('a'), 1, { timeout: 500 }), failure(Unavailable, 'no'));
 }
 
 export async function passwordComesFromAFile(f) {
