@@ -10,7 +10,7 @@ namespace kahuna::node {
 
 namespace {
 
-constexpr std::chrono::seconds look_interval{1};
+constexpr std::chrono::seconds damage_look_interval{1};
 constexpr std::chrono::seconds long_interval{60};  // if nothing changes soon
 constexpr int quiet_looks = 10;                    // before the log says why the node stays as it is
 
@@ -35,7 +35,7 @@ bool running_node::implementation::is_to_rejoin() {
   const auto damage = damages->found();
   const auto now = std::chrono::steady_clock::now();
   if (!damage || now < next_damage_look) return false;
-  next_damage_look = now + look_interval;
+  next_damage_look = now + damage_look_interval;
   if (damaged_since_ms == 0) {
     damaged_since_ms = unix_now_ms();
     actors::post(cluster,

@@ -15,7 +15,7 @@ using self_pointer = compactor_handle::stateful_pointer<compactor_state>;
 using persistence::merging;
 
 constexpr std::chrono::seconds interval{1};
-constexpr std::chrono::milliseconds poll_interval{2};
+constexpr std::chrono::milliseconds merge_poll_interval{2};
 
 // Makes the spare file, if the disk then stays well above its reserve.
 void keep_spare(compactor_state& state, const disk_reading& disk) {
@@ -55,7 +55,7 @@ void free_space(compactor_state& state, std::chrono::steady_clock::time_point un
   static_cast<void>(state.settings->log->merge(merging::at_once));
   for (const auto& store : {state.settings->data, state.settings->log}) {
     store->compact_what_fits();
-    while (store->is_merging() && std::chrono::steady_clock::now() < until) std::this_thread::sleep_for(poll_interval);
+    while (store->is_merging() && std::chrono::steady_clock::now() < until) std::this_thread::sleep_for(merge_poll_interval);
   }
 }
 

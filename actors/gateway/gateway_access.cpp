@@ -55,7 +55,8 @@ audit_event event_of(gateway_pointer self, const gateway_connection& connection,
 error denied(std::string message) { return {errc::permission_denied, std::move(message)}; }
 
 // Nodes are clients too, when they join or look.
-std::optional<error> check(gateway_pointer self, const gateway_connection& connection, const access::access_command& wanted) {
+std::optional<error> why_refused(gateway_pointer self, const gateway_connection& connection,
+                                 const access::access_command& wanted) {
   const auto* client = rights_of(self->state, connection);
   if (client == nullptr) return std::nullopt;
   const auto& identity = client->owner().identity;
@@ -67,8 +68,8 @@ std::optional<error> check(gateway_pointer self, const gateway_connection& conne
   return access::why_no_login(wanted, *self->state.access->record);
 }
 
-std::optional<error> check(gateway_pointer self, const gateway_connection& connection,
-                           const routing::membership_command& wanted) {
+std::optional<error> why_refused(gateway_pointer self, const gateway_connection& connection,
+                                 const routing::membership_command& wanted) {
   const auto* client = rights_of(self->state, connection);
   if (client == nullptr) return std::nullopt;
   const auto& identity = client->owner().identity;
@@ -275,7 +276,7 @@ void note_unknown(const gateway_state& state, std::uint64_t token) {
 std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection,
                                         const messages::membership_request& asked) {
   auto words = words_of(asked.what);
-  auto refusal = check(self, connection, asked.what);
+  auto refusal = why_refused(self, connection, asked.what);
   if (!refusal) return event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
   note_order(self, connection, audit_kind::denial, words.what, refusal->message);
   self->state.connections->send(connection, frame_kind::membership_reply,
@@ -285,7 +286,7 @@ std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection
 
 std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection& connection, messages::access_request& asked) {
   auto words = words_of(asked.what);
-  auto refusal = check(self, connection, asked.what);
+  auto refusal = why_refused(self, connection, asked.what);
   auto* restored = std::get_if<access::restore_access>(&asked.what);
   if (const auto* owner = connection.login(); !refusal && restored != nullptr && owner != nullptr)
     refusal = keep_admitted(*owner, restored->record);

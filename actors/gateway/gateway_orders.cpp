@@ -170,7 +170,7 @@ void count_order(gateway_connection& connection, const wanted_reply& reply) {
 
 // `link`: to the node that is to follow the order; nullptr: this one is.
 void on_from_client(gateway_pointer self, gateway_connection& connection, messages::relayed_order order,
-                      const link_handle* link) {
+                    const link_handle* link) {
   auto& state = self->state;
   const auto reply = reply_to(order.what);
   // An inspection asks every member.
@@ -208,8 +208,8 @@ void finish_relayed(gateway_pointer self, const awaited_reply& one, decltype(ord
         {one.connection, reply != nullptr ? *reply : messages::membership_reply{one.token, lost, no_node, {}}, one.asked});
   }
   const auto* reply = std::get_if<messages::access_reply>(came);
-  on_access_answered(
-      self, {one.connection, reply != nullptr ? *reply : messages::access_reply{one.token, lost, {}, {}}, one.asked});
+  on_access_answered(self,
+                     {one.connection, reply != nullptr ? *reply : messages::access_reply{one.token, lost, {}, {}}, one.asked});
 }
 
 }  // namespace

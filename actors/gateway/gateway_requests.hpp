@@ -68,7 +68,7 @@ struct gateway_request {
   bool is_repeatable = false;                      // see kv::is_repeatable_read()
   std::size_t bytes = 0;                           // of its keys and values
   std::size_t operations = 1;                      // of a client's request
-  kv::request_subject subject{};                   // of a client's request
+  kv::copied_subject subject{};                    // of a client's request
 };
 
 class gateway_requests {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "messages/codec/class_versions.hpp"
 #include "messages/frame_table.hpp"
 
 namespace kahuna::client {

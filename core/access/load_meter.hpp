@@ -34,10 +34,10 @@ class load_meter {
  public:
   static constexpr std::chrono::seconds interval{5};
   static constexpr std::size_t intervals = 12;
-  static constexpr std::size_t names_max = 512;                                  // of a kind in an interval
-  static constexpr std::size_t name_bytes_max = kv::request_subject::bytes_max;  // longer names are cut
-  static constexpr std::size_t slowest_max = 32;                                 // of an interval
-  static constexpr std::size_t rows_max = 256;                                   // of each list in a report
+  static constexpr std::size_t names_max = 512;                                 // of a kind in an interval
+  static constexpr std::size_t name_bytes_max = kv::copied_subject::bytes_max;  // longer names are cut
+  static constexpr std::size_t slowest_max = 32;                                // of an interval
+  static constexpr std::size_t rows_max = 256;                                  // of each list in a report
 
   explicit load_meter(instant now) : began_(now) {}
 

@@ -59,6 +59,10 @@ std::size_t payload_bytes(const redis_step& step);
 std::size_t bytes_of(const listed_lock& lock);
 std::size_t bytes_of(const listed_session& session);
 
+// How many operations a request stands for in `top` and in a user's limit; at least 1. A script or a Txn of etcd counts each key
+// or range that it names once.
+std::size_t operations_in(const operation& op);
+
 // Persistent also for operations that name no space, or several.
 durability space_of(const operation& op);
 
@@ -92,6 +96,13 @@ bool is_repeatable_read(const operation& op);
 
 // Whether a follower may answer it: it reads the present state of replicated keys, and continues no list.
 bool is_follower_read(const operation& op);
+
+// The key, bucket or prefix that a request names first; empty: it names none. A view into the request.
+struct request_subject {
+  std::string_view name{};
+  std::string_view bucket{};  // of a key or a prefix: the part before its last slash
+};
+request_subject subject_of(const operation& op);
 
 // Whether it can change the holders of a lock.
 bool is_claim(const operation& op);

@@ -97,11 +97,7 @@ std::size_t count_operations(const Request& request, const request_summary& pars
 
 request_subject subject_named(std::string_view name, bool is_bucket = false) {
   if (!is_bucket && is_lock_key(name)) name = lock_name(name);
-  request_subject made;
-  made.size = static_cast<std::uint8_t>(name.copy(made.bytes.data(), made.bytes.size()));
-  made.bucket_size =
-      static_cast<std::uint8_t>(std::min((is_bucket ? name : routing::bucket_of(name)).size(), made.name().size()));
-  return made;
+  return {name, is_bucket ? name : routing::bucket_of(name)};
 }
 
 template <class Request>
@@ -123,10 +119,21 @@ request_subject subject_in(const Request& request, const request_summary& parsed
   } else if constexpr (requires { request.first; }) {
     return subject_named(request.first);
   } else if constexpr (requires { request.method; }) {
-    return subject_named(is_about_keys(request.method) && !parsed.ranges.empty() ? parsed.ranges[0].first : "");
+    return subject_named(is_about_keys(request.method) && !parsed.ranges.empty() ? parsed.ranges[0].first : std::string_view());
   } else {
     return {};
   }
+}
+
+request_subject subject_with(const operation& op, const request_summary& parsed) {
+  return std::visit([&](const auto& request) { return subject_in(request, parsed); }, op);
+}
+
+copied_subject copy_of(request_subject whole) {
+  copied_subject made;
+  made.size = static_cast<std::uint8_t>(whole.name.copy(made.bytes.data(), made.bytes.size()));
+  made.bucket_size = static_cast<std::uint8_t>(std::min(whole.bucket.size(), made.name().size()));
+  return made;
 }
 
 }  // namespace
@@ -137,10 +144,28 @@ request_summary::request_summary(const operation& op)
       operations(
           std::max<std::size_t>(std::visit([&](const auto& request) { return count_operations(request, *this); }, op), 1)),
       cost(cost_with(op, ranges)),
-      subject(std::visit([&](const auto& request) { return subject_in(request, *this); }, op)),
+      subject(copy_of(subject_with(op, *this))),
       may_answer_much(std::holds_alternative<transaction_request>(op) || cost.kind == cost_class::scan ||
                       (cost.kind == cost_class::read && is_write(op))) {}
 
 request_cost cost_of(const operation& op) { return cost_with(op, ranges_in(op)); }
+
+// The installed header operation.hpp declares the following two.
+std::size_t operations_in(const operation& op) { return request_summary(op).operations; }
+
+// The summary owns the names of a script, so the view needs another place. A name that the text has only with escapes is left
+// out.
+request_subject subject_of(const operation& op) {
+  const request_summary parsed(op);
+  const auto found = subject_with(op, parsed);
+  if (parsed.names.empty()) return found;
+  const auto& script = std::get<script_step>(std::get<transaction_request>(op).step);
+  auto place = script.text.view();
+  for (const auto& parameter : script.parameters)
+    if (parameter.value.view() == parsed.names[0].name) place = parameter.value.view();
+  const auto at = place.find(found.name);
+  if (at == std::string_view::npos) return {};
+  return {place.substr(at, found.name.size()), place.substr(at, found.bucket.size())};
+}
 
 }  // namespace kahuna::kv

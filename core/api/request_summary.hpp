@@ -29,7 +29,7 @@ struct request_cost {
 };
 
 // The beginning of the key, bucket or prefix that a request names first. It has a fixed size, so that it costs no allocation.
-struct request_subject {
+struct copied_subject {
   static constexpr std::size_t bytes_max = 96;
 
   std::string_view name() const { return {bytes.data(), size}; }
@@ -48,7 +48,7 @@ struct request_summary {
   std::vector<named_range> ranges;  // views into the message, whose bytes all copies of the request share
   std::size_t operations;           // at least 1; a script or an etcd txn counts each key or range that it names once
   request_cost cost;
-  request_subject subject;
+  copied_subject subject;
   bool may_answer_much;  // it is a step of a transaction, a scan, or a write that returns values
 };
 

@@ -51,7 +51,7 @@ std::optional<reply> check_key(std::uint8_t database, std::string_view name) {
   return wrong ? std::optional(failure("ERR " + wrong->message)) : std::nullopt;
 }
 
-std::optional<reply> check(const command_row* row, const kv::redis_command& command) {
+std::optional<reply> why_invalid(const command_row* row, const kv::redis_command& command) {
   if (row == nullptr)
     return failure("ERR unknown command '" + std::string(command.words[0].view().substr(0, 64)) +
                    "'; Kahuna's manual lists the commands that it serves");

@@ -40,9 +40,9 @@ inline bool has_arity(const kv::redis_command& command, int arity) {
 std::string wrong_arity(std::string_view name);
 std::optional<reply> check_key(std::uint8_t database, std::string_view name);
 // Returns the error for a command that must not be queued or run. `row` may be nullptr.
-std::optional<reply> check(const command_row* row, const kv::redis_command& command);
+std::optional<reply> why_invalid(const command_row* row, const kv::redis_command& command);
 
-// The following functions require that the command has passed check().
+// The following functions require that the command is valid.
 
 // Returns the error for an EVAL whose number of keys is wrong. Such a command has no keys.
 std::optional<reply> check_key_count(const kv::redis_command& command);

@@ -32,7 +32,7 @@ std::optional<error> validate(const kv::redis_step& step) {
   for (const auto& command : step.commands) {
     if (!is_database(command.database))
       return error{errc::invalid_argument, "there is no such database; give 0 to 15, or 100 to 115"};
-    if (const auto wrong = check(find_command(command.words[0]), command))
+    if (const auto wrong = why_invalid(find_command(command.words[0]), command))
       return error{errc::invalid_argument, wrong->text.str()};
   }
   if (keys_of(step) == step.keys) return std::nullopt;

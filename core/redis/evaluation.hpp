@@ -15,7 +15,7 @@ namespace kahuna::redis {
 
 class lua_script;
 
-// Returns the keys of the commands, and then the watched ones. Requires that all commands have passed check().
+// Returns the keys of the commands, and then the watched ones. Requires that all commands are valid.
 // `rows`: those of the commands, if the caller has looked them up.
 std::vector<kv::redis_key> keys_of(const kv::redis_step& step, const command_rows& rows = {});
 

@@ -131,7 +131,8 @@ ssl_ctx_st* credentials::accepting() const { return contents_->accepting.get(); 
 ssl_ctx_st* credentials::dialing() const { return contents_->dialing.get(); }
 stack_st_X509* credentials::authorities_of_users() const { return contents_->authorities_of(owner_kind::user); }
 
-std::optional<error> credentials::why_untrusted(const x509_st& certificate, stack_st_X509* others, bool is_expiry_overlooked) const {
+std::optional<error> credentials::why_untrusted(const x509_st& certificate, stack_st_X509* others,
+                                                bool is_expiry_overlooked) const {
   return contents_->look_at(certificate, others, is_expiry_overlooked, nullptr);
 }
 

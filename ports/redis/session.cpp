@@ -177,7 +177,7 @@ void session::dispatch() {
 
 void session::serve_data() {
   const auto* row = find_command(words()[0]);
-  if (const auto wrong = check(row, command_)) return refuse(*wrong);
+  if (const auto wrong = why_invalid(row, command_)) return refuse(*wrong);
   name_ = row->name;
   if (multi_ && !multi_->is_refused) multi_->rows.push_back(row);
   if (multi_) return queue(std::nullopt);
@@ -198,7 +198,7 @@ void session::join_pipeline(std::vector<kv::redis_command>& commands, command_ro
   for (auto* next = peek(); next != nullptr && next->refusal.empty() && commands.size() + 1 < joined_max_; next = peek()) {
     kv::redis_command command{database_, next->words};
     const auto* row = find_command(command.words[0]);
-    if (check(row, command) || row->is_script()) return;
+    if (why_invalid(row, command) || row->is_script()) return;
     keys += std::max<std::size_t>(1, key_places(*row, command).size());
     const auto bytes = serving_bytes_ + kv::bytes_of(command.words);
     if (keys > kv::runner_keys_max || bytes > pipeline_bytes_max || !has_room_for(bytes)) return;

@@ -22,7 +22,7 @@ void lock_checker::note(const std::string& lock, const std::string& what) {
 }
 
 void lock_checker::on_record(partition_id partition, const std::string& lock, const std::vector<holder>& holders,
-                               std::uint32_t places, std::int64_t committed, timestamp written, std::uint64_t free_from_ms) {
+                             std::uint32_t places, std::int64_t committed, timestamp written, std::uint64_t free_from_ms) {
   const auto is_exclusive = [](const holder& one) { return one.mode == kv::claim_mode::exclusive; };
   const auto is_counted = [](const holder& one) { return one.mode == kv::claim_mode::counted; };
   if (holders.size() > 1 && std::any_of(holders.begin(), holders.end(), is_exclusive))

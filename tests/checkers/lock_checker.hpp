@@ -55,7 +55,7 @@ class lock_checker {
   // `places`: holders allowed for a counted lock. `written`: the record's stamp. `free_from_ms`: the end of the delay that the
   // record keeps; 0: none.
   void on_record(partition_id partition, const std::string& lock, const std::vector<holder>& holders, std::uint32_t places,
-                   std::int64_t committed, timestamp written = {}, std::uint64_t free_from_ms = 0);
+                 std::int64_t committed, timestamp written = {}, std::uint64_t free_from_ms = 0);
   void take_session_end(partition_id partition, std::uint64_t session) { ended_sessions_.emplace(partition, session); }
   void take_end_answered(partition_id partition, std::uint64_t session);
   // A holder wrote its token under the lock.

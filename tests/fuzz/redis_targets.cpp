@@ -60,7 +60,7 @@ void fuzz_resp(std::string_view input) {
   for (const auto& words : commands) {
     if (words.empty()) continue;
     redis::matches(words.back().view(), words.front().view());
-    if (!redis::check(redis::find_command(words[0]), {0, words})) run_redis_command(node, words);
+    if (!redis::why_invalid(redis::find_command(words[0]), {0, words})) run_redis_command(node, words);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/history_sweep.hpp"
+#include "core/kv/mvcc/key_without_history.hpp"
 
 namespace kahuna::kv {
 

@@ -4,6 +4,7 @@
 
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/etcd/state_machine.hpp"
+#include "core/kv/mvcc/key_without_history.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
 #include "core/kv/partition/partition_core.hpp"
 

@@ -104,7 +104,7 @@ CAF_TEST(the subject is what a request names first) {
   CAF_CHECK_EQUAL(subject(range_to("b")), "a/1 in a");
   CAF_CHECK_EQUAL(subject(txn_of(3, {})), "b/0 in b");
   CAF_CHECK_EQUAL(subject(step_of(commit_step{})), " in ");
-  const std::string kept(request_subject::bytes_max, 'k');
+  const std::string kept(copied_subject::bytes_max, 'k');
   CAF_CHECK_EQUAL(subject(get_request{.key = std::string(300, 'k') + "/1"}), kept + " in " + kept);
 }
 
@@ -127,4 +127,14 @@ CAF_TEST(steps and scans and writes that return values may answer much) {
     CAF_CHECK(request_summary(op).may_answer_much);
   for (const auto& op : {set_of(10), set_of(mib), operation(get_request{.key = "k"}), range_to(""), txn_of(1, {})})
     CAF_CHECK(!request_summary(op).may_answer_much);
+}
+
+CAF_TEST(the functions of the installed header agree with the summary and return views into the request) {
+  const auto script = script_of("SET \"a/b\" 1 GET \"c\"");
+  const auto text = std::get<script_step>(std::get<transaction_request>(script).step).text.view();
+  CAF_CHECK_EQUAL(operations_in(script), 2U);
+  CAF_CHECK(subject_of(script).name == "a/b" && subject_of(script).bucket == "a");
+  CAF_CHECK(subject_of(script).name.data() == text.data() + text.find("a/b"));
+  const auto range = range_to("b");
+  CAF_CHECK(subject_of(range).name == "a/1");
 }

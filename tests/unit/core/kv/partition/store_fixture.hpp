@@ -14,8 +14,9 @@ struct store_fixture {
     store->apply({store->applied_index() + 1, batch.stamp, &batch.mutations, &batch.removals});
   }
 
-  std::unique_ptr<persistence::data_store> store = std::move(*persistence::data_store::open(
-      std::make_shared<persistence::memory_store>(), partition_id{0}, [](const error& failure) { CAF_ERROR(failure.message); }));
+  std::unique_ptr<persistence::data_store> store =
+      std::move(*persistence::data_store::open(std::make_shared<persistence::memory_store>(), partition_id{0},
+                                               [](const error& failure) { CAF_ERROR(failure.message); }));
 };
 
 }  // namespace kahuna::testing
