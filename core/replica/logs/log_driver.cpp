@@ -122,7 +122,7 @@ driver_outputs log_driver::carry(moving_partition arrived, instant now) {
 std::optional<moving_partition> log_driver::release(partition_id partition) {
   auto found = carried_.extract(partition);
   if (found.empty()) return std::nullopt;
-  if (partition == settings_.log) forget_pieces();
+  if (partition == settings_.log) incoming_.forget();
   auto& c = found.mapped();
   elsewhere_[partition] = epoch_of(c.core->applied_index());
   refuse_reads(c.reads.take_all());
@@ -266,11 +266,11 @@ void log_driver::on_answers(const std::vector<raft::read_answer>& answers, insta
 
 void log_driver::take_role(const raft::role_change& role, instant now) {
   if (role.role == raft::role_kind::leader && leads_in(role.term)) return;
-  views_.clear();
+  outgoing_ = {};
   lease_.reset();
   serves_others_ = false;
   is_handing_over_ = false;
-  copying_ = {};
+  copy_.end();
   // A copy that was not sent must not become an entry of a later term.
   pending_.raft.proposals.clear();
   leaves_later_.reset();
@@ -444,7 +444,8 @@ void log_driver::leave(partition_id partition, const raft::configuration& member
                        instant now) {
   const bool returns = partition != settings_.log;
   if (!returns) {
-    forget_pieces();
+    // The shared log may overwrite the pieces that are stored.
+    incoming_.forget();
     unproven_ = {};
     checkpoint();
   }
@@ -613,8 +614,8 @@ std::vector<std::pair<partition_id, std::uint64_t>> log_driver::awaited() const 
     if (readiness_for(partition, index) == readiness::absent) all.emplace_back(partition, epoch_of(index));
   };
   if (!carried_.contains(settings_.log)) return all;
-  if (!pieces_.empty())
-    if (const auto part = part_of_piece(pieces_.front().data.view())) note(part->first, part->second);
+  if (const auto* waiting = incoming_.next())
+    if (const auto piece = guest_piece_of(waiting->data.view())) note(piece->partition, piece->index);
   const auto payload = committed_.empty() ? unproven_.view() : committed_.front().payload.view();
   if (!is_joint(payload)) return all;
   if (const auto parts = parts_of(payload))

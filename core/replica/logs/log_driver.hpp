@@ -40,7 +40,9 @@
 #include "core/raft/raft_log.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/replica/logs/follower_reads.hpp"
+#include "core/replica/logs/handover_copy.hpp"
 #include "core/replica/logs/handover_keys.hpp"
+#include "core/replica/logs/snapshot_pieces.hpp"
 #include "core/replica/logs/transaction_wait.hpp"
 #include "core/replica/outputs.hpp"
 #include "core/routing/disk_room.hpp"
@@ -211,28 +213,6 @@ class log_driver {
     transaction_wait return_wait{};
     follower_reads reads{};
   };
-  // A view of the state on its way to a follower.
-  struct open_view {
-    struct part {
-      partition_id partition;
-      log_index index;
-      std::unique_ptr<kv::snapshot_view> view;
-    };
-
-    std::uint64_t transfer = 0;
-    std::vector<part> parts;  // the own partition last
-    std::shared_ptr<void> permit;
-    std::uint64_t next_piece = 0;
-    std::size_t at = 0;  // of the parts
-    bool is_first_of_part = true;
-  };
-  // Copies of ephemeral keys by this leadership.
-  struct copying {
-    std::optional<raft::handover> wanted_for;
-    bool is_proposed = false;   // and not withdrawn by an entry
-    bool is_withdrawn = false;  // that entry is on its way; nothing is served before
-    bool is_over = false;       // it is applied
-  };
   class admitting;
   enum class readiness : std::uint8_t { ready, past, absent };
 
@@ -292,15 +272,10 @@ class log_driver {
   void propose_as_one(const std::set<partition_id>& partitions);
 
   // --- log_driver_snapshots.cpp
-  void on_order(const raft::snapshot_order& order, driver_outputs& outputs);
   void open_for(const raft::snapshot_order& order, driver_outputs& outputs);
   void read_for(const raft::snapshot_order& order, driver_outputs& outputs);
-  void close_for(const raft::snapshot_order& order);
   void store_pieces(driver_outputs& outputs, instant now);
-  void forget_pieces();
-  bool store(const raft::snapshot_piece& piece, driver_outputs& outputs, instant now);
-  bool store_part(std::string_view piece, driver_outputs& outputs, instant now);
-  static std::optional<std::pair<partition_id, log_index>> part_of_piece(std::string_view piece);
+  bool store_of_guest(std::string_view bytes, driver_outputs& outputs, instant now);
   void install_own(const raft::snapshot_piece& last, driver_outputs& outputs, instant now);
   bool install(carried& c, const raft::log_start& start, driver_outputs& outputs, instant now);
   void send_astray_home();
@@ -312,15 +287,13 @@ class log_driver {
   raft::role_change role_;
   std::optional<raft::lease_grant> lease_;
   bool is_handing_over_ = false;
-  copying copying_;
+  handover_copy copy_;
   std::optional<log_index> copied_up_to_;  // partitions may keep the keys of another node's copy, which has come so far
-  instant copies_again_at_{};
   std::optional<leave_order> leaves_later_;
   transaction_wait leave_wait_;
   transaction_wait handover_wait_;
   bool serves_others_ = false;    // the leader's no-op is applied
   routing::partition_room room_;  // the last received
-  bool takes_snapshots_ = true;
 
   std::deque<raft::log_entry> committed_;  // not applied yet
   bool is_applying_ = false;               // they wait only for the next turn, or for the store
@@ -333,10 +306,8 @@ class log_driver {
   std::deque<kv::partition_request> whole_;  // for the end of the turn
   std::uint64_t last_question_ = 0;
 
-  std::map<node_id, open_view> views_;
-  std::deque<raft::snapshot_piece> pieces_;               // of the incoming snapshot, not stored yet
-  std::uint64_t staged_pieces_ = 0;                       // number of stored pieces
-  bool is_own_begun_ = false;                             // some of them are of the own partition
+  outgoing_snapshots outgoing_;
+  incoming_snapshot incoming_;
   std::deque<std::optional<raft::raft_input>> flushing_;  // the inputs that requested flushes make true, in order
 };
 

@@ -14,9 +14,6 @@ namespace {
 
 // As much as is replicated well within the election timeout, after which a handover has failed.
 constexpr std::size_t copied_bytes_max = 4 << 20;
-// The partition does not serve while it tries.
-constexpr duration after_refusal = std::chrono::seconds(1);
-constexpr duration after_failure = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -52,7 +49,7 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
     pause_all(true, now);
   }
   if (is_copied && !is_declined) {
-    copying_.wanted_for = change;
+    copy_.begin(change);
     go_on_handing_over(now);
     return take_ready();
   }
@@ -63,41 +60,41 @@ driver_outputs log_driver::hand_over(const raft::handover& change, instant now) 
 
 // The handover has come to nothing, and this leader goes on.
 void log_driver::end_handover(instant now) {
-  // If the disk is too slow for a copy, the next handover that an operator has ordered goes on without one.
-  if (std::exchange(copying_.wanted_for, std::nullopt)) copies_again_at_ = now + after_failure;
   is_handing_over_ = false;
-  if (copying_.is_proposed) {
-    if (std::exchange(copying_.is_withdrawn, true)) return;
+  if (copy_.on_handover_failed(now)) {
     KAHUNA_SOMETIMES("logs.copied_keys_withdrawn");
-    copies_again_at_ = now + after_failure;
     pending_.raft.proposal_term = role_.term;
     pending_.raft.proposals.emplace_back(withdrawal_payload());
-    return;
   }
-  pause_all(false, now);
+  if (!copy_.is(handover_copy::phase::withdrawing)) pause_all(false, now);
 }
 
 // Members of older releases could not read the copy.
 bool log_driver::may_copy_keys(instant now) const {
-  return (is_shared() ? serves_others_ : is_alone_at_home()) && !fault() && !copying_.is_proposed && now >= copies_again_at_ &&
+  return (is_shared() ? serves_others_ : is_alone_at_home()) && !fault() && copy_.may_begin(now) &&
          (!settings_.may_copy_keys || settings_.may_copy_keys());
 }
 
 // Copies the ephemeral keys once everything that the partitions have proposed is applied.
 void log_driver::go_on_handing_over(instant now) {
-  if (std::exchange(copying_.is_over, false) && !is_handing_over_) pause_all(false, now);
-  if (!copying_.wanted_for || fault()) return;
+  if (copy_.is(handover_copy::phase::withdrawn)) {
+    copy_.end();
+    if (!is_handing_over_) pause_all(false, now);
+  }
+  if (!copy_.is(handover_copy::phase::wanted) || fault()) return;
   if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->has_proposals(); })) return;
-  const auto change = *std::exchange(copying_.wanted_for, std::nullopt);
+  const auto change = copy_.wanted_for();
   const auto batches = copy_keys();
   const bool is_declined = !batches && change.kind == raft::handover_kind::optional;
   if (batches && !batches->empty()) {
     for (auto& payload : copy_payloads(*batches)) pending_.raft.proposals.emplace_back(std::move(payload));
     pending_.raft.proposal_term = role_.term;
-    copying_.is_proposed = true;
+    copy_.on_proposed();
+  } else {
+    copy_.end();
   }
   if (is_declined) {
-    copies_again_at_ = now + after_refusal;
+    copy_.on_refused(now);
     is_handing_over_ = false;
     pause_all(false, now);
   }
@@ -128,9 +125,7 @@ void log_driver::take_copy(const raft::log_entry& entry, instant now) {
   const auto part = part_of_copy(entry.payload.view());
   const bool is_withdrawal = part.batch.empty();
   if (leads_in(entry.term)) {
-    if (!is_withdrawal) return;
-    copying_ = {};
-    copying_.is_over = true;
+    if (is_withdrawal) copy_.on_withdrawal_applied();
     return;
   }
   // A snapshot may have taken the place of the first parts.

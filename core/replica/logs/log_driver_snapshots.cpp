@@ -1,13 +1,7 @@
-// Snapshots of a log, and flushes.
-//
-//   piece := a piece of the own partition's view
-//          | '#' partition:be32 index:be64 place:u8 a piece of another partition's view      place: 1 first, 2 last, 3 both
-//
-// Other partitions come first, so that the own one, from whose index the log is replayed, is never ahead of them.
+// Snapshots of a log (snapshot_pieces.hpp), and flushes.
 #include <algorithm>
 #include <utility>
 
-#include "core/base/big_endian.hpp"
 #include "core/base/check.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
@@ -15,26 +9,16 @@
 
 namespace kahuna::replica {
 
-namespace {
-
-constexpr std::uint64_t no_piece = ~std::uint64_t{0};
-
-constexpr char part_tag = '#';
-constexpr std::size_t part_header_bytes = 1 + 4 + 8 + 1;
-constexpr unsigned first_piece = 1, last_piece = 2;
-
-}  // namespace
-
 driver_outputs log_driver::take(snapshot_work work, instant now) {
   // From the state that the snapshot may replace.
   auto outputs = take_ready();
   if (fault()) return outputs;
-  for (const auto& order : work.orders) on_order(order, outputs);
-  for (auto& piece : work.pieces) {
-    // A new transfer replaces this one.
-    if (piece.number == 0) pieces_.clear();
-    pieces_.push_back(std::move(piece));
+  for (const auto& order : work.orders) {
+    if (order.wanted == raft::snapshot_order::what::open) open_for(order, outputs);
+    if (order.wanted == raft::snapshot_order::what::read) read_for(order, outputs);
+    if (order.wanted == raft::snapshot_order::what::close && outgoing_.is_open(order)) outgoing_.close(order.peer);
   }
+  for (auto& piece : work.pieces) incoming_.add(std::move(piece));
   store_pieces(outputs, now);
   return outputs;
 }
@@ -43,7 +27,7 @@ driver_outputs log_driver::go_on_storing(instant now) {
   maintain_handover_keys(now);
   note_gaps();
   go_on_leaving(now);
-  if (pieces_.empty()) return {};
+  if (incoming_.next() == nullptr) return {};
   auto outputs = take_ready();
   store_pieces(outputs, now);
   return outputs;
@@ -51,141 +35,70 @@ driver_outputs log_driver::go_on_storing(instant now) {
 
 // --- sending ------------------------------------------------------------------------------------------------------
 
-void log_driver::on_order(const raft::snapshot_order& order, driver_outputs& outputs) {
-  switch (order.wanted) {
-    case raft::snapshot_order::what::open:
-      return open_for(order, outputs);
-    case raft::snapshot_order::what::read:
-      return read_for(order, outputs);
-    case raft::snapshot_order::what::close:
-      return close_for(order);
-  }
-}
-
 void log_driver::open_for(const raft::snapshot_order& order, driver_outputs& outputs) {
-  const auto found = views_.find(order.peer);
-  if (found != views_.end() && found->second.transfer == order.transfer) return;
-  views_.erase(order.peer);
+  if (outgoing_.is_open(order)) return;
+  outgoing_.close(order.peer);
   // Raft does not know yet that the partition has returned to this log.
   if (own() == nullptr || is_installing() || fault()) return;
   if (std::ranges::any_of(carried_, [](const auto& c) { return c.second.core->is_storing_ahead(); })) return;
   auto permit = settings_.take_permit();
   if (!permit) return;
   checkpoint();
-  open_view opened;
-  opened.transfer = order.transfer;
-  opened.permit = std::move(permit);
-  for (auto c = carried_.rbegin(); c != carried_.rend(); ++c) {
-    opened.parts.push_back({c->first, c->second.core->applied_index(), c->second.settings.store->open_snapshot()});
-  }
-  outputs.inputs.emplace_back(raft::snapshot_opened{order.peer, order.transfer, opened.parts.back().index});
-  views_[order.peer] = std::move(opened);
+  std::vector<outgoing_snapshots::part> parts;
+  for (auto c = carried_.rbegin(); c != carried_.rend(); ++c)
+    parts.push_back({c->first, c->second.core->applied_index(), c->second.settings.store->open_snapshot()});
+  outputs.inputs.emplace_back(outgoing_.open(order, std::move(parts), std::move(permit)));
 }
 
 void log_driver::read_for(const raft::snapshot_order& order, driver_outputs& outputs) {
-  const auto found = views_.find(order.peer);
-  if (found == views_.end()) return;
-  auto& open = found->second;
-  if (open.transfer != order.transfer || open.next_piece != order.number) return;
-  auto& part = open.parts[open.at];
-  auto piece = part.view->next(settings_.piece_bytes_max(order.number));
-  if (!piece) {
-    // Another replica may have an undamaged copy.
-    if (auto* core = find(part.partition)) core->take_out_of_service(piece.error());
-    return;
-  }
-  const bool is_own = part.partition == settings_.log;
-  if (!is_own) {
-    std::string wrapped(1, part_tag);
-    wrapped.reserve(part_header_bytes + piece->bytes.size());
-    append_number(wrapped, part.partition.value, 4);
-    append_number(wrapped, part.index.value, 8);
-    append_number(wrapped, (open.is_first_of_part ? first_piece : 0) | (piece->is_last ? last_piece : 0), 1);
-    wrapped += piece->bytes;
-    piece->bytes = std::move(wrapped);
-  }
-  open.is_first_of_part = piece->is_last;
-  if (piece->is_last) ++open.at;
-  const bool is_last = is_own && piece->is_last;
-  open.next_piece = is_last ? no_piece : order.number + 1;
-  outputs.inputs.emplace_back(
-      raft::snapshot_read{order.peer, order.transfer, order.number, is_last, shared_bytes(std::move(piece->bytes))});
-}
-
-void log_driver::close_for(const raft::snapshot_order& order) {
-  const auto found = views_.find(order.peer);
-  if (found != views_.end() && found->second.transfer == order.transfer) views_.erase(found);
+  const auto source = outgoing_.source_of(order);
+  if (!source) return;
+  if (auto piece = outgoing_.read(order, settings_.piece_bytes_max(order.number)))
+    outputs.inputs.emplace_back(std::move(*piece));
+  else if (auto* core = find(*source))
+    core->take_out_of_service(piece.error());  // another replica may have an undamaged copy
 }
 
 // --- receiving ----------------------------------------------------------------------------------------------------
 
-// Pieces wait here while the store lags, or its disk has no room. Likewise until their
-// partition comes to this log. They are few, since the leader waits for their acknowledgement.
+// Pieces wait while the store lags or its disk has no room, and until their partition comes to this log.
 void log_driver::store_pieces(driver_outputs& outputs, instant now) {
-  while (!pieces_.empty() && own() != nullptr && !own()->settings.store->is_held_up()) {
-    if (!store(pieces_.front(), outputs, now)) return;
-    pieces_.pop_front();
+  while (incoming_.next() != nullptr && own() != nullptr && !own()->settings.store->is_held_up()) {
+    // After a fault, an earlier piece may be missing.
+    if (fault() || !incoming_.begin_to_store()) {
+      incoming_.drop_next();
+      continue;
+    }
+    if (const auto bytes = incoming_.next()->data.view(); is_of_guest(bytes)) {
+      if (!store_of_guest(bytes, outputs, now)) return;
+    } else if (const auto damage = own()->settings.store->stage(incoming_.begin_own(), bytes)) {
+      own()->core->take_out_of_service(*damage);
+      incoming_.drop_next();
+      continue;
+    }
+    // The piece is removed first: the entries that are applied after the last one may move the partition, and so drop all
+    // pieces.
+    const auto piece = incoming_.take_stored();
+    outputs.inputs.emplace_back(raft::snapshot_stored{piece.term, piece.transfer, piece.number});
+    if (piece.is_last) install_own(piece, outputs, now);
   }
 }
 
-// The own partition goes to the shared log, which may overwrite the pieces that are stored. The rest of that snapshot must not
-// be taken for all of it.
-void log_driver::forget_pieces() {
-  pieces_.clear();
-  staged_pieces_ = 0;
-}
-
-// Returns false if the piece has to wait for its partition.
-bool log_driver::store(const raft::snapshot_piece& piece, driver_outputs& outputs, instant now) {
-  // The leader repeats the snapshot until there is room.
-  if (!takes_snapshots_) return true;
-  // An earlier piece could not be stored.
-  if (fault()) return true;
-  // Raft returns the pieces in order, and starts again from the first.
-  if (piece.number != 0 && piece.number != staged_pieces_) {
-    if (staged_pieces_ == 0) KAHUNA_SOMETIMES("logs.rest_of_a_forgotten_snapshot");
-    return true;
-  }
-  if (piece.number == 0) is_own_begun_ = false;
-  const auto data = piece.data.view();
-  if (!data.empty() && data.front() == part_tag) {
-    if (!store_part(data, outputs, now)) return false;
-  } else if (const auto damage = own()->settings.store->stage(!std::exchange(is_own_begun_, true), data)) {
-    own()->core->take_out_of_service(*damage);
-    return true;
-  }
-  staged_pieces_ = piece.number + 1;
-  outputs.inputs.emplace_back(raft::snapshot_stored{piece.term, piece.transfer, piece.number});
-  if (piece.is_last) install_own(piece, outputs, now);
-  return true;
-}
-
-// nullopt: the piece belongs to the log's own partition.
-std::optional<std::pair<partition_id, log_index>> log_driver::part_of_piece(std::string_view piece) {
-  if (piece.size() < part_header_bytes || piece.front() != part_tag) return std::nullopt;
-  piece.remove_prefix(1);
-  const partition_id partition{static_cast<std::uint32_t>(take_number(piece, 4))};
-  return std::pair(partition, log_index{take_number(piece, 8)});
-}
-
-// Replaces each partition on its own. One that is then newer than the log skips the log's entries.
-bool log_driver::store_part(std::string_view piece, driver_outputs& outputs, instant now) {
-  const auto part = part_of_piece(piece);
-  if (!part) return true;
-  const auto [partition, index] = *part;
-  const auto place = static_cast<unsigned char>(piece[part_header_bytes - 1]);
-  piece.remove_prefix(part_header_bytes);
-  const auto ready = readiness_for(partition, index);
+// Returns false if the piece has to wait for its partition. Each guest is replaced on its own. One that is then newer than the
+// log skips the log's entries.
+bool log_driver::store_of_guest(std::string_view bytes, driver_outputs& outputs, instant now) {
+  const auto piece = guest_piece_of(bytes);
+  if (!piece) return true;
+  const auto ready = readiness_for(piece->partition, piece->index);
   if (ready == readiness::absent) KAHUNA_SOMETIMES("logs.snapshot_waits_for_a_partition");
   if (ready != readiness::ready) return ready == readiness::past;
-  auto& c = carried_.at(partition);
-  if (const auto damage = c.settings.store->stage((place & first_piece) != 0, piece)) {
+  auto& c = carried_.at(piece->partition);
+  if (const auto damage = c.settings.store->stage(piece->is_first, piece->bytes)) {
     c.core->take_out_of_service(*damage);
-    return true;
+  } else if (piece->is_last) {
+    c.core->checkpoint();
+    if (install(c, {{piece->index, {}}, hosted_by(settings_.log)}, outputs, now)) c.lacks_entries = false;
   }
-  if ((place & last_piece) == 0) return true;
-  c.core->checkpoint();
-  if (install(c, {{index, {}}, hosted_by(settings_.log)}, outputs, now)) c.lacks_entries = false;
   return true;
 }
 
@@ -230,9 +143,8 @@ void log_driver::send_astray_home() {
 
 void log_driver::take_room(const routing::partition_room& room, bool takes_snapshots, instant now) {
   for (auto& [partition, c] : carried_) c.core->step(room, now);
-  if (takes_snapshots_ && !takes_snapshots && std::exchange(staged_pieces_, 0) != 0)
+  if (incoming_.on_room(takes_snapshots))
     for (auto& [partition, c] : carried_) c.settings.store->drop_staged();
-  takes_snapshots_ = takes_snapshots;
   room_ = room;
 }
 

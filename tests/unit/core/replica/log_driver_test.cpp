@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "caf/test/unit_test.hpp"
+#include "core/replica/logs/joint_entry.hpp"
 #include "messages/codec/codec.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
@@ -150,6 +151,18 @@ CAF_TEST(a snapshot replaces the state) {
   CAF_REQUIRE_EQUAL(outputs.inputs.size(), 1u);
   CAF_CHECK(std::get<raft::snapshot_installed>(outputs.inputs.front()).start.at.index == at);
   CAF_CHECK(!follower.driver.is_installing());
+}
+
+CAF_TEST(an entry that has waited may move the partition as soon as a snapshot is installed) {
+  const auto snapshot = pieces();
+  const raft::log_entry last{term, log.back().index + 1, raft::entry_kind::command, shared_bytes(replica::leave_payload())};
+  follower.disk->press(store_pressure::full);
+  follower.driver.take({.committed = {log.back(), last}}, now);
+  follower.disk->press(store_pressure::none);
+  CAF_CHECK_EQUAL(follower.driver.take({{}, snapshot}, now).installed.size(), 1u);
+  // No piece waits, so this returns nothing.
+  CAF_CHECK(follower.driver.go_on_storing(now).is_empty());
+  CAF_CHECK_EQUAL(follower.driver.take_ready().moving.size(), 1u);
 }
 
 CAF_TEST(pending outputs are sent before a snapshot replaces their state) {

@@ -1,0 +1,91 @@
+// The snapshots that a replica of a log sends and receives, piece by piece. Pure; owned by the log's driver.
+//
+//   piece := a piece of the own partition's view
+//          | '#' partition:be32 index:be64 place:u8 a piece of a guest's view      place: 1 first, 2 last, 3 both
+//
+// Invariants:
+//   1. the guests are sent first, so that the own partition, from whose index the log is replayed, is never ahead of them.
+//   2. each follower has at most one open transfer, which holds a permit. Its pieces are read once each, in order.
+//   3. received pieces are stored in order from the first one on, so the rest of a snapshot is never taken for all of it.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "core/kv/mvcc/partition_store.hpp"
+#include "core/raft/raft_input.hpp"
+
+namespace kahuna::replica {
+
+struct guest_piece {
+  partition_id partition;
+  log_index index;
+  bool is_first = false;
+  bool is_last = false;
+  std::string_view bytes;
+};
+bool is_of_guest(std::string_view piece);
+// nullopt: the piece belongs to the own partition, or its header is incomplete.
+std::optional<guest_piece> guest_piece_of(std::string_view piece);
+
+class outgoing_snapshots {
+ public:
+  struct part {
+    partition_id partition;
+    log_index index;
+    std::unique_ptr<kv::snapshot_view> view;
+  };
+
+  bool is_open(const raft::snapshot_order& order) const;
+  // The last of `parts` is the own partition.
+  raft::snapshot_opened open(const raft::snapshot_order& order, std::vector<part> parts, std::shared_ptr<void> permit);
+  // Returns the partition of the ordered piece; nullopt: that piece is not the next one of an open transfer.
+  std::optional<partition_id> source_of(const raft::snapshot_order& order) const;
+  // Requires that the piece has a source. Error: data_corrupted, in that partition.
+  result<raft::snapshot_read> read(const raft::snapshot_order& order, std::size_t bytes_max);
+  void close(node_id peer) { transfers_.erase(peer); }
+
+ private:
+  struct transfer {
+    std::uint64_t number = 0;
+    std::vector<part> parts;
+    std::shared_ptr<void> permit;
+    std::uint64_t next_piece = 0;
+    std::size_t at = 0;  // of the parts
+    bool is_first_of_part = true;
+  };
+
+  std::map<node_id, transfer> transfers_;
+};
+
+// Few pieces wait here, since the leader waits for their acknowledgement.
+class incoming_snapshot {
+ public:
+  // The first piece of a transfer replaces those that wait.
+  void add(raft::snapshot_piece piece);
+  // Returns the oldest waiting piece, or nullptr. The next four functions concern that piece.
+  const raft::snapshot_piece* next() const { return waiting_.empty() ? nullptr : &waiting_.front(); }
+  // Returns false if the piece has to be dropped. The leader then repeats the snapshot.
+  bool begin_to_store();
+  // For a piece of the own partition. Returns whether it is the first such piece.
+  bool begin_own() { return !std::exchange(is_own_begun_, true); }
+  raft::snapshot_piece take_stored();
+  void drop_next() { waiting_.pop_front(); }
+
+  // Drops the waiting pieces, and no longer relies on the stored ones.
+  void forget();
+  // No piece is stored while the disk has no room. Returns true if the stores have to drop the pieces that they hold.
+  bool on_room(bool has_room) { return std::exchange(has_room_, has_room) && !has_room && std::exchange(stored_, 0) != 0; }
+
+ private:
+  std::deque<raft::snapshot_piece> waiting_;
+  std::uint64_t stored_ = 0;  // the number of pieces
+  bool is_own_begun_ = false;
+  bool has_room_ = true;
+};
+
+}  // namespace kahuna::replica
