@@ -3,19 +3,11 @@
 #include <algorithm>
 
 #include "core/base/sorted_nodes.hpp"
+#include "core/routing/membership/placement.hpp"
 
 namespace kahuna::replica {
 
 namespace {
-
-std::string names_of(const routing::partition_map& map, const std::vector<node_id>& nodes) {
-  std::string names;
-  for (const auto node : nodes) {
-    const auto* m = routing::find_member(map, node);
-    names += (names.empty() ? "" : ", ") + (m != nullptr ? m->name : std::to_string(node.value));
-  }
-  return names;
-}
 
 // The cluster has agreed, and its answer was lost.
 bool is_replaced_by_itself(const routing::partition_map& map, const routing::member& m) {

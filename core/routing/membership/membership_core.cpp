@@ -92,15 +92,6 @@ partition_map with_return_of(partition_map map, std::uint32_t guest) {
   return map;
 }
 
-std::string joined(const partition_map& map, const std::vector<node_id>& nodes) {
-  std::string text;
-  for (const auto node : nodes) {
-    const auto* m = find_member(map, node);
-    text += (text.empty() ? "" : ", ") + (m != nullptr ? m->name : std::to_string(node.value));
-  }
-  return text;
-}
-
 }  // namespace
 
 membership_core::membership_core(node_id self, partition_map formed, membership_options options)
@@ -124,31 +115,15 @@ void membership_core::step(membership_input input, instant now) {
     driver_.take(*failed, now_);
     if (!map_) order_.reset();
   } else if (auto* seen = std::get_if<reachable_nodes>(&input)) {
-    for (const auto node : reachable_)
-      if (!seen->nodes.contains(node)) silent_since_[node] = now_;
-    for (const auto node : seen->nodes) silent_since_.erase(node);
-    const auto is_silent = [&](const auto& of) { return of.first != self_ && !seen->nodes.contains(of.first); };
-    std::erase_if(told_, is_silent);
-    std::erase_if(late_since_, is_silent);
-    reachable_ = std::move(seen->nodes);
-    reachable_.insert(self_);
-    levels_ = std::move(seen->levels);
-    never_met_ = std::move(seen->never_met);
+    reports_.on_reachable(std::move(*seen), now_);
   } else if (const auto* settled = std::get_if<replicas_settled>(&input)) {
-    settled_by_[settled->node] = std::max(settled_by_[settled->node], settled->version);
+    reports_.on_settled(*settled);
   } else if (auto* told = std::get_if<zone_told>(&input)) {
-    zones_[told->node] = std::move(told->zone);
+    reports_.on_zone(std::move(*told));
   } else if (auto* moved = std::get_if<address_told>(&input)) {
-    if (parse_endpoint(moved->address))
-      addresses_[moved->node] = {std::move(moved->address), now_};
-    else
-      addresses_.erase(moved->node);
+    reports_.on_address(std::move(*moved), now_);
   } else if (const auto* told_of = std::get_if<member_told>(&input)) {
-    told_[told_of->node] = *told_of;
-    if (told_of->is_ready)
-      late_since_.erase(told_of->node);
-    else
-      late_since_.try_emplace(told_of->node, now_);
+    reports_.on_state(*told_of, now_);
   } else if (const auto* load = std::get_if<leader_load>(&input)) {
     is_one_too_busy_ = load->is_one_too_busy;
   } else if (const auto* wish = std::get_if<log_wish>(&input)) {
@@ -201,34 +176,21 @@ void membership_core::write(partition_map map, std::optional<command_asked> by) 
   driver_.write(std::move(map), std::move(by));
 }
 
-// Who answers, or has not been silent for long.
-std::set<node_id> membership_core::answering() const {
-  auto nodes = reachable_;
-  for (const auto& m : map_->members) {
-    const auto silent = silent_since_.find(m.id);
-    if (silent != silent_since_.end() && now_ - silent->second < options_.patience) nodes.insert(m.id);
-  }
-  return nodes;
-}
-
 // Who may be given a replica. As a history of what happens otherwise: a node is stopped while its replica of a partition is let go and wanted
 // again; it goes on, acknowledges what it is sent by the replica that it still has, and then hears of the version in between, and drops it.
 std::set<node_id> membership_core::usable() const {
   auto nodes = answering();
-  std::erase_if(nodes, [&](node_id node) {
-    const auto settled = settled_by_.find(node);
-    return settled == settled_by_.end() || settled->second < map_->version;
-  });
+  std::erase_if(nodes, [&](node_id node) { return !reports_.is_settled(node, map_->version); });
   return nodes;
 }
 
-// Whether somebody could be given a replica in a moment.
-bool membership_core::is_waiting_for_replicas() const {
-  if (now_ - version_known_at_ >= options_.patience) return false;
-  const auto able = usable();
+// Returns the active members that answer, but have not yet done what the map wants.
+std::vector<node_id> membership_core::unsettled() const {
   const auto there = answering();
-  const auto active = active_members(*map_);
-  return std::any_of(active.begin(), active.end(), [&](node_id node) { return there.contains(node) && !able.contains(node); });
+  std::vector<node_id> nodes;
+  for (const auto node : active_members(*map_))
+    if (there.contains(node) && !reports_.is_settled(node, map_->version)) nodes.push_back(node);
+  return nodes;
 }
 
 void membership_core::take_version() {
@@ -240,17 +202,6 @@ void membership_core::take_version() {
 void membership_core::note_hold_up(std::string reason) {
   if (now_ - version_known_at_ < options_.patience || !noted_.insert(reason).second) return;
   held_up_.push_back(std::move(reason));
-}
-
-// Others are taken in the place of a node that answers and does not do what the map wants, and nothing is moved for evenness: but it looks
-// as well as any other.
-void membership_core::note_who_is_behind() {
-  if (now_ - version_known_at_ < options_.patience) return;
-  const auto able = usable();
-  const auto there = answering();
-  for (const auto node : active_members(*map_))
-    if (there.contains(node) && !able.contains(node))
-      note_hold_up(joined(*map_, {node}) + " has not made and dropped what version " + std::to_string(map_->version) + " of the map wants, and gets nothing before");
 }
 
 void membership_core::advance() {
@@ -281,15 +232,11 @@ void membership_core::advance() {
 // Looked at again at every tick, so nothing is copied before there is something to change.
 std::optional<partition_map> membership_core::next_version() {
   const auto& map = *map_;
-  const auto has_come = [&](const member& m) { return m.state == member_state::joining && reachable_.contains(m.id); };
-  const auto zone_of = [&](const member& m) -> const std::string& {
-    const auto told = zones_.find(m.id);
-    return told != zones_.end() ? told->second : m.zone;
-  };
+  const auto has_come = [&](const member& m) { return m.state == member_state::joining && reports_.is_reachable(m.id); };
   const bool is_settled = std::all_of(map.placements.begin(), map.placements.end(), [](const placement& held) { return held.is_settled(); });
   // Whoever was taken out of a target may be a voter by now, and is until the group has agreed to the next one.
   const auto is_gone = [&](const member& m) { return is_settled && is_giving_up(map, m) && !is_held_by(map, m.id); };
-  if (std::any_of(map.members.begin(), map.members.end(), [&](const member& m) { return has_come(m) || zone_of(m) != m.zone || is_gone(m) || is_moved(m); })) {
+  if (std::any_of(map.members.begin(), map.members.end(), [&](const member& m) { return has_come(m) || reports_.zone_of(m) != m.zone || is_gone(m) || is_moved(m); })) {
     auto later = map;
     later.members.clear();
     for (auto m : map.members) {
@@ -298,8 +245,8 @@ std::optional<partition_map> membership_core::next_version() {
         continue;
       }
       if (has_come(m)) m.state = member_state::active;
-      m.zone = zone_of(m);
-      if (is_moved(m)) m.address = *said_address(m.id);
+      m.zone = reports_.zone_of(m);
+      if (is_moved(m)) m.address = *reports_.address_of(m.id, now_);
       later.members.push_back(std::move(m));
     }
     forget_former(later);
@@ -308,23 +255,23 @@ std::optional<partition_map> membership_core::next_version() {
   if (auto later = raised(map)) return later;
   if (auto later = with_news_of_leaders(map)) return later;
   if (is_settled && now_ - stepped_at_ < options_.step_interval) return std::nullopt;
-  if (is_waiting_for_replicas()) return std::nullopt;
-  note_who_is_behind();
+  // Such a node could be given a replica in a moment. After a while others are chosen instead, which is reported because the node looks healthy.
+  for (const auto node : unsettled()) {
+    if (now_ - version_known_at_ < options_.patience) return std::nullopt;
+    note_hold_up(names_of(map, {node}) + " has not made and dropped what version " + std::to_string(map.version) + " of the map wants, and gets nothing before");
+  }
   return is_settled ? next_placement(map) : retargeted(map);
 }
 
 // A snapshot of a shared log has all partitions. If the log outgrows its limit while one is sent, the next one follows, and the
 // member may never catch up. Snapshots of single partitions are done sooner.
 bool membership_core::is_one_late(const std::vector<node_id>& voters) const {
-  return std::any_of(late_since_.begin(), late_since_.end(), [&](const auto& late) { return now_ - late.second > options_.lag_max && std::ranges::binary_search(voters, late.first); });
+  return std::ranges::any_of(voters, [&](node_id node) { return reports_.is_late(node, options_.lag_max, now_); });
 }
 
 // Whether most members answer and have caught up. A partition whose log begins anew is led and served by such members alone.
 bool membership_core::have_most_caught_up(const std::vector<node_id>& voters) const {
-  const auto has_caught_up = [&](node_id node) {
-    const auto late = late_since_.find(node);
-    return reachable_.contains(node) && (late == late_since_.end() || now_ - late->second <= options_.patience);
-  };
+  const auto has_caught_up = [&](node_id node) { return reports_.is_reachable(node) && !reports_.is_late(node, options_.patience, now_); };
   return 2 * static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), has_caught_up)) > voters.size();
 }
 
@@ -376,18 +323,10 @@ std::optional<partition_map> membership_core::next_placement(const partition_map
 // back to the new ones either, since it has forgotten nothing and understood nothing.
 std::optional<partition_map> membership_core::raised(const partition_map& map) const {
   const auto is_everybody = [&](const auto& holds) {
-    return std::all_of(map.members.begin(), map.members.end(), [&](const member& m) {
-      // A member of an earlier release may be reached before it has connected in turn, by which it is met.
-      const bool is_absent = never_met_.contains(m.id) && !reachable_.contains(m.id);
-      return m.state == member_state::joining || is_absent || holds(m.id);
-    });
+    return std::ranges::all_of(map.members, [&](const member& m) { return m.state == member_state::joining || reports_.is_unknown(m.id) || holds(m.id); });
   };
   if (map.level < map.noted_level) {
-    const auto has_noted = [&](node_id node) {
-      const auto settled = settled_by_.find(node);
-      return settled != settled_by_.end() && settled->second >= map.version;
-    };
-    if (!is_everybody(has_noted)) return std::nullopt;
+    if (!is_everybody([&](node_id node) { return reports_.is_settled(node, map.version); })) return std::nullopt;
     auto later = map;
     later.level = map.noted_level;
     KAHUNA_SOMETIMES("routing.level_raised");
@@ -396,9 +335,9 @@ std::optional<partition_map> membership_core::raised(const partition_map& map) c
   // The highest that all speak: no member is left that would need those in between.
   auto common = format_level_max;
   const auto speaks_more = [&](node_id node) {
-    const auto spoken = levels_.find(node);
-    if (!reachable_.contains(node) || spoken == levels_.end()) return false;
-    common = std::min(common, spoken->second);
+    const auto* spoken = reports_.level_of(node);
+    if (!reports_.is_reachable(node) || spoken == nullptr) return false;
+    common = std::min(common, *spoken);
     return common > map.noted_level;
   };
   if (!is_everybody(speaks_more)) return std::nullopt;
@@ -407,20 +346,14 @@ std::optional<partition_map> membership_core::raised(const partition_map& map) c
   return later;
 }
 
-// What the node has said of late; nullptr: nothing.
-const std::string* membership_core::said_address(node_id node) const {
-  const auto told = addresses_.find(node);
-  return told == addresses_.end() || now_ - told->second.second > address_told_for ? nullptr : &told->second.first;
-}
-
 // Whether the node is to be reached where it says, and not where the map does. Two members may change places: what counts of another one is
 // what that says itself.
 bool membership_core::is_moved(const member& m) const {
-  const auto* said = said_address(m.id);
+  const auto* said = reports_.address_of(m.id, now_);
   if (said == nullptr || *said == m.address || m.state == member_state::leaving) return false;
   return std::none_of(map_->members.begin(), map_->members.end(), [&](const member& other) {
     if (other.id == m.id || other.waits_for == m.id) return false;
-    const auto* its = said_address(other.id);
+    const auto* its = reports_.address_of(other.id, now_);
     return is_same_endpoint(its != nullptr ? *its : other.address, *said);
   });
 }
@@ -521,11 +454,7 @@ result<evaluated> membership_core::evaluate(const replace_member& command) const
   if (old->state == member_state::leaving) return not_now(command.name + " is being removed already");
   auto later = map;
   const auto node = by != nullptr ? by->id : append_member(later, command.by, command.address).id;
-  auto& leaving = *mutable_member(later, old->id);
-  leaving.state = member_state::leaving;
-  leaving.waits_for = node;
-  if (auto refusal = find_lost_quorum(later, *old, true)) return *refusal;
-  return evaluated(std::move(later), node);
+  return with_successor(std::move(later), *old, node);
 }
 
 result<evaluated> membership_core::evaluate(const join_cluster& command) const {
@@ -540,7 +469,7 @@ result<evaluated> membership_core::evaluate(const join_cluster& command) const {
                    "=HOST:PORT; under another name where its key may be in others' hands");
     return wrong("this cluster does not know " + command.name + "; add it first with kahuna-cli: cluster add " + command.name + "=HOST:PORT");
   }
-  if (known->state != member_state::joining && reachable_.contains(known->id))
+  if (known->state != member_state::joining && reports_.is_reachable(known->id))
     return wrong(command.name + " runs already, at " + known->address + ", with its data; stop it first, or give another --node-id");
   if (const auto address = parse_endpoint(known->address); !address || address->port != command.port)
     return wrong("this cluster knows " + command.name + " at " + known->address + "; give that port to --listen");
@@ -549,7 +478,7 @@ result<evaluated> membership_core::evaluate(const join_cluster& command) const {
     return not_now(command.name + " has another number by now; retry");
   if (known->state == member_state::joining) {
     if (command.known_as == no_node || KAHUNA_PLANTED("members.number_given_again")) return evaluated(map, known->id);
-    if (reachable_.contains(known->id)) return not_now(command.name + " is being taken in already, at " + known->address + "; stop it first");
+    if (reports_.is_reachable(known->id)) return not_now(command.name + " is being taken in already, at " + known->address + "; stop it first");
     auto later = map;
     const auto node = renumber(later, *known);
     return evaluated(std::move(later), node);
@@ -559,11 +488,15 @@ result<evaluated> membership_core::evaluate(const join_cluster& command) const {
   if (known->state == member_state::leaving) return not_now(command.name + " is being removed");
   auto later = map;
   const auto node = append_member(later, command.name, known->address).id;
-  auto& leaving = *mutable_member(later, known->id);
+  return with_successor(std::move(later), *known, node);
+}
+
+result<evaluated> membership_core::with_successor(partition_map later, const member& old, node_id successor) const {
+  auto& leaving = *mutable_member(later, old.id);
   leaving.state = member_state::leaving;
-  leaving.waits_for = node;
-  if (auto refusal = find_lost_quorum(later, *known, true)) return *refusal;
-  return evaluated(std::move(later), node);
+  leaving.waits_for = successor;
+  if (auto refusal = find_lost_quorum(later, old, true)) return *refusal;
+  return evaluated(std::move(later), successor);
 }
 
 result<evaluated> membership_core::evaluate(const move_member& command) const {
@@ -572,7 +505,7 @@ result<evaluated> membership_core::evaluate(const move_member& command) const {
   if (known == nullptr) return wrong("there is no node " + in_quotes(command.name));
   if (const auto parsed = parse_endpoint(command.address); !parsed) return parsed.error();
   if (known->address == command.address) return evaluated(map, known->id);
-  if (const auto* said = said_address(known->id); said != nullptr && !is_same_endpoint(*said, command.address))
+  if (const auto* said = reports_.address_of(known->id, now_); said != nullptr && !is_same_endpoint(*said, command.address))
     return wrong(command.name + " says itself that it is at " + *said + "; start it with another --advertise");
   if (const auto* other = at_address(map, command.address); other != nullptr && other->id != known->id)
     return wrong(command.address + " is the address of " + other->name + "; give another one");
@@ -587,16 +520,16 @@ std::optional<error> membership_core::find_older(format_level wanted, const std:
   if (map.level >= wanted) return std::nullopt;
   std::vector<node_id> older, silent;
   for (const auto& m : map.members) {
-    const auto spoken = levels_.find(m.id);
+    const auto* spoken = reports_.level_of(m.id);
     if (m.state == member_state::joining) continue;
-    if (!reachable_.contains(m.id))
+    if (!reports_.is_reachable(m.id))
       silent.push_back(m.id);
-    else if (spoken == levels_.end() || spoken->second < wanted)
+    else if (spoken == nullptr || *spoken < wanted)
       older.push_back(m.id);
   }
-  if (!older.empty()) return not_now(what + joined(map, older) + (older.size() == 1 ? " runs" : " run") + " an older release; upgrade first");
+  if (!older.empty()) return not_now(what + names_of(map, older) + (older.size() == 1 ? " runs" : " run") + " an older release; upgrade first");
   if (!silent.empty())
-    return not_now(what + joined(map, silent) + (silent.size() == 1 ? " does" : " do") + " not answer; bring back what can be, upgraded, or remove it");
+    return not_now(what + names_of(map, silent) + (silent.size() == 1 ? " does" : " do") + " not answer; bring back what can be, upgraded, or remove it");
   return not_now(what + "its upgrade is being finished; retry in a few seconds");
 }
 
@@ -645,20 +578,15 @@ result<evaluated> membership_core::evaluate(const set_replication_factor& comman
   if (auto older = find_older(set_replication_factor::level_min, "the replication factor can't be changed yet: ")) return *older;
   std::vector<node_id> silent;
   for (const auto& m : map.members)
-    if (!reachable_.contains(m.id) && is_held_by(map, m.id)) silent.push_back(m.id);
+    if (!reports_.is_reachable(m.id) && is_held_by(map, m.id)) silent.push_back(m.id);
   if (command.factor < map.replication_factor && !silent.empty())
-    return not_now("the replication factor can't be lowered while " + joined(map, silent) + (silent.size() == 1 ? " does" : " do") +
+    return not_now("the replication factor can't be lowered while " + names_of(map, silent) + (silent.size() == 1 ? " does" : " do") +
                    " not answer; bring back what can be, or remove it first");
   if (command.factor < map.replication_factor && std::ranges::any_of(map.placements, [&](const placement& held) { return is_one_late(held.voters); }))
     return not_now("the replication factor can't be lowered while a member has not caught up; see \"status\", and wait for it or replace it");
   auto later = map;
   later.replication_factor = command.factor;
   return evaluated(std::move(later), no_node);
-}
-
-bool membership_core::is_drained(const partition_map& map, node_id node) const {
-  const auto told = told_.find(node);
-  return told != told_.end() && is_drained_since(map, node, told->second.start);
 }
 
 // The map is written only in the place of the version that was judged here, so of two commands at once the second one is judged by
@@ -668,13 +596,13 @@ result<evaluated> membership_core::evaluate(const drain_member& command) const {
   const auto* known = find_member(map, command.name);
   if (known == nullptr) return wrong("there is no node " + in_quotes(command.name));
   if (auto older = find_older(leader_setting::level_min, "no node can be drained yet: ")) return *older;
-  const auto told = told_.find(known->id);
-  if (!reachable_.contains(known->id) || told == told_.end()) return not_now(known->name + " does not answer; start it, or wait until it is connected");
-  if (is_drained(map, known->id)) return evaluated(map, known->id);
+  const auto* told = reports_.state_of(known->id);
+  if (!reports_.is_reachable(known->id) || told == nullptr) return not_now(known->name + " does not answer; start it, or wait until it is connected");
+  if (is_drained_since(map, known->id, told->start)) return evaluated(map, known->id);
   const auto is_missing = [&](node_id node) {
-    const auto other = told_.find(node);
-    if (!reachable_.contains(node) || other == told_.end() || !other->second.is_ready) return true;
-    return is_drained(map, node) && !KAHUNA_PLANTED("drain.permitted_twice");
+    const auto* other = reports_.state_of(node);
+    if (!reports_.is_reachable(node) || other == nullptr || !other->is_ready) return true;
+    return is_drained_since(map, node, other->start) && !KAHUNA_PLANTED("drain.permitted_twice");
   };
   for (std::uint32_t p = 0; p < map.partitions; ++p) {
     const auto& held = map.placements[p];
@@ -687,21 +615,21 @@ result<evaluated> membership_core::evaluate(const drain_member& command) const {
       if (node != known->id && is_missing(node)) missing.push_back(node);
     if (2 * (missing.size() + 1) < held.voters.size()) continue;
     if (missing.empty()) return wrong("partition " + number + " has two replicas and needs both; stop " + known->name + " without draining");
-    return not_now("without " + known->name + " partition " + number + " would have no majority: " + joined(map, missing) +
+    return not_now("without " + known->name + " partition " + number + " would have no majority: " + names_of(map, missing) +
                    (missing.size() == 1 ? " is" : " are") + " drained, not ready, or not connected; wait, or bring back what can be");
   }
   auto later = map;
   std::erase_if(later.drained, [&](const drained_member& drained) { return drained.id == known->id; });
   const auto place = std::find_if(later.drained.begin(), later.drained.end(), [&](const drained_member& drained) { return drained.id > known->id; });
-  later.drained.insert(place, {known->id, told->second.start});
+  later.drained.insert(place, {known->id, told->start});
   return evaluated(std::move(later), known->id);
 }
 
 // Drops what ended with a node's restart, and notes what the load of the nodes has come to.
 std::optional<partition_map> membership_core::with_news_of_leaders(const partition_map& map) const {
   const auto is_over = [&](const drained_member& drained) {
-    const auto told = told_.find(drained.id);
-    return find_member(map, drained.id) == nullptr || (told != told_.end() && told->second.start != drained.start);
+    const auto* told = reports_.state_of(drained.id);
+    return find_member(map, drained.id) == nullptr || (told != nullptr && told->start != drained.start);
   };
   const bool is_load_news = map.level >= leader_setting::level_min && is_one_too_busy_ && *is_one_too_busy_ != map.leaders.is_one_too_busy;
   if (!is_load_news && std::none_of(map.drained.begin(), map.drained.end(), is_over)) return std::nullopt;
@@ -719,7 +647,7 @@ std::optional<error> membership_core::find_lost_quorum(const partition_map& late
   const auto silent_of = [&](const std::vector<node_id>& nodes) {
     std::vector<node_id> silent;
     for (const auto node : nodes)
-      if (!reachable_.contains(node)) silent.push_back(node);
+      if (!reports_.is_reachable(node)) silent.push_back(node);
     return silent;
   };
   // One whose data is lost will never answer, and the one that takes its place does not count before it holds everything.
@@ -737,20 +665,20 @@ std::optional<error> membership_core::find_lost_quorum(const partition_map& late
     const auto& voters = later.placements[p].voters;
     if (!std::binary_search(voters.begin(), voters.end(), gone.id) && later.placements[p].is_settled()) continue;
     if (const auto silent = silent_of(voters); 2 * silent.size() >= voters.size())
-      return not_now("partition " + std::to_string(p) + " has no majority now: " + joined(later, silent) + " of " + joined(later, voters) +
+      return not_now("partition " + std::to_string(p) + " has no majority now: " + names_of(later, silent) + " of " + names_of(later, voters) +
                      (silent.size() == 1 ? " does" : " do") + " not answer" + hint(silent));
     std::vector<node_id> rest;
     for (const auto node : voters)
       if (active.contains(node)) rest.push_back(node);
     std::size_t able = is_replaced ? 1 : 0;
     for (const auto node : active)
-      if (reachable_.contains(node) && std::find(rest.begin(), rest.end(), node) == rest.end()) ++able;
+      if (reports_.is_reachable(node) && std::find(rest.begin(), rest.end(), node) == rest.end()) ++able;
     const auto come = std::min(able, wanted - std::min(wanted, rest.size()));
     const auto silent = silent_of(rest);
     if (rest.size() + come == 0) return wrong(gone.name + " is the only node that holds anything; it can't be removed, only stopped");
     if (2 * silent.size() >= rest.size() + come)
-      return not_now("without " + gone.name + " partition " + std::to_string(p) + " would have no majority: " + joined(later, silent) + " of " +
-                     joined(later, rest) + (silent.size() == 1 ? " does" : " do") + " not answer; bring back what can be, or replace that first");
+      return not_now("without " + gone.name + " partition " + std::to_string(p) + " would have no majority: " + names_of(later, silent) + " of " +
+                     names_of(later, rest) + (silent.size() == 1 ? " does" : " do") + " not answer; bring back what can be, or replace that first");
   }
   // A member that holds nothing yet may be the one that takes over from all others.
   if (active.empty() && !is_replaced) return wrong(gone.name + " is the only member that stays; add another one first");
@@ -774,7 +702,7 @@ std::string membership_core::describe() const {
       out << ' ' << m.name << '(' << m.id << (m.state == member_state::joining ? " joining" : m.state == member_state::leaving ? " leaving" : "") << ')';
     for (std::uint32_t p = 0; p < map_->partitions; ++p)
       if (!map_->placements[p].is_settled())
-        out << " partition " << p << ": " << joined(*map_, map_->placements[p].voters) << " to " << joined(*map_, map_->placements[p].target);
+        out << " partition " << p << ": " << names_of(*map_, map_->placements[p].voters) << " to " << names_of(*map_, map_->placements[p].target);
   }
   if (!refusal_.empty()) out << " held up: " << refusal_;
   return out.str();

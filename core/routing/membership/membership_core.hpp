@@ -23,7 +23,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -33,6 +32,7 @@
 #include "core/base/errc.hpp"
 #include "core/base/time.hpp"
 #include "core/routing/membership/group_order.hpp"
+#include "core/routing/membership/member_reports.hpp"
 #include "core/routing/membership_command.hpp"
 #include "core/routing/partition_map.hpp"
 #include "core/routing/membership/record_driver.hpp"
@@ -48,40 +48,6 @@ struct membership_outcome {
 // --- inputs -------------------------------------------------------------------------------------------------------
 
 struct membership_tick {};
-
-// The nodes that this one reaches, itself among them.
-struct reachable_nodes {
-  std::set<node_id> nodes;
-  std::map<node_id, format_level> levels{};  // that they speak; missing: the first one
-  std::set<node_id> never_met{};             // members that neither this node nor any that it reaches has ever met
-};
-
-// By which version of the map a node says that its replicas are settled: made and dropped as that wants.
-struct replicas_settled {
-  node_id node;
-  std::uint64_t version = 0;
-};
-
-// In what zone a node says that it is.
-struct zone_told {
-  node_id node;
-  std::string zone;
-};
-
-// Where a node says that it is reached; empty: it says nothing, and what the map says holds. Told again and again: who was not heard of
-// for `address_told_for` says nothing any more.
-struct address_told {
-  node_id node;
-  std::string address;
-};
-inline constexpr duration address_told_for = std::chrono::seconds(5);
-
-// What a node says of itself; repeated every second.
-struct member_told {
-  node_id node;
-  std::uint64_t start = 0;  // number of its start; 0: its program has none
-  bool is_ready = false;    // it has caught up with all that it holds
-};
 
 // Whether leading everything is too much for one node, as the loads of all nodes show.
 struct leader_load {
@@ -152,17 +118,15 @@ class membership_core {
   std::optional<partition_map> raised(const partition_map& map) const;
   std::optional<partition_map> next_placement(const partition_map& map);
   std::optional<partition_map> with_news_of_leaders(const partition_map& map) const;
-  bool is_drained(const partition_map& map, node_id node) const;
   bool is_one_late(const std::vector<node_id>& voters) const;
   bool have_most_caught_up(const std::vector<node_id>& voters) const;
   std::optional<partition_map> regrouped(const partition_map& map) const;
   void write(partition_map map, std::optional<command_asked> by = std::nullopt);
-  std::set<node_id> answering() const;
+  std::set<node_id> answering() const { return reports_.answering(*map_, options_.patience, now_); }
   std::set<node_id> usable() const;
-  bool is_waiting_for_replicas() const;
+  std::vector<node_id> unsettled() const;
   void take_version();
   void note_hold_up(std::string reason);
-  void note_who_is_behind();
   result<std::pair<partition_map, node_id>> evaluate(const membership_command& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const add_member& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const remove_member& command) const;
@@ -175,8 +139,8 @@ class membership_core {
   result<std::pair<partition_map, node_id>> evaluate(const drain_member& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const set_replication_factor& command) const;
   result<std::pair<partition_map, node_id>> evaluate(const change_move& command) const;
+  result<std::pair<partition_map, node_id>> with_successor(partition_map later, const member& old, node_id successor) const;
   std::optional<error> find_older(format_level wanted, const std::string& what) const;
-  const std::string* said_address(node_id node) const;
   bool is_moved(const member& m) const;
   std::optional<error> find_lost_quorum(const partition_map& later, const member& gone, bool is_replaced) const;
 
@@ -189,16 +153,8 @@ class membership_core {
   record_driver<partition_map, command_asked, command_answer> driver_;
   const std::optional<partition_map>& map_ = driver_.record();  // that partition 0 holds, as far as is known here
   node_id written_about_{};                                     // what the command is about whose change is being written
-  std::set<node_id> reachable_;
-  std::map<node_id, format_level> levels_;
-  std::set<node_id> never_met_;
-  std::map<node_id, instant> silent_since_;
-  std::map<node_id, std::uint64_t> settled_by_;  // which version
-  instant version_known_at_{};                   // that `map_` has
-  std::map<node_id, std::string> zones_;
-  std::map<node_id, std::pair<std::string, instant>> addresses_;  // that nodes have told, and when
-  std::map<node_id, member_told> told_;
-  std::map<node_id, instant> late_since_;  // of those that answer and have not caught up
+  member_reports reports_{self_};
+  instant version_known_at_{};  // that `map_` has
   std::optional<log_wish> wanted_logs_;
   std::optional<bool> is_one_too_busy_;  // as it was told since this node leads partition 0
   instant ordered_at_{};

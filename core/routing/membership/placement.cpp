@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/check.hpp"
 #include "core/base/sorted_nodes.hpp"
 
 namespace kahuna::routing {
@@ -226,6 +225,15 @@ std::size_t steps_left(const partition_map& map) {
     ++steps;
   }
   return steps == 0 ? 0 : steps + map.sharing;
+}
+
+std::string names_of(const partition_map& map, const std::vector<node_id>& nodes) {
+  std::string text;
+  for (const auto node : nodes) {
+    const auto* m = find_member(map, node);
+    text += (text.empty() ? "" : ", ") + (m != nullptr ? m->name : std::to_string(node.value));
+  }
+  return text;
 }
 
 }  // namespace kahuna::routing

@@ -41,6 +41,9 @@ std::size_t failures_survived(const partition_map& map, const std::set<node_id>&
 // Members that hold replicas, or could.
 std::set<node_id> active_members(const partition_map& map);
 
+// Returns "n1, n2", for messages. A node that is no member is shown by its number.
+std::string names_of(const partition_map& map, const std::vector<node_id>& nodes);
+
 // How many partitions each member that is active is assigned.
 std::map<node_id, std::size_t> replica_counts(const partition_map& map);
 
