@@ -1,7 +1,6 @@
 // What coordinators ask of a participant (docs/internals/transactions.md): reads under locks, validation, promises, the anchor's decision, and what
 // becomes of it all.
 #include <algorithm>
-#include <type_traits>
 #include <utility>
 
 #include "core/base/check.hpp"

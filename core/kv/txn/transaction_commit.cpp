@@ -80,10 +80,7 @@ void transaction_manager_core::commit_jointly(transaction& t) {
   const auto part_of = [&](partition_id partition) {
     return about(t, partition, participant_commit{observed_at(t, partition), t.written_at(partition), {}, 0, {}});
   };
-  call c;
-  c.what = purpose::commit;
-  c.id = t.header.id;
-  c.partition = options_.self;
+  call c(purpose::commit, t.header.id, options_.self, std::max(t.deadline, now_ + release_patience));
   c.op = part_of(options_.self);
   t.touched.insert(options_.self);
   for (const auto partition : participants_of(t)) {
@@ -92,7 +89,6 @@ void transaction_manager_core::commit_jointly(transaction& t) {
     c.others.push_back(part_of(partition));
   }
   c.identity = t.commit_identity;
-  c.ends = std::max(t.deadline, now_ + release_patience);
   send(std::move(c));
 }
 
@@ -101,11 +97,7 @@ void transaction_manager_core::ask_for_votes(transaction& t) {
   t.awaited = participants_of(t);
   if (is_writing) t.awaited.erase(options_.self);
   for (const auto partition : t.awaited) {
-    call c;
-    c.what = purpose::vote;
-    c.id = t.header.id;
-    c.partition = partition;
-    c.ends = t.deadline;
+    call c(purpose::vote, t.header.id, partition, t.deadline);
     auto seen = observed_at(t, partition);
     if (is_writing)
       c.op = about(t, partition, participant_prepare{std::move(seen), t.written_at(partition)});
@@ -139,16 +131,12 @@ void transaction_manager_core::send_commit(transaction& t) {
   KAHUNA_FAULT_POINT("transaction.promised");
   auto others = participants_of(t);
   others.erase(options_.self);
-  call c;
-  c.what = purpose::commit;
-  c.id = t.header.id;
-  c.partition = options_.self;
+  call c(purpose::commit, t.header.id, options_.self, std::max(t.deadline, now_ + release_patience));
   participant_commit commit{observed_at(t, options_.self), t.written_at(options_.self), t.voted, t.valid_until_ms, {others.begin(), others.end()}};
   if (t.reservation && !KAHUNA_PLANTED("transaction.reserved_writes_not_logged"))
     for (const auto partition : others) std::ranges::move(t.written_at(partition), std::back_inserter(commit.reserved_writes));
   c.op = about(t, options_.self, std::move(commit));
   c.identity = t.commit_identity;
-  c.ends = std::max(t.deadline, now_ + release_patience);
   send(std::move(c));
 }
 

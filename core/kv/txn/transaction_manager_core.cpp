@@ -154,28 +154,20 @@ bool transaction_manager_core::repeat_later(std::uint64_t token, const call& c, 
 
 void transaction_manager_core::resolve(const txn::transaction_id& id, term_id term, partition_id partition, timestamp committed,
                                        duration patience, std::vector<intended_write> reserved_writes) {
-  call c;
-  c.what = purpose::resolve;
-  c.id = id;
-  c.partition = partition;
+  call c(purpose::resolve, id, partition, now_ + patience);
   c.op = participant_request{partition, id, term, options_.self, 0, participant_resolve{committed, std::move(reserved_writes)}};
-  c.ends = now_ + patience;
   send(std::move(c));
 }
 
 void transaction_manager_core::look_up(const txn::transaction_id& id, term_id term, std::uint64_t origin,
                                        std::optional<request_identity> commit, std::string why,
                                        std::optional<operation_response> told) {
-  call c;
-  c.what = purpose::lookup;
-  c.id = id;
-  c.partition = options_.self;
+  call c(purpose::lookup, id, options_.self, now_ + question_patience);
   c.op = participant_request{options_.self, id, term, options_.self, 0, participant_lookup{}};
   c.asked_by = origin;
   c.identity = std::move(commit);
   c.why = std::move(why);
   c.told = std::move(told);
-  c.ends = now_ + question_patience;
   send(std::move(c));
 }
 
@@ -317,12 +309,8 @@ void transaction_manager_core::hear_of(transaction& t, const transaction_query& 
 // It asks for a lock: whether it waits for it the participant knows.
 void transaction_manager_core::hurry(transaction& t, partition_id partition) {
   if (!t.must_not_wait) return;
-  call c;
-  c.what = purpose::hurry;
-  c.id = t.header.id;
-  c.partition = partition;
+  call c(purpose::hurry, t.header.id, partition, t.deadline);
   c.op = about(t, partition, participant_stop_waiting{});
-  c.ends = t.deadline;
   send(std::move(c));
 }
 
@@ -335,12 +323,8 @@ void transaction_manager_core::take_question(const manager_news::question& quest
     return resolve(question.id, question.term, options_.self, timestamp{}, question_patience);
   const bool is_under_way = !questions_under_way_.insert(question.id).second;
   if (is_under_way && !question.what.is_wanted && !question.what.is_wound && !question.what.is_stuck) return;
-  call c;
-  c.what = purpose::question;
-  c.id = question.id;
-  c.partition = question.anchor;
+  call c(purpose::question, question.id, question.anchor, now_ + question_patience);
   c.op = participant_request{question.anchor, question.id, question.term, question.anchor, 0, question.what};
-  c.ends = now_ + question_patience;
   send(std::move(c));
 }
 

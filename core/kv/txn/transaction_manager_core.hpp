@@ -164,7 +164,9 @@ class transaction_manager_core {
   // Something asked of a partition and not answered yet; repeated until it is.
   enum class purpose : std::uint8_t { read, list, history, reserve, vote, commit, resolve, lookup, question, hurry };
   struct call {
-    purpose what = purpose::read;
+    call(purpose of_kind, const txn::transaction_id& of, partition_id to, instant until) : what(of_kind), id(of), partition(to), ends(until) {}
+
+    purpose what;
     txn::transaction_id id;
     partition_id partition;
     operation op;

@@ -25,11 +25,7 @@ bool transaction_manager_core::ask_to_reserve(transaction& t, bool is_at_anchor)
     if ((partition == options_.self) == is_at_anchor) parts[partition].keys.push_back({name.first, name.second, lock});
   }
   for (auto& [partition, part] : parts) {
-    call c;
-    c.what = purpose::reserve;
-    c.id = t.header.id;
-    c.partition = partition;
-    c.ends = t.deadline;
+    call c(purpose::reserve, t.header.id, partition, t.deadline);
     c.op = about(t, partition, std::move(part));
     t.touched.insert(partition);
     t.awaited.insert(partition);

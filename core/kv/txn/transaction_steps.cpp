@@ -4,7 +4,6 @@
 #include <type_traits>
 #include <utility>
 
-#include "core/base/check.hpp"
 #include "core/base/refusals.hpp"
 #include "core/base/test_hooks/fault_point.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -249,12 +248,8 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line) {
   const bool is_alone = t.lines.size() == 1;
   t.order = is_alone ? order : std::min(t.order, order);
   const auto partition = routing::partition_of_key(options_.slices, wanted.key);
-  call c;
-  c.what = purpose::read;
-  c.id = t.header.id;
-  c.partition = partition;
+  call c(purpose::read, t.header.id, partition, t.deadline);
   c.line = line;
-  c.ends = t.deadline;
   if (wanted.lock != lock_demand::none) t.touched.insert(partition);
   wanted.order = order;
   c.op = about(t, partition, std::move(wanted));
@@ -417,13 +412,9 @@ void transaction_manager_core::read_history(transaction& t, const get_request& r
 }
 
 void transaction_manager_core::ask_history(transaction& t, const std::string& key, operation read) {
-  call history;
-  history.what = purpose::history;
-  history.id = t.header.id;
-  history.partition = routing::partition_of_key(options_.slices, key);
+  call history(purpose::history, t.header.id, routing::partition_of_key(options_.slices, key), t.deadline);
   history.op = std::move(read);
   history.is_of_script = t.whole != nullptr;
-  history.ends = t.deadline;
   send(std::move(history));
 }
 
@@ -502,16 +493,12 @@ void transaction_manager_core::run_last_writes(transaction& t, const write_and_c
 
 void transaction_manager_core::run_list(transaction& t, const get_by_bucket_request& request) {
   const auto partition = routing::partition_of_bucket(options_.slices, request.bucket);
-  call c;
-  c.id = t.header.id;
-  c.partition = partition;
-  c.ends = t.deadline;
+  call c(purpose::list, t.header.id, partition, t.deadline);
   if (request.as_of != timestamp{}) {
     c.what = purpose::history;
     c.op = request;
     c.is_of_script = t.whole != nullptr;
   } else {
-    c.what = purpose::list;
     const auto lock = t.header.locking == locking_mode::pessimistic ? lock_demand::shared : lock_demand::none;
     participant_list list{request, lock};
     const auto known = t.buckets.find({request.space, request.bucket});
