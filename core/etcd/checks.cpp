@@ -132,10 +132,4 @@ std::optional<failure> why_invalid(const txn_request& asked) {
   return std::nullopt;
 }
 
-bool is_read_only(const txn_request& asked) {
-  const auto reads = [](const request_op& op) { return op.request_range.has_value(); };
-  return std::all_of(asked.success.begin(), asked.success.end(), reads) &&
-         std::all_of(asked.failure.begin(), asked.failure.end(), reads);
-}
-
 }  // namespace kahuna::etcd

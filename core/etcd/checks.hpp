@@ -19,7 +19,4 @@ std::optional<failure> why_invalid(const txn_request& asked);
 // Whether an encoded txn has too many operations to be decoded: an empty one takes two bytes there, and hundreds in memory.
 bool has_too_many_parts(std::string_view txn);
 
-// Whether it only has ranges, so that it is evaluated as a read.
-bool is_read_only(const txn_request& asked);
-
 }  // namespace kahuna::etcd

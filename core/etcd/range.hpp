@@ -19,8 +19,6 @@ struct page_limits {
   std::size_t bytes = 1 << 20;
   std::size_t bytes_looked_at = 8 << 20;
 };
-inline constexpr page_limits no_limits{static_cast<std::size_t>(-1), static_cast<std::size_t>(-1),
-                                       static_cast<std::size_t>(-1)};
 
 struct range_page {
   range_response answer{};

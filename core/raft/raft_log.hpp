@@ -98,7 +98,6 @@ class raft_log {
   // `awaited_bytes_max` more.
   void evict(std::size_t bytes_max, log_index handed_out, std::size_t awaited_bytes_max);
 
-  std::size_t cached_bytes() const { return cached_bytes_; }
   log_index first_cached() const { return first_cached_; }
 
  private:

@@ -189,11 +189,6 @@ std::optional<error> archive::mixture() const {
   return std::nullopt;
 }
 
-timestamp archive::next_changes_after() const {
-  const auto last = newest();
-  return last ? files_[*last].head.as_of : timestamp{};
-}
-
 result<file_head> archive::next_head(file_head head) const {
   if (auto why = mixture()) return std::move(*why);
   const auto last =

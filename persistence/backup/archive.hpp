@@ -61,8 +61,6 @@ class archive {
   // Returns an error if the files are from several clusters or prefixes.
   std::optional<error> mixture() const;
 
-  // The moment after which the next file of changes begins; 0: there is no full backup yet.
-  timestamp next_changes_after() const;
   // Completes the head of the next file, which describes the cluster as of now. The file is one of changes if the folder has
   // something to build on. Error: invalid_argument, if the cluster's backups do not belong here or its clock is behind them.
   result<file_head> next_head(file_head head) const;

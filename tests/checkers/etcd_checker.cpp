@@ -1,6 +1,7 @@
 #include "tests/checkers/etcd_checker.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <utility>
 
@@ -11,6 +12,8 @@
 namespace kahuna::testing {
 
 namespace {
+
+constexpr etcd::page_limits no_limits{SIZE_MAX, SIZE_MAX, SIZE_MAX};
 
 constexpr std::int64_t us_per_second = 1'000'000;
 
@@ -234,7 +237,7 @@ void etcd_checker::judge_read(const etcd_call& call, const kv::etcd_read_request
       if (range->revision > 0 && compacted > range->revision && answered < call.began)
         note(call.who + " reads revision " + std::to_string(range->revision) + ", though " + std::to_string(compacted) +
              " was compacted");
-    const auto made = etcd::evaluate_range(*range, known_state(at(revision).after), {}, etcd::no_limits, 0, nullptr);
+    const auto made = etcd::evaluate_range(*range, known_state(at(revision).after), {}, no_limits, 0, nullptr);
     if (made) expected = protobuf::encode(made->answer);
   } else {
     return;

@@ -1,7 +1,5 @@
 #include "core/replica/logs/joint_entry.hpp"
 
-#include <utility>
-
 #include "core/base/big_endian.hpp"
 #include "core/replica/logs/epoch.hpp"
 
@@ -93,26 +91,6 @@ copied_part part_of_copy(std::string_view payload) {
   if (payload.size() < 2) return {true, false, {}};
   const auto place = static_cast<unsigned char>(payload[1]);
   return {(place & first_part) != 0, (place & last_part) != 0, payload.substr(2)};
-}
-
-std::vector<partition_entry> entries_of(partition_id log, const raft::log_entry& entry) {
-  std::vector<partition_entry> entries;
-  if (entry.kind != raft::entry_kind::command || is_leave(entry.payload.view()) || is_copy(entry.payload.view()))
-    return entries;
-  if (!is_joint(entry.payload.view())) {
-    entries.push_back({log, entry});
-    return entries;
-  }
-  const auto parts = parts_of(entry.payload.view());
-  if (!parts) return entries;
-  for (const auto& part : *parts) {
-    if (is_leave(part.payload)) continue;
-    const bool is_own = part.partition == log;
-    entries.push_back({part.partition,
-                       {is_own ? entry.term : term_in_epoch(epoch_of(part.index), entry.term),
-                        is_own ? entry.index : part.index, entry.kind, shared_bytes(std::string(part.payload))}});
-  }
-  return entries;
 }
 
 }  // namespace kahuna::replica

@@ -13,7 +13,6 @@
 // Written from format level 5 on, copies in the shared log from level 6 on, and other hosts from level 7 on.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,13 +60,5 @@ struct copied_part {
 };
 // Requires is_copy().
 copied_part part_of_copy(std::string_view payload);
-
-// The entry of one partition within a log's entry, as the partition's core gets it. entries_of() leaves out leaves and copies
-// of ephemeral keys, and returns nothing if the log's entry is damaged.
-struct partition_entry {
-  partition_id partition;
-  raft::log_entry entry;
-};
-std::vector<partition_entry> entries_of(partition_id log, const raft::log_entry& entry);
 
 }  // namespace kahuna::replica

@@ -9,6 +9,7 @@
 #include "messages/codec/codec.hpp"
 #include "messages/codec/receipts.hpp"
 #include "tests/sim/cluster/node.hpp"
+#include "tests/sim/cluster/partition_entries.hpp"
 
 namespace kahuna::testing {
 

@@ -135,7 +135,12 @@ CAF_TEST(changes go on from before a damaged file) {
   const auto next = [&] {
     const auto found = look_for_backups({folder.path()});
     CAF_REQUIRE(found.has_value());
-    return found->archive.next_changes_after();
+    auto head = found->archive.files().front().head;
+    head.from = {};
+    head.as_of = at_hour(4);
+    const auto completed = found->archive.next_head(head);
+    CAF_REQUIRE(completed.has_value());
+    return completed->from;
   };
   CAF_CHECK(next() == at_hour(3));
   cut_short(middle);

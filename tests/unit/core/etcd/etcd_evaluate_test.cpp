@@ -16,6 +16,8 @@ using namespace kahuna::etcd;
 
 namespace {
 
+constexpr page_limits no_limits{SIZE_MAX, SIZE_MAX, SIZE_MAX};
+
 const std::string nul(1, '\0');
 
 request_op put_op(const std::string& key) {

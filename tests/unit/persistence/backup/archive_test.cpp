@@ -40,6 +40,12 @@ std::string files_for(const archive& all, timestamp moment) {
   return found ? names(all, *found) : "";
 }
 
+timestamp next_changes_after(const archive& all) {
+  const auto next = all.next_head(full(99).head);
+  CAF_REQUIRE(next.has_value());
+  return next->from;
+}
+
 }  // namespace
 
 CAF_TEST(a moment needs the last full backup before it and the changes up to the file after it) {
@@ -89,7 +95,7 @@ CAF_TEST(changes that were saved again do not end the chain) {
   const archive all({full(1), changes(1, 2), changes(2, 3), changes(1, 4), changes(4, 5)});
   CAF_CHECK_EQUAL(files_for(all, {}), "full 1, changes 1-4, changes 4-5");
   CAF_CHECK_EQUAL(files_for(all, at_hour(2)), "full 1, changes 1-4, changes 4-5");
-  CAF_CHECK(all.next_changes_after() == at_hour(5));
+  CAF_CHECK(next_changes_after(all) == at_hour(5));
   CAF_CHECK_EQUAL(files_for(archive({full(1), changes(1, 2), changes(1, 2), changes(2, 3)}), {}),
                   "full 1, changes 1-2, changes 2-3");
 }
@@ -103,14 +109,14 @@ CAF_TEST(a full backup is deleted only together with the changes after it) {
 }
 
 CAF_TEST(the next backup continues from the last file unless a full one is due) {
-  CAF_CHECK(archive().next_changes_after() == timestamp{});
+  CAF_CHECK(next_changes_after(archive()) == timestamp{});
   const archive all({full(1), changes(1, 2)});
-  CAF_CHECK(all.next_changes_after() == at_hour(2));
+  CAF_CHECK(next_changes_after(all) == at_hour(2));
   CAF_CHECK(!all.is_full_due(3 * hour_ms, 3 * hour_ms));
   CAF_CHECK(all.is_full_due(4 * hour_ms, 3 * hour_ms));
   // Without the changes between them, no moment between the two full backups could be restored.
   const archive large({full(1), changes(1, 2, 2 << 20)});
-  CAF_CHECK(large.next_changes_after() == at_hour(2));
+  CAF_CHECK(next_changes_after(large) == at_hour(2));
   CAF_CHECK(large.is_full_due(3 * hour_ms, 3 * hour_ms));
 }
 
