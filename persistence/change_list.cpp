@@ -209,31 +209,21 @@ std::optional<error> change_list::open(std::string prefix, timestamp applied) {
   extended_.clear();
   has_older_upto_.reset();
 
-  const auto start_key = prefix_ + start_kind;
-  const auto start = store_.get(family::change, start_key);
-  if (!start) return damaged_list(start.error().message);
-  if (!*start) return std::nullopt;
-  const auto begins_after = decode_record<timestamp>(start_key, **start);
-  if (!begins_after) return damaged_list(begins_after.error().message);
-  begins_after_ = *begins_after;
-
-  const auto looked_key = prefix_ + looked_upto_kind;
-  const auto looked = store_.get(family::change, looked_key);
-  if (!looked) return damaged_list(looked.error().message);
-  if (*looked) {
-    auto upto = decode_record<std::string>(looked_key, **looked);
-    if (!upto) return damaged_list(upto.error().message);
-    looked_upto_ = noted_looked_upto_ = std::move(*upto);
-  }
-
-  const auto older_key = prefix_ + older_upto_kind;
-  const auto older = store_.get(family::change, older_key);
-  if (!older) return damaged_list(older.error().message);
-  if (*older) {
-    auto upto = decode_record<std::string>(older_key, **older);
-    if (!upto) return damaged_list(upto.error().message);
-    has_older_upto_ = std::move(*upto);
-  }
+  const auto read = [&]<class T>(char kind, std::optional<T>& into) -> std::optional<error> {
+    const auto key = prefix_ + kind;
+    const auto record = store_.get(family::change, key);
+    if (!record) return damaged_list(record.error().message);
+    if (!*record) return std::nullopt;
+    auto decoded = decode_record<T>(key, **record);
+    if (!decoded) return damaged_list(decoded.error().message);
+    into = std::move(*decoded);
+    return std::nullopt;
+  };
+  if (auto damage = read(start_kind, begins_after_); damage || !begins_after_) return damage;
+  std::optional<std::string> looked;
+  if (auto damage = read(looked_upto_kind, looked)) return damage;
+  if (looked) looked_upto_ = noted_looked_upto_ = std::move(*looked);
+  if (auto damage = read(older_upto_kind, has_older_upto_)) return damage;
 
   const auto batch = store_.make_batch();
   bool is_found = false;

@@ -85,14 +85,15 @@ std::optional<open_failure> write_whole_identity(const std::string& path, identi
   return write_identity(path, id);
 }
 
+// Returns an empty text if the file is not open.
+std::string contents_of(const std::ifstream& in) { return (std::ostringstream() << in.rdbuf()).str(); }
+
 // What the identity has no room for. A crash between the two writes leaves the newer one here.
 std::optional<open_failure> read_newest_map(const std::string& path, identity& id) {
   if (id.format_version == format_level_first) return std::nullopt;
   const auto file = path + '/' + newest_map_name;
   std::ifstream in(file, std::ios::binary);
-  std::ostringstream bytes;
-  if (in) bytes << in.rdbuf();
-  auto newest = decode_record<routing::partition_map>(newest_map_name, bytes.str());
+  auto newest = decode_record<routing::partition_map>(newest_map_name, contents_of(in));
   if (!newest) return damage(file + ": is damaged (" + newest.error().message + "); restore it from a copy, or replace this node");
   if (newest->version >= id.newest.version) id.newest = std::move(*newest);
   return std::nullopt;
@@ -166,9 +167,7 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
     }
     return std::optional<identity>();
   }
-  std::ostringstream bytes;
-  bytes << in.rdbuf();
-  auto found = decode_record<identity>(identity_name, bytes.str());
+  auto found = decode_record<identity>(identity_name, contents_of(in));
   if (!found) return damage(file + ": is damaged (" + found.error().message + "); restore it from a copy, or replace this node");
   if (found->format_version > format_level_max)
     return usage(path + ": has the format of a newer version; start that version");
@@ -189,9 +188,7 @@ open_result<access::access_record> data_directory::inspect_access(const std::str
     if (errno == ENOENT) return access::access_record{};
     return usage(file + ": " + system_error_text() + "; give this user access to it");
   }
-  std::ostringstream bytes;
-  bytes << in.rdbuf();
-  auto found = decode_record<access::access_record>(access_name, bytes.str());
+  auto found = decode_record<access::access_record>(access_name, contents_of(in));
   // Without it users could be let in who were removed.
   if (!found) return damage(file + ": is damaged (" + found.error().message + "); restore it from a copy, or from another node's data directory");
   if (!access::is_well_formed(*found))
@@ -201,9 +198,7 @@ open_result<access::access_record> data_directory::inspect_access(const std::str
 
 rejoin_note data_directory::inspect_rejoin(const std::string& path) {
   std::ifstream in(path + '/' + rejoin_name, std::ios::binary);
-  std::ostringstream bytes;
-  if (in) bytes << in.rdbuf();
-  auto note = decode_record<rejoin_note>(rejoin_name, bytes.str());
+  auto note = decode_record<rejoin_note>(rejoin_name, contents_of(in));
   return note ? std::move(*note) : rejoin_note{};
 }
 

@@ -9,7 +9,6 @@
 #include <cstring>
 #include <utility>
 
-#include "core/base/check.hpp"
 #include "messages/codec/portable_archive.hpp"
 #include "persistence/record.hpp"
 

@@ -2,6 +2,8 @@
 
 #include <isa-l/crc.h>
 
+#include "core/base/big_endian.hpp"
+
 namespace kahuna::persistence {
 
 std::uint32_t extend_crc32c(std::uint32_t sum, std::string_view bytes) {
@@ -33,18 +35,12 @@ result<std::string_view> unseal(std::string_view key, std::string_view record) {
   return body;
 }
 
-void append_be32(std::string& out, std::uint32_t n) {
-  for (int shift = 24; shift >= 0; shift -= 8) out.push_back(static_cast<char>(n >> shift));
-}
-
-void append_be64(std::string& out, std::uint64_t n) {
-  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(n >> shift));
-}
+void append_be32(std::string& out, std::uint32_t n) { append_number(out, n, 4); }
+void append_be64(std::string& out, std::uint64_t n) { append_number(out, n, 8); }
 
 std::uint64_t read_be64(const char* bytes) {
-  std::uint64_t n = 0;
-  for (int i = 0; i < 8; ++i) n = n << 8 | static_cast<unsigned char>(bytes[i]);
-  return n;
+  std::string_view from(bytes, 8);
+  return take_number(from, 8);
 }
 
 std::string printable(std::string_view key) {

@@ -1,7 +1,6 @@
 #include "core/base/refusals.hpp"
 
-#include <charconv>
-#include <cstdint>
+#include "core/base/text/units.hpp"
 
 namespace kahuna {
 
@@ -15,11 +14,7 @@ constexpr std::string_view over_begin = "the transaction is over", begin_again =
 // The number between `before` and the end of the text.
 std::optional<std::uint64_t> number_after(std::string_view before, std::string_view text) {
   const auto at = text.rfind(before);
-  if (at == std::string_view::npos) return std::nullopt;
-  std::uint64_t number = 0;
-  const auto* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data() + at + before.size(), end, number);
-  return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
+  return at == std::string_view::npos ? std::nullopt : parse_whole<std::uint64_t>(text.substr(at + before.size()));
 }
 
 }  // namespace

@@ -1,8 +1,9 @@
 #include "core/etcd/records.hpp"
 
-#include <charconv>
 #include <cstdio>
 #include <set>
+
+#include "core/base/text/units.hpp"
 
 namespace kahuna::etcd {
 
@@ -65,10 +66,8 @@ std::string leased_name(std::int64_t id, std::string_view key) {
 }
 
 std::optional<std::int64_t> lease_of_name(std::string_view digits) {
-  std::uint64_t id = 0;
-  const auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), id, 16);
-  if (failure != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-  return static_cast<std::int64_t>(id);
+  const auto id = parse_whole<std::uint64_t>(digits, 16);
+  return id ? std::optional(static_cast<std::int64_t>(*id)) : std::nullopt;
 }
 
 std::vector<bool> put_again(const std::vector<logged_change>& changes) {

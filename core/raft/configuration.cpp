@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "core/base/big_endian.hpp"
 #include "core/base/check.hpp"
 #include "core/base/sorted_nodes.hpp"
 
@@ -29,21 +30,14 @@ std::vector<node_id> united(const std::vector<node_id>& a, const std::vector<nod
 void append_nodes(std::string& out, const std::vector<node_id>& nodes) {
   KAHUNA_CHECK(nodes.size() <= configuration_nodes_max, nodes.size());
   out.push_back(static_cast<char>(nodes.size()));
-  for (const auto node : nodes)
-    for (int shift = 24; shift >= 0; shift -= 8) out.push_back(static_cast<char>(node.value >> shift));
+  for (const auto node : nodes) append_number(out, node.value, 4);
 }
 
 bool take_nodes(std::string_view& bytes, std::vector<node_id>& nodes) {
   if (bytes.empty()) return false;
-  const std::size_t count = static_cast<unsigned char>(bytes.front());
-  bytes.remove_prefix(1);
+  const std::size_t count = take_number(bytes, 1);
   if (bytes.size() < 4 * count) return false;
-  for (std::size_t i = 0; i < count; ++i) {
-    std::uint32_t value = 0;
-    for (std::size_t byte = 0; byte < 4; ++byte) value = value << 8 | static_cast<unsigned char>(bytes[4 * i + byte]);
-    nodes.push_back(node_id{value});
-  }
-  bytes.remove_prefix(4 * count);
+  for (std::size_t i = 0; i < count; ++i) nodes.push_back(node_id{static_cast<std::uint32_t>(take_number(bytes, 4))});
   return true;
 }
 
@@ -68,7 +62,7 @@ shared_bytes encode_configuration(const configuration& members) {
   append_nodes(out, members.voters);
   append_nodes(out, members.outgoing);
   append_nodes(out, members.learners);
-  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(members.change_id >> shift));
+  append_number(out, members.change_id, change_bytes);
   return shared_bytes(std::move(out));
 }
 
@@ -79,7 +73,7 @@ std::optional<configuration> decode_configuration(std::string_view bytes) {
   configuration members;
   if (!take_nodes(bytes, members.voters) || !take_nodes(bytes, members.outgoing) || !take_nodes(bytes, members.learners)) return std::nullopt;
   if (bytes.size() != (has_change ? change_bytes : 0) || !members.is_valid()) return std::nullopt;
-  for (const char byte : bytes) members.change_id = members.change_id << 8 | static_cast<unsigned char>(byte);
+  members.change_id = take_number(bytes, bytes.size());
   return members;
 }
 

@@ -6,7 +6,6 @@
 // that nobody else leads until r was opened + election timeout, less what clocks may drift (lease).
 #include <algorithm>
 
-#include "core/base/check.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/raft/raft_core.hpp"
 

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/check.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/raft/raft_core.hpp"
 

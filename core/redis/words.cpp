@@ -1,7 +1,8 @@
 #include "core/redis/words.hpp"
 
 #include <algorithm>
-#include <charconv>
+
+#include "core/base/text/units.hpp"
 
 namespace kahuna::redis {
 
@@ -41,10 +42,7 @@ bool is_word(const shared_bytes& word, std::string_view name) {
 
 std::optional<std::int64_t> integer_in(std::string_view text) {
   if (text.empty() || text.size() > 20 || text.starts_with("-0") || (text[0] == '0' && text.size() > 1)) return std::nullopt;
-  std::int64_t number = 0;
-  const auto* end = text.data() + text.size();
-  const auto [stop, code] = std::from_chars(text.data(), end, number);
-  return code == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+  return parse_whole<std::int64_t>(text);
 }
 
 // Only the last star ever has to take more characters.

@@ -1,9 +1,9 @@
 #include "core/routing/addressing.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
-#include <system_error>
+
+#include "core/base/text/units.hpp"
 
 namespace kahuna::routing {
 
@@ -21,11 +21,8 @@ bool is_made_of(std::string_view text, std::string_view more) {
 bool is_in_brackets(std::string_view host) { return host.size() > 2 && host.front() == '[' && host.back() == ']'; }
 
 std::optional<std::uint16_t> parse_port(std::string_view digits) {
-  std::uint16_t port = 0;
-  const auto* end = digits.data() + digits.size();
-  const auto [stop, code] = std::from_chars(digits.data(), end, port);
-  if (digits.empty() || stop != end || code != std::errc{} || port == 0) return std::nullopt;
-  return port;
+  const auto port = parse_whole<std::uint16_t>(digits);
+  return port == 0 ? std::nullopt : port;
 }
 
 std::optional<endpoint> parse(std::string_view text) {

@@ -1,7 +1,6 @@
 #include "node/startup/own_membership.hpp"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "core/base/check.hpp"

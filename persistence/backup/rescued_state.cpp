@@ -1,8 +1,6 @@
 #include "persistence/backup/rescued_state.hpp"
 
 #include <algorithm>
-#include <set>
-#include <tuple>
 #include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"

@@ -4,17 +4,16 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <string_view>
 #include <utility>
 
 #include <rocksdb/file_system.h>
 
+#include "core/base/text/units.hpp"
 #include "persistence/record.hpp"
 #include "persistence/rocksdb/journal_end.hpp"
 
@@ -33,11 +32,7 @@ struct manifest_mark {
 // Returns nothing if that is not the name of a MANIFEST.
 std::optional<std::uint64_t> manifest_number(std::string_view name) {
   if (!name.starts_with(manifest_prefix)) return std::nullopt;
-  name.remove_prefix(manifest_prefix.size());
-  std::uint64_t number = 0;
-  const auto [end, failure] = std::from_chars(name.data(), name.data() + name.size(), number);
-  if (failure != std::errc{} || end != name.data() + name.size()) return std::nullopt;
-  return number;
+  return parse_whole<std::uint64_t>(name.substr(manifest_prefix.size()));
 }
 
 // Opens the file, changes it and syncs it. Returns errno, which is 0 after success.

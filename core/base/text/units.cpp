@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <ctime>
 #include <limits>
 #include <string>
@@ -19,15 +18,6 @@ std::string to_lower(std::string_view text) {
   for (char& c : lowered)
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   return lowered;
-}
-
-template <class Number>
-std::optional<Number> parse_whole(std::string_view text) {
-  Number number = 0;
-  const auto* end = text.data() + text.size();
-  const auto [stop, code] = std::from_chars(text.data(), end, number);
-  if (text.empty() || code != std::errc{} || stop != end) return std::nullopt;
-  return number;
 }
 
 constexpr std::array<std::pair<std::string_view, std::int64_t>, 6> time_units{

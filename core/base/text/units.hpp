@@ -1,12 +1,21 @@
-// Times and sizes as people write them: "60s", "1h30m", "256MiB". Pure.
+// Numbers, times and sizes as people write them: "60s", "1h30m", "256MiB". Pure.
 #pragma once
 
+#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace kahuna {
+
+// Parses digits, after a minus sign if the number is negative. nullopt: anything else, or too large.
+template <class Number>
+std::optional<Number> parse_whole(std::string_view text, int base = 10) {
+  Number number = 0;
+  const auto [stop, code] = std::from_chars(text.data(), text.data() + text.size(), number, base);
+  return code == std::errc{} && stop == text.data() + text.size() ? std::optional(number) : std::nullopt;
+}
 
 // Parses a time into milliseconds: a plain number, or numbers with the units ms, s, m, h, d, w in any case, without blanks
 // ("1h30m", "1.5s"), after a minus sign if negative. nullopt: anything else, or too large.

@@ -1,8 +1,9 @@
 #include "core/kv/mvcc/operations/operations.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
+
+#include "core/base/text/units.hpp"
 
 namespace kahuna::kv {
 
@@ -15,11 +16,7 @@ get_response found_version(const version& v) {
 // Reads digits, after a minus sign if negative; an absent key counts as 0.
 std::optional<std::int64_t> number_in(const version* live) {
   if (live == nullptr) return 0;
-  std::int64_t number = 0;
-  const auto text = live->value.view();
-  const auto* end = text.data() + text.size();
-  const auto [stop, code] = std::from_chars(text.data(), end, number);
-  return code == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+  return parse_whole<std::int64_t>(live->value.view());
 }
 
 }  // namespace
