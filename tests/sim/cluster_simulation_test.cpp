@@ -24,6 +24,7 @@ using namespace kahuna::testing;
 namespace {
 
 constexpr std::uint64_t fixed_seeds = 1'000;
+constexpr std::uint64_t replayed_every = 20;
 
 // Seconds of fresh seeds. None by default, so that the result depends on the code alone.
 std::chrono::seconds fresh_for() {
@@ -135,7 +136,7 @@ using totals = std::map<std::string, std::size_t>;
 // Runs the seed; what is wrong in it, in words.
 std::string run(std::uint64_t seed, totals& sums) {
   const auto options = cluster_options::drawn_from(seed);
-  const auto result = run_cluster_simulation(options);
+  const auto result = seed % replayed_every == 0 ? run_cluster_simulation_twice(options) : run_cluster_simulation(options);
   ++sums["seeds"];
   sums["operations"] += result.operations;
   sums["transactions"] += result.transactions;
@@ -302,18 +303,19 @@ CAF_TEST(no violation while leaders with late disks test the others) {
   CAF_CHECK_GREATER(run_with(120, "hangs", "disk.taken_for_late"), 60u);
 }
 
-CAF_TEST(the same seed gives the same run) {
+CAF_TEST(the first event in which two runs differ is named) {
   plant_bug("");
-  std::size_t map_versions = 0;
-  for (const auto* given : {"members", "logs whole", "coordination", "etcd"}) {
-    const auto one = run_cluster_simulation(cluster_options::drawn_from(5, given));
-    const auto other = run_cluster_simulation(cluster_options::drawn_from(5, given));
-    map_versions = std::max(map_versions, one.map_versions);
-    CAF_CHECK_EQUAL(one.digest, other.digest);
-    CAF_CHECK_EQUAL(one.operations, other.operations);
-  }
-  // Members change in one of them at least.
-  CAF_CHECK(map_versions > 1);
+  event_trace one, other;
+  run_cluster_simulation(cluster_options::drawn_from(5, "fixed plain"), &one);
+  plant_bug("partition.request_window_not_consulted");
+  run_cluster_simulation(cluster_options::drawn_from(5, "fixed plain"), &other);
+  plant_bug("");
+  const auto difference = first_difference(one, other);
+  CAF_MESSAGE(difference);
+  CAF_CHECK(difference.starts_with("event ") && !difference.starts_with("event 1 "));
+  CAF_CHECK(difference.find("tests/sim/cluster/") != std::string::npos);
+  CAF_CHECK_EQUAL(first_difference(one, one), "");
+  CAF_CHECK(first_difference(one, event_trace(one.begin(), one.end() - 1)).ends_with("it is missing"));
 }
 
 CAF_TEST(the replication factor changes among the other changes of members) {

@@ -57,12 +57,14 @@ struct totals {
   std::uint64_t resets_told = 0;
   std::uint64_t etcd_revisions = 0;
   double virtual_seconds = 0;
+  std::uint64_t digest = 0;  // of all runs
 };
 
-void run(const cluster_options& options, const std::string& bug, bool is_told, totals& sums) {
+void run(const cluster_options& options, const std::string& bug, bool is_told, bool is_twice, totals& sums) {
   if (is_told) std::cout << options.describe() << std::endl;
-  const auto result = run_cluster_simulation(options);
+  const auto result = is_twice ? run_cluster_simulation_twice(options) : run_cluster_simulation(options);
   ++sums.seeds;
+  sums.digest += result.digest;
   sums.operations += result.operations;
   sums.transactions += result.transactions;
   sums.undecided += result.undecided;
@@ -87,23 +89,24 @@ void run(const cluster_options& options, const std::string& bug, bool is_told, t
 int run_all(const po::variables_map& given, const std::string& bug, const std::string& choices) {
   totals sums;
   const auto options = [&](std::uint64_t seed) { return cluster_options::drawn_from(seed, choices); };
+  const bool is_twice = given.contains("twice");
   const auto began = steady::now();
   const auto seconds = [&] { return std::chrono::duration<double>(steady::now() - began).count(); };
   if (given.contains("seed")) {
-    run(options(given["seed"].as<std::uint64_t>()), bug, true, sums);
+    run(options(given["seed"].as<std::uint64_t>()), bug, true, is_twice, sums);
   } else if (given.contains("seeds")) {
     const auto seeds = parse_range(given["seeds"].as<std::string>());
-    for (auto seed = seeds.first; seed <= seeds.last; ++seed) run(options(seed), bug, false, sums);
+    for (auto seed = seeds.first; seed <= seeds.last; ++seed) run(options(seed), bug, false, is_twice, sums);
   } else {
     const auto first = std::uint64_t{std::random_device{}()} << 16;
     std::cout << "seeds from " << first << " on" << std::endl;
-    for (auto seed = first; seconds() < 60.0 * given["minutes"].as<double>(); ++seed) run(options(seed), bug, false, sums);
+    for (auto seed = first; seconds() < 60.0 * given["minutes"].as<double>(); ++seed) run(options(seed), bug, false, is_twice, sums);
   }
   std::cout << sums.seeds << " seeds in " << seconds() << " s (" << static_cast<double>(sums.seeds) / seconds() << " a second, "
             << sums.virtual_seconds << " virtual seconds): " << sums.operations << " operations, " << sums.transactions << " transactions, "
             << sums.maps << " changes of the map, " << sums.changes_told << " changes told, " << sums.told_to_programs << " told to programs with "
             << sums.resets_told << " resets, " << sums.locks_granted << " locks granted, " << sums.lock_delays << " delays after lost holders, "
-            << sums.sessions_silent << " sessions fallen silent, " << sums.etcd_revisions << " revisions of etcd, " << sums.undecided << " keys undecided, " << sums.violations << " violations" << std::endl;
+            << sums.sessions_silent << " sessions fallen silent, " << sums.etcd_revisions << " revisions of etcd, " << sums.undecided << " keys undecided, " << sums.violations << " violations, digest " << std::hex << sums.digest << std::dec << std::endl;
   if (given.contains("cases"))
     for (const auto& [name, count] : cases_reached()) std::cout << "  " << name << ' ' << count << std::endl;
   if (sums.violations != 0) return 1;
@@ -156,7 +159,8 @@ int main(int argc, char** argv) {
       "seeds", po::value<std::string>(), "A..B: runs these")("minutes", po::value<double>()->default_value(1), "runs fresh seeds for so long")(
       "bug", po::value<std::string>()->default_value(""), "with this defect planted, and the choices that provoke it")(
       "with", po::value<std::string>(), "makes these choices, such as 'members logs loss=5 crashes=0'")("list-bugs", "names the defects that can be planted")(
-      "find-bugs", "searches --seeds for each of them, or for that of --bug, and without --with rewrites first_seeds.txt")("cases", "tells how often each rare case was reached");
+      "find-bugs", "searches --seeds for each of them, or for that of --bug, and without --with rewrites first_seeds.txt")("cases", "tells how often each rare case was reached")(
+      "twice", "runs each seed twice, and names the first event in which the runs differ");
   try {
     po::variables_map given;
     po::store(po::parse_command_line(argc, argv, known), given);

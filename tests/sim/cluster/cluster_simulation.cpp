@@ -35,7 +35,8 @@ void throw_violation(const char* file, int line, const char* expression, const s
 
 }  // namespace
 
-cluster_simulation::cluster_simulation(const cluster_options& options) : world_(options) {
+cluster_simulation::cluster_simulation(const cluster_options& options, event_trace* trace) : world_(options) {
+  world_.trace = trace;
   const auto formed = form(options);
   for (int i = 0; i < options.nodes; ++i) board_.nodes.push_back(std::make_unique<node>(board_, i, formed, true));
   const auto nodes = static_cast<std::size_t>(options.nodes);
@@ -157,7 +158,11 @@ void cluster_simulation::inject_faults() {
     auto& asked = *board_.nodes[to.value - 1];
     if (world_.options.pause_interval_ms != 0 && world_.dice.chance(1, 3)) asked.pause(world_.draw(200, 700) * ms);
   });
-  every(options.lag_interval_ms, [this] { victim().slow_disk_down(world_.draw(5, 250) * ms, world_.draw(100, 1'000) * ms); });
+  every(options.lag_interval_ms, [this] {
+    auto& slow = victim();
+    const auto length = world_.draw(100, 1'000) * ms;
+    slow.slow_disk_down(world_.draw(5, 250) * ms, length);
+  });
   if (!options.has_members()) every(options.log_interval_ms, [this] { change_a_log(); });
   every(options.member_interval_ms, [this] { changes_.want_something(); });
   every(options.zone_interval_ms, [this] { changes_.move_to_another_zone(); });
@@ -221,7 +226,7 @@ bool cluster_simulation::is_everything_served() const {
 // Not before the new cluster has been formed: until then the former one may as well go on.
 void cluster_simulation::bring_back_the_former() {
   if (former_.empty() || !is_everything_served()) return;
-  cluster_simulation former(world_.options.former());
+  cluster_simulation former(world_.options.former(), world_.trace);
   former.run_under_faults(world_.draw(500, 4'000) * ms);
   for (const auto i : std::exchange(former_, {})) {
     board_.nodes[i]->take_directory_of(*former.board_.nodes[i]);
@@ -556,10 +561,10 @@ void cluster_simulation::check() {
   if (const auto wrong = board_.coordination.check(board_.watch.handover_keys()); !wrong.empty()) throw violation(wrong);
 }
 
-simulation_result run_cluster_simulation(const cluster_options& options) {
+simulation_result run_cluster_simulation(const cluster_options& options, event_trace* trace) {
   set_check_handler(throw_violation);
   simulation_result result;
-  const auto simulation = std::make_unique<cluster_simulation>(options);
+  const auto simulation = std::make_unique<cluster_simulation>(options, trace);
   try {
     simulation->run_under_faults(options.faults_ms * ms);
     simulation->settle(patience_us);
@@ -583,6 +588,16 @@ simulation_result run_cluster_simulation(const cluster_options& options) {
   result.told_to_programs = told.copies.changes_told();
   result.resets_told = told.copies.resets_told();
   result.etcd_revisions = static_cast<std::size_t>(simulation->etcd_revision()) - 1;
+  return result;
+}
+
+simulation_result run_cluster_simulation_twice(const cluster_options& options) {
+  event_trace first, second;
+  auto result = run_cluster_simulation(options, &first);
+  const auto again = run_cluster_simulation(options, &second);
+  auto difference = first_difference(first, second);
+  if (difference.empty() && (result.digest != again.digest || result.violation != again.violation)) difference = "the runs end differently";
+  if (!difference.empty()) result.violation = "the seed does not replay: " + difference + (result.violation.empty() ? "" : "\n  " + result.violation);
   return result;
 }
 

@@ -30,7 +30,7 @@ namespace kahuna::testing {
 
 class cluster_simulation {
  public:
-  explicit cluster_simulation(const cluster_options& options);
+  explicit cluster_simulation(const cluster_options& options, event_trace* trace = nullptr);
 
   void run_under_faults(std::int64_t length_us);
   // Throws a violation where a partition does not serve, or a replica does not come to the others' state, within `patience_us`.
@@ -126,6 +126,8 @@ struct simulation_result {
 };
 
 // One seed from beginning to end; failed checks of the cores are violations.
-simulation_result run_cluster_simulation(const cluster_options& options);
+simulation_result run_cluster_simulation(const cluster_options& options, event_trace* trace = nullptr);
+// Runs the seed twice. It is a violation too if the runs differ, which names the first event that does.
+simulation_result run_cluster_simulation_twice(const cluster_options& options);
 
 }  // namespace kahuna::testing

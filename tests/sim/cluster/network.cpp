@@ -4,7 +4,7 @@
 
 namespace kahuna::testing {
 
-void network::send(int from, int to, copies how_many, event arrive) {
+void network::send(int from, int to, copies how_many, event arrive, code_place where) {
   if (is_cut(from, to)) return;
   const auto& options = world_.options;
   if (world_.is_faulty && world_.percent(options.loss_percent)) return;
@@ -13,7 +13,7 @@ void network::send(int from, int to, copies how_many, event arrive) {
     auto delay = world_.draw(50, options.delay_ms_max * 1000);
     if (world_.is_faulty && world_.percent(options.late_percent)) delay += world_.draw(0, 1'500'000);
     if (const auto slow = slow_.find({from, to}); slow != slow_.end()) delay += slow->second;
-    world_.at(delay, arrive);
+    world_.at(delay, arrive, where);
   }
 }
 

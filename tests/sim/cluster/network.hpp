@@ -18,7 +18,7 @@ class network {
 
   // `arrive` is called once for each copy that gets there.
   enum class copies : std::uint8_t { one, maybe_two };
-  void send(int from, int to, copies how_many, event arrive);
+  void send(int from, int to, copies how_many, event arrive, code_place where = {});
 
   void cut(int from, int to, std::int64_t length_us);
   // From all or most others, in one direction or both.

@@ -136,14 +136,14 @@ void node::resume() {
   for (auto& what : std::exchange(held_, {})) post(0, std::move(what));
 }
 
-void node::post(std::int64_t delay_us, event what) {
+void node::post(std::int64_t delay_us, event what, code_place where) {
   board_.w.at(delay_us, [this, life = life_, what = std::move(what)] {
     if (life_ != life) return;
     if (is_paused_)
       held_.push_back(what);
     else
       what();
-  });
+  }, where);
 }
 
 void node::deliver(event what) {

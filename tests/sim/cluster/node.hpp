@@ -70,7 +70,7 @@ class node {
   void start_as_new();
 
   // Happens so much later in this life of the process, not while it is stopped.
-  void post(std::int64_t delay_us, event what);
+  void post(std::int64_t delay_us, event what, code_place where = {});
   // Happens now if the process lives; when it goes on, if it is stopped.
   void deliver(event what);
 

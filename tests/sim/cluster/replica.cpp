@@ -71,13 +71,13 @@ replica::replica(node& host, partition_id id, raft::configuration founders)
                                             host.steady_now());
 }
 
-void replica::send(channel& to, event what) {
+void replica::send(channel& to, event what, code_place where) {
   // Most are there at once; now and then the threads are busy.
   const auto at = world_.now() + (world_.dice.chance(1, 60) ? world_.draw(100, 6'000) : world_.draw(1, 20));
   to.last_at = std::max(to.last_at, at);
   host_.post(to.last_at - world_.now(), [life = std::weak_ptr(life_), what = std::move(what)] {
     if (!life.expired()) what();
-  });
+  }, where);
 }
 
 // --- raft_peer ----------------------------------------------------------------------------------------------------
@@ -133,6 +133,7 @@ void replica::honour_raft() {
     }
     for (const auto& entry : outputs.events.committed) {
       host_.watch().committed(id_, raft_->term(), entry);
+      world_.note(entry.payload.view());
       for (const auto& part : kahuna::replica::entries_of(id_, entry))
         host_.coordination().take_committed(part.partition, part.entry, world_.now());
     }

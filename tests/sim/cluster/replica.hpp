@@ -88,7 +88,7 @@ class replica {
     std::int64_t last_at = 0;
     bool is_drain_sent = false;
   };
-  void send(channel& to, event what);
+  void send(channel& to, event what, code_place where = {});
 
   void step_raft(raft::raft_input input);
   void settle_raft();

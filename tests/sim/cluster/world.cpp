@@ -5,8 +5,8 @@
 
 namespace kahuna::testing {
 
-void world::at(std::int64_t delay_us, event what) {
-  heap_.push_back({now_ + delay_us, ++last_order_, std::move(what)});
+void world::at(std::int64_t delay_us, event what, code_place where) {
+  heap_.push_back({now_ + delay_us, ++last_order_, std::move(what), where});
   std::push_heap(heap_.begin(), heap_.end(), is_later);
 }
 
@@ -17,6 +17,10 @@ void world::run_until(std::int64_t until) {
     heap_.pop_back();
     now_ = due.at;
     due.what();
+    note(static_cast<std::uint64_t>(now_));
+    note(last_order_);
+    note(prng(dice).next());
+    if (trace != nullptr) trace->push_back({now_, due.where, digest_});
   }
   now_ = until;
 }

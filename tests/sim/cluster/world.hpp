@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "core/base/prng.hpp"
+#include "core/routing/hash_slices.hpp"
+#include "tests/sim/cluster/event_trace.hpp"
 #include "tests/sim/cluster/options.hpp"
 
 namespace kahuna::testing {
@@ -26,11 +28,12 @@ class world {
   const cluster_options options;
   prng dice;
   bool is_faulty = true;
+  event_trace* trace = nullptr;  // gets every event, if it is set
 
   // Microseconds since the beginning.
   std::int64_t now() const { return now_; }
   // Events of the same time happen in the order in which they were put in.
-  void at(std::int64_t delay_us, event what);
+  void at(std::int64_t delay_us, event what, code_place where = {});
   void run_until(std::int64_t until);
 
   bool percent(int p) { return p > 0 && dice.chance(static_cast<std::uint64_t>(p), 100); }
@@ -38,11 +41,10 @@ class world {
     return low + static_cast<std::int64_t>(dice.below(static_cast<std::uint64_t>(high - low) + 1));
   }
 
-  // What happens goes into a digest, by which two runs are compared.
+  // Two runs are compared by a digest. It covers the time of each event, the random numbers that the event draws, the number of
+  // events that it schedules, and whatever it notes, such as log entries and answers.
   void note(std::uint64_t number) { digest_ = (digest_ ^ number) * 1099511628211ull; }
-  void note(std::string_view text) {
-    for (const auto c : text) note(static_cast<unsigned char>(c));
-  }
+  void note(std::string_view text) { note(routing::stable_hash(text)); }
   std::uint64_t digest() const { return digest_; }
 
  private:
@@ -50,6 +52,7 @@ class world {
     std::int64_t at;
     std::uint64_t order;
     event what;
+    code_place where;
   };
   static bool is_later(const entry& a, const entry& b) { return a.at != b.at ? a.at > b.at : a.order > b.order; }
 

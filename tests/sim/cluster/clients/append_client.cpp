@@ -36,8 +36,10 @@ void append_client::begin_work() {
   lists_.clear();
   keys_.clear();
   reading_.reset();
-  for (auto count = w.dice.between(1, 3); count > 0; --count)
-    keys_.push_back(key_name(static_cast<int>(w.dice.below(buckets)), static_cast<int>(w.dice.below(keys_per_bucket))));
+  for (auto count = w.dice.between(1, 3); count > 0; --count) {
+    const auto key = static_cast<int>(w.dice.below(keys_per_bucket));
+    keys_.push_back(key_name(static_cast<int>(w.dice.below(buckets)), key));
+  }
   number_ = 0;
   heard_ = 0;
   header_.id = {std::max(clock_.last(), timestamp_at(wall_ms() - 10'000)), id_, next_transaction_++};

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/api/answer_digest.hpp"
+
 namespace kahuna::testing {
 
 void exchange::ask(int from, int to, partition_id partition, kv::partition_request request, timestamp clock, std::int64_t budget_us,
@@ -22,6 +24,7 @@ void exchange::ask(int from, int to, partition_id partition, kv::partition_reque
 void exchange::reply(int node, std::uint64_t token, answer a) {
   const auto asked = questions_.find(token);
   if (asked == questions_.end()) return;
+  w.note(kv::digest_of(a.now.value, a.response));
   net.send(node, asked->second.from, network::copies::maybe_two, [this, token, a = std::move(a)] { answered(token, a); });
 }
 

@@ -31,7 +31,8 @@ kv::session_reference held_session::in(partition_id partition) const {
 
 std::string session_client::draw_key() {
   auto& w = board_.w;
-  return "s" + std::to_string(w.dice.below(4)) + "/k" + std::to_string(w.dice.below(4));
+  const auto key = w.dice.below(4);
+  return "s" + std::to_string(w.dice.below(4)) + "/k" + std::to_string(key);
 }
 
 std::string session_client::value_for(const std::string& key, std::uint64_t session) {

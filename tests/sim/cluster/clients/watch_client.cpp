@@ -69,7 +69,8 @@ void watch_client::begin_work() {
 
 void watch_client::write() {
   auto& w = board_.w;
-  const auto key = (w.dice.chance(1, 4) ? "w/lower/k" : "w/k") + std::to_string(w.dice.below(3));
+  const auto number = std::to_string(w.dice.below(3));
+  const auto key = (w.dice.chance(1, 4) ? "w/lower/k" : "w/k") + number;
   const auto length_ms = w.draw(1, 1'500);
   const auto kind = w.dice.below(10);
   kv::operation op;

@@ -167,7 +167,8 @@ bool watching_program::take(const kahuna::client::watch_batch& batch) {
 void ephemeral_writer::begin_work() {
   is_idle_ = false;
   auto& w = board_.w;
-  const auto key = (w.dice.chance(1, 5) ? "e/lower/k" : "e/k") + std::to_string(w.dice.below(3));
+  const auto number = std::to_string(w.dice.below(3));
+  const auto key = (w.dice.chance(1, 5) ? "e/lower/k" : "e/k") + number;
   const auto length_ms = w.draw(1, 1'500);
   const auto kind = w.dice.below(10);
   constexpr auto space = kv::durability::ephemeral;
