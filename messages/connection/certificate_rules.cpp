@@ -25,11 +25,6 @@ bool may_be(const security::identity& owner, node_id node, const routing::partit
   return member != nullptr ? member->name == owner.name : !is_removed(owner, map);
 }
 
-bool is_removed(const security::identity& owner, const routing::partition_map& map) {
-  return owner.kind == security::owner_kind::node && routing::find_member(map, owner.name) == nullptr &&
-         std::any_of(map.former.begin(), map.former.end(), [&](const auto& gone) { return gone.name == owner.name; });
-}
-
 std::optional<refusal> check_owner(const security::identity& owner, const hello& said, const routing::partition_map& map) {
   if (said.role == connection_role::client)
     return is_removed(owner, map) ? std::optional(refusal_of_removed(owner)) : std::nullopt;

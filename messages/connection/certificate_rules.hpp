@@ -4,6 +4,7 @@
 //   a node   speak to nodes, only for itself; as a client it may join its cluster and observe, until it is removed from it
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -17,7 +18,10 @@ namespace kahuna::messages {
 std::optional<refusal> check_owner(const security::identity& owner, const hello& said, const routing::partition_map& map);
 
 // Whether a node of this name was removed, and not added again.
-bool is_removed(const security::identity& owner, const routing::partition_map& map);
+inline bool is_removed(const security::identity& owner, const routing::partition_map& map) {
+  return owner.kind == security::owner_kind::node && routing::find_member(map, owner.name) == nullptr &&
+         std::any_of(map.former.begin(), map.former.end(), [&](const auto& gone) { return gone.name == owner.name; });
+}
 
 // Whether the node is the owner, or may prove to be: it is not in the map, and the owner was not removed.
 bool may_be(const security::identity& owner, node_id node, const routing::partition_map& map);

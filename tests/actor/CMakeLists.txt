@@ -6,8 +6,9 @@ kahuna_test(actor_replica_group
 kahuna_test(actor_simulation
   SOURCES actor_simulation_test.cpp actor_cluster.cpp
     ../sim/cluster/clients/append_client.cpp ../sim/cluster/clients/client.cpp ../sim/cluster/clients/exchange.cpp
+    ../sim/cluster/clients/client_library.cpp ../sim/cluster/clients/client_network.cpp
     ../sim/cluster/history.cpp ../sim/cluster/network.cpp ../sim/cluster/choices.cpp ../sim/cluster/options.cpp ../sim/cluster/world.cpp
-  DEPENDS checkers actors LINK CAF::io PRECOMPILE client_test LABELS actor TIMEOUT 180)
+  DEPENDS checkers actors client LINK CAF::io PRECOMPILE client_test LABELS actor TIMEOUT 180)
 # Users and rights on three nodes, and at a gateway.
 kahuna_test(actor_access
   SOURCES cluster_access_test.cpp client_rights_test.cpp

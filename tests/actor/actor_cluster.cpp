@@ -321,12 +321,16 @@ void actor_cluster::carry(node_id from, node_id to, const raft::leadership_quest
 }
 
 void actor_cluster::take_replies(int node, const partition_replies& replies) {
-  for (const auto& said : replies.replies) {
-    const auto partition = partition_asked(said.origin);
-    if (!partition) continue;
-    const auto& leader = at(node).leaders[*partition];
-    reply(node, said.origin, {said.response, at(node).clock->now(), {}, leader.leader, leader.term});
+  for (const auto& said : replies.replies) reply(node, said.origin, {said.response, at(node).clock->now(), {}});
+}
+
+node_view actor_cluster::view_of(int node) {
+  node_view view{map_, {}};
+  for (std::uint32_t p = 0; p < map_.partitions; ++p) {
+    const auto& heard = at(node).leaders[partition_id{p}];
+    view.leaders.push_back({partition_id{p}, heard.term, heard.leader});
   }
+  return view;
 }
 
 void actor_cluster::ask_for_manager(int node, const manager_requests& asked, const transaction_manager_handle& manager) {

@@ -24,6 +24,9 @@ class actor_cluster final : public exchange {
   ~actor_cluster() override;
 
   std::size_t node_count() const override { return nodes_.size(); }
+  std::uint64_t life_of(int node) override { return at(node).is_up ? at(node).life : 0; }
+  node_view view_of(int node) override;
+  void complete_welcome(int node, messages::welcome& said) override { said.now = at(node).clock->told_to_clients(); }
   // What happens in virtual time, and what follows from it; now and then not all at once, as on a machine that is busy.
   void run_until(std::int64_t until_us);
 

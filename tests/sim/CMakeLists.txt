@@ -22,6 +22,8 @@ add_library(kahuna_cluster_simulation STATIC ${cluster_simulation_sources}
   # Parts of the client library, which itself links no planted bugs.
   ${PROJECT_SOURCE_DIR}/client/history_pin.cpp ${PROJECT_SOURCE_DIR}/client/internal/watch_core.cpp
   ${PROJECT_SOURCE_DIR}/client/cluster_overview.cpp ${PROJECT_SOURCE_DIR}/client/shell/output/cluster_verdict.cpp
+  ${PROJECT_SOURCE_DIR}/client/internal/client_core.cpp ${PROJECT_SOURCE_DIR}/client/internal/client_identity.cpp
+  ${PROJECT_SOURCE_DIR}/client/internal/replica_choice.cpp
   # Likewise of the node.
   ${PROJECT_SOURCE_DIR}/node/recovery/applied_logs.cpp)
 target_link_libraries(kahuna_cluster_simulation PUBLIC kahuna_checkers kahuna_simulation kahuna_planted_core_replica kahuna_planted_backup)

@@ -380,11 +380,7 @@ void cluster_simulation::settle(std::int64_t patience) {
   if (world_.options.hangs_at_the_end) hang_a_disk();
   deadline += world_.now() - served_at;
   world_.run_until(world_.now() + 500 * ms);
-  for (auto& c : clients_) {
-    // A client that was never answered knows only the founders, which may all be gone by now.
-    if (world_.options.has_members()) c->learn(board_.newest_map());
-    c->stop();
-  }
+  for (auto& c : clients_) c->stop();
   run_until(deadline, "a client has no end", [&] {
     for (const auto& c : clients_)
       if (!c->is_idle()) return false;
@@ -399,7 +395,6 @@ void cluster_simulation::settle(std::int64_t patience) {
     return true;
   });
 
-  auditor_->learn(board_.newest_map());
   // What is there at the end, of every key.
   for (int i = 0; i < world_.options.keys; ++i) {
     const auto key = register_client::key_name(i);

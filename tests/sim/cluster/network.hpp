@@ -1,5 +1,5 @@
 // The network of a simulated cluster: what it does to a message. Between nodes links can be cut, in one direction too, and be slow;
-// clients are never cut off. Nothing is in order.
+// operators are never cut off. Nothing is in order. The connections of clients are in clients/client_library.hpp.
 #pragma once
 
 #include <map>
@@ -11,7 +11,7 @@ namespace kahuna::testing {
 
 class network {
  public:
-  // Of clients.
+  // Of operators.
   static constexpr int outside = -1;
 
   explicit network(world& w) : world_(w) {}

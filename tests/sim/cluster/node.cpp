@@ -287,13 +287,8 @@ void node::send_to_node(node_id to, std::function<void(node&)> what) {
 
 void node::reply(std::uint64_t origin, kv::operation_response response) {
   if (kahuna::replica::is_from_system(origin)) return members_->take_system_answer(origin & ~kahuna::replica::system_origin, response);
-  const auto partition = board_.partition_asked(origin);
   const auto era = eras_.find(origin);
-  if (!partition) return;
-  const auto leader = leader_of(*partition);
-  board_.reply(number_, origin,
-               {std::move(response), clock_->told_to_nodes(), era == eras_.end() ? term_id{} : era->second, leader.leader, leader.term,
-                board_.w.options.has_members() ? members_->map() : nullptr});
+  board_.reply(number_, origin, {std::move(response), clock_->told_to_nodes(), era == eras_.end() ? term_id{} : era->second});
 }
 
 void node::refuse(std::uint64_t origin, partition_id partition) {
@@ -438,6 +433,15 @@ void switchboard::arrive(int to, partition_id partition, kv::partition_request r
     auto* r = asked.find_replica(partition);
     r != nullptr ? r->take_operations({std::move(arrived)}) : asked.refuse(arrived.origin, partition);
   });
+}
+
+node_view switchboard::view_of(int number) {
+  node_view view{*at(number).known_map(), {}};
+  for (std::uint32_t p = 0; p < view.map.partitions; ++p) {
+    view.leaders.push_back(at(number).leader_of(partition_id{p}));
+    view.leaders.back().partition = partition_id{p};
+  }
+  return view;
 }
 
 map_pointer switchboard::newest_map() const {

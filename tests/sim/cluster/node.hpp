@@ -56,6 +56,8 @@ class node {
   bool is_gone() const { return is_gone_; }
   bool is_paused() const { return is_paused_; }
   bool is_due_to_start() const;
+  std::uint64_t life() const { return life_; }
+  void complete_welcome(messages::welcome& said);
 
   // --- node_meetings.cpp: where nodes compare by which data directories they know the others
   // Is started by nothing but start_in().
@@ -68,6 +70,8 @@ class node {
   void begin_with_an_empty_directory();
   // Its operator knows that it never had another disk (--first-start), so it does not wait for a founder that is lost.
   void start_as_new();
+  // Whether the two have met in these lives, and both have that on disk. If not they begin to.
+  bool has_met(node& other);
 
   // Happens so much later in this life of the process, not while it is stopped.
   void post(std::int64_t delay_us, event what, code_place where = {});
@@ -171,8 +175,6 @@ class node {
 
   // --- node_meetings.cpp
   void begin_meetings();
-  // Whether the two have met in these lives, and both have that on disk. If not they begin to.
-  bool has_met(node& other);
   void meet_all();
   void take_met(const node& other, const std::vector<routing::acquaintance>& told);
   // What comes before a message. False: the two do not agree any more, and the message is not taken.
@@ -261,6 +263,9 @@ class switchboard final : public exchange {
   explicit switchboard(world& shared) : exchange(shared) {}
 
   std::size_t node_count() const override { return nodes.size(); }
+  std::uint64_t life_of(int number) override { return at(number).is_up() ? at(number).life() : 0; }
+  node_view view_of(int number) override;
+  void complete_welcome(int number, messages::welcome& said) override { at(number).complete_welcome(said); }
 
   // Of those that belong to it, the newest map that any of them goes by.
   map_pointer newest_map() const;
@@ -272,6 +277,9 @@ class switchboard final : public exchange {
 
  private:
   void arrive(int to, partition_id partition, kv::partition_request request, timestamp clock, std::int64_t budget_us) override;
+  void deliver(int number, event what) override { at(number).deliver(std::move(what)); }
+  bool is_connected(int from, int to) override { return exchange::is_connected(from, to) && at(from).has_met(at(to)); }
+  node& at(int number) { return *nodes[static_cast<std::size_t>(number)]; }
 };
 
 }  // namespace kahuna::testing

@@ -49,6 +49,12 @@ void node::begin_meetings() {
     known_->wait_for_others();
 }
 
+void node::complete_welcome(messages::welcome& said) {
+  said.now = clock_->told_to_clients();
+  said.incarnation = incarnation_of(id(), directories_);
+  said.known = known_->all();
+}
+
 void node::start_as_new() {
   is_known_to_be_new_ = true;
   if (!is_up() || takes_part()) return;

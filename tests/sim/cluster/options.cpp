@@ -71,7 +71,8 @@ class option_drawer {
     o_.attempt_ms = choose_.has("attempts", 1, 2) ? choose_.number("attempts", 100, 1'200) : 300;
     o_.follower_percent = choose_.sometimes("followers", unless(is_plain_, {1, 2}), 20, 100);
     if (o_.follower_percent != 0) o_.expiry_clients = choose_.sometimes("expiries", unless(is_plain_, {1, 3}), 1, 2);
-    o_.forget_percent = choose_.sometimes("forget", {1, 2}, 1, 60);
+    o_.one_node_percent = choose_.sometimes("one_node", {1, 2}, 1, 60);
+    o_.short_timeout_percent = choose_.sometimes("short_timeouts", unless(is_plain_, {1, 4}), 1, 10);
   }
 
   void draw_network() {
@@ -203,7 +204,7 @@ cluster_options cluster_options::drawn_from(std::uint64_t seed, std::string_view
   if (options.nodes > 7 || options.nodes < options.replication)
     throw std::invalid_argument("the number of nodes is out of range; give at most 7, and at least as many as there are replicas");
   if (std::max({options.loss_percent, options.double_percent, options.late_percent, options.stall_percent, options.strike_percent,
-                options.move_strike_percent, options.ephemeral_percent, options.forget_percent, options.follower_percent, options.drift_percent}) > 100)
+                options.move_strike_percent, options.ephemeral_percent, options.one_node_percent, options.short_timeout_percent, options.follower_percent, options.drift_percent}) > 100)
     throw std::invalid_argument("a percentage is too high; give at most 100");
   return options;
 }
@@ -229,8 +230,8 @@ std::string cluster_options::describe() const {
   out << "seed " << seed << ": " << nodes << " nodes, " << partitions << " partitions, reads by "
       << (reads == raft::read_mode::lease ? "lease" : "read-index") << ", tick " << tick_ms << " ms, small bounds " << has_small_bounds
       << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes, slices of " << slice_keys << "; clients " << register_clients << '+' << append_clients << '+' << whole_clients << (has_redis ? " with Redis" : "") << " keys " << keys
-      << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms forget "
-      << forget_percent << "% reads at followers " << follower_percent << "% expiries " << expiry_clients << "; delay "
+      << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms through one node "
+      << one_node_percent << "% short timeouts " << short_timeout_percent << "% reads at followers " << follower_percent << "% expiries " << expiry_clients << "; delay "
       << delay_ms_max << " ms loss " << loss_percent << "% doubled " << double_percent << "% late " << late_percent << "% slow links "
       << slow_interval_ms << " cuts " << cut_interval_ms << "; disk " << disk_ms_max << " ms stalls " << stall_percent << "% sync errors "
       << sync_error_per_10k << "/10k hang " << hang_interval_ms << (hangs_at_the_end ? " and at the end" : "") << " full " << full_interval_ms << " flush " << flush_interval_ms << "; drift " << drift_percent << "% skew " << skew_ms_max << " ms jumps "

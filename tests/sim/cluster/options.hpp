@@ -33,13 +33,14 @@ struct cluster_options {
   int whole_clients = 0;  // their transactions come in one request
   bool has_redis = false;  // they use lists in a database of the Redis port, also by its commands
   int keys = 4;
-  int follower_percent = 0;  // of the reads that a follower may answer, those that go to any node
+  int follower_percent = 0;  // of the pieces of work, those that use a library which reads at the replicas in its zone
   int expiry_clients = 0;
   int ephemeral_percent = 15;  // of the operations on single keys
   int optimistic_percent = 50;
   int think_ms_max = 30;
   int attempt_ms = 300;  // that a client waits before it asks again
-  int forget_percent = 0;  // of the operations are asked by a client as if it had just connected, and had heard of no leader
+  int one_node_percent = 0;  // of the pieces of work, those that use a library with only one connection
+  int short_timeout_percent = 0;  // of the operations, those whose timeout is at most 100 ms
 
   // --- network
   int delay_ms_max = 3;

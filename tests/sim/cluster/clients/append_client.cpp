@@ -130,7 +130,7 @@ void append_client::next_step() {
     const bool is_over = !o.response || failure != nullptr || is_refused || std::holds_alternative<kv::rollback_response>(*o.response);
     if (is_over) {
       // Only of a commit can it be unknown whether it was done.
-      const bool is_known = !is_commit || is_refused || (failure != nullptr && failure->code == errc::aborted);
+      const bool is_known = !is_commit || is_refused || (failure != nullptr ? failure->code == errc::aborted : !o.may_be_applied);
       return end_work(is_known ? ending::aborted : ending::unknown);
     }
     heard_ = kv::digest_of(heard_, *o.response);

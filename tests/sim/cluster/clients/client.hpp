@@ -1,5 +1,5 @@
-// Clients of a simulated cluster. Each does one thing after another: asks, asks again under the same identity until it is
-// answered or its patience ends, and records what came of it.
+// Clients of a simulated cluster. Each does one thing after another: it submits an operation to the client library, and records
+// what came of it.
 #pragma once
 
 #include <functional>
@@ -10,18 +10,21 @@
 #include <vector>
 
 #include "core/base/clocks/hlc.hpp"
-#include "core/base/clocks/time_estimate.hpp"
 #include "tests/checkers/append_history.hpp"
 #include "tests/sim/cluster/clients/exchange.hpp"
 #include "tests/sim/cluster/history.hpp"
 
 namespace kahuna::testing {
 
+class client_library;
+
 // How an operation ended for the client that asked it.
 struct outcome {
-  std::optional<kv::operation_response> response;  // nothing: unknown
+  std::optional<kv::operation_response> response;  // nothing: no partition has judged it, as far as the client knows
+  bool may_be_applied = false;                     // without a response: what the library says, which the checkers believe
   term_id era;          // of the leadership that answered
   term_id meant_for;    // of an ephemeral write: the leadership that it was sent to
+  timestamp issued_at;
 };
 
 class client {
@@ -32,7 +35,6 @@ class client {
   virtual void begin_work() = 0;
   // Ends with what it is at.
   void stop() { is_working_ = false; }
-  void learn(std::shared_ptr<const routing::partition_map> map);
   bool is_idle() const { return is_idle_; }
 
   using outcome_handler = std::function<void(const outcome&)>;
@@ -41,35 +43,16 @@ class client {
  protected:
   void rest();
   std::uint64_t wall_ms() const;
-  timestamp estimated_now() const;
 
   exchange& board_;
   const std::uint64_t id_;
   hlc clock_;  // the highest stamp that it has heard of
-  time_estimate time_;
   bool is_working_ = true;
   bool is_idle_ = true;
 
  private:
-  struct under_way {
-    partition_id partition;
-    kv::partition_request request;
-    std::int64_t deadline;
-    std::int64_t wait_us = 0;
-    bool may_be_applied = false;
-    outcome_handler done;
-  };
-  void attempt(std::shared_ptr<under_way> r);
-
-  struct known_leader {
-    node_id node;
-    term_id term;
-  };
-  int draw_node();
-
-  std::map<partition_id, known_leader> leaders_;
-  std::shared_ptr<const routing::partition_map> map_;  // the newest that it has heard of, where members change
-  std::uint64_t next_sequence_ = 1;
+  client_library* own_ = nullptr;     // opened by the first operation that needs it
+  client_library* shared_ = nullptr;  // set if the present piece of work uses a library together with other clients
 };
 
 // Sets, deletes and reads single keys, conditionally or not, of both durabilities.

@@ -17,7 +17,7 @@ void count_client::begin_work() {
     if (added != nullptr && !added->is_added) throw violation("counter " + key + " has no room for one more");
     if (added != nullptr)
       history.answered.push_back({added->number, began, board_.w.now()});
-    else
+    else if (o.may_be_applied)
       ++history.unknown;
     rest();
   });

@@ -15,17 +15,15 @@ void lock_client::begin_work() {
   is_idle_ = false;
   key_ = "lock" + std::to_string(id_) + '-' + std::to_string(next_lock_++);
   length_us_ = board_.w.draw(300, 4'000) * ms;
-  // A client that has only heard from a node whose machine stood still believes that it is earlier.
-  const auto late_ms = clock_.last() == timestamp{}
-                           ? 0
-                           : static_cast<std::int64_t>(wall_ms()) - static_cast<std::int64_t>(unix_ms(estimated_now()));
-  asked_at_ = board_.w.now() - std::max<std::int64_t>(0, late_ms) * ms;
+  asked_at_ = board_.w.now();
   ask(kv::set_request{.key = key_, .value = "held", .if_absent = true, .expires_ms = length_us_ / ms}, patience_us,
-      [this](const outcome& o) {
+      [this, asked_ms = static_cast<std::int64_t>(wall_ms())](const outcome& o) {
         const auto* set = o.response ? std::get_if<kv::set_response>(&*o.response) : nullptr;
         if (set == nullptr) return rest();
         if (!set->is_set) throw violation("lock " + key_ + " is held, although only its client asks for it");
         granted_at_ = board_.w.now();
+        // A library that has only heard from a node whose machine stood still believes that it is earlier.
+        asked_at_ -= std::max<std::int64_t>(0, asked_ms - static_cast<std::int64_t>(unix_ms(o.issued_at))) * ms;
         look();
       });
 }

@@ -134,7 +134,7 @@ void whole_client::take(const outcome& o) {
   const auto* failure = o.response ? std::get_if<error>(&*o.response) : nullptr;
   if (failure != nullptr && failure->code != errc::aborted) throw violation(work_.note + " is answered: " + failure->message);
   if (!o.response || failure != nullptr) {
-    work_.ended_as = failure != nullptr ? ending::aborted : ending::unknown;
+    work_.ended_as = o.may_be_applied ? ending::unknown : ending::aborted;
     return history_.add(std::move(work_));
   }
   if (const auto* all = std::get_if<kv::run_and_commit_response>(&*o.response)) {
