@@ -84,7 +84,7 @@ transfer_report restore_state(client::client& connection, const restore_command&
                               const stop_signals& signals, const std::function<std::optional<error>()>& begin);
 
 // Returns the report of a backup or restore that ended with an error.
-transfer_report ended_by(const error& why);
+inline transfer_report ended_by(const error& why) { return {std::string(to_string(why.code)) + ": " + why.message, false}; }
 // "1,204 keys"
 std::string number_of(std::uint64_t count, const std::string& what);
 

@@ -1,162 +1,54 @@
-// `cluster move`: hands the service of a cluster over to its standby (docs/internals/membership.md).
-//
-// The command remembers nothing, and every step may be repeated. The move is decided by one change of the first cluster's
-// partition map. The standby is opened only after that, and the move can be cancelled only before it.
-// Once the standby also has the ephemeral keys, a hash of its identity replaces the move's number. A repeated command knows by
-// this whether a cluster that it finds open has everything.
+// `cluster move`: gives the steps of the move (move_steps.hpp) real clusters and a real folder.
 #include <algorithm>
-#include <chrono>
-#include <thread>
 #include <utility>
 
 #include "cli/progress.hpp"
-#include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/bulk_writer.hpp"
+#include "cli/transfer/move_steps.hpp"
 #include "client/internal/machine.hpp"
 #include "client/shell/cluster_description.hpp"
-#include "client/shell/cluster_mode.hpp"
-#include "client/shell/standby.hpp"
-#include "core/base/text/moment.hpp"
-#include "core/routing/hash_slices.hpp"
+#include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
 
 namespace {
 
-constexpr std::chrono::milliseconds move_look_interval{100};
-// A shorter wait is not worth a message.
-constexpr std::chrono::seconds quiet_wait_max{1};
-constexpr std::chrono::seconds standby_answers_within{3};
 constexpr std::uint32_t ephemeral_keys_a_page = 256;
 constexpr std::size_t ephemeral_bytes_under_way_max = 8 << 20;
 
-// Used only by the functions of this file: thrown and caught here.
-struct move_failure {
-  std::string message;
-};
-
-template <class T>
-T required(result<T> outcome) {
-  if (!outcome) throw move_failure{ended_by(outcome.error()).summary};
-  return std::move(*outcome);
-}
-
-class cluster_mover {
+class connected_means final : public move_means {
  public:
-  cluster_mover(client::client& first, client::client& standby, const move_command& order)
-      : first_(first), standby_(standby), order_(order), wait_(order.wait_ms) {}
-
-  transfer_report run() {
-    try {
-      move_ = required(inspect_patiently(first_)).move;
-      if (move_.has_begun() && move_.to != order_.to) return {move_.text() + "; repeat the command with that address", false};
-      if (!move_.has_begun()) prepare();
-      if (!move_.is_decided) hand_over();
-      const auto receiver = routing::stable_hash(required(inspect_patiently(standby_)).identity);
-      promote(receiver);
-      // Another run of this command may have done the work.
-      if (move_.number != receiver && required(inspect_patiently(first_)).move.number != receiver)
-        return {order_.to +
-                    " is open, but not by this move: it is another cluster, or was promoted without the ephemeral keys; "
-                    "check its keys before you switch the programs to it",
-                false};
-      return {"the cluster has moved to " + order_.to + "; now switch the address that the programs use", true};
-    } catch (const move_failure& failure) {
-      if (move_.is_decided) return {failure.message + "\nthe move has not finished; repeat the command", false};
-      if (!move_.has_begun()) return {failure.message, false};
-      return {failure.message + "\nthe cluster may be closed; repeat the command, or open it again: cluster move cancel",
-              false};
-    }
+  // `standby` is nullptr for a cancellation.
+  connected_means(client::client& first, client::client* standby, backup_command saving)
+      : first_(first), standby_(standby), saving_(std::move(saving)) {
+    saving_.full_after_ms = INT64_MAX;
   }
 
- private:
-  // Finds mistakes while the first cluster still serves, and leaves little for the last backup.
-  void prepare() {
-    if (!is_folder(order_.backup.place))
-      throw move_failure{escape_text(order_.backup.place) + " is no folder; name the one that \"backup\" writes to"};
-    if (required(change_mode(first_, {})).mode == kv::partition_mode::restoring)
-      throw move_failure{"this cluster is a standby or is being restored; connect to the cluster that serves the programs"};
-    if (required(inspect_patiently(first_)).level < routing::planned_move::level_min)
-      throw move_failure{"a node of this cluster runs an older release; upgrade all nodes first"};
-    standby_state();
-    // These need the rights of an administrator, and change nothing.
-    required(first_.change_members(routing::change_move{}));
-    required(take_standby_step(standby_, {kv::standby_step::withdraw_promotion}));
-    refuse_lasting_holders();
-    copy_persistent_keys();
+  mode_channel modes(move_side side) override { return at(side); }
+  client::cluster_overview inspect(move_side side) override { return required(inspect_patiently(at(side))); }
+  timestamp read_clock(move_side side) override { return required(at(side).read_clock()); }
+  result<client::cluster_overview> change_move(const routing::change_move& step) override {
+    return first_.change_members(step);
+  }
+  std::vector<kv::listed_lock> locks(std::uint32_t limit) override { return required(first_.locks({.limit = limit})).locks; }
+  std::vector<client::listed_session> sessions() override { return required(first_.sessions()); }
+  void say(const std::string& text) override { cli::say(text); }
+
+  void require_folder() override {
+    if (!is_folder(saving_.place))
+      throw move_failure{escape_text(saving_.place) + " is no folder; name the one that \"backup\" writes to"};
   }
 
-  void refuse_lasting_holders() {
-    const auto until_ms = unix_ms(required(first_.read_clock())) + order_.wait_ms;
-    for (const auto& lock : required(first_.locks()).locks)
-      for (const auto& holder : lock.holders)
-        if (holder.expires_at_ms > until_ms)
-          throw move_failure{"the lock " + escape_text(lock.name) + " is held until " + write_date(holder.expires_at_ms) +
-                             ", and neither cluster would serve before that; move once it is free, or allow a longer wait"};
-    for (const auto& session : required(first_.sessions()))
-      if (session.ttl >= wait_)
-        throw move_failure{
-            "a session has a TTL of " + std::to_string(session.ttl.count()) +
-            " ms, for which neither cluster would serve; end its program (see \"sessions\"), or allow a longer wait"};
-  }
-
-  void hand_over() {
-    standby_state();
-    if (!move_.has_begun()) record({order_.to, false, client::random_number()});
-    close_first();
-    say("the first cluster is closed");
-    // No session can be renewed and no lock claimed, so each holder has given up by the time that its lock ends here.
-    await([&] {
-      if (const auto held = required(first_.locks({.limit = 1})).locks; !held.empty())
-        return "the lock " + escape_text(held.front().name) + " to end";
-      return std::string(required(first_.sessions()).empty() ? "" : "the sessions to end");
-    });
-    copy_persistent_keys();
-    const auto standby = standby_state();
-    record({order_.to, true, move_.number, standby.reached, standby.source});
-  }
-
-  // A cancellation that has ended before a partition closes cannot open it, so this command has to. If a later move has closed
-  // the partition since, it refuses that.
-  void close_first() {
-    required(set_mode(first_, {.mode = kv::partition_mode::closed}));
-    // Unlike an inspection, these changes of nothing compare with the newest map.
-    const auto confirmed = first_.change_members(routing::change_move{move_, move_});
-    if (!confirmed && first_.change_members(routing::change_move{})) {
-      required(set_mode(first_, {.mode = kv::partition_mode::open}));
-      move_ = {};
-      throw move_failure{"another command has cancelled the move, and this cluster serves again"};
-    }
-    required(confirmed);
-  }
-
-  void record(const routing::planned_move& next) {
-    const routing::change_move step{move_, next};
-    move_.to = next.to;  // the step may be taken without an answer
-    required(first_.change_members(step));
-    move_ = next;
-  }
-
-  void copy_persistent_keys() {
-    auto saving = order_.backup;
-    saving.full_after_ms = INT64_MAX;
-    if (const auto saved = run_backup(first_, saving); !saved.is_complete) throw move_failure{saved.summary};
-    const auto found = required(find_backups({saving.place}));
-    const auto& newest = found.files()[required(found.files_for({})).back()];
-    await([&] {
-      const auto state = standby_state();
-      if (state.target != timestamp{} &&
-          !backup::is_same_cluster(newest.head, {.as_of = state.target, .formed_at_ms = state.source}))
-        throw move_failure{order_.to + " is the standby of another cluster; name the one that follows this folder"};
-      if (state.is_complete() && state.reached >= newest.head.as_of) return std::string();
-      return "\"restore FOLDER follow\" to restore " + escape_text(newest.name) + ", or its copy, into the standby";
-    });
+  backup::archived_file save_backup() override {
+    if (const auto saved = run_backup(first_, saving_); !saved.is_complete) throw move_failure{saved.summary};
+    const auto found = required(find_backups({saving_.place}));
+    return found.files()[required(found.files_for({})).back()];
   }
 
   // Backups do not have them.
-  void copy_ephemeral_keys() {
-    bulk_writer writes(standby_, ephemeral_keys_a_page, ephemeral_bytes_under_way_max, [] { return false; });
+  void copy_ephemeral_keys() override {
+    bulk_writer writes(*standby_, ephemeral_keys_a_page, ephemeral_bytes_under_way_max, [] { return false; });
     client::list_options asked{.space = kv::durability::ephemeral, .limit = ephemeral_keys_a_page};
     for (bool has_more = true; has_more;) {
       const auto now_ms = unix_ms(required(first_.read_clock()));
@@ -177,113 +69,33 @@ class cluster_mover {
     if (const auto failure = writes.finish()) throw move_failure{"ephemeral keys: " + ended_by(*failure).summary};
   }
 
-  void promote(std::uint64_t receiver) {
-    const auto modes = required(set_mode(standby_, {}));
-    if (!modes.front().standby.is_standby) {
-      if (!kv::has_guest(modes.front().mode) && modes.front().backups.saved_until >= move_.reached) return;
-      throw move_failure{order_.to + " does not serve this cluster's keys; see \"status\" there"};
-    }
-    const auto& standby = modes.front().standby;
-    if (standby.reached < move_.reached || !backup::is_same_cluster({.as_of = standby.reached, .formed_at_ms = standby.source},
-                                                                    {.as_of = move_.reached, .formed_at_ms = move_.source}))
-      throw move_failure{order_.to +
-                         " no longer has this cluster's last backup; let \"restore FOLDER follow\" restore it there"};
-    if (!is_promotion_unfinished(modes)) {
-      // Each cluster admits only one client, which may have been an earlier run of this command.
-      close_first();
-      required(set_mode(standby_, {.standby = {kv::standby_step::take_over}}));
-      copy_ephemeral_keys();
-      // Tokens of locks are times, and must go on rising.
-      await([&] {
-        return std::string(required(standby_.read_clock()) > standby.reached ? "" : "the standby's clock, which is slow");
-      });
-      record({move_.to, true, receiver, move_.reached, move_.source});
-    }
-    // The follower ends with success if it opens the standby itself. The standby has everything even if it does not.
-    if (std::holds_alternative<error>(promote_standby(standby_, standby_answers_within, false)))
-      required(open_standby(standby_));
-  }
-
-  kv::standby_state standby_state() {
-    const auto state = required(change_mode(standby_, {})).standby;
-    if (!state.is_standby && move_.has_begun())
-      throw move_failure{order_.to +
-                         " has been opened by another command, and may be serving without the last writes; stop it first"};
-    if (!state.is_standby)
-      throw move_failure{order_.to + " is no standby; name a cluster that \"restore FOLDER follow\" keeps current"};
-    return state;
-  }
-
-  // `awaited` returns what is still missing, or "".
-  void await(const std::function<std::string()>& awaited) const {
-    const auto began = std::chrono::steady_clock::now();
-    for (std::string told;; std::this_thread::sleep_for(move_look_interval)) {
-      const auto what = awaited();
-      if (what.empty()) return;
-      const auto waited = std::chrono::steady_clock::now() - began;
-      if (waited >= wait_) throw move_failure{"has waited in vain for " + what + "; find the cause, or allow a longer wait"};
-      if (waited >= quiet_wait_max && std::exchange(told, what) != what) say("waits for " + what);
-    }
-  }
+ private:
+  client::client& at(move_side side) { return side == move_side::first ? first_ : *standby_; }
 
   client::client& first_;
-  client::client& standby_;
-  const move_command& order_;
-  const std::chrono::milliseconds wait_;
-  routing::planned_move move_;
+  client::client* standby_;
+  backup_command saving_;
 };
-
-// Returns why the standby may be serving, or "" if it is seen not to.
-std::string doubt_about_standby(const routing::planned_move& move, client::client_options login) {
-  if (!move.has_begun()) return "";
-  auto doubt = move.text() + ", which may be serving";
-  if (move.is_decided) return doubt;
-  login.endpoints = {move.to};
-  login.timeout = login.connect_timeout = standby_answers_within;
-  auto standby = client::client::connect(std::move(login));
-  const auto seen = standby ? change_mode(*standby, {}) : standby.error();
-  if (!seen)
-    return doubt + ", and cannot be asked (" + seen.error().message + "); if it has its own certificates, add: certs FOLDER";
-  return kv::has_guest(seen->mode) ? "" : doubt;
-}
-
-transfer_report cancel_move(client::client& connection, client::client_options login, bool is_anyway) try {
-  const auto move = required(inspect_patiently(connection)).move;
-  const auto doubt = doubt_about_standby(move, std::move(login));
-  const bool may_serve = !doubt.empty();
-  if (may_serve && !is_anyway)
-    return {doubt + "; if you have stopped that cluster, give up its writes by adding: anyway", false};
-  const auto find_closed = [&] {
-    const auto modes = required(set_mode(connection, {}));
-    std::vector<partition_id> found;
-    for (std::uint32_t number = 0; number < modes.size(); ++number)
-      if (modes[number].mode == kv::partition_mode::closed) found.push_back(partition_id{number});
-    return found;
-  };
-  const auto closed = find_closed();
-  if (!move.has_begun() && closed.empty()) return {"this cluster is not moving", true};
-  // Only the client that has closed a partition last may open it. So a move that begins after the cancellation stays closed.
-  for (const auto one : closed) required(change_mode(connection, {.partition = one, .mode = kv::partition_mode::closed}));
-  required(connection.change_members(routing::change_move{move, {}}));
-  for (const auto one : closed) required(change_mode(connection, {.partition = one, .mode = kv::partition_mode::open}));
-  if (!find_closed().empty())
-    return {"a running \"cluster move\" has closed further partitions; end it, and repeat this command", false};
-  return {"the move is cancelled, and this cluster serves again" +
-              (may_serve ? "; make sure that " + move.to + " stays stopped" : ""),
-          true};
-} catch (const move_failure& failure) {
-  return {failure.message, false};
-}
 
 }  // namespace
 
 transfer_report move_cluster(client::client& connection, client::client_options login, const move_command& order) {
   if (!order.certs.empty()) login.certs = order.certs;
-  if (order.to.empty()) return cancel_move(connection, std::move(login), order.is_anyway);
+  const auto ask_standby = [&](const std::string& address) -> result<kv::mode_response> {
+    login.endpoints = {address};
+    login.timeout = login.connect_timeout = standby_answers_within;
+    auto standby = client::client::connect(login);
+    return standby ? change_mode(*standby, {}) : standby.error();
+  };
+  if (order.to.empty()) {
+    connected_means means(connection, nullptr, {});
+    return cancel_move(means, ask_standby, order.is_anyway);
+  }
   login.endpoints = {order.to};
   auto standby = client::client::connect(std::move(login));
   if (!standby) return {"cannot connect to the standby: " + standby.error().message, false};
-  return cluster_mover(connection, *standby, order).run();
+  connected_means means(connection, &*standby, order.backup);
+  return run_move(means, order, client::random_number());
 }
 
 }  // namespace kahuna::cli

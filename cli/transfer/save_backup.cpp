@@ -287,8 +287,6 @@ class saver {
 
 }  // namespace
 
-transfer_report ended_by(const error& why) { return {std::string(to_string(why.code)) + ": " + why.message, false}; }
-
 std::string number_of(std::uint64_t count, const std::string& what) {
   return with_commas(count) + " " + what + (count == 1 ? "" : "s");
 }

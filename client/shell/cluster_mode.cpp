@@ -10,27 +10,19 @@
 
 namespace kahuna::cli {
 
-std::uint32_t count_partitions(client::client& connection) {
-  // The client knows the partitions. Creating a watch without reading it sends nothing.
-  return static_cast<std::uint32_t>(connection.watch({.prefix = ""}).partitions().size());
-}
-
-result<kv::mode_response> change_mode(client::client& connection, const kv::mode_request& asked) {
-  auto answer = client::answer_as<kv::mode_response>(
-      client::wait_for<kv::operation_response>([&](auto done) { connection.submit(asked, std::move(done)); }));
+result<kv::mode_response> change_mode(const mode_channel& connection, const kv::mode_request& asked) {
+  auto answer = client::answer_as<kv::mode_response>(connection.send(asked).get());
   if (answer) return answer;
   return error{answer.error().code, "partition " + std::to_string(asked.partition.value) + ": " + answer.error().message};
 }
 
-result<std::vector<kv::mode_response>> set_mode(client::client& connection, const kv::mode_request& asked,
+result<std::vector<kv::mode_response>> set_mode(const mode_channel& connection, const kv::mode_request& asked,
                                                 std::uint32_t first) {
-  const auto partitions = count_partitions(connection);
   std::vector<std::future<kv::operation_response>> answers;
-  for (std::uint32_t number = first; number < partitions; ++number) {
+  for (std::uint32_t number = first; number < connection.partitions; ++number) {
     auto request = asked;
     request.partition = partition_id{number};
-    answers.push_back(
-        client::answer_of<kv::operation_response>([&](auto done) { connection.submit(std::move(request), std::move(done)); }));
+    answers.push_back(connection.send(request));
   }
   std::vector<kv::mode_response> modes;
   std::optional<error> failure;

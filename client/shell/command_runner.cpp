@@ -319,7 +319,8 @@ void command_runner::start(const request& asked, done_function done) {
     return locks_.run_aside([this] { return verify_cluster(connection_, notice_); }, std::move(done));
   if (command.what == inspection::promote)
     return locks_.run_aside([this, command] {
-      return promote_standby(connection_, command.wait_ms != 0 ? std::chrono::milliseconds(command.wait_ms) : promotion_wait, command.is_anyway);
+      const auto opened = promote_standby(connection_, command.wait_ms != 0 ? std::chrono::milliseconds(command.wait_ms) : promotion_wait, command.is_anyway);
+      return opened ? outcome(promote_answer{*opened}) : outcome(opened.error());
     }, std::move(done));
   if (command.what == inspection::top)
     return connection_.submit_load_inspection([rows = command.rows, done = std::move(done)](const result<client::cluster_overview>& overview) {

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <string>
-#include <thread>
 
-#include "client/shell/cluster_mode.hpp"
 #include "core/base/text/moment.hpp"
 
 namespace kahuna::cli {
@@ -22,7 +20,7 @@ error written_in_part(const kv::standby_state& standby) {
 }
 
 // Takes a step in the marked partitions other than partition 0.
-std::optional<error> step_others(client::client& connection, const std::vector<kv::mode_response>& modes,
+std::optional<error> step_others(const mode_channel& connection, const std::vector<kv::mode_response>& modes,
                                  kv::mode_request asked) {
   if (std::ranges::all_of(modes, [](const auto& mode) { return mode.standby.is_standby; })) {
     const auto done = set_mode(connection, asked, 1);
@@ -37,11 +35,11 @@ std::optional<error> step_others(client::client& connection, const std::vector<k
 }
 
 // Returns the moment at which the follower has opened the cluster; nullopt: it has not done so in time.
-result<std::optional<timestamp>> await_promotion(client::client& connection, std::chrono::milliseconds wait) {
-  const auto until = std::chrono::steady_clock::now() + wait;
+result<std::optional<timestamp>> await_promotion(const mode_channel& connection, std::chrono::milliseconds wait) {
+  const auto until = connection.now() + wait;
   auto seen = change_mode(connection, {.standby = {standby_step::want_promotion}});
-  while (seen && seen->standby.is_standby && std::chrono::steady_clock::now() < until) {
-    std::this_thread::sleep_for(promotion_look_interval);
+  while (seen && seen->standby.is_standby && connection.now() < until) {
+    connection.sleep(promotion_look_interval);
     seen = change_mode(connection, {});
     // The follower withdraws the wish to see whether this command still waits.
     if (seen && seen->standby.is_standby && !seen->standby.is_promotion_wanted)
@@ -62,7 +60,7 @@ result<std::optional<timestamp>> await_promotion(client::client& connection, std
 
 }  // namespace
 
-result<kv::standby_state> take_standby_step(client::client& connection, const kv::standby_order& order) {
+result<kv::standby_state> take_standby_step(const mode_channel& connection, const kv::standby_order& order) {
   const auto done = change_mode(connection, {.standby = order});
   return done ? result<kv::standby_state>(done->standby) : done.error();
 }
@@ -72,7 +70,7 @@ bool is_promotion_unfinished(const std::vector<kv::mode_response>& modes) {
          std::ranges::any_of(modes, [](const auto& mode) { return !mode.standby.is_standby; });
 }
 
-result<timestamp> open_standby(client::client& connection) {
+result<timestamp> open_standby(const mode_channel& connection) {
   // From here on no other client begins to write a backup.
   const auto standby = take_standby_step(connection, {standby_step::take_over});
   if (!standby) return standby.error();
@@ -87,7 +85,7 @@ result<timestamp> open_standby(client::client& connection) {
   return standby->reached;
 }
 
-outcome promote_standby(client::client& connection, std::chrono::milliseconds wait, bool is_anyway) {
+result<timestamp> promote_standby(const mode_channel& connection, std::chrono::milliseconds wait, bool is_anyway) {
   const auto modes = set_mode(connection, {});
   if (!modes) return modes.error();
   const auto& standby = modes->front().standby;
@@ -97,12 +95,11 @@ outcome promote_standby(client::client& connection, std::chrono::milliseconds wa
   if (is_anyway || is_promotion_unfinished(*modes)) {
     // A follower that is at work is not disturbed.
     if (!standby.is_complete()) return written_in_part(standby);
-    const auto opened = open_standby(connection);
-    return opened ? outcome(promote_answer{*opened}) : outcome(opened.error());
+    return open_standby(connection);
   }
   const auto opened = await_promotion(connection, wait);
   if (!opened) return opened.error();
-  if (*opened) return promote_answer{**opened};
+  if (*opened) return **opened;
   const auto now = change_mode(connection, {});
   if (!now) return now.error();
   if (!now->standby.is_complete()) return written_in_part(now->standby);

@@ -23,9 +23,8 @@ void tell_askable(const actor_node& n, const actor_node& other, bool is_askable)
 }  // namespace
 
 cluster_options actor_options_drawn_from(std::uint64_t seed) {
-  auto options = cluster_options::drawn_from(seed);
+  auto options = cluster_options::drawn_from(seed, "fixed");
   options.nodes = 3;
-  options.replication = 0;
   options.partitions = std::min(options.partitions, 2);
   options.ephemeral_percent = 0;
   options.has_small_bounds = true;

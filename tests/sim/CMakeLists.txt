@@ -24,9 +24,13 @@ add_library(kahuna_cluster_simulation STATIC ${cluster_simulation_sources}
   ${PROJECT_SOURCE_DIR}/client/cluster_overview.cpp ${PROJECT_SOURCE_DIR}/client/shell/output/cluster_verdict.cpp
   ${PROJECT_SOURCE_DIR}/client/internal/client_core.cpp ${PROJECT_SOURCE_DIR}/client/internal/client_identity.cpp
   ${PROJECT_SOURCE_DIR}/client/internal/replica_choice.cpp
+  # Likewise of `cluster move`.
+  ${PROJECT_SOURCE_DIR}/cli/transfer/move_steps.cpp ${PROJECT_SOURCE_DIR}/client/shell/cluster_mode.cpp
+  ${PROJECT_SOURCE_DIR}/client/shell/standby.cpp ${PROJECT_SOURCE_DIR}/client/shell/output/escape_text.cpp
   # Likewise of the node.
   ${PROJECT_SOURCE_DIR}/node/recovery/applied_logs.cpp)
-target_link_libraries(kahuna_cluster_simulation PUBLIC kahuna_checkers kahuna_simulation kahuna_planted_core_replica kahuna_planted_backup)
+target_link_libraries(kahuna_cluster_simulation PUBLIC kahuna_checkers kahuna_simulation kahuna_planted_core_replica kahuna_planted_backup
+  Threads::Threads)
 kahuna_precompile(kahuna_cluster_simulation api OPTIMIZED)
 if(KAHUNA_UNITY)
   kahuna_unite(kahuna_cluster_simulation)

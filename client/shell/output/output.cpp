@@ -10,7 +10,6 @@
 #include "client/shell/undo_command.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
-#include "core/base/text/utf8.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/coordination.hpp"
 #include "messages/json/transactions.hpp"
@@ -18,38 +17,6 @@
 namespace kahuna::cli {
 
 namespace {
-
-enum class backslash : std::uint8_t { doubled, kept };
-
-std::string escape(std::string_view bytes, backslash treatment) {
-  static constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  text.reserve(bytes.size());
-  while (!bytes.empty()) {
-    const auto length = utf8_sequence_bytes(bytes);
-    const auto first = static_cast<unsigned char>(bytes[0]);
-    // U+0080 to U+009F are control characters too, and terminals obey some of them.
-    const bool is_c1 = length == 2 && first == 0xc2 && static_cast<unsigned char>(bytes[1]) < 0xa0;
-    if (bytes[0] == '\\') {
-      text += treatment == backslash::doubled ? "\\\\" : "\\";
-    } else if (bytes[0] == '\n') {
-      text += "\\n";
-    } else if (bytes[0] == '\t') {
-      text += "\\t";
-    } else if (bytes[0] == '\r') {
-      text += "\\r";
-    } else if (length == 0 || is_c1 || first < 0x20 || first == 0x7f) {
-      for (const char c : bytes.substr(0, is_c1 ? 2 : 1)) {
-        const auto byte = static_cast<unsigned char>(c);
-        text += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
-      }
-    } else {
-      text.append(bytes.substr(0, length));
-    }
-    bytes.remove_prefix(is_c1 || length == 0 ? (is_c1 ? 2 : 1) : length);
-  }
-  return text;
-}
 
 // Tenths of a millisecond, the nearest. In integers, so that 0.25 and 0.35 round the same way everywhere.
 std::int64_t tenths_of_ms(std::chrono::microseconds elapsed) { return (elapsed.count() + 50) / 100; }
@@ -100,7 +67,7 @@ struct console_writer {
   }
 
   std::string operator()(const error& e) const {
-    return toned("error: " + std::string(to_string(e.code)) + ": " + escape(e.message, backslash::kept), tone::bad,
+    return toned("error: " + std::string(to_string(e.code)) + ": " + escape_text(e.message, backslash::kept), tone::bad,
                  style.are_errors_coloured) +
            "\n";
   }
@@ -557,8 +524,8 @@ std::string format_answer(const answer& a, const output_style& style, const json
 std::string format_caret(std::string_view line, std::size_t column) {
   constexpr std::size_t excerpt_columns = 36;  // on each side of the caret
   const auto at = std::min(column - 1, line.size());
-  auto before = escape(line.substr(0, at), backslash::kept);
-  auto after = escape(line.substr(at), backslash::kept);
+  auto before = escape_text(line.substr(0, at), backslash::kept);
+  auto after = escape_text(line.substr(at), backslash::kept);
   // From the place outwards, and never through the middle of a character.
   std::size_t cut = before.size();
   for (std::size_t columns = 0; cut > 0 && columns < excerpt_columns;)
@@ -587,7 +554,5 @@ std::string format_duration(std::uint64_t ms) {
   const auto rest = ms % unit->first / smaller->first;
   return std::to_string(ms / unit->first) + unit->second + (rest == 0 ? "" : " " + std::to_string(rest) + smaller->second);
 }
-
-std::string escape_text(std::string_view bytes) { return escape(bytes, backslash::doubled); }
 
 }  // namespace kahuna::cli

@@ -286,7 +286,8 @@ std::string format_elapsed(std::chrono::microseconds elapsed);
 std::string format_duration(std::uint64_t ms);
 
 // Text that cannot move a terminal's cursor or break a line: control characters and whatever is not UTF-8 become the
-// escapes of the command language (\n \t \r \xHH), and a backslash becomes two.
-std::string escape_text(std::string_view bytes);
+// escapes of the command language (\n \t \r \xHH), and a backslash becomes two unless it is to be kept.
+enum class backslash : std::uint8_t { doubled, kept };
+std::string escape_text(std::string_view bytes, backslash treatment = backslash::doubled);
 
 }  // namespace kahuna::cli

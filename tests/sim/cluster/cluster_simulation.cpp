@@ -6,6 +6,7 @@
 #include "core/base/check.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/routing/membership/placement.hpp"
+#include "tests/sim/cluster/clients/client_network.hpp"
 #include "tests/sim/cluster/clients/expiry_client.hpp"
 #include "tests/sim/cluster/clients/whole_client.hpp"
 #include "tests/sim/cluster/rescue_check.hpp"
@@ -21,14 +22,6 @@ constexpr std::int64_t patience_with_members_us = 60'000 * ms;
 
 partition_id nth_partition(int p) { return partition_id{static_cast<std::uint32_t>(p)}; }
 
-map_pointer form(const cluster_options& options) {
-  std::vector<std::pair<std::string, std::string>> founders;
-  for (int i = 1; i <= options.nodes; ++i) founders.emplace_back("n" + std::to_string(i), "n" + std::to_string(i) + ":1");
-  const auto replicas = options.has_members() ? options.replication : options.nodes;
-  return std::make_shared<const routing::partition_map>(
-      routing::form_cluster(founders, static_cast<std::uint32_t>(options.partitions), static_cast<std::uint32_t>(replicas)));
-}
-
 void throw_violation(const char* file, int line, const char* expression, const std::string& values) {
   throw violation("check failed: " + std::string(file) + ':' + std::to_string(line) + ": " + expression + ' ' + values);
 }
@@ -37,7 +30,7 @@ void throw_violation(const char* file, int line, const char* expression, const s
 
 cluster_simulation::cluster_simulation(const cluster_options& options, event_trace* trace) : world_(options) {
   world_.trace = trace;
-  const auto formed = form(options);
+  const auto formed = form_simulated_cluster(options, "n");
   for (int i = 0; i < options.nodes; ++i) board_.nodes.push_back(std::make_unique<node>(board_, i, formed, true));
   const auto nodes = static_cast<std::size_t>(options.nodes);
   if (options.is_formed_anew) {
@@ -55,6 +48,7 @@ cluster_simulation::cluster_simulation(const cluster_options& options, event_tra
   for (std::size_t i = nodes - static_cast<std::size_t>(options.never_started); i < nodes; ++i) board_.nodes[i]->end_for_good();
   for (auto& n : board_.nodes)
     if (!n->is_held_back() && !n->is_gone()) n->start();
+  if (options.has_standby) standby_ = std::make_unique<standby_site>(board_);
   std::uint64_t id = 100;
   for (int i = 0; i < options.register_clients; ++i) clients_.push_back(std::make_unique<register_client>(board_, ++id, history_));
   for (int i = 0; i < options.append_clients; ++i) clients_.push_back(std::make_unique<append_client>(board_, ++id, history_));
@@ -96,16 +90,6 @@ void cluster_simulation::add_etcd_clients(std::uint64_t& id) {
 
 // --- faults -------------------------------------------------------------------------------------------------------
 
-// About so often; 0: never.
-void cluster_simulation::every(int interval_ms, event what) {
-  if (interval_ms == 0) return;
-  world_.at(world_.draw(1, 2 * interval_ms) * ms, [this, interval_ms, what] {
-    if (!world_.is_faulty) return;
-    what();
-    every(interval_ms, what);
-  });
-}
-
 // Every other time one that leads something, whom it hurts most.
 node& cluster_simulation::victim() {
   auto& any = *board_.nodes[world_.dice.below(board_.nodes.size())];
@@ -118,30 +102,30 @@ node& cluster_simulation::victim() {
 
 void cluster_simulation::inject_faults() {
   const auto& options = world_.options;
-  every(options.crash_interval_ms, [this] { victim().crash(world_.draw(1, 800) * ms); });
-  every(options.pause_interval_ms, [this] { victim().pause(world_.draw(50, 1'500) * ms); });
-  every(options.machine_pause_interval_ms, [this] { victim().pause_machine(world_.draw(50, machine_pause_us_max / ms) * ms); });
-  every(options.cut_interval_ms, [this] {
+  world_.every(options.crash_interval_ms, [this] { victim().crash(world_.draw(1, 800) * ms); });
+  world_.every(options.pause_interval_ms, [this] { victim().pause(world_.draw(50, 1'500) * ms); });
+  world_.every(options.machine_pause_interval_ms, [this] { victim().pause_machine(world_.draw(50, machine_pause_us_max / ms) * ms); });
+  world_.every(options.cut_interval_ms, [this] {
     if (!board_.net.is_whole()) return;
     const auto& alone = victim();
     board_.net.cut_off(static_cast<int>(alone.id().value) - 1, static_cast<int>(board_.nodes.size()), world_.draw(100, 2'000) * ms);
   });
-  every(options.hang_interval_ms, [this] {
+  world_.every(options.hang_interval_ms, [this] {
     const auto length = world_.draw(100, world_.dice.chance(1, 3) ? 4'000 : 800) * ms;
     hangs_end_at_ = std::max(hangs_end_at_, world_.now() + length);
     victim().hang_disk(length);
   });
-  every(options.full_interval_ms, [this] {
+  world_.every(options.full_interval_ms, [this] {
     const auto length = world_.draw(100, 800) * ms;
     for (auto& n : board_.nodes)
       if (world_.dice.chance(2, 3)) n->fill_disk(length);
   });
-  every(options.slow_interval_ms, [this] {
+  world_.every(options.slow_interval_ms, [this] {
     const auto from = static_cast<int>(world_.dice.below(board_.nodes.size()));
     const auto to = static_cast<int>(world_.dice.below(board_.nodes.size()));
     board_.net.slow_down(from, to, world_.draw(0, 200) * ms);
   });
-  every(options.jump_interval_ms, [this] {
+  world_.every(options.jump_interval_ms, [this] {
     const auto& drawn = world_.options;
     if (drawn.lock_clients == 0) return board_.nodes[world_.dice.below(board_.nodes.size())]->set_wall_offset(world_.draw(-3'000, 3'000));
     if (drawn.wrong_clocks == 0) return;
@@ -149,7 +133,7 @@ void cluster_simulation::inject_faults() {
     auto& wrong = *board_.nodes[board_.nodes.size() - 1 - world_.dice.below(static_cast<std::uint64_t>(drawn.wrong_clocks))];
     wrong.set_wall_offset(world_.dice.chance(1, 3) ? 0 : world_.draw(-wrong_by_ms_max, wrong_by_ms_max));
   });
-  every(options.transfer_interval_ms, [this] {
+  world_.every(options.transfer_interval_ms, [this] {
     const auto to = node_id{static_cast<std::uint32_t>(world_.dice.below(board_.nodes.size())) + 1};
     auto& from = victim();
     if (!from.is_up() || from.is_paused()) return;
@@ -158,14 +142,14 @@ void cluster_simulation::inject_faults() {
     auto& asked = *board_.nodes[to.value - 1];
     if (world_.options.pause_interval_ms != 0 && world_.dice.chance(1, 3)) asked.pause(world_.draw(200, 700) * ms);
   });
-  every(options.lag_interval_ms, [this] {
+  world_.every(options.lag_interval_ms, [this] {
     auto& slow = victim();
     const auto length = world_.draw(100, 1'000) * ms;
     slow.slow_disk_down(world_.draw(5, 250) * ms, length);
   });
-  if (!options.has_members()) every(options.log_interval_ms, [this] { change_a_log(); });
-  every(options.member_interval_ms, [this] { changes_.want_something(); });
-  every(options.zone_interval_ms, [this] { changes_.move_to_another_zone(); });
+  if (!options.has_members()) world_.every(options.log_interval_ms, [this] { change_a_log(); });
+  world_.every(options.member_interval_ms, [this] { changes_.want_something(); });
+  world_.every(options.zone_interval_ms, [this] { changes_.move_to_another_zone(); });
   restart_the_crashed();
 }
 
@@ -282,13 +266,8 @@ void cluster_simulation::run_under_faults(std::int64_t length_us) {
 
 void cluster_simulation::heal() {
   world_.is_faulty = false;
-  board_.net.heal();
-  for (auto& n : board_.nodes) {
-    n->resume();
-    n->answer_disk();
-    n->empty_disk();
-    if (!n->is_up() && !n->is_gone() && !n->is_held_back()) n->start();
-  }
+  board_.heal();
+  if (standby_) standby_->heal();
 }
 
 // --- the end ------------------------------------------------------------------------------------------------------
@@ -307,6 +286,7 @@ void cluster_simulation::run_until(std::int64_t deadline, const char* what, cons
 
 std::string cluster_simulation::describe_all() {
   std::string states = world_.options.has_members() ? "\n  " + changes_.describe() : "";
+  if (standby_) states += "\n  " + standby_->describe();
   for (auto& n : board_.nodes) {
     if (!n->is_up()) states += "\n  node " + std::to_string(n->id().value) + (n->is_gone() ? " is gone" : " is down");
     if (!n->is_up()) continue;
@@ -377,6 +357,10 @@ void cluster_simulation::settle(std::int64_t patience) {
     return std::none_of(board_.nodes.begin(), board_.nodes.end(), [](const auto& n) { return n->has_former_data(); });
   });
   const auto served_at = world_.now();
+  if (standby_) {
+    run_until(world_.now() + patience_with_members_us, "the move has no end", [&] { return standby_->is_over(); });
+    world_.run_until(world_.now() + 1'000 * ms);
+  }
   if (world_.options.hangs_at_the_end) hang_a_disk();
   deadline += world_.now() - served_at;
   world_.run_until(world_.now() + 500 * ms);
@@ -395,6 +379,7 @@ void cluster_simulation::settle(std::int64_t patience) {
     return true;
   });
 
+  audit_libraries();
   // What is there at the end, of every key.
   for (int i = 0; i < world_.options.keys; ++i) {
     const auto key = register_client::key_name(i);
@@ -429,6 +414,20 @@ void cluster_simulation::settle(std::int64_t patience) {
   if (world_.options.ends_in_outage) audit_status();
 }
 
+void cluster_simulation::audit_libraries() {
+  const auto patience = std::max<std::int64_t>(5'000, 20 * world_.options.attempt_ms) * ms;
+  std::size_t asked = 0, served = 0;
+  for (const auto& library : board_.outside->libraries()) {
+    if (library->is_closed()) continue;
+    library->submit(kv::exists_request{.key = "any"}, patience, [&, number = asked++](const library_answer& got) {
+      if (const auto* failure = std::get_if<error>(&got.response))
+        throw violation("liveness: library " + std::to_string(number) + " is not served though nothing fails any more: " + failure->message + describe_all());
+      ++served;
+    });
+  }
+  run_until(world_.now() + patience + 1'000 * ms, "an operation has no end", [&] { return served == asked; });
+}
+
 void cluster_simulation::audit_coordination() {
   // The longest TTL by a slow clock, the delay after that, and time for a sweep.
   world_.run_until(world_.now() + (4'000 + coordination_history::delay_ms_max) * ms);
@@ -451,7 +450,8 @@ void cluster_simulation::audit_coordination() {
     if (got == nullptr) throw violation("liveness: key " + key + " can't be read");
     if (const auto wrong = find_violation(seen, got->is_found ? std::stoll(got->value.str()) : 0)) throw violation("counter " + key + ": " + *wrong);
   }
-  for (int p = 0; p < world_.options.partitions; ++p) watch_all_again(nth_partition(p));
+  // The history of keys does not move.
+  for (int p = 0; p < world_.options.partitions && !standby_; ++p) watch_all_again(nth_partition(p));
 }
 
 void cluster_simulation::watch_all_again(partition_id partition) {

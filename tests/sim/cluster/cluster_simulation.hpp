@@ -22,6 +22,7 @@
 #include "tests/sim/cluster/clients/moment_reader.hpp"
 #include "tests/sim/cluster/node.hpp"
 #include "tests/sim/cluster/options.hpp"
+#include "tests/sim/cluster/standby_site.hpp"
 #include "tests/sim/cluster/clients/session_client.hpp"
 #include "tests/sim/cluster/clients/watch_client.hpp"
 #include "tests/sim/cluster/clients/watching_program.hpp"
@@ -47,7 +48,6 @@ class cluster_simulation {
   std::int64_t now() const { return world_.now(); }
 
  private:
-  void every(int interval_ms, event what);
   void inject_faults();
   void change_a_log();
   void change_log(partition_id partition);
@@ -71,6 +71,8 @@ class cluster_simulation {
   // Asks until there is an answer.
   kv::operation_response ask_for_sure(kv::operation op, std::int64_t patience_us);
   void add_coordination_clients(std::uint64_t& id);
+  // Every instance of the client library is served, whatever it has heard of members and clusters before.
+  void audit_libraries();
   // When all sessions have fallen silent, every lock is to be had, and the whole list of changes is told.
   void audit_coordination();
   void watch_all_again(partition_id partition);
@@ -96,6 +98,7 @@ class cluster_simulation {
   std::vector<std::unique_ptr<client>> clients_;
   std::unique_ptr<register_client> auditor_;
   member_changes changes_{board_};
+  std::unique_ptr<standby_site> standby_;  // nullptr in most runs
   std::uint64_t log_changes_ = 0;
   std::int64_t hangs_end_at_ = 0;  // of disks, by the faults
   std::vector<std::size_t> former_;  // nodes that are to come back with what a former cluster has left

@@ -10,7 +10,9 @@
 #include "core/api/claim_wait.hpp"
 #include "core/base/check.hpp"
 #include "core/kv/coordination/paused_clock.hpp"
+#include "core/kv/mvcc/key_without_history.hpp"
 #include "core/kv/mvcc/lock_record.hpp"
+#include "core/kv/mvcc/mode_record.hpp"
 #include "core/routing/hash_slices.hpp"
 #include "messages/codec/portable_archive.hpp"
 
@@ -60,11 +62,15 @@ std::optional<ephemeral_write> effect_of(const kv::operation& op, timestamp issu
 
 }  // namespace
 
-coordination_history::coordination_history(const cluster_options& options)
+coordination_history::coordination_history(const cluster_options& options, coordination_history* first)
     : sessions(options.drift_percent),
+      claims(first != nullptr ? first->claims : own_claims_),
       copies(static_cast<std::uint32_t>(options.partitions)),
       is_asked_for_(options.has_coordination()),
-      has_backups_(options.backup_clients != 0) {
+      has_backups_(options.backup_clients != 0),
+      has_standby_(options.has_standby),
+      partitions_(static_cast<std::uint32_t>(options.partitions)),
+      first_number_(first != nullptr ? partitions_ : 0) {
   // New replicas may copy their state from one without a list of changes.
   if (options.has_members()) watches.allow_short_lists();
 }
@@ -90,13 +96,15 @@ void coordination_history::take_batch(partition_id partition, const kv::write_ba
   session_entry about_sessions{partition, proposed.by, proposed.at, now, {}, {}};
   for (const auto& written : batch.mutations) {
     if (written.key.starts_with(routing::etcd_prefix)) continue;  // not told to these watches
+    if (written.key == kv::mode_key) on_mode(partition, written.version);
     if (kv::is_lock_key(written.key)) {
       take_lock(partition, written, now);
       continue;
     }
     watches.take_written(partition, written);
     if (written.key.starts_with('s')) about_sessions.written.push_back(written);
-    if (!written.key.starts_with('f')) continue;
+    // A standby gets old tokens with the backups.
+    if (!written.key.starts_with('f') || (first_number_ != 0 && closed_.contains(partition))) continue;
     std::uint64_t token = 0;
     const auto text = written.version.value.view();
     std::from_chars(text.data(), text.data() + text.size(), token);
@@ -107,9 +115,18 @@ void coordination_history::take_batch(partition_id partition, const kv::write_ba
     for (const auto& part : batch.sessions->parts) {
       const bool is_alive = part.ended == timestamp{};
       about_sessions.parts.push_back({part.session, is_alive});
-      if (!is_alive) claims.take_session_end(partition, part.session);
+      if (!is_alive) claims.take_session_end(in_both(partition), part.session);
     }
   if (!about_sessions.parts.empty() || !about_sessions.written.empty()) sessions.take_entry(about_sessions);
+}
+
+void coordination_history::on_mode(partition_id partition, const kv::version& written) {
+  const auto record = kv::mode_record_of(written);
+  KAHUNA_CHECK(record.has_value());
+  if (kv::has_guest(record->mode))
+    closed_.insert(partition);
+  else
+    closed_.erase(partition);
 }
 
 void coordination_history::take_lock(partition_id partition, const kv::mutation& written, std::int64_t now) {
@@ -119,7 +136,7 @@ void coordination_history::take_lock(partition_id partition, const kv::mutation&
   for (const auto& one : record->holders)
     holders.push_back({{one.claim.session, one.claim.number}, one.seen.token, one.seen.mode, one.delay_ms});
   const std::string name(kv::lock_name(written.key));
-  claims.take_record(partition, name, holders, places, now, written.version.created, record->free_from_ms);
+  claims.take_record(in_both(partition), name, holders, places, now, written.version.created, record->free_from_ms);
   copies.take_lock(partition, {.kind = holders.empty() ? kv::change_kind::deleted : kv::change_kind::set,
                                .key = name,
                                .revision = written.version.revision,
@@ -146,7 +163,7 @@ void coordination_history::take_asked(partition_id partition, term_id leading, b
   const auto* asked = std::get_if<kv::claim_request>(&op);
   if (asked == nullptr) return;
   // A fast clock gains nothing.
-  waiting_claim waiting{{partition, leading},
+  waiting_claim waiting{{in_both(partition), leading},
                         std::string(kv::lock_name(asked->key)),
                         {asked->session.number, asked->number},
                         std::min(asked->asked_at, stamp),
@@ -208,6 +225,8 @@ timestamp coordination_history::acknowledged(partition_id partition) const {
 }
 
 std::string coordination_history::check(const copy_checker::left_keys& kept) {
+  // The other checkers know only one cluster.
+  if (has_standby_) return claims.check();
   for (const auto& [origin, asked] : asked_ephemeral_) copies.take_unsure(asked.of, key_of_write(asked.op), asked.stamp);
   copies.take_left_keys(kept);
   auto wrong = watches.check();

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -28,7 +29,8 @@ namespace kahuna::testing {
 
 class coordination_history {
  public:
-  explicit coordination_history(const cluster_options& options);
+  // `first`: the history of the cluster whose standby this one is. The two share one checker of locks.
+  coordination_history(const cluster_options& options, coordination_history* first);
 
   // How many may hold a counted lock.
   static constexpr std::uint32_t places = 2;
@@ -50,9 +52,12 @@ class coordination_history {
   // Returns the highest stamp of an acknowledged single write.
   timestamp acknowledged(partition_id partition) const;
 
+  // Returns how many partitions admit every client, by their committed entries.
+  std::size_t open_partitions() const { return partitions_ - closed_.size(); }
+
   watch_checker watches;
   session_checker sessions;
-  lock_checker claims;
+  lock_checker& claims;
   copy_checker copies;
   backup_checker backups;
 
@@ -81,14 +86,21 @@ class coordination_history {
     std::int64_t until = 0;
   };
 
+  partition_id in_both(partition_id partition) const { return partition_id{first_number_ + partition.value}; }
+  void on_mode(partition_id partition, const kv::version& written);
   void take_batch(partition_id partition, const kv::write_batch& batch, const proposal& proposed, std::int64_t now);
   void take_lock(partition_id partition, const kv::mutation& written, std::int64_t now);
   void take_let_go(const kv::operation& op);
   bool take_ephemeral_answer(partition_id partition, std::uint64_t origin, const kv::operation_response& response,
                              std::int64_t now);
 
+  lock_checker own_claims_;  // unused in a standby
   const bool is_asked_for_;
   const bool has_backups_;
+  const bool has_standby_;
+  const std::uint32_t partitions_;
+  const std::uint32_t first_number_;  // by which the checker of locks knows partition 0 of this cluster
+  std::set<partition_id> closed_;     // those that admit only one client
   std::map<std::tuple<partition_id, log_index, term_id>, proposal> proposals_;
   std::map<partition_id, log_index> taken_upto_;
   std::map<partition_id, timestamp> acknowledged_;

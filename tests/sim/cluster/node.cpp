@@ -5,6 +5,7 @@
 
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/api/operation_routing.hpp"
+#include "core/routing/membership/placement.hpp"
 
 namespace kahuna::testing {
 
@@ -16,7 +17,7 @@ constexpr disk_pace_options disk_options{std::chrono::milliseconds(300), std::ch
 }  // namespace
 
 node::node(switchboard& board, int number, map_pointer formed, bool is_founder)
-    : board_(board), number_(number), formed_(std::move(formed)), is_founder_(is_founder), remembered_(formed_), is_upgraded_(board.w.options.only_replaces), log_(board.w),
+    : board_(board), number_(number), formed_(std::move(formed)), is_founder_(is_founder), remembered_(formed_), is_upgraded_(board.w.options.only_replaces || board.w.options.has_standby), log_(board.w),
       directories_(board.w.options.never_started != 0 ? 0 : 1),
       clock_dice_(board.w.options.seed * 64 + static_cast<std::uint64_t>(number)),
       disk_pace_(disk_options) {
@@ -449,6 +450,24 @@ map_pointer switchboard::newest_map() const {
   for (const auto& n : nodes)
     if (n->known_map()->version > newest->version) newest = n->known_map();
   return newest;
+}
+
+void switchboard::heal() {
+  net.heal();
+  for (auto& n : nodes) {
+    n->resume();
+    n->answer_disk();
+    n->empty_disk();
+    if (!n->is_up() && !n->is_gone() && !n->is_held_back()) n->start();
+  }
+}
+
+map_pointer form_simulated_cluster(const cluster_options& options, const std::string& prefix) {
+  std::vector<std::pair<std::string, std::string>> founders;
+  for (int i = 1; i <= options.nodes; ++i) founders.emplace_back(prefix + std::to_string(i), prefix + std::to_string(i) + ":1");
+  const auto replicas = options.has_members() ? options.replication : options.nodes;
+  return std::make_shared<const routing::partition_map>(
+      routing::form_cluster(founders, static_cast<std::uint32_t>(options.partitions), static_cast<std::uint32_t>(replicas)));
 }
 
 }  // namespace kahuna::testing

@@ -260,7 +260,9 @@ class node {
 
 class switchboard final : public exchange {
  public:
-  explicit switchboard(world& shared) : exchange(shared) {}
+  // `first`: the cluster whose standby this one is.
+  explicit switchboard(world& shared, switchboard* first = nullptr)
+      : exchange(shared), coordination(shared.options, first != nullptr ? &first->coordination : nullptr) {}
 
   std::size_t node_count() const override { return nodes.size(); }
   std::uint64_t life_of(int number) override { return at(number).is_up() ? at(number).life() : 0; }
@@ -269,9 +271,11 @@ class switchboard final : public exchange {
 
   // Of those that belong to it, the newest map that any of them goes by.
   map_pointer newest_map() const;
+  // Ends the faults of the network and of all nodes.
+  void heal();
 
   observer watch;
-  coordination_history coordination{w.options};
+  coordination_history coordination;
   std::vector<std::unique_ptr<node>> nodes;
   std::int64_t logs_rest_until = 0;  // until then partitions stay in the logs that have them
 
@@ -281,5 +285,8 @@ class switchboard final : public exchange {
   bool is_connected(int from, int to) override { return exchange::is_connected(from, to) && at(from).has_met(at(to)); }
   node& at(int number) { return *nodes[static_cast<std::size_t>(number)]; }
 };
+
+// Returns the first map of a cluster whose founders' names begin with this prefix.
+map_pointer form_simulated_cluster(const cluster_options& options, const std::string& prefix);
 
 }  // namespace kahuna::testing

@@ -28,6 +28,7 @@ class option_drawer {
     if (choose_.has("coordination", is_plain_ ? 0 : 1, 4)) draw_coordination();
     draw_operators();
     if (choose_.has("etcd", is_plain_ ? 0 : 1, 12)) draw_etcd();
+    if (kind_ == "members" && choose_.has("standby", is_plain_ ? 0 : 1, 6)) draw_standby();
   }
 
  private:
@@ -176,6 +177,22 @@ class option_drawer {
     o_.etcd_watchers = choose_.sometimes("etcd_watches", {2, 3}, 1, 2);
   }
 
+  // A move raises revisions and drops the history, so only lists, counters and locks can be judged across it.
+  void draw_standby() {
+    o_.has_standby = true;
+    o_.standby_clock_lag_ms = choose_.sometimes("standby_lag", {1, 3}, 100, 3'000);
+    o_.cancel_interval_ms = choose_.sometimes("cancels", {1, 3}, 500, 3'000);
+    o_.kill_interval_ms = choose_.sometimes("kills", {1, 3}, 500, 3'000);
+    o_.switches_early = choose_.has("early_switch", 1, 3);
+    o_.is_move_given_up = choose_.has("given_up", 1, 6);
+    o_.claim_clients = choose_.sometimes("claims", {3, 4}, 2, 5);
+    o_.count_clients = choose_.number("counts", 1, 3);
+    o_.faults_ms = 10'000;
+    o_.register_clients = o_.expiry_clients = o_.watch_clients = o_.session_clients = o_.lock_programs = o_.ephemeral_programs = 0;
+    o_.revisions_max = o_.moment_readers = o_.mode_clients = o_.backup_clients = o_.etcd_writers = 0;
+    o_.has_redis = o_.verifies = o_.ends_in_outage = false;
+  }
+
   bool has_leases() const { return o_.reads == raft::read_mode::lease; }
   static choices::odds unless(bool is_excluded, choices::odds usual) { return is_excluded ? choices::odds{0, 1} : usual; }
 
@@ -245,6 +262,9 @@ std::string cluster_options::describe() const {
         << faults_ms << " ms";
   if (etcd_writers != 0)
     out << "; etcd's clients: " << etcd_writers << " write, " << etcd_lease_holders << " hold leases, " << etcd_watchers << " watch";
+  if (has_standby)
+    out << "; moves to a standby whose clock lags " << standby_clock_lag_ms << " ms, cancels " << cancel_interval_ms << " kills " << kill_interval_ms
+        << " early switch " << switches_early << " given up " << is_move_given_up;
   if (ends_in_outage) out << "; ends in an outage";
   if (verifies) out << "; replicas are verified";
   if (changes_factor) out << "; the replication factor changes";

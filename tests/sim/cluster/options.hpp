@@ -121,6 +121,14 @@ struct cluster_options {
   bool verifies = false;  // the operators of modes begin verifications instead
   int silence_ms = 0;          // that the driver of members bears with a node that is to get a replica
 
+  // --- a standby cluster, and the planned move to it
+  bool has_standby = false;
+  int standby_clock_lag_ms = 0;
+  int cancel_interval_ms = 0;     // a second operator runs `cluster move cancel` about so often
+  int kill_interval_ms = 0;       // an operator's command is killed about so often
+  bool switches_early = false;    // the programs' addresses lead to the standby before the move has finished
+  bool is_move_given_up = false;  // a move that is not decided when the faults end is cancelled
+
   bool has_members() const { return replication != 0; }
   // Nodes compare by which data directories they know the others before they talk.
   bool has_introductions() const { return is_formed_anew || never_started != 0 || replaces_founder || loses_joining; }

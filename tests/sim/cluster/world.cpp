@@ -10,6 +10,15 @@ void world::at(std::int64_t delay_us, event what, code_place where) {
   std::push_heap(heap_.begin(), heap_.end(), is_later);
 }
 
+void world::every(int interval_ms, event what, code_place where) {
+  if (interval_ms == 0) return;
+  at(draw(1, 2 * interval_ms) * 1'000, [this, interval_ms, what, where] {
+    if (!is_faulty) return;
+    what();
+    every(interval_ms, what, where);
+  }, where);
+}
+
 void world::run_until(std::int64_t until) {
   while (!heap_.empty() && heap_.front().at <= until) {
     std::pop_heap(heap_.begin(), heap_.end(), is_later);

@@ -34,6 +34,8 @@ class world {
   std::int64_t now() const { return now_; }
   // Events of the same time happen in the order in which they were put in.
   void at(std::int64_t delay_us, event what, code_place where = {});
+  // Repeats an event about so often while there are faults; 0: never.
+  void every(int interval_ms, event what, code_place where = {});
   void run_until(std::int64_t until);
 
   bool percent(int p) { return p > 0 && dice.chance(static_cast<std::uint64_t>(p), 100); }

@@ -121,9 +121,9 @@ void claim_client::take_back() {
   });
 }
 
-// Sometimes sends the claim again after its end.
+// Sometimes sends the claim again after its end. Another cluster would not know that it has ended.
 void claim_client::claim_late() {
-  if (!board_.w.dice.chance(1, 5)) return rest();
+  if (board_.w.options.has_standby || !board_.w.dice.chance(1, 5)) return rest();
   ask(asked_, timeout_of_claim_us, [this](const outcome&) { rest(); });
 }
 

@@ -43,6 +43,12 @@ void client_library::submit(kv::operation op, std::int64_t timeout_us, answer_ha
   if (!std::exchange(is_ticking_, true)) tick_while_busy();
 }
 
+void client_library::close() {
+  is_closed_ = true;
+  requests_.clear();
+  for (auto& [slot, one] : dialers_) one.current = nullptr;
+}
+
 void client_library::tick_while_busy() {
   world_.at(library_tick_us, [this] {
     core_.tick(now());
@@ -61,6 +67,7 @@ void client_library::honour_soon() {
 }
 
 void client_library::honour() {
+  if (is_closed_) return;
   core_.check_invariants();
   auto ready = core_.take_ready();
   for (auto& [slot, batch] : ready.send) send(dialers_.at(slot).current, std::move(batch));

@@ -41,6 +41,9 @@ class client_library {
 
   using answer_handler = std::function<void(library_answer)>;
   void submit(kv::operation op, std::int64_t timeout_us, answer_handler done);
+  // Ends its process: frames that are under way still arrive, and no request is answered.
+  void close();
+  bool is_closed() const { return is_closed_; }
   // Returns the highest stamp that a node has told it.
   timestamp observed() const { return observed_; }
   const kahuna::client::client_core& core() const { return core_; }
@@ -102,6 +105,7 @@ class client_library {
   timestamp observed_;
   bool is_honour_due_ = false;
   bool is_ticking_ = false;
+  bool is_closed_ = false;
 };
 
 }  // namespace kahuna::testing

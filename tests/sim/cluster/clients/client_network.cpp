@@ -30,6 +30,11 @@ client_library& client_network::open(kahuna::client::client_core_options options
 
 std::vector<std::string> client_network::usual_endpoints() {
   std::vector<std::string> endpoints;
+  if (world_.options.has_standby) {
+    const auto count = world_.draw(1, service_addresses);
+    for (int number = 0; number < count; ++number) endpoints.push_back(service_address(number));
+    return endpoints;
+  }
   if (const auto any = balance({}))
     for (const auto& member : any->cluster->view_of(any->node).map.members) endpoints.push_back(member.address);
   // All of these members may be replaced.

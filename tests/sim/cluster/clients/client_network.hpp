@@ -32,6 +32,10 @@ class client_network {
   client_library& through(int node);
   const std::vector<std::unique_ptr<client_library>>& libraries() const { return libraries_; }
 
+  void add_cluster(exchange& cluster) { clusters_.push_back({&cluster}); }
+  // Connections that are open stay where they are.
+  void switch_service(int number, exchange& to) { served_by_.at(static_cast<std::size_t>(number)) = &to; }
+
   static std::string zone_name(std::uint32_t number) { return "z" + std::to_string(number % zones); }
 
   // --- for libraries

@@ -1,0 +1,37 @@
+// Makes arbitrary bytes safe to show on a terminal.
+#include "client/shell/output/output.hpp"
+#include "core/base/text/utf8.hpp"
+
+namespace kahuna::cli {
+
+std::string escape_text(std::string_view bytes, backslash treatment) {
+  static constexpr std::string_view digits = "0123456789abcdef";
+  std::string text;
+  text.reserve(bytes.size());
+  while (!bytes.empty()) {
+    const auto length = utf8_sequence_bytes(bytes);
+    const auto first = static_cast<unsigned char>(bytes[0]);
+    // U+0080 to U+009F are control characters too, and terminals obey some of them.
+    const bool is_c1 = length == 2 && first == 0xc2 && static_cast<unsigned char>(bytes[1]) < 0xa0;
+    if (bytes[0] == '\\') {
+      text += treatment == backslash::doubled ? "\\\\" : "\\";
+    } else if (bytes[0] == '\n') {
+      text += "\\n";
+    } else if (bytes[0] == '\t') {
+      text += "\\t";
+    } else if (bytes[0] == '\r') {
+      text += "\\r";
+    } else if (length == 0 || is_c1 || first < 0x20 || first == 0x7f) {
+      for (const char c : bytes.substr(0, is_c1 ? 2 : 1)) {
+        const auto byte = static_cast<unsigned char>(c);
+        text += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+      }
+    } else {
+      text.append(bytes.substr(0, length));
+    }
+    bytes.remove_prefix(is_c1 || length == 0 ? (is_c1 ? 2 : 1) : length);
+  }
+  return text;
+}
+
+}  // namespace kahuna::cli
