@@ -8,6 +8,7 @@
 
 #include "client/shell/output/output.hpp"
 #include "client/shell/standby.hpp"
+#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/routing/hash_slices.hpp"
 
@@ -89,10 +90,11 @@ class cluster_mover {
     means_.say("the first cluster is closed");
     // No session can be renewed and no lock claimed, so each holder has given up by the time that its lock ends here.
     await([&] {
+      if (KAHUNA_PLANTED("move.locks_not_awaited")) return std::string();
       if (const auto held = means_.locks(1); !held.empty()) return "the lock " + escape_text(held.front().name) + " to end";
       return std::string(means_.sessions().empty() ? "" : "the sessions to end");
     });
-    copy_persistent_keys();
+    if (!KAHUNA_PLANTED("move.last_backup_left_out")) copy_persistent_keys();
     const auto standby = standby_state();
     record({order_.to, true, move_.number, standby.reached, standby.source});
   }

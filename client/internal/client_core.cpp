@@ -7,6 +7,7 @@
 #include "core/api/operation_routing.hpp"
 #include "core/api/validation.hpp"
 #include "core/base/refusals.hpp"
+#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/connection/certificate_rules.hpp"
 #include "messages/frame_table.hpp"
@@ -403,7 +404,7 @@ void client_core::node_lost(node_slot number, const error& reason, bool is_final
   for (const auto sequence : std::set<std::uint64_t>(slot.at)) {
     auto& request = requests_.at(sequence);
     const bool is_unsent = std::find(outbox.begin(), outbox.end(), sequence) != outbox.end();
-    request.may_be_applied |= !is_unsent && leaves_traces(request.op);
+    request.may_be_applied |= !is_unsent && leaves_traces(request.op) && !KAHUNA_PLANTED("client.broken_connection_applies_nothing");
     request.last_error = reason;
     leave_slot(sequence, request);
     waiting_.insert(sequence);

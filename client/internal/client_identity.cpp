@@ -10,6 +10,7 @@
 
 #include "client/internal/client_core.hpp"
 #include "core/base/refusals.hpp"
+#include "core/base/test_hooks/planted_bug.hpp"
 
 namespace kahuna::client {
 
@@ -76,7 +77,7 @@ void client_core::follow(node_slot number, const messages::welcome& said, instan
   for (const auto sequence : std::vector(waiting_.begin(), waiting_.end())) {
     auto& request = requests_.at(sequence);
     request.issued_at = {};
-    if (request.may_be_applied)
+    if (request.may_be_applied && !KAHUNA_PLANTED("client.write_repeated_in_another_cluster"))
       answer(sequence, error{errc::timeout, "the write may have been applied before this: " + why.message});
   }
   map_.reset();
@@ -89,7 +90,7 @@ void client_core::follow(node_slot number, const messages::welcome& said, instan
 void client_core::update_scouts(instant now) {
   for (node_slot number = 0; number < slots_.size(); ++number)
     if (slots_[number].is_scout) leave_moved(number);
-  if (!is_cluster_closed() || options_.is_pinned) return;
+  if (!is_cluster_closed() || options_.is_pinned || KAHUNA_PLANTED("client.stays_with_a_closed_cluster")) return;
   for (const auto& endpoint : options_.endpoints) {
     // A standby may open and close any number of times, so a scout takes the slot of its predecessor.
     const auto is_free = [&](const slot_state& slot) { return slot.is_scout && slot.is_left && slot.address == endpoint; };

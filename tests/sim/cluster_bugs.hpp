@@ -111,6 +111,11 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"transaction.whole_applied_twice", "a repeated script is run again", "whole"},
     {"transaction.refused_whole_keeps_writes", "a script that rolls back commits its writes", "whole"},
     {"transaction.refused_whole_not_kept", "a rollback is forgotten, and another attempt of the script commits", "whole"},
+    {"client.broken_connection_applies_nothing", "a write whose connection broke is reported as not applied", "fixed plain loss=12 short_timeouts=30"},
+    {"client.write_repeated_in_another_cluster", "a write that may have been applied is sent again to the cluster that the client follows to", "members plain calm standby member_changes=0 zones=0 claims=0 counts=3 loss=12 think=5 delay=3 disk=2 early_switch given_up=0 standby_lag=0 cancels=0 kills=0"},
+    {"client.stays_with_a_closed_cluster", "a client does not look where its addresses lead after its cluster has moved", "members plain calm standby member_changes=0 zones=0 given_up=0"},
+    {"move.locks_not_awaited", "the standby is opened while locks are held in the first cluster", "members plain calm standby member_changes=0 zones=0 claims=5 loss=0 late=0 delay=2 disk=2 given_up=0 standby_lag=0"},
+    {"move.last_backup_left_out", "the standby lacks the writes that were acknowledged just before the first cluster closed", "members plain calm standby member_changes=0 zones=0 given_up=0"},
 };
 
 }  // namespace kahuna::testing
