@@ -44,6 +44,8 @@ void client::ask(kv::operation op, std::int64_t patience, outcome_handler done) 
   auto& w = board_.w;
   if (shared_ == nullptr && own_ == nullptr) own_ = &board_.outside->open();
   auto& library = shared_ != nullptr ? *shared_ : *own_;
+  // Clients that share a library must not use the same numbers.
+  if (auto* step = std::get_if<kv::transaction_request>(&op)) step->transaction.id.number += id_ << 32;
   if (w.is_faulty && w.percent(w.options.short_timeout_percent)) patience = std::min(patience, w.draw(1'000, 100'000));
   library.submit(std::move(op), patience, [this, &library, done = std::move(done)](library_answer got) {
     clock_.observe(library.observed());

@@ -36,6 +36,8 @@ client_library::client_library(world& shared, client_network& outside, std::uint
 // --- the core -----------------------------------------------------------------------------------------------------
 
 void client_library::submit(kv::operation op, std::int64_t timeout_us, answer_handler done) {
+  // A transaction belongs to the library that sends it.
+  if (auto* step = std::get_if<kv::transaction_request>(&op)) step->transaction.id.client = number_;
   const auto token = next_token_++;
   requests_.emplace(token, open_request{std::move(done)});
   core_.submit(token, std::move(op), duration(timeout_us), now(), true);

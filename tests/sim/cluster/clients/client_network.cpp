@@ -8,8 +8,6 @@ namespace kahuna::testing {
 namespace {
 
 constexpr std::int64_t news_interval_us = 10'000;
-// The programs have lower numbers, which they put into the identities of their transactions.
-constexpr std::uint64_t first_library_number = 1'000;
 
 std::string service_address(int number) { return "service" + std::to_string(number) + ":1"; }
 
@@ -24,7 +22,7 @@ client_library& client_network::open(kahuna::client::client_core_options options
   if (libraries_.empty()) world_.at(0, [this] { look_for_news(); });
   if (options.endpoints.empty()) options.endpoints = usual_endpoints();
   options.attempt_timeout = std::chrono::milliseconds(world_.options.attempt_ms);
-  const auto number = first_library_number + libraries_.size();
+  const auto number = libraries_.size() + 1;
   return *libraries_.emplace_back(std::make_unique<client_library>(world_, *this, number, std::move(options)));
 }
 
