@@ -20,12 +20,12 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"raft.votes_while_a_lease_may_hold", "votes while a leader may hold a lease", "lease pauses"},
     {"raft.lease_longer_than_its_promises", "a lease outlasts what followers promised", "lease"},
     {"read.lease_on_paused_machine", "a leader takes leases though its machine may stand still with its clocks", "rounds machine_pauses"},
-    {"read.newer_term_not_told", "a node confirms a leadership though it knows a newer term", "fixed plain calm rounds partitions=1 keys=1 register_clients=6 think=20 ephemeral=0 pauses=700 machine_pauses=700 delay=2 forget=60 attempts=100 disk=1"},
+    {"read.newer_term_not_told", "a node confirms a leadership though it knows a newer term", "fixed plain calm rounds partitions=1 keys=1 register_clients=6 think=20 ephemeral=0 pauses=700 machine_pauses=700 delay=2 one_node=60 attempts=100 disk=1"},
     {"read.confirmed_by_an_earlier_round", "a read is confirmed by a question that left before it came", "rounds"},
     {"partition.lease_kept_in_a_handover", "a leader that hands over keeps its lease, and proposes on", "lease"},
-    {"partition.read_under_an_expired_lease", "nobody looks when the lease ends", "fixed plain calm lease partitions=1 keys=1 pauses=1200 forget=60 attempts=100"},
-    {"partition.read_not_confirmed", "reads are answered without lease or round", "fixed plain calm lease partitions=1 keys=1 pauses=1200 forget=60 attempts=100"},
-    {"partition.ephemeral_read_not_confirmed", "reads of ephemeral keys are answered without lease or round", "fixed plain calm lease partitions=1 keys=1 pauses=1200 forget=60 attempts=100 ephemeral=90"},
+    {"partition.read_under_an_expired_lease", "nobody looks when the lease ends", "fixed plain calm lease partitions=1 keys=1 pauses=1200 one_node=60 attempts=100"},
+    {"partition.read_not_confirmed", "reads are answered without lease or round", "fixed plain calm lease partitions=1 keys=1 pauses=1200 one_node=60 attempts=100"},
+    {"partition.ephemeral_read_not_confirmed", "reads of ephemeral keys are answered without lease or round", "fixed plain calm lease partitions=1 keys=1 pauses=1200 one_node=60 attempts=100 ephemeral=90"},
     {"partition.acknowledged_when_leadership_is_lost", "what is under way when the leadership goes is acknowledged"},
     {"partition.overlay_kept", "writes under way outlive the leadership that proposed them"},
     {"partition.ephemeral_keys_survive", "ephemeral keys outlive the leadership", "ephemeral"},
@@ -111,6 +111,11 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"transaction.whole_applied_twice", "a repeated script is run again", "whole"},
     {"transaction.refused_whole_keeps_writes", "a script that rolls back commits its writes", "whole"},
     {"transaction.refused_whole_not_kept", "a rollback is forgotten, and another attempt of the script commits", "whole"},
+    {"client.broken_connection_applies_nothing", "a write whose connection broke is reported as not applied", "fixed plain loss=12 short_timeouts=30"},
+    {"client.write_repeated_in_another_cluster", "a write that may have been applied is sent again to the cluster that the client follows to", "members plain calm standby member_changes=0 zones=0 claims=0 counts=3 loss=12 think=5 delay=3 disk=2 early_switch given_up=0 standby_lag=0 cancels=0 kills=0"},
+    {"client.stays_with_a_closed_cluster", "a client does not look where its addresses lead after its cluster has moved", "members plain calm standby member_changes=0 zones=0 given_up=0"},
+    {"move.locks_not_awaited", "the standby is opened while locks are held in the first cluster", "members plain calm standby member_changes=0 zones=0 claims=5 loss=0 late=0 delay=2 disk=2 given_up=0 standby_lag=0"},
+    {"move.last_backup_left_out", "the standby lacks the writes that were acknowledged just before the first cluster closed", "members plain calm standby member_changes=0 zones=0 given_up=0"},
 };
 
 }  // namespace kahuna::testing

@@ -1,5 +1,5 @@
 // The network of a simulated cluster: what it does to a message. Between nodes links can be cut, in one direction too, and be slow;
-// clients are never cut off. Nothing is in order.
+// operators are never cut off. Nothing is in order. The connections of clients are in clients/client_library.hpp.
 #pragma once
 
 #include <map>
@@ -11,14 +11,14 @@ namespace kahuna::testing {
 
 class network {
  public:
-  // Of clients.
+  // Of operators.
   static constexpr int outside = -1;
 
   explicit network(world& w) : world_(w) {}
 
   // `arrive` is called once for each copy that gets there.
   enum class copies : std::uint8_t { one, maybe_two };
-  void send(int from, int to, copies how_many, event arrive);
+  void send(int from, int to, copies how_many, event arrive, code_place where = {});
 
   void cut(int from, int to, std::int64_t length_us);
   // From all or most others, in one direction or both.

@@ -5,6 +5,7 @@
 
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/api/operation_routing.hpp"
+#include "core/routing/membership/placement.hpp"
 
 namespace kahuna::testing {
 
@@ -16,7 +17,7 @@ constexpr disk_pace_options disk_options{std::chrono::milliseconds(300), std::ch
 }  // namespace
 
 node::node(switchboard& board, int number, map_pointer formed, bool is_founder)
-    : board_(board), number_(number), formed_(std::move(formed)), is_founder_(is_founder), remembered_(formed_), is_upgraded_(board.w.options.only_replaces), log_(board.w),
+    : board_(board), number_(number), formed_(std::move(formed)), is_founder_(is_founder), remembered_(formed_), is_upgraded_(board.w.options.only_replaces || board.w.options.has_standby), log_(board.w),
       directories_(board.w.options.never_started != 0 ? 0 : 1),
       clock_dice_(board.w.options.seed * 64 + static_cast<std::uint64_t>(number)),
       disk_pace_(disk_options) {
@@ -136,14 +137,14 @@ void node::resume() {
   for (auto& what : std::exchange(held_, {})) post(0, std::move(what));
 }
 
-void node::post(std::int64_t delay_us, event what) {
+void node::post(std::int64_t delay_us, event what, code_place where) {
   board_.w.at(delay_us, [this, life = life_, what = std::move(what)] {
     if (life_ != life) return;
     if (is_paused_)
       held_.push_back(what);
     else
       what();
-  });
+  }, where);
 }
 
 void node::deliver(event what) {
@@ -287,13 +288,8 @@ void node::send_to_node(node_id to, std::function<void(node&)> what) {
 
 void node::reply(std::uint64_t origin, kv::operation_response response) {
   if (kahuna::replica::is_from_system(origin)) return members_->take_system_answer(origin & ~kahuna::replica::system_origin, response);
-  const auto partition = board_.partition_asked(origin);
   const auto era = eras_.find(origin);
-  if (!partition) return;
-  const auto leader = leader_of(*partition);
-  board_.reply(number_, origin,
-               {std::move(response), clock_->told_to_nodes(), era == eras_.end() ? term_id{} : era->second, leader.leader, leader.term,
-                board_.w.options.has_members() ? members_->map() : nullptr});
+  board_.reply(number_, origin, {std::move(response), clock_->told_to_nodes(), era == eras_.end() ? term_id{} : era->second});
 }
 
 void node::refuse(std::uint64_t origin, partition_id partition) {
@@ -440,11 +436,38 @@ void switchboard::arrive(int to, partition_id partition, kv::partition_request r
   });
 }
 
+node_view switchboard::view_of(int number) {
+  node_view view{*at(number).known_map(), {}};
+  for (std::uint32_t p = 0; p < view.map.partitions; ++p) {
+    view.leaders.push_back(at(number).leader_of(partition_id{p}));
+    view.leaders.back().partition = partition_id{p};
+  }
+  return view;
+}
+
 map_pointer switchboard::newest_map() const {
   auto newest = nodes.front()->known_map();
   for (const auto& n : nodes)
     if (n->known_map()->version > newest->version) newest = n->known_map();
   return newest;
+}
+
+void switchboard::heal() {
+  net.heal();
+  for (auto& n : nodes) {
+    n->resume();
+    n->answer_disk();
+    n->empty_disk();
+    if (!n->is_up() && !n->is_gone() && !n->is_held_back()) n->start();
+  }
+}
+
+map_pointer form_simulated_cluster(const cluster_options& options, const std::string& prefix) {
+  std::vector<std::pair<std::string, std::string>> founders;
+  for (int i = 1; i <= options.nodes; ++i) founders.emplace_back(prefix + std::to_string(i), prefix + std::to_string(i) + ":1");
+  const auto replicas = options.has_members() ? options.replication : options.nodes;
+  return std::make_shared<const routing::partition_map>(
+      routing::form_cluster(founders, static_cast<std::uint32_t>(options.partitions), static_cast<std::uint32_t>(replicas)));
 }
 
 }  // namespace kahuna::testing

@@ -56,6 +56,8 @@ class node {
   bool is_gone() const { return is_gone_; }
   bool is_paused() const { return is_paused_; }
   bool is_due_to_start() const;
+  std::uint64_t life() const { return life_; }
+  void complete_welcome(messages::welcome& said);
 
   // --- node_meetings.cpp: where nodes compare by which data directories they know the others
   // Is started by nothing but start_in().
@@ -68,9 +70,11 @@ class node {
   void begin_with_an_empty_directory();
   // Its operator knows that it never had another disk (--first-start), so it does not wait for a founder that is lost.
   void start_as_new();
+  // Whether the two have met in these lives, and both have that on disk. If not they begin to.
+  bool has_met(node& other);
 
   // Happens so much later in this life of the process, not while it is stopped.
-  void post(std::int64_t delay_us, event what);
+  void post(std::int64_t delay_us, event what, code_place where = {});
   // Happens now if the process lives; when it goes on, if it is stopped.
   void deliver(event what);
 
@@ -171,8 +175,6 @@ class node {
 
   // --- node_meetings.cpp
   void begin_meetings();
-  // Whether the two have met in these lives, and both have that on disk. If not they begin to.
-  bool has_met(node& other);
   void meet_all();
   void take_met(const node& other, const std::vector<routing::acquaintance>& told);
   // What comes before a message. False: the two do not agree any more, and the message is not taken.
@@ -258,20 +260,33 @@ class node {
 
 class switchboard final : public exchange {
  public:
-  explicit switchboard(world& shared) : exchange(shared) {}
+  // `first`: the cluster whose standby this one is.
+  explicit switchboard(world& shared, switchboard* first = nullptr)
+      : exchange(shared), coordination(shared.options, first != nullptr ? &first->coordination : nullptr) {}
 
   std::size_t node_count() const override { return nodes.size(); }
+  std::uint64_t life_of(int number) override { return at(number).is_up() ? at(number).life() : 0; }
+  node_view view_of(int number) override;
+  void complete_welcome(int number, messages::welcome& said) override { at(number).complete_welcome(said); }
 
   // Of those that belong to it, the newest map that any of them goes by.
   map_pointer newest_map() const;
+  // Ends the faults of the network and of all nodes.
+  void heal();
 
   observer watch;
-  coordination_history coordination{w.options};
+  coordination_history coordination;
   std::vector<std::unique_ptr<node>> nodes;
   std::int64_t logs_rest_until = 0;  // until then partitions stay in the logs that have them
 
  private:
   void arrive(int to, partition_id partition, kv::partition_request request, timestamp clock, std::int64_t budget_us) override;
+  void deliver(int number, event what) override { at(number).deliver(std::move(what)); }
+  bool is_connected(int from, int to) override { return exchange::is_connected(from, to) && at(from).has_met(at(to)); }
+  node& at(int number) { return *nodes[static_cast<std::size_t>(number)]; }
 };
+
+// Returns the first map of a cluster whose founders' names begin with this prefix.
+map_pointer form_simulated_cluster(const cluster_options& options, const std::string& prefix);
 
 }  // namespace kahuna::testing

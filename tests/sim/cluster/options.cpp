@@ -28,6 +28,7 @@ class option_drawer {
     if (choose_.has("coordination", is_plain_ ? 0 : 1, 4)) draw_coordination();
     draw_operators();
     if (choose_.has("etcd", is_plain_ ? 0 : 1, 12)) draw_etcd();
+    if (kind_ == "members" && choose_.has("standby", is_plain_ ? 0 : 1, 6)) draw_standby();
   }
 
  private:
@@ -71,7 +72,8 @@ class option_drawer {
     o_.attempt_ms = choose_.has("attempts", 1, 2) ? choose_.number("attempts", 100, 1'200) : 300;
     o_.follower_percent = choose_.sometimes("followers", unless(is_plain_, {1, 2}), 20, 100);
     if (o_.follower_percent != 0) o_.expiry_clients = choose_.sometimes("expiries", unless(is_plain_, {1, 3}), 1, 2);
-    o_.forget_percent = choose_.sometimes("forget", {1, 2}, 1, 60);
+    o_.one_node_percent = choose_.sometimes("one_node", {1, 2}, 1, 60);
+    o_.short_timeout_percent = choose_.sometimes("short_timeouts", unless(is_plain_, {1, 4}), 1, 10);
   }
 
   void draw_network() {
@@ -175,6 +177,22 @@ class option_drawer {
     o_.etcd_watchers = choose_.sometimes("etcd_watches", {2, 3}, 1, 2);
   }
 
+  // A move raises revisions and drops the history, so only lists, counters and locks can be judged across it.
+  void draw_standby() {
+    o_.has_standby = true;
+    o_.standby_clock_lag_ms = choose_.sometimes("standby_lag", {1, 3}, 100, 3'000);
+    o_.cancel_interval_ms = choose_.sometimes("cancels", {1, 3}, 500, 3'000);
+    o_.kill_interval_ms = choose_.sometimes("kills", {1, 3}, 500, 3'000);
+    o_.switches_early = choose_.has("early_switch", 1, 3);
+    o_.is_move_given_up = choose_.has("given_up", 1, 6);
+    o_.claim_clients = choose_.sometimes("claims", {3, 4}, 2, 5);
+    o_.count_clients = choose_.number("counts", 1, 3);
+    o_.faults_ms = 10'000;
+    o_.register_clients = o_.expiry_clients = o_.watch_clients = o_.session_clients = o_.lock_programs = o_.ephemeral_programs = 0;
+    o_.revisions_max = o_.moment_readers = o_.mode_clients = o_.backup_clients = o_.etcd_writers = 0;
+    o_.has_redis = o_.verifies = o_.ends_in_outage = false;
+  }
+
   bool has_leases() const { return o_.reads == raft::read_mode::lease; }
   static choices::odds unless(bool is_excluded, choices::odds usual) { return is_excluded ? choices::odds{0, 1} : usual; }
 
@@ -203,7 +221,7 @@ cluster_options cluster_options::drawn_from(std::uint64_t seed, std::string_view
   if (options.nodes > 7 || options.nodes < options.replication)
     throw std::invalid_argument("the number of nodes is out of range; give at most 7, and at least as many as there are replicas");
   if (std::max({options.loss_percent, options.double_percent, options.late_percent, options.stall_percent, options.strike_percent,
-                options.move_strike_percent, options.ephemeral_percent, options.forget_percent, options.follower_percent, options.drift_percent}) > 100)
+                options.move_strike_percent, options.ephemeral_percent, options.one_node_percent, options.short_timeout_percent, options.follower_percent, options.drift_percent}) > 100)
     throw std::invalid_argument("a percentage is too high; give at most 100");
   return options;
 }
@@ -229,8 +247,8 @@ std::string cluster_options::describe() const {
   out << "seed " << seed << ": " << nodes << " nodes, " << partitions << " partitions, reads by "
       << (reads == raft::read_mode::lease ? "lease" : "read-index") << ", tick " << tick_ms << " ms, small bounds " << has_small_bounds
       << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes, slices of " << slice_keys << "; clients " << register_clients << '+' << append_clients << '+' << whole_clients << (has_redis ? " with Redis" : "") << " keys " << keys
-      << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms forget "
-      << forget_percent << "% reads at followers " << follower_percent << "% expiries " << expiry_clients << "; delay "
+      << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms through one node "
+      << one_node_percent << "% short timeouts " << short_timeout_percent << "% reads at followers " << follower_percent << "% expiries " << expiry_clients << "; delay "
       << delay_ms_max << " ms loss " << loss_percent << "% doubled " << double_percent << "% late " << late_percent << "% slow links "
       << slow_interval_ms << " cuts " << cut_interval_ms << "; disk " << disk_ms_max << " ms stalls " << stall_percent << "% sync errors "
       << sync_error_per_10k << "/10k hang " << hang_interval_ms << (hangs_at_the_end ? " and at the end" : "") << " full " << full_interval_ms << " flush " << flush_interval_ms << "; drift " << drift_percent << "% skew " << skew_ms_max << " ms jumps "
@@ -244,6 +262,9 @@ std::string cluster_options::describe() const {
         << faults_ms << " ms";
   if (etcd_writers != 0)
     out << "; etcd's clients: " << etcd_writers << " write, " << etcd_lease_holders << " hold leases, " << etcd_watchers << " watch";
+  if (has_standby)
+    out << "; moves to a standby whose clock lags " << standby_clock_lag_ms << " ms, cancels " << cancel_interval_ms << " kills " << kill_interval_ms
+        << " early switch " << switches_early << " given up " << is_move_given_up;
   if (ends_in_outage) out << "; ends in an outage";
   if (verifies) out << "; replicas are verified";
   if (changes_factor) out << "; the replication factor changes";

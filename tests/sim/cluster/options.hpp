@@ -33,13 +33,14 @@ struct cluster_options {
   int whole_clients = 0;  // their transactions come in one request
   bool has_redis = false;  // they use lists in a database of the Redis port, also by its commands
   int keys = 4;
-  int follower_percent = 0;  // of the reads that a follower may answer, those that go to any node
+  int follower_percent = 0;  // of the pieces of work, those that use a library which reads at the replicas in its zone
   int expiry_clients = 0;
   int ephemeral_percent = 15;  // of the operations on single keys
   int optimistic_percent = 50;
   int think_ms_max = 30;
   int attempt_ms = 300;  // that a client waits before it asks again
-  int forget_percent = 0;  // of the operations are asked by a client as if it had just connected, and had heard of no leader
+  int one_node_percent = 0;  // of the pieces of work, those that use a library with only one connection
+  int short_timeout_percent = 0;  // of the operations, those whose timeout is at most 100 ms
 
   // --- network
   int delay_ms_max = 3;
@@ -119,6 +120,14 @@ struct cluster_options {
   bool ends_in_outage = false;  // at the very end nodes and links fail for good, and `status` has to say so
   bool verifies = false;  // the operators of modes begin verifications instead
   int silence_ms = 0;          // that the driver of members bears with a node that is to get a replica
+
+  // --- a standby cluster, and the planned move to it
+  bool has_standby = false;
+  int standby_clock_lag_ms = 0;
+  int cancel_interval_ms = 0;     // a second operator runs `cluster move cancel` about so often
+  int kill_interval_ms = 0;       // an operator's command is killed about so often
+  bool switches_early = false;    // the programs' addresses lead to the standby before the move has finished
+  bool is_move_given_up = false;  // a move that is not decided when the faults end is cancelled
 
   bool has_members() const { return replication != 0; }
   // Nodes compare by which data directories they know the others before they talk.

@@ -36,8 +36,10 @@ void append_client::begin_work() {
   lists_.clear();
   keys_.clear();
   reading_.reset();
-  for (auto count = w.dice.between(1, 3); count > 0; --count)
-    keys_.push_back(key_name(static_cast<int>(w.dice.below(buckets)), static_cast<int>(w.dice.below(keys_per_bucket))));
+  for (auto count = w.dice.between(1, 3); count > 0; --count) {
+    const auto key = static_cast<int>(w.dice.below(keys_per_bucket));
+    keys_.push_back(key_name(static_cast<int>(w.dice.below(buckets)), key));
+  }
   number_ = 0;
   heard_ = 0;
   header_.id = {std::max(clock_.last(), timestamp_at(wall_ms() - 10'000)), id_, next_transaction_++};
@@ -128,7 +130,7 @@ void append_client::next_step() {
     const bool is_over = !o.response || failure != nullptr || is_refused || std::holds_alternative<kv::rollback_response>(*o.response);
     if (is_over) {
       // Only of a commit can it be unknown whether it was done.
-      const bool is_known = !is_commit || is_refused || (failure != nullptr && failure->code == errc::aborted);
+      const bool is_known = !is_commit || is_refused || (failure != nullptr ? failure->code == errc::aborted : !o.may_be_applied);
       return end_work(is_known ? ending::aborted : ending::unknown);
     }
     heard_ = kv::digest_of(heard_, *o.response);
