@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs clang-tidy on C++ files: scripts/tidy.py CLANG-TIDY BUILD-DIRECTORY FILE…
 
-Most of clang-tidy's time goes into parsing headers. So it reads the units of a unity build, each of which has a dozen sources, and as
+Most of clang-tidy's time goes into parsing headers. So it reads the units of a unity build, each of which has many sources, and as
 few of them as contain all the files. A file that is in no unit is checked alone, so none is left out.
 """
 import json

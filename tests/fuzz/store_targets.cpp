@@ -95,7 +95,7 @@ void fuzz_data_store(std::string_view input) {
     std::string last;
     std::size_t visits = 0;
     const auto failure = data.walk_keys("", "", timestamp{~std::uint64_t{0}}, [&](std::string_view key, const kv::version*) {
-      KAHUNA_CHECK(visits == 0 || last < key, printable(last), printable(key));
+      KAHUNA_CHECK(visits == 0 || last < key, persistence::printable(last), persistence::printable(key));
       KAHUNA_CHECK(++visits <= filled.records);
       last = key;
       return is_skipping ? step{walk::skip_to, last + "\x01"} : step{};

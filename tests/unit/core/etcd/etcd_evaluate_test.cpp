@@ -46,7 +46,7 @@ std::vector<request_op> all(Ops... ops) {
 std::optional<etcd::failure> checked(std::vector<request_op> success) {
   txn_request asked;
   asked.success = std::move(success);
-  return check(asked);
+  return why_invalid(asked);
 }
 
 // A state in memory.

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/check.hpp"
 #include "core/kv/partition/partition_core.hpp"
 #include "messages/codec/codec.hpp"
 #include "messages/codec/receipts.hpp"
