@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <boost/program_options.hpp>
-#include <charconv>
 #include <cstdint>
 #include <limits>
 #include <sstream>
 #include <stdexcept>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "client/shell/language/command_help.hpp"
@@ -282,13 +280,9 @@ class reader {
 
   std::int64_t number(std::string_view name) const {
     const auto& digits = text(name);
-    const auto* end = digits.data() + digits.size();
-    std::int64_t value = 0;
-    const auto [stop, code] = std::from_chars(digits.data(), end, value);
-    if (code != std::errc{} || stop != end)
-      throw usage_failure("--" + std::string(name) + " must be a whole number of 64 bits, not " +
-                          (digits.empty() ? "nothing" : escape_text(digits)));
-    return value;
+    if (const auto value = parse_whole<std::int64_t>(digits)) return *value;
+    throw usage_failure("--" + std::string(name) + " must be a whole number of 64 bits, not " +
+                        (digits.empty() ? "nothing" : escape_text(digits)));
   }
 
   // A number is one of milliseconds.
@@ -339,9 +333,8 @@ class reader {
   static console_command read_console(const std::vector<std::string>& words) {
     console_command order;
     if (words.size() == 1) return order;
-    const auto& digits = words[1];
-    const auto [stop, code] = std::from_chars(digits.data(), digits.data() + digits.size(), order.port);
-    if (words.size() > 2 || code != std::errc{} || stop != digits.data() + digits.size() || order.port == 0)
+    order.port = parse_whole<std::uint16_t>(words[1]).value_or(0);
+    if (words.size() > 2 || order.port == 0)
       throw usage_failure("console takes a port from 1 to 65535, or nothing: then a free one is taken");
     return order;
   }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -219,13 +218,6 @@ result<settings> read_file(const std::string& path) {
 
 // --- values -------------------------------------------------------------------------------------------------------
 
-std::optional<std::uint64_t> parse_number(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc() || end != text.data() + text.size() || text.empty()) return std::nullopt;
-  return number;
-}
-
 std::string to_lower(std::string text) {
   for (char& c : text)
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
@@ -304,7 +296,7 @@ class reader {
   template <class Number>
   void number(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
     text(name, [&](const std::string& value) -> std::optional<std::string> {
-      const auto parsed = parse_number(value);
+      const auto parsed = parse_whole<std::uint64_t>(value);
       if (!parsed || *parsed < least || *parsed > most)
         return "is no whole number from " + std::to_string(least) + " to " + std::to_string(most);
       if constexpr (requires { into.value(); })

@@ -3,12 +3,12 @@
 #include <boost/program_options.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <optional>
 #include <sstream>
 
 #include "core/api/validation.hpp"
+#include "core/base/text/units.hpp"
 
 namespace kahuna::bench {
 
@@ -17,13 +17,6 @@ namespace {
 namespace po = boost::program_options;
 
 error wrong(std::string message) { return {errc::invalid_argument, std::move(message)}; }
-
-std::optional<std::uint64_t> parse_number(const std::string& text) {
-  std::uint64_t number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc() || end != text.data() + text.size() || text.empty()) return std::nullopt;
-  return number;
-}
 
 std::vector<std::string> split(const std::string& text) {
   std::vector<std::string> parts;
@@ -96,7 +89,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
   const auto number = [&](const char* name, auto& into, std::uint64_t least, std::uint64_t most) {
     if (!given.contains(name) || failure) return;
     const auto& value = given[name].as<std::string>();
-    const auto parsed = parse_number(value);
+    const auto parsed = parse_whole<std::uint64_t>(value);
     if (!parsed || *parsed < least || *parsed > most) {
       failure = wrong("--" + std::string(name) + ": '" + value + "' is no whole number from " + std::to_string(least) + " to " +
                       std::to_string(most));
@@ -155,7 +148,7 @@ result<std::variant<information, bench_options>> parse_bench_options(int argc, c
   number("seed", options.seed, 0, ~std::uint64_t{0});
   if (given.contains("pids"))
     for (const auto& word : split(given["pids"].as<std::string>())) {
-      const auto pid = parse_number(word);
+      const auto pid = parse_whole<std::uint64_t>(word);
       if (!pid || *pid == 0 || *pid > 1u << 30) return wrong("--pids: '" + word + "' is no process id");
       options.pids.push_back(static_cast<int>(*pid));
     }

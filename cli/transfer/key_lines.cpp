@@ -2,14 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/moment.hpp"
+#include "core/base/text/units.hpp"
 #include "messages/json/answers.hpp"
 #include "messages/json/elements.hpp"
 
@@ -39,12 +38,12 @@ std::optional<line_mistake> read_expiry(const json::element& field, std::uint64_
     return std::nullopt;
   }
   const auto digits = whole_part(written);
-  const auto* end = digits.data() + digits.size();
-  const auto [stop, code] = std::from_chars(digits.data(), end, at_ms);
-  if (code != std::errc{} || stop != end)
+  const auto number = parse_whole<std::uint64_t>(digits);
+  if (!number)
     return line_mistake{0,
                         "\"expires\" is neither Unix time in milliseconds, a whole number, nor a date with its zone, such as "
                         "\"2026-12-31T23:00:00Z\"; leave it out if the key never expires"};
+  at_ms = *number;
   if (at_ms == 0 || at_ms >= expiry_ms_min) return std::nullopt;
   return line_mistake{0, "\"expires\" is Unix time in milliseconds, and " + std::string(digits) +
                              " would be long ago; if it counts seconds, append 000 to it"};
@@ -77,11 +76,8 @@ std::optional<export_mark> read_mark(const json::element& field) {
   if (fields == nullptr || !fields->is_object) return std::nullopt;
   auto prefix = fields->bytes_of("prefix");
   const auto* keys = fields->find("keys");
-  if (!prefix || keys == nullptr) return std::nullopt;
-  export_mark mark{.prefix = std::move(*prefix)};
-  const auto* end = keys->raw.data() + keys->raw.size();
-  const auto [stop, code] = std::from_chars(keys->raw.data(), end, mark.keys);
-  return code == std::errc{} && stop == end ? std::optional(std::move(mark)) : std::nullopt;
+  const auto count = keys != nullptr ? parse_whole<std::uint64_t>(keys->raw) : std::nullopt;
+  return prefix && count ? std::optional(export_mark{std::move(*prefix), *count}) : std::nullopt;
 }
 
 }  // namespace

@@ -1,16 +1,15 @@
 #include "cli/transfer/transfer_arguments.hpp"
 
 #include <cctype>
-#include <charconv>
 #include <cstddef>
 #include <optional>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "cli/transfer/foreign_formats.hpp"
 #include "client/shell/language/command_arguments.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/units.hpp"
 
 namespace kahuna::cli {
 
@@ -18,9 +17,8 @@ namespace {
 
 // Returns a number from 1.
 std::optional<std::uint64_t> read_line_number(std::string_view digits) {
-  std::uint64_t number = 0;
-  const auto [stop, code] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return code == std::errc{} && stop == digits.data() + digits.size() && number != 0 ? std::optional(number) : std::nullopt;
+  const auto number = parse_whole<std::uint64_t>(digits);
+  return number != 0u ? number : std::nullopt;
 }
 
 // Takes the arguments of `keys`, `format FORMAT`, and last `from LINE`.

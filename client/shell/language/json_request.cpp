@@ -1,9 +1,9 @@
 #include "client/shell/language/json_request.hpp"
 
-#include <charconv>
 #include <cstdint>
 #include <utility>
 
+#include "core/base/text/units.hpp"
 #include "messages/json/reader.hpp"
 
 namespace kahuna::cli {
@@ -86,9 +86,8 @@ class request_reader final : public json::consumer {
   }
   template <class Number>
   bool take_number(std::string_view written) {
-    Number number = 0;
-    const auto read = std::from_chars(written.data(), written.data() + written.size(), number);
-    return read.ec == std::errc() && read.ptr == written.data() + written.size() && take_id(number);
+    const auto number = parse_whole<Number>(written);
+    return number && take_id(*number);
   }
   bool take_word(std::string word) {
     if (at_ != place::words) return fail_here();
