@@ -7,8 +7,9 @@
 #include <algorithm>
 #include <fstream>
 #include <iterator>
-#include <string_view>
 #include <system_error>
+
+#include "client/shell/write_all.hpp"
 
 namespace kahuna::cli {
 
@@ -27,15 +28,6 @@ std::vector<std::string> read_lines(const fs::path& path) {
   return lines;
 }
 
-bool write_all(int fd, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const auto written = ::write(fd, bytes.data(), bytes.size());
-    if (written <= 0) return false;
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return true;
-}
-
 // Beside it and then in its place: a shell that reads meanwhile sees the one or the other.
 void replace(const fs::path& path, const std::vector<std::string>& lines) {
   std::string bytes;
@@ -43,7 +35,7 @@ void replace(const fs::path& path, const std::vector<std::string>& lines) {
   const auto beside = path.string() + "." + std::to_string(::getpid());
   const int fd = ::open(beside.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (fd < 0) return;
-  const bool is_written = write_all(fd, bytes);
+  const bool is_written = write_all(fd, bytes) == bytes.size();
   ::close(fd);
   if (!is_written || ::rename(beside.c_str(), path.c_str()) != 0) ::unlink(beside.c_str());
 }

@@ -9,21 +9,9 @@
 #include <vector>
 
 #include "client/shell/output/cluster_report.hpp"
+#include "client/shell/write_all.hpp"
 
 namespace kahuna::cli {
-
-namespace {
-
-bool write_from_start(int descriptor, std::string_view text) {
-  while (!text.empty()) {
-    const auto written = ::write(descriptor, text.data(), text.size());
-    if (written <= 0) return false;
-    text.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return ::lseek(descriptor, 0, SEEK_SET) == 0;
-}
-
-}  // namespace
 
 std::string pager_command(const std::function<const char*(const char*)>& environment) {
   const char* terminal = environment("TERM");
@@ -62,8 +50,8 @@ std::optional<pid_t> start_pager(const std::string& command, std::string_view te
   posix_spawn_file_actions_t files;
   ::posix_spawn_file_actions_init(&files);
   ::posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
-  const bool is_started =
-      write_from_start(input, text) && ::posix_spawn(&started, "/bin/sh", &files, nullptr, arguments, variables.data()) == 0;
+  const bool is_started = write_all(input, text) == text.size() && ::lseek(input, 0, SEEK_SET) == 0 &&
+                          ::posix_spawn(&started, "/bin/sh", &files, nullptr, arguments, variables.data()) == 0;
   ::posix_spawn_file_actions_destroy(&files);
   ::close(input);
   return is_started ? std::optional(started) : std::nullopt;

@@ -17,6 +17,7 @@
 #include "client/shell/lock_command.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/watch_command.hpp"
+#include "client/shell/write_all.hpp"
 #include "messages/json/coordination.hpp"
 
 namespace kahuna::cli {
@@ -244,12 +245,7 @@ class watching_program {
     if (std::holds_alternative<current_answer>(line.what)) return true;
     // A memory file instead of a pipe, which the program might never read.
     const int input = ::memfd_create("change", MFD_CLOEXEC);
-    const auto text = format_answer(line, {.format = output_format::json});
-    for (std::size_t at = 0; input >= 0 && at < text.size();) {
-      const auto written = ::write(input, text.data() + at, text.size() - at);
-      if (written <= 0) break;
-      at += static_cast<std::size_t>(written);
-    }
+    write_all(input, format_answer(line, {.format = output_format::json}));
     ::lseek(input, 0, SEEK_SET);
     guard_.start(variables_of(line), input);
     ::close(input);

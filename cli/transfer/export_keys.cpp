@@ -17,6 +17,7 @@
 #include "client/internal/answers.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/output/output.hpp"
+#include "client/shell/write_all.hpp"
 
 namespace kahuna::cli {
 
@@ -26,17 +27,6 @@ using batch = result<std::vector<kv::listed_key>>;
 
 batch wait_for_batch(client::prefix_reading& reading) {
   return client::wait_for<batch>([&](auto done) { reading.next(std::move(done)); });
-}
-
-// Returns how many bytes standard output accepted; if not all, errno has the reason.
-std::size_t write_out(std::string_view bytes) {
-  std::size_t written = 0;
-  while (written < bytes.size()) {
-    const auto count = ::write(STDOUT_FILENO, bytes.data() + written, bytes.size() - written);
-    if (count < 0 && errno != EINTR) break;
-    written += static_cast<std::size_t>(std::max<ssize_t>(0, count));
-  }
-  return written;
 }
 
 // Removes this many bytes from the output's end, so that it ends with a whole line. False: the output is not a file.
@@ -76,7 +66,7 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
     }
     count += found->size();
   }
-  if (const auto written = write_out(lines); written != lines.size()) {
+  if (const auto written = write_all(STDOUT_FILENO, lines); written != lines.size()) {
     const std::string why = std::strerror(errno);
     take_back(written);
     return {"cannot write the output: " + why + "; repeat the export", false};
@@ -133,7 +123,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
           item,
           is_marked ? std::optional(export_mark{what.prefix_or_bucket, lines_before + count + found->size()}) : std::nullopt);
     }
-    if (const auto written = write_out(lines); written != lines.size()) {
+    if (const auto written = write_all(STDOUT_FILENO, lines); written != lines.size()) {
       const auto why = "cannot write the output: " + std::string(std::strerror(errno));
       const auto whole = std::string_view(lines).substr(0, written).rfind('\n') + 1;
       if (!take_back(written - whole)) {

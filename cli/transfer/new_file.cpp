@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "client/shell/output/output.hpp"
+#include "client/shell/write_all.hpp"
 #include "persistence/backup/archive.hpp"
 
 namespace kahuna::cli {
@@ -106,11 +107,7 @@ new_file::~new_file() {
 }
 
 std::optional<error> new_file::write(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const auto count = ::write(descriptor_, bytes.data(), bytes.size());
-    if (count < 0 && errno != EINTR) return unwritable(path_);
-    if (count > 0) bytes.remove_prefix(static_cast<std::size_t>(count));
-  }
+  if (write_all(descriptor_, bytes) != bytes.size()) return unwritable(path_);
   return std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "client/shell/write_all.hpp"
 #include "core/base/check.hpp"
 
 namespace kahuna::cli {
@@ -44,12 +45,7 @@ std::optional<error> spool::append(std::string_view bytes) {
   if (held_.size() <= held_bytes_max) return std::nullopt;
   if (descriptor_ < 0)
     if (auto failure = open()) return failure;
-  for (std::string_view rest = held_; !rest.empty();) {
-    const auto count = ::write(descriptor_, rest.data(), rest.size());
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return spool_failure(std::strerror(errno));
-    rest.remove_prefix(static_cast<std::size_t>(count));
-  }
+  if (write_all(descriptor_, held_) != held_.size()) return spool_failure(std::strerror(errno));
   file_bytes_ += held_.size();
   held_.clear();
   return std::nullopt;
