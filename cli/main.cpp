@@ -18,6 +18,7 @@
 
 #include "cli/argument_completion.hpp"
 #include "cli/certificate_commands.hpp"
+#include "cli/progress.hpp"
 #include "client/internal/first_process.hpp"
 #include "messages/security/foreign_protocol.hpp"
 #include "client/shell/output/cluster_report.hpp"
@@ -46,7 +47,7 @@ using namespace kahuna;
 enum exit_status : int { answered = 0, had_error = 1, bad_usage = 2, nobody_reached = 3, was_no = 4, nothing_served = 5 };
 
 int complain(const std::string& message, exit_status status) {
-  std::cerr << "kahuna-cli: " << message << std::endl;
+  cli::say(message);
   return status;
 }
 
@@ -123,7 +124,7 @@ bool ask(const std::string& question) {
 }
 
 int tell(const cli::transfer_report& report) {
-  std::cerr << "kahuna-cli: " << report.summary << std::endl;
+  cli::say(report.summary);
   return report.is_complete ? answered : had_error;
 }
 
@@ -305,7 +306,7 @@ int main(int argc, char** argv) {
     return answered;
   }
   const auto& chosen = std::get<cli::options>(parsed);
-  for (const auto& doubt : chosen.doubtful_variables) std::cerr << "kahuna-cli: " << doubt << std::endl;
+  for (const auto& doubt : chosen.doubtful_variables) cli::say(doubt);
 
   const auto* files = chosen.transfer ? std::get_if<cli::backup_command>(&*chosen.transfer) : nullptr;
   if (files != nullptr && cli::is_offline(*files)) return tell(cli::read_backups(*files));
@@ -317,7 +318,7 @@ int main(int argc, char** argv) {
   std::optional<cli::program_signals> program_signals;
   if (chosen.program) {
     const auto& doubt = std::get<kv::statement>(chosen.program->asked).doubt;
-    if (!doubt.empty()) std::cerr << "kahuna-cli: " << doubt << std::endl;
+    if (!doubt.empty()) cli::say(doubt);
     pass_on(chosen);
     guard.emplace(cli::guard_settings(*chosen.program));
     program_signals.emplace();

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <string>
 
+#include "core/base/errc.hpp"
+
 namespace kahuna::cli {
 
 class progress {
@@ -41,5 +43,7 @@ std::string bar(std::uint64_t done, std::uint64_t total, std::size_t columns);
 
 // "1,234,567". Pure.
 std::string with_commas(std::uint64_t number);
+
+inline std::string in_words(const error& why) { return std::string(to_string(why.code)) + ": " + why.message; }
 
 }  // namespace kahuna::cli

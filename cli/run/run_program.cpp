@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/progress.hpp"
 #include "client/shell/command_runner.hpp"
 #include "client/shell/lock_command.hpp"
 #include "client/shell/output/output.hpp"
@@ -29,8 +30,6 @@ using std::chrono::milliseconds;
 // How often to tell the guard that the lock is held.
 constexpr milliseconds look_period{250};
 constexpr milliseconds service_check_period{5'000};
-
-void tell(const std::string& text) { std::cerr << "kahuna-cli: " << text << std::endl; }
 
 std::string host_name() {
   std::array<char, 256> name{};
@@ -93,19 +92,19 @@ class locked_program {
       if (!held) {
         // The session ended during the wait: campaigns again in a new one.
         if (is_election && held.error().code == errc::lost) continue;
-        tell(held.error().message);
+        say(held.error().message);
         return held.error().code == errc::aborted ? lock_not_had : program_not_run_through;
       }
-      if (is_election) tell("leads " + lock_.name + " by token " + std::to_string(held->token().value));
+      if (is_election) say("leads " + lock_.name + " by token " + std::to_string(held->token().value));
       const auto status = keep(*held);
       if (status) {
         const auto let_go = held->unlock();
         if (!let_go)
-          tell("the lock " + lock_.name +
-               " could not be released, and becomes free when its session ends: " + let_go.error().message);
+          say("the lock " + lock_.name +
+              " could not be released, and becomes free when its session ends: " + let_go.error().message);
         return *status;
       }
-      tell("the lock " + lock_.name + " was lost, and the command was ended");
+      say("the lock " + lock_.name + " was lost, and the command was ended");
       if (run_.ended_by() || !is_election) return program_not_run_through;
     }
   }
@@ -145,7 +144,7 @@ class locked_program {
     connection_.submit(kv::read_clock_request{}, [is_told = is_outage_told_](const kv::operation_response& response) {
       const auto* failure = std::get_if<error>(&response);
       const bool is_out = failure != nullptr && failure->code == errc::unavailable;
-      if (!is_told->exchange(is_out) && is_out) tell("waits for the cluster: " + failure->message);
+      if (!is_told->exchange(is_out) && is_out) say("waits for the cluster: " + failure->message);
     });
   }
 
@@ -230,7 +229,7 @@ class watching_program {
     const auto hear = [](const std::string& news) { std::cerr << news << std::endl; };
     const auto ended = run_watch(connection_, order_.asked, show, look, hear, [this] { return run_.is_connected(); });
     if (const auto* wrong = std::get_if<error>(&ended.what)) {
-      tell(std::string(to_string(wrong->code)) + ": " + wrong->message);
+      say(in_words(*wrong));
       return program_not_run_through;
     }
     // Ctrl-C is the normal end of a watch.
@@ -255,7 +254,7 @@ class watching_program {
     if (status_ != 0) {
       auto shown = format_answer(line, {});
       shown.pop_back();
-      tell("the command ended with status " + std::to_string(status_) + " for: " + shown);
+      say("the command ended with status " + std::to_string(status_) + " for: " + shown);
     }
     return !run_.ended_by() && (status_ == 0 || !ends_at_failure_);
   }

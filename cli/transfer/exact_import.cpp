@@ -1,7 +1,6 @@
 #include "cli/transfer/exact_import.hpp"
 
 #include <atomic>
-#include <iostream>
 #include <optional>
 #include <string>
 #include <utility>
@@ -9,6 +8,7 @@
 
 #include "cli/progress.hpp"
 #include "cli/signals.hpp"
+#include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/bulk_writer.hpp"
 #include "cli/transfer/exact_plan.hpp"
 #include "client/internal/answers.hpp"
@@ -21,8 +21,6 @@ namespace {
 
 // From this level on, lists mark the keys of sessions.
 constexpr format_level level_of_marked_sessions = 5;
-
-std::string explained(const error& e) { return std::string(to_string(e.code)) + ": " + e.message; }
 
 transfer_report nothing_done(const std::string& why) { return {why + "\nnothing was changed", false}; }
 
@@ -50,16 +48,12 @@ transfer_report delete_missing(client::client& connection, std::vector<kv::delet
     report.summary +=
         ", " + with_commas(changed) + " not deleted, since they changed meanwhile; repeat the command to compare again";
   if (deleted + changed == keys.size()) return report;
-  return {(failure ? explained(*failure) : "stopped") + "\n" + report.summary + "; repeat the command to continue", false};
-}
-
-std::string counted(std::size_t count, const std::string& what) {
-  return with_commas(count) + " " + what + (count == 1 ? "" : "s");
+  return {(failure ? in_words(*failure) : "stopped") + "\n" + report.summary + "; repeat the command to continue", false};
 }
 
 // "12 keys to set (2 new), 3 to delete, 1,189 are equal"
-std::string in_words(const exact_plan& plan) {
-  auto text = counted(plan.lines.size(), "key") + " to set" +
+std::string summary_of(const exact_plan& plan) {
+  auto text = number_of(plan.lines.size(), "key") + " to set" +
               (plan.added == 0 ? "" : " (" + with_commas(plan.added) + " new)") + ", " + with_commas(plan.deletions.size()) +
               " to delete, " + with_commas(plan.equal) + (plan.equal == 1 ? " is equal" : " are equal");
   if (plan.expired != 0) text += ", " + with_commas(plan.expired) + " had expired";
@@ -105,7 +99,7 @@ transfer_report import_exactly(client::client& connection, const import_command&
   if (!prefix) return nothing_done("the export has only keys that start with " + escape_text(exported));
 
   const auto clock = connection.read_clock();
-  if (!clock) return nothing_done("the cluster's time can't be read: " + explained(clock.error()));
+  if (!clock) return nothing_done("the cluster's time can't be read: " + in_words(clock.error()));
   if (!file.begin_again()) return nothing_done("the file cannot be read again");
   key_line_reader again(file, look, order);
   kv::listed_key current;
@@ -128,14 +122,15 @@ transfer_report import_exactly(client::client& connection, const import_command&
   };
   auto planned = plan_exactly(of_file, keys_of(connection.read_prefix(*prefix, {.space = order.space, .is_as_of_now = true})),
                               unix_ms(*clock));
-  if (!planned) return nothing_done(unread.value_or("the cluster's keys can't be read: " + explained(planned.error())));
+  if (!planned) return nothing_done(unread.value_or("the cluster's keys can't be read: " + in_words(planned.error())));
   auto& plan = *planned;
 
-  const auto what = (prefix->empty() ? std::string() : "keys that start with " + escape_text(*prefix) + ": ") + in_words(plan);
+  const auto what =
+      (prefix->empty() ? std::string() : "keys that start with " + escape_text(*prefix) + ": ") + summary_of(plan);
   if (plan.is_empty()) return {what + "; there is nothing to do", true};
   if (order.is_preview) return {what + "; nothing was changed", true};
   if (!order.is_confirmed && !order.confirm) return nothing_done(what + "; write yes at the end of the command to do it");
-  std::cerr << "kahuna-cli: " << what << std::endl;
+  say(what);
   if (!order.is_confirmed && !order.confirm("go on? [y/N] ")) return {"nothing was changed", true};
 
   if (!file.begin_again()) return nothing_done("the file cannot be read again");

@@ -11,6 +11,7 @@
 
 #include "cli/progress.hpp"
 #include "cli/signals.hpp"
+#include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/formats/env_lines.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "cli/transfer/transfer_keys.hpp"
@@ -46,7 +47,7 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
   std::uint64_t expiring = 0;
   while (what.limit == 0 || count < what.limit) {
     auto found = wait_for_batch(reading);
-    if (!found) return {std::string(to_string(found.error().code)) + ": " + found.error().message, false};
+    if (!found) return {in_words(found.error()), false};
     if (found->empty()) break;
     if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);
     for (const auto& item : *found) {
@@ -71,7 +72,7 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
     take_back(written);
     return {"cannot write the output: " + why + "; repeat the export", false};
   }
-  auto summary = with_commas(count) + (count == 1 ? " key exported" : " keys exported");
+  auto summary = number_of(count, "key") + " exported";
   if (!folder.empty()) summary += ", without " + escape_text(folder) + " before their names";
   if (expiring != 0) summary += "; the file does not say that " + with_commas(expiring) + " of them will expire";
   return {std::move(summary), true};
@@ -110,7 +111,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
   };
   auto found = wait_for_batch(*reading);
   for (;;) {
-    if (!found) return stopped(std::string(to_string(found.error().code)) + ": " + found.error().message);
+    if (!found) return stopped(in_words(found.error()));
     if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);
     if (found->empty()) break;
     // The last line gets a mark, so the next batch must be known first.
@@ -143,8 +144,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
     found = may_be_whole ? std::move(next) : wait_for_batch(*reading);
   }
   shown.clear();
-  auto summary = with_commas(count) + (count == 1 ? " key exported" : " keys exported") + ", as of " +
-                 std::to_string(reading->moment().value);
+  auto summary = number_of(count, "key") + " exported, as of " + std::to_string(reading->moment().value);
   // Perhaps the name of a file.
   if (count == 0 && !what.prefix_or_bucket.empty() && what.after.empty())
     summary += "; " + escape_text(what.prefix_or_bucket) + " is a prefix of keys; to write a file: " + order.program +

@@ -13,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+#include "cli/progress.hpp"
 #include "cli/signals.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
@@ -233,7 +234,7 @@ class backup_follower {
       return std::nullopt;
     }
     failure_.clear();
-    if (!done.summary.empty()) std::cerr << "kahuna-cli: " << done.summary << std::endl;
+    if (!done.summary.empty()) say(done.summary);
     // More files may have arrived while these were written.
     return is_wanted && done.summary.empty() && is_promotion_still_wanted() ? std::optional(promote()) : std::nullopt;
   }

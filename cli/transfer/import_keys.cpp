@@ -14,6 +14,7 @@
 
 #include "cli/progress.hpp"
 #include "cli/signals.hpp"
+#include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/exact_import.hpp"
 #include "cli/transfer/import_tracker.hpp"
 #include "cli/transfer/key_file.hpp"
@@ -52,8 +53,6 @@ class cluster_time {
   std::uint64_t unix_ms_ = 0;
   steady::time_point read_at_{};
 };
-
-std::string in_words(const error& e) { return std::string(to_string(e.code)) + ": " + e.message; }
 
 // Sends many lines at a time, and repeats those that may succeed later.
 class importer {
@@ -191,7 +190,7 @@ class line_import {
  private:
   void tell(const std::string& text) {
     shown_.clear();
-    std::cerr << "kahuna-cli: " << text << std::endl;
+    say(text);
   }
 
   bool is_wanted(const key_line& line) {
@@ -241,7 +240,7 @@ class line_import {
   }
 
   transfer_report report(const import_tracker& done) const {
-    auto summary = with_commas(done.set_count()) + (done.set_count() == 1 ? " key imported" : " keys imported");
+    auto summary = number_of(done.set_count(), "key") + " imported";
     if (done.kept_count() != 0) summary += ", " + with_commas(done.kept_count()) + " were there";
     if (done.expired_count() != 0) summary += ", " + with_commas(done.expired_count()) + " had expired";
     if (of_sessions_ != 0)

@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
-#include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -111,7 +110,7 @@ class saver {
   }
 
   // Says what is wrong although the backup goes on.
-  static void warn(const error& why) { std::cerr << "kahuna-cli: " << ended_by(why).summary << std::endl; }
+  static void warn(const error& why) { say(in_words(why)); }
 
   // `as_of` 0: now. Otherwise the users must have been read for that moment.
   transfer_report save_full(file_head head, timestamp as_of, const std::string& place) {
