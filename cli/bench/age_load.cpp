@@ -1,6 +1,5 @@
 #include "cli/bench/age_load.hpp"
 
-#include <condition_variable>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -83,28 +82,22 @@ class ageing {
     const cpu_watch used(options_);
     const auto compacted_before = compaction_seconds(options_.pids);
     auto& report = report_.operations[name];
-    working_ = options_.concurrency;
-    for (std::uint32_t worker = 0; worker < options_.concurrency; ++worker) work(report, first + worker, first + count, one);
-    std::unique_lock guard(mutex_);
-    ended_.wait(guard, [this] { return working_ == 0; });
+    for (std::uint32_t worker = 0; worker < options_.concurrency; ++worker) {
+      working_.begin();
+      work(report, first + worker, first + count, one);
+    }
+    working_.wait();
     const auto compacted = compaction_seconds(options_.pids) - compacted_before;
     compaction_seconds_ += compacted;
     report.nodes_cpu_seconds += used.nodes_cpu_seconds() - compacted;
   }
 
   void work(operation_report& report, std::uint64_t number, std::uint64_t end, const step& one) {
-    if (number >= end) {
-      const std::lock_guard guard(mutex_);
-      if (--working_ == 0) ended_.notify_all();
-      return;
-    }
+    if (number >= end) return working_.end();
     one(number, [this, &report, number, end, &one, began = clock::now()](std::optional<errc> failure) {
       {
         const std::lock_guard guard(mutex_);
-        if (failure)
-          ++report.errors[*failure];
-        else
-          report.latency.record(std::chrono::duration_cast<std::chrono::microseconds>(clock::now() - began));
+        report.note(clock::now() - began, failure);
       }
       work(report, number + options_.concurrency, end, one);
     });
@@ -162,8 +155,7 @@ class ageing {
   double compaction_seconds_ = 0;
   clock::time_point sessions_expire_at_;  // the first of this round
   std::mutex mutex_;
-  std::condition_variable ended_;
-  std::uint32_t working_ = 0;
+  outstanding working_;
 };
 
 }  // namespace

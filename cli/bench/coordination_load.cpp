@@ -54,11 +54,7 @@ class measurement {
     const std::lock_guard guard(mutex_);
     ++answered_;
     if (started < from_ || now > until_) return;
-    auto& part = operations_[name];
-    if (failure)
-      ++part.errors[failure->code];
-    else
-      part.latency.record(std::chrono::duration_cast<std::chrono::microseconds>(now - started));
+    operations_[name].note(now - started, failure ? std::optional(failure->code) : std::nullopt);
   }
   std::uint64_t answered() const {
     const std::lock_guard guard(mutex_);
@@ -73,34 +69,6 @@ class measurement {
   steady::time_point until_ = steady::time_point::max();
   std::map<std::string, operation_report> operations_;
   std::uint64_t answered_ = 0;
-};
-
-// Counts requests under way, and waits for them.
-class outstanding {
- public:
-  void begin(std::uint64_t most = ~std::uint64_t{0}) {
-    std::unique_lock guard(mutex_);
-    changed_.wait(guard, [&] { return count_ < most; });
-    ++count_;
-  }
-  void end() {
-    const std::lock_guard guard(mutex_);
-    --count_;
-    changed_.notify_all();
-  }
-  bool wait_until(steady::time_point until) {
-    std::unique_lock guard(mutex_);
-    return changed_.wait_until(guard, until, [&] { return count_ == 0; });
-  }
-  void wait() {
-    std::unique_lock guard(mutex_);
-    changed_.wait(guard, [&] { return count_ == 0; });
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::uint64_t count_ = 0;
 };
 
 std::optional<error> failure_of(const kv::operation_response& response) {

@@ -6,11 +6,9 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <condition_variable>
 #include <cstdio>
 #include <fstream>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -65,7 +63,7 @@ struct worker {
   std::map<std::string, operation_report> operations;
   // The transaction under way: what it reads and then writes, how far it is, and when it was first begun.
   std::vector<std::string> accounts;
-  std::uint64_t attempts = 0;  // of the transaction that is under way
+  std::uint64_t attempts = 1;  // of the transaction that is under way
   kv::operation asked;         // that is under way, where there is a history
 };
 
@@ -114,13 +112,13 @@ class load {
     prng root(options_.seed);
     workers_.reserve(options_.concurrency);
     for (std::uint32_t i = 0; i < options_.concurrency; ++i) workers_.push_back(std::make_unique<worker>(root.next(), i));
-    under_way_ = options_.concurrency;
     for (std::uint32_t i = 0; i < options_.concurrency; ++i) {
       if (options_.rate != 0) workers_[i]->due = starts_at_ + interval() * i / options_.concurrency;
+      under_way_.begin();
       next(*workers_[i]);
     }
     std::uint64_t before = 0;
-    for (auto second = std::chrono::seconds(1); !wait_for_end(starts_at_ + second); ++second) {
+    for (auto second = std::chrono::seconds(1); !under_way_.wait_until(starts_at_ + second); ++second) {
       const auto answered = answered_.load(std::memory_order_relaxed);
       progress(second, answered - before);
       before = answered;
@@ -144,19 +142,9 @@ class load {
     return std::chrono::duration_cast<clock::duration>(std::chrono::duration<double>(static_cast<double>(options_.concurrency) / options_.rate));
   }
 
-  bool wait_for_end(clock::time_point until) {
-    std::unique_lock guard(mutex_);
-    return ended_.wait_until(guard, until, [&] { return under_way_ == 0; });
-  }
-
-  void end_worker() {
-    const std::lock_guard guard(mutex_);
-    if (--under_way_ == 0) ended_.notify_all();
-  }
-
   void next(worker& w) {
     const auto now = clock::now();
-    if (now >= ends_at_) return end_worker();
+    if (now >= ends_at_) return under_way_.end();
     auto started = now;
     if (options_.rate != 0) {
       started = w.due;
@@ -186,17 +174,10 @@ class load {
       const auto now = clock::now();
       // In the open loop it may have been sent later than this, which is no lie.
       if (history_ != nullptr) history_->note(w.asked, started, response);
-      answered_.fetch_add(1, std::memory_order_relaxed);
-      if (started >= measures_from_ && now <= ends_at_) {
-        auto& part = w.operations[name];
-        if (const auto* failure = std::get_if<error>(&response))
-          ++part.errors[failure->code];
-        else
-          part.latency.record(std::chrono::duration_cast<microseconds>(now - started));
-      }
       // A swap that was not done tells the revision, too: the next one of that key is.
       if (const auto* set = std::get_if<kv::set_response>(&response)) w.revisions[w.swapped] = set->revision;
-      next(w);
+      const auto* failure = std::get_if<error>(&response);
+      end_operation(w, started, name, failure != nullptr ? std::optional(failure->code) : std::nullopt, now);
     });
   }
 
@@ -227,7 +208,7 @@ class load {
           move_amounts(w, t, std::move(ended));
         },
         options, [this, &w, started](const result<kv::commit_response>& committed) {
-          end_transaction(w, started, options_.workload == workload::rmw ? "rmw" : "transfer", committed ? std::nullopt : std::optional(committed.error().code));
+          end_operation(w, started, options_.workload == workload::rmw ? "rmw" : "transfer", committed ? std::nullopt : std::optional(committed.error().code));
         });
   }
 
@@ -248,12 +229,11 @@ class load {
   // The keys of the other workloads hold no numbers. An account may be overdrawn so far that no transfer is refused.
   void transfer_once(worker& w, clock::time_point started) {
     choose_accounts(w);
-    w.attempts = 1;
     std::vector<kv::step_operation> both;
     both.emplace_back(kv::add_request{.key = "sum-" + w.accounts[0], .space = options_.durability, .amount = -1, .min = -1'000'000'000});
     both.emplace_back(kv::add_request{.key = "sum-" + w.accounts[1], .space = options_.durability, .amount = 1});
     client_.submit_run_and_commit(std::move(both), {.locking = options_.locking}, {}, [this, &w, started](const result<kv::run_and_commit_response>& done) {
-      end_transaction(w, started, "transfer-once", failure_in(done));
+      end_operation(w, started, "transfer-once", failure_in(done));
     });
   }
 
@@ -264,10 +244,9 @@ class load {
                                    "IF used >= @limit THEN RETURN false END\n"
                                    "SET @key used + 1 EX 60000\n"
                                    "RETURN true");
-    w.attempts = 1;
     kv::script_step script{text, {{"key", "limit-" + std::to_string(w.dice.below(options_.key_space))}, {"limit", "1000000000000"}}};
     client_.submit_script(std::move(script), {}, [this, &w, started](const result<kv::script_response>& done) {
-      end_transaction(w, started, "limiter", failure_in(done));
+      end_operation(w, started, "limiter", failure_in(done));
     });
   }
 
@@ -277,16 +256,12 @@ class load {
     return done->is_done() ? std::nullopt : std::optional(errc::aborted);
   }
 
-  void end_transaction(worker& w, clock::time_point started, const char* name, std::optional<errc> failure) {
-    const auto now = clock::now();
+  void end_operation(worker& w, clock::time_point started, const char* name, std::optional<errc> failure, clock::time_point now = clock::now()) {
     answered_.fetch_add(1, std::memory_order_relaxed);
     if (started >= measures_from_ && now <= ends_at_) {
       auto& part = w.operations[name];
       part.retries += w.attempts - 1;
-      if (!failure)
-        part.latency.record(std::chrono::duration_cast<microseconds>(now - started));
-      else
-        ++part.errors[*failure];
+      part.note(now - started, failure);
     }
     next(w);
   }
@@ -299,9 +274,7 @@ class load {
   const clock::time_point ends_at_;
   std::vector<std::unique_ptr<worker>> workers_;
   std::atomic<std::uint64_t> answered_{0};
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  std::uint32_t under_way_ = 0;
+  outstanding under_way_;
 };
 
 }  // namespace
@@ -344,33 +317,24 @@ double cpu_watch::nodes_seconds() const {
   return seconds;
 }
 
-result<std::uint64_t> fill(client::client& client, const bench_options& options, history_file* history) {
+std::optional<error> fill(client::client& client, const bench_options& options, history_file* history) {
   constexpr std::uint64_t at_once = 256;
-  std::mutex mutex;
-  std::condition_variable changed;
-  std::uint64_t under_way = 0;
+  outstanding under_way;
+  std::atomic<bool> has_failed = false;
   std::optional<error> failure;
   prng dice(options.seed);
-  for (std::uint64_t number = 0; number < options.key_space; ++number) {
+  for (std::uint64_t number = 0; number < options.key_space && !has_failed; ++number) {
     const kv::operation op = set_of(options, number, dice);
-    std::unique_lock guard(mutex);
-    changed.wait(guard, [&] { return under_way < at_once; });
-    if (failure) break;
-    ++under_way;
-    guard.unlock();
+    under_way.begin(at_once);
     const auto began = clock::now();
     client.submit(op, [&, began, asked = history != nullptr ? op : kv::operation()](const kv::operation_response& response) {
       if (history != nullptr) history->note(asked, began, response);
-      const std::lock_guard inner(mutex);
-      --under_way;
-      if (const auto* e = std::get_if<error>(&response)) failure = *e;
-      changed.notify_all();
+      if (const auto* e = std::get_if<error>(&response); e != nullptr && !has_failed.exchange(true)) failure = *e;
+      under_way.end();
     });
   }
-  std::unique_lock guard(mutex);
-  changed.wait(guard, [&] { return under_way == 0; });
-  if (failure) return *failure;
-  return options.key_space;
+  under_way.wait();
+  return failure;
 }
 
 load_report run_load(client::client& client, const bench_options& options, history_file* history,

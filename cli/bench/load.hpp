@@ -2,9 +2,12 @@
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <mutex>
+#include <optional>
 #include <string>
 
 #include "cli/bench/bench_options.hpp"
@@ -20,6 +23,13 @@ struct operation_report {
   std::map<errc, std::uint64_t> errors;  // by code
   std::uint64_t retries = 0;             // of transactions: attempts that were aborted, and begun again
   double nodes_cpu_seconds = 0;          // only of a workload that runs one kind of operation at a time
+
+  void note(std::chrono::steady_clock::duration took, std::optional<errc> failure) {
+    if (failure)
+      ++errors[*failure];
+    else
+      latency.record(std::chrono::duration_cast<std::chrono::microseconds>(took));
+  }
 };
 
 struct load_report {
@@ -27,6 +37,34 @@ struct load_report {
   std::chrono::microseconds measured{0};
   double cpu_cores = 0;  // what this process itself used of the machine, in cores, from the first operation to the last
   double nodes_cpu_cores = 0;  // likewise the nodes, all together; 0 where their process ids are not known
+};
+
+// Counts requests under way, and waits for them.
+class outstanding {
+ public:
+  void begin(std::uint64_t most = ~std::uint64_t{0}) {
+    std::unique_lock guard(mutex_);
+    changed_.wait(guard, [&] { return count_ < most; });
+    ++count_;
+  }
+  void end() {
+    const std::lock_guard guard(mutex_);
+    --count_;
+    changed_.notify_all();
+  }
+  bool wait_until(std::chrono::steady_clock::time_point until) {
+    std::unique_lock guard(mutex_);
+    return changed_.wait_until(guard, until, [&] { return count_ == 0; });
+  }
+  void wait() {
+    std::unique_lock guard(mutex_);
+    changed_.wait(guard, [&] { return count_ == 0; });
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::uint64_t count_ = 0;
 };
 
 // The CPU time in the file `stat` of a process or a thread; 0 if it has ended.
@@ -52,7 +90,7 @@ class cpu_watch {
 std::string random_value(prng& dice, std::size_t bytes);
 
 // Writes every key of the key space once, so that reads find something. `history` may be null.
-result<std::uint64_t> fill(client::client& client, const bench_options& options, history_file* history);
+std::optional<error> fill(client::client& client, const bench_options& options, history_file* history);
 
 // Runs warm-up and measurement. `progress` comes about once a second with the operations answered in the last one. `history` may be null.
 load_report run_load(client::client& client, const bench_options& options, history_file* history,

@@ -105,7 +105,7 @@ int main(int argc, char** argv) {
   auto* const noted = history ? &*history : nullptr;
   if (options.is_filled_first && needs_keys(options.workload)) {
     std::fprintf(stderr, "writing %llu keys first\n", static_cast<unsigned long long>(options.key_space));
-    if (const auto filled = fill(*connected, options, noted); !filled) return fail(1, filled.error().message);
+    if (const auto failure = fill(*connected, options, noted)) return fail(1, failure->message);
   }
   const auto progress = [](std::chrono::seconds second, std::uint64_t operations) {
     std::fprintf(stderr, "%4lld s %8llu operations/s\n", static_cast<long long>(second.count()), static_cast<unsigned long long>(operations));
