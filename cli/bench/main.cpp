@@ -1,6 +1,4 @@
 // kahuna-bench: puts load on a cluster and reports throughput and latency.
-#include <sys/resource.h>
-
 #include <cstdio>
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -13,6 +11,7 @@
 #include "cli/bench/load.hpp"
 #include "client/internal/first_process.hpp"
 #include "client/password_source.hpp"
+#include "messages/connection/open_files.hpp"
 
 namespace {
 
@@ -22,14 +21,6 @@ using namespace kahuna::bench;
 int fail(int status, const std::string& message) {
   std::fprintf(stderr, "kahuna-bench: %s\n", message.c_str());
   return status;
-}
-
-// Each client has a connection to each node: the soft limit is raised to the hard one.
-void take_all_open_files() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  static_cast<void>(::setrlimit(RLIMIT_NOFILE, &limit));
 }
 
 constexpr std::pair<const char*, double> percentiles[] = {{"p50", 50}, {"p90", 90}, {"p95", 95}, {"p99", 99}, {"p99.9", 99.9}};
@@ -79,7 +70,7 @@ void print_json(const load_report& report) {
 
 int main(int argc, char** argv) {
   kahuna::client::end_by_signals_as_first_process();
-  take_all_open_files();
+  messages::raise_open_files_max();  // each client has a connection to each node
   const auto parsed = parse_bench_options(argc, argv);
   if (!parsed) return fail(2, parsed.error().message);
   if (const auto* text = std::get_if<information>(&*parsed)) {
