@@ -269,7 +269,7 @@ class reader {
   // A number of milliseconds, or a time with units.
   template <class Number>
   void time(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, "ms, or a time such as 300ms, 5s or 7d", [](const std::string& value) -> std::optional<std::uint64_t> {
+    with_unit(name, into, least, most, " ms, or a time such as 300ms, 5s or 7d", [](const std::string& value) -> std::optional<std::uint64_t> {
       const auto ms = parse_duration_ms(value);
       return ms && *ms >= 0 ? std::optional(static_cast<std::uint64_t>(*ms)) : std::nullopt;
     });
@@ -278,33 +278,27 @@ class reader {
   // A number of bytes, or a size with a unit.
   template <class Number>
   void size(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, "bytes, or a size such as 512KiB, 2MiB or 1GiB", [](const std::string& value) { return parse_bytes(value); });
+    with_unit(name, into, least, most, " bytes, or a size such as 512KiB, 2MiB or 1GiB", [](const std::string& value) { return parse_bytes(value); });
   }
 
+  // `into`: a number, or an optional one.
   template <class Number, class Parse>
   void with_unit(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most, const std::string& what, Parse parse) {
     text(name, [&](const std::string& value) -> std::optional<std::string> {
       const auto parsed = parse(value);
       if (!parsed || *parsed < least || *parsed > most)
-        return "is no whole number from " + std::to_string(least) + " to " + std::to_string(most) + " " + what;
-      into = static_cast<Number>(*parsed);
-      return std::nullopt;
-    });
-  }
-
-  // `into`: a number, or an optional one.
-  template <class Number>
-  void number(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    text(name, [&](const std::string& value) -> std::optional<std::string> {
-      const auto parsed = parse_whole<std::uint64_t>(value);
-      if (!parsed || *parsed < least || *parsed > most)
-        return "is no whole number from " + std::to_string(least) + " to " + std::to_string(most);
+        return "is no whole number from " + std::to_string(least) + " to " + std::to_string(most) + what;
       if constexpr (requires { into.value(); })
         into = static_cast<typename Number::value_type>(*parsed);
       else
         into = static_cast<Number>(*parsed);
       return std::nullopt;
     });
+  }
+
+  template <class Number>
+  void number(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
+    with_unit(name, into, least, most, "", [](const std::string& value) { return parse_whole<std::uint64_t>(value); });
   }
 
   template <class T>
@@ -360,6 +354,12 @@ std::optional<std::string> take_members(const std::string& value, node_options& 
   }
   if (value.empty() || value.back() == ',') return "is no list of NAME=HOST:PORT";
   options.is_initial_cluster_given = true;
+  return std::nullopt;
+}
+
+std::optional<std::string> store_name(const std::string& value, std::string& into) {
+  if (!routing::is_node_name(value)) return "is no name of 1 to 64 letters, digits, '-', '_' or '.'";
+  into = value;
   return std::nullopt;
 }
 
@@ -438,11 +438,7 @@ std::optional<error> check_together(node_options& options) {
 result<node_options> parse(const settings& given) {
   node_options options;
   reader read(given);
-  read.text("node-id", [&](const std::string& value) -> std::optional<std::string> {
-    if (!routing::is_node_name(value)) return "is no name of 1 to 64 letters, digits, '-', '_' or '.'";
-    options.node_id = value;
-    return std::nullopt;
-  });
+  read.text("node-id", [&](const std::string& value) { return store_name(value, options.node_id); });
   read.text("listen", [&](const std::string& value) { return take_endpoint(value, options.listen); });
   read.text("advertise", [&](const std::string& value) { return take_endpoint(value, options.advertise.emplace()); });
   read.text("http", [&](const std::string& value) -> std::optional<std::string> {
@@ -495,11 +491,7 @@ result<node_options> parse(const settings& given) {
   read.time("file-check-interval", options.file_check_interval_ms, 0, std::uint64_t{365} * 86'400'000);
   read.number("partition-threads", options.partition_threads, 0, 256);
   read.text("join", [&](const std::string& value) { return take_endpoint(value, options.join.emplace()); });
-  read.text("zone", [&](const std::string& value) -> std::optional<std::string> {
-    if (!routing::is_node_name(value)) return "is no name of 1 to 64 letters, digits, '-', '_' or '.'";
-    options.zone = value;
-    return std::nullopt;
-  });
+  read.text("zone", [&](const std::string& value) { return store_name(value, options.zone); });
   read.choice<bool>("rejoin", options.rejoin, {{"true", true}, {"false", false}});
   read.choice<bool>("first-start", options.first_start, {{"true", true}, {"false", false}});
   read.choice<bool>("rescue", options.rescue, {{"true", true}, {"false", false}});
