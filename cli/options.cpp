@@ -407,9 +407,7 @@ class reader {
     }
     auto* asked = std::get_if<request>(&parsed);
     if (asked == nullptr) throw usage_failure(escape_text(words.front()) + " is a command for the shell, which is kahuna-cli without a command, at a terminal");
-    const auto* statement = std::get_if<kv::statement>(asked);
-    if (statement != nullptr && std::holds_alternative<kv::begin_command>(statement->what))
-      throw usage_failure(std::string(only_begun));
+    if (command_of<kv::begin_command>(*asked) != nullptr) throw usage_failure(std::string(only_begun));
     refuse_brief(*asked);
     // A single command can't have the option `session`, so the value was meant.
     auto* said = std::get_if<kv::statement>(asked);
@@ -421,13 +419,11 @@ class reader {
 
   // What would be over again as soon as the program has ended, which is at once.
   static void refuse_brief(const request& asked) {
-    const auto* statement = std::get_if<kv::statement>(&asked);
-    if (statement == nullptr) return;
-    const auto* lock = std::get_if<kv::lock_command>(&statement->what);
+    const auto* lock = command_of<kv::lock_command>(asked);
     if (lock != nullptr && lock->expires_ms == 0)
       throw usage_failure("the lock would be free again as soon as this has ended; give ex TIME, or a command after --: kahuna-cli lock " +
                           shell_quoted(lock->name) + " -- COMMAND");
-    if (std::holds_alternative<kv::attach_request>(statement->what))
+    if (command_of<kv::attach_request>(asked) != nullptr)
       throw usage_failure("the key would be deleted again as soon as this has ended; give ex TIME instead of session, or set it in a shell "
                           "that stays");
   }

@@ -43,14 +43,13 @@ result<std::string> script_text_at(const std::string& path) {
 }  // namespace
 
 bool needs_script_file(const request& asked) {
-  const auto* statement = std::get_if<kv::statement>(&asked);
-  const auto* command = statement != nullptr ? std::get_if<kv::script_command>(&statement->what) : nullptr;
+  const auto* command = command_of<kv::script_command>(asked);
   return command != nullptr && command->file;
 }
 
 std::optional<error> read_script_file(request& asked, std::istream* input) {
   if (!needs_script_file(asked)) return std::nullopt;
-  auto& command = std::get<kv::script_command>(std::get<kv::statement>(asked).what);
+  auto& command = *command_of<kv::script_command>(asked);
   if (*command.file == "-" && input == nullptr)
     return error{errc::invalid_argument,
                  "the commands come from standard input, so the script can't; name a file, or use eval"};

@@ -11,8 +11,7 @@ namespace {
 
 template <class Command>
 bool is(const request& asked) {
-  const auto* statement = std::get_if<kv::statement>(&asked);
-  return statement != nullptr && std::holds_alternative<Command>(statement->what);
+  return command_of<Command>(asked) != nullptr;
 }
 
 }  // namespace

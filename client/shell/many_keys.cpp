@@ -141,8 +141,7 @@ void start_several(key_requester ask, const kv::several_keys_command& wanted, st
 }
 
 const kv::delete_many_command* unconfirmed_deletion(const request& asked) {
-  const auto* statement = std::get_if<kv::statement>(&asked);
-  const auto* many = statement != nullptr ? std::get_if<kv::delete_many_command>(&statement->what) : nullptr;
+  const auto* many = command_of<kv::delete_many_command>(asked);
   return many != nullptr && !many->is_confirmed ? many : nullptr;
 }
 

@@ -114,10 +114,8 @@ std::size_t thread_bytes_of(const request& asked) {
 }
 
 void bound(request& asked, std::uint32_t keys_max) {
-  auto* statement = std::get_if<kv::statement>(&asked);
-  if (auto* undone = statement != nullptr ? std::get_if<kv::undo_command>(&statement->what) : nullptr)
-    undone->keys_max = keys_max;
-  auto* list = statement != nullptr ? std::get_if<kv::list_command>(&statement->what) : nullptr;
+  if (auto* undone = command_of<kv::undo_command>(asked)) undone->keys_max = keys_max;
+  auto* list = command_of<kv::list_command>(asked);
   const bool is_counted =
       list != nullptr && (list->content == kv::list_content::buckets || list->content == kv::list_content::count);
   if (list != nullptr && !is_counted && list->limit == 0) list->limit = keys_max;

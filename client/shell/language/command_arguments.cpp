@@ -30,8 +30,7 @@ bool makes_command(std::string_view line) { return !std::holds_alternative<kv::s
 bool names_several_keys(std::string_view line) {
   const auto parsed = parse_input(line);
   const auto* asked = std::get_if<request>(&parsed);
-  const auto* statement = asked != nullptr ? std::get_if<kv::statement>(asked) : nullptr;
-  return statement != nullptr && std::holds_alternative<kv::several_keys_command>(statement->what);
+  return asked != nullptr && command_of<kv::several_keys_command>(*asked) != nullptr;
 }
 
 }  // namespace

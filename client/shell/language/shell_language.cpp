@@ -264,8 +264,7 @@ std::string doubt_about_text(std::string_view word, std::string_view label) {
 }
 
 bool is_watch(const request& asked) {
-  const auto* statement = std::get_if<kv::statement>(&asked);
-  return statement != nullptr && std::holds_alternative<kv::watch_command>(statement->what);
+  return command_of<kv::watch_command>(asked) != nullptr;
 }
 
 parsed_input parse_input(std::string_view line, std::uint64_t now_ms) {

@@ -62,6 +62,13 @@ struct shell_command {
 // What is asked of the cluster.
 using request = std::variant<kv::statement, operator_command, access_order>;
 
+// Returns nullptr if the request is anything but this command.
+template <class Command, class Request>
+auto* command_of(Request& asked) {
+  auto* statement = std::get_if<kv::statement>(&asked);
+  return statement != nullptr ? std::get_if<Command>(&statement->what) : nullptr;
+}
+
 // Whether it has more than one answer (watch_command.hpp).
 bool is_watch(const request& asked);
 

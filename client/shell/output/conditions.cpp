@@ -66,8 +66,7 @@ bool is_refused_write(const request& asked, const outcome& what) {
             return false;
         },
         what);
-  const auto* statement = std::get_if<kv::statement>(&asked);
-  const auto* wanted = statement != nullptr ? std::get_if<kv::delete_request>(&statement->what) : nullptr;
+  const auto* wanted = command_of<kv::delete_request>(asked);
   return wanted != nullptr && (wanted->if_value || wanted->if_revision.value_or(kv::no_revision) != kv::no_revision);
 }
 
