@@ -41,34 +41,35 @@ std::optional<error> why_no_transfer(const cluster_overview& overview, std::uint
   return std::nullopt;
 }
 
-// Passes the cluster's state to `follower` after a pause.
-template <class Follower>
-void look(const std::shared_ptr<Follower>& follower, std::chrono::milliseconds pause) {
-  caf::delayed_anon_send(follower->actor, pause,
-                         cluster_submission{std::nullopt, inspection_patience, [follower](result<cluster_overview> overview) {
-                                              follower->take(std::move(overview));
-                                            }});
-}
-
 }  // namespace
+
+// An order whose effect is followed by inspections of the cluster, which go to Order::take().
+template <class Order>
+struct followed_order : std::enable_shared_from_this<Order> {
+  client_handle actor;
+  std::function<void(result<cluster_overview>)> done;  // empty once called
+
+  // A node may refuse the order during an inspection, so only the first call counts.
+  void finish(result<cluster_overview> what) {
+    if (done) std::exchange(done, nullptr)(std::move(what));
+  }
+
+  void look(std::chrono::milliseconds pause) {
+    auto take = [self = this->shared_from_this()](result<cluster_overview> overview) {
+      if (self->done) self->take(std::move(overview));
+    };
+    caf::delayed_anon_send(actor, pause, cluster_submission{std::nullopt, inspection_patience, std::move(take)});
+  }
+};
 
 // Inspects the cluster and repeats the order until the node leads: a leader ignores the order until that follower has answered
 // it.
-struct client::transfer : std::enable_shared_from_this<client::transfer> {
-  client_handle actor;
+struct client::transfer : followed_order<client::transfer> {
   std::uint32_t partition = 0;
   std::string to;
   std::chrono::steady_clock::time_point deadline;
-  std::function<void(result<cluster_overview>)> done;
-  bool is_over = false;
-
-  // Calls `done` once: a node may refuse the order during an inspection.
-  void finish(result<cluster_overview> what) {
-    if (!std::exchange(is_over, true)) done(std::move(what));
-  }
 
   void take(result<cluster_overview> overview) {
-    if (is_over) return;
     if (!overview) return finish(std::move(overview));
     if (auto refusal = why_no_transfer(*overview, partition, to)) return finish(std::move(*refusal));
     if (overview->partitions[partition].leader == to) return finish(std::move(overview));
@@ -77,7 +78,7 @@ struct client::transfer : std::enable_shared_from_this<client::transfer> {
                                              overview->partitions[partition].leader.value_or("no node")});
     caf::anon_send(actor, leader_transfer_submission{partition, to,
                                                      [self = shared_from_this()](error why) { self->finish(std::move(why)); }});
-    look(shared_from_this(), transfer_look_interval);
+    look(transfer_look_interval);
   }
 };
 
@@ -93,22 +94,14 @@ void client::submit_transfer(std::uint32_t partition, std::string to, std::funct
   order->to = std::move(to);
   order->deadline = std::chrono::steady_clock::now() + implementation_->options.timeout;
   order->done = surely_called(std::move(done));
-  look(order, {});
+  order->look({});
 }
 
 // Ends once each member of the first inspection has merged its files, or has gone.
-struct client::file_merge : std::enable_shared_from_this<client::file_merge> {
-  client_handle actor;
+struct client::file_merge : followed_order<client::file_merge> {
   std::map<std::string, std::uint64_t> counts;  // by member, as of the first inspection
-  std::function<void(result<cluster_overview>)> done;
-  bool is_over = false;
-
-  void finish(result<cluster_overview> what) {
-    if (!std::exchange(is_over, true)) done(std::move(what));
-  }
 
   void take(result<cluster_overview> overview) {
-    if (is_over) return;
     if (!overview) return finish(std::move(overview));
     if (counts.empty()) {
       for (const auto& m : overview->members) {
@@ -130,7 +123,7 @@ struct client::file_merge : std::enable_shared_from_this<client::file_merge> {
     // Nodes that are merging already ignore the order.
     if (is_idle)
       caf::anon_send(actor, merge_submission{[self = shared_from_this()](error why) { self->finish(std::move(why)); }});
-    look(shared_from_this(), change_look_interval);
+    look(change_look_interval);
   }
 };
 
@@ -143,7 +136,7 @@ void client::submit_merge(std::function<void(result<cluster_overview>)> done) {
   auto order = std::make_shared<file_merge>();
   order->actor = implementation_->lanes.front().actor;
   order->done = surely_called(std::move(done));
-  look(order, {});
+  order->look({});
 }
 
 void client::submit_inspection(std::optional<std::uint32_t> described, std::function<void(result<cluster_overview>)> done) {
@@ -187,19 +180,17 @@ bool waits_to_be_started(const cluster_overview& overview, const std::string& na
 }  // namespace
 
 // Orders the change, then inspects the cluster until it is done.
-struct client::member_change : std::enable_shared_from_this<client::member_change> {
-  client_handle actor;
+struct client::member_change : followed_order<client::member_change> {
   routing::membership_command what;
   std::chrono::milliseconds timeout{};
   std::function<void(const cluster_overview&)> progress;
-  std::function<void(result<cluster_overview>)> done;
   std::optional<std::size_t> left;
   std::chrono::steady_clock::time_point moved_at = std::chrono::steady_clock::now();
 
   void order() {
     caf::anon_send(actor, membership_submission{what, timeout, [self = shared_from_this()](std::optional<error> refusal) {
-                                                  if (refusal) return self->done(std::move(*refusal));
-                                                  look(self, {});
+                                                  if (refusal) return self->finish(std::move(*refusal));
+                                                  self->look({});
                                                 }});
   }
 
@@ -223,7 +214,7 @@ struct client::member_change : std::enable_shared_from_this<client::member_chang
   }
 
   void take(result<cluster_overview> overview) {
-    if (overview && (is_waiting(*overview) || is_done(*overview))) return done(std::move(overview));
+    if (overview && (is_waiting(*overview) || is_done(*overview))) return finish(std::move(overview));
     const auto now = std::chrono::steady_clock::now();
     if (overview && left != overview->steps_left) {
       left = overview->steps_left;
@@ -231,10 +222,11 @@ struct client::member_change : std::enable_shared_from_this<client::member_chang
       if (progress) progress(*overview);
     }
     if (now - moved_at >= timeout)
-      return done(error{errc::timeout, "the change was accepted and continues, but no replica has moved for " +
-                                           std::to_string(timeout.count()) + " ms, with " + std::to_string(left.value_or(0)) +
-                                           " replicas to go; check that all nodes run, then repeat the command to follow it"});
-    look(shared_from_this(), change_look_interval);
+      return finish(
+          error{errc::timeout, "the change was accepted and continues, but no replica has moved for " +
+                                   std::to_string(timeout.count()) + " ms, with " + std::to_string(left.value_or(0)) +
+                                   " replicas to go; check that all nodes run, then repeat the command to follow it"});
+    look(change_look_interval);
   }
 };
 
@@ -255,13 +247,11 @@ void client::submit_change(routing::membership_command what, std::function<void(
 }
 
 // Asks for the permission until it is given, then waits until the node leads nothing.
-struct client::node_drain : std::enable_shared_from_this<client::node_drain> {
-  client_handle actor;
+struct client::node_drain : followed_order<client::node_drain> {
   std::string node;
   std::chrono::milliseconds timeout{};
   std::chrono::steady_clock::time_point until;
   std::function<void(const std::string&)> progress;
-  std::function<void(result<cluster_overview>)> done;
   std::string told;
 
   void order() {
@@ -275,10 +265,10 @@ struct client::node_drain : std::enable_shared_from_this<client::node_drain> {
     const auto now = std::chrono::steady_clock::now();
     if (!refusal) {
       until = std::max(until, now + timeout);
-      return look(shared_from_this(), {});
+      return look({});
     }
     const bool may_pass = refusal->code == errc::unavailable || refusal->code == errc::timeout;
-    if (!may_pass || now >= until) return done(std::move(*refusal));
+    if (!may_pass || now >= until) return finish(std::move(*refusal));
     if (progress && told != refusal->message) progress(refusal->message);
     told = refusal->message;
     const auto pause = std::min<std::chrono::steady_clock::duration>(drain_interval, until - now);
@@ -291,11 +281,11 @@ struct client::node_drain : std::enable_shared_from_this<client::node_drain> {
     const auto has_leader = [](const auto& partition) { return partition.leader.has_value(); };
     if (member != nullptr && member->partitions_led == 0 &&
         std::all_of(overview->partitions.begin(), overview->partitions.end(), has_leader))
-      return done(std::move(overview));
+      return finish(std::move(overview));
     if (std::chrono::steady_clock::now() >= until)
-      return done(error{errc::timeout, "the handover continues, but " + node +
-                                           " still leads something, or a partition has no leader; see kahuna-cli cluster"});
-    look(shared_from_this(), change_look_interval);
+      return finish(error{errc::timeout, "the handover continues, but " + node +
+                                             " still leads something, or a partition has no leader; see kahuna-cli cluster"});
+    look(change_look_interval);
   }
 };
 
