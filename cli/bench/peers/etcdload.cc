@@ -65,33 +65,24 @@ struct Pb {
   }
 };
 enum { PUT, GET, SGET, MIX, CAS, CAS2, XFER, RANGE, LEASEPUT, LEASEOWN, MUTEX, TOLD, LOAD };
-struct Etcd {
-  const Opts& o;
-  Values vals;
-  int op;
-  uint64_t keys;
-  size_t vsize;
+struct Etcd : Caller {
+  int load;
   double wfrac;
-  uint64_t seq = 0;
   int64_t ttl;
   long watchers;
   std::string msg, sub, sub2;
   size_t prefdig;
-  Runner<Etcd>* R = nullptr;
   int64_t leases[64] = {0};
-  uint64_t range_kvs = 0;
-  Etcd(const Opts& o) : o(o) {
+  Etcd(const Opts& o) : Caller(o) {
     static const std::map<std::string, int> M{{"put", PUT},           {"get", GET},           {"sget", SGET}, {"mix", MIX},
                                               {"cas", CAS},           {"cas2", CAS2},         {"xfer", XFER}, {"range", RANGE},
                                               {"leaseput", LEASEPUT}, {"leaseown", LEASEOWN}, {"mutex", MUTEX},       {"told", TOLD}, {"load", LOAD}};
-    auto i = M.find(o.s("op", "put"));
+    auto i = M.find(op);
     if (i == M.end()) {
       fprintf(stderr, "bad op\n");
       exit(2);
     }
-    op = i->second;
-    keys = uint64_t(o.l("keys", 100000));
-    vsize = size_t(o.l("vsize", 100));
+    load = i->second;
     wfrac = o.d("wfrac", .5);
     ttl = o.l("ttl", 600);
     watchers = o.l("watchers", 1);
@@ -116,8 +107,8 @@ struct Etcd {
     const unsigned char st[12] = {0, 2, 0, 0, 0, 0, 0, 4, 0x7f, 0xff, 0xff, 0xff};
     c.out.append((const char*)st, 12);
     wu(c, 0x7fffffff - 65535);
-    c.ready = op != TOLD;
-    if (op == TOLD) watch_all(c);
+    c.ready = load != TOLD;
+    if (load == TOLD) watch_all(c);
   }
   // One stream for all watches of the connection. Its slots start once the node has confirmed all.
   void watch_all(Conn& c) {
@@ -309,12 +300,12 @@ struct Etcd {
   }
   uint64_t own(Slot& s, uint64_t j) { return (uint64_t(s.id) * 8 + j) % keys; }  // slot-private keys
   void issue(Conn& c, Slot& s) {
-    if (op == CAS || op == CAS2) s.kind = 0;
+    if (load == CAS || load == CAS2) s.kind = 0;
     static const char *KP = "/etcdserverpb.KV/Put", *KR = "/etcdserverpb.KV/Range", *KT = "/etcdserverpb.KV/Txn",
                       *LG = "/etcdserverpb.Lease/LeaseGrant";
     char kb[16];
-    int k = op;
-    if (op == MIX) k = s.rng.unit() < wfrac ? PUT : GET;
+    int k = load;
+    if (load == MIX) k = s.rng.unit() < wfrac ? PUT : GET;
     switch (k) {
       case PUT:
         s.kind = 0;
@@ -328,7 +319,7 @@ struct Etcd {
         break;
       case GET:
       case SGET: {
-        s.kind = op == MIX;
+        s.kind = load == MIX;
         msg.clear();
         int n = fmt_key(kb, s.rng.below(keys));
         fld(msg, 1, kb, size_t(n));
@@ -466,11 +457,11 @@ struct Etcd {
       if (h.f == 3) return int64_t(h.v);
     return 0;
   }
-  Res reply(Slot& s) {
+  Res reply(Slot& s, Runner<Etcd>& r) {
     if (s.body.size() < 5) return FAIL;
     const uint8_t* b = (const uint8_t*)s.body.data() + 5;
     size_t n = s.body.size() - 5;
-    switch (op) {
+    switch (load) {
       case GET:
       case SGET: {
         Pb m(b, n);
@@ -480,7 +471,7 @@ struct Etcd {
             f = true;
             break;
           }
-        if (!f) R->misses++;
+        if (!f) r.misses++;
         return OK_DONE;
       }
       case RANGE: {
@@ -488,7 +479,7 @@ struct Etcd {
         int k = 0;
         while (m.next())
           if (m.f == 2) k++;
-        if (k != 100) R->misses++;
+        if (k != 100) r.misses++;
         return OK_DONE;
       }
       case CAS:
@@ -526,7 +517,7 @@ struct Etcd {
               }
           }
         }
-        if (op == XFER) {
+        if (load == XFER) {
           if (s.stage == 1) {
             if (nk != 2) return FAIL;
             s.ra = kv[0].mod;
@@ -548,18 +539,18 @@ struct Etcd {
             return OK_MORE;
           }
           if (ok) return OK_DONE;
-          R->conflicts++;
+          r.conflicts++;
           s.stage = 2;
           return OK_MORE;
         }
         if (ok) {
           s.cache[s.a] = rev;
-          if (op == CAS2) s.cache[s.b] = rev;
+          if (load == CAS2) s.cache[s.b] = rev;
           return OK_DONE;
         }
-        R->conflicts++;
+        r.conflicts++;
         s.cache[s.a] = kv[0].mod;
-        if (op == CAS2) s.cache[s.b] = kv[1].mod;
+        if (load == CAS2) s.cache[s.b] = kv[1].mod;
         s.stage = 1;
         return OK_MORE;
       }
@@ -636,18 +627,12 @@ struct Etcd {
           Slot& s = r.slots[size_t(e.second)];
           e = {0, -1};
           if (type == 3) s.body.clear();
-          if (op == TOLD) continue;  // the notifications decide when it is over
-          r.complete(s, reply(s));
+          if (load == TOLD) continue;  // the notifications decide when it is over
+          r.complete(s, reply(s, r));
         }
       }
     }
     return pos;
   }
 };
-int main(int c, char** v) {
-  Opts o(c, v);
-  Etcd e(o);
-  Runner<Etcd> r(o, e);
-  e.R = &r;
-  return r.run();
-}
+int main(int argc, char** argv) { return Runner<Etcd>(Opts(argc, argv)).run(); }

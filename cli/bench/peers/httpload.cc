@@ -4,24 +4,12 @@
 #include "loadlib.h"
 using namespace ll;
 
-struct http_caller {
-  const Opts& o;
-  Values vals;
+struct http_caller : Caller {
   bool is_etcd;
-  std::string op, body, value;
-  uint64_t keys, seq = 0;
-  size_t vsize;
+  std::string body, value;
 
-  http_caller(const Opts& o) : o(o), is_etcd(o.s("speak", "kahuna") == "etcd"), op(o.s("op", "put")) {
-    keys = uint64_t(o.l("keys", 100000));
-    vsize = size_t(o.l("vsize", 100));
-  }
+  http_caller(const Opts& o) : Caller(o), is_etcd(o.s("speak", "kahuna") == "etcd") {}
   const char* default_ep() { return "127.0.0.1:4871"; }
-  void hello(Conn& c) {
-    c.fifo.clear();
-    c.fifo_head = 0;
-    c.ready = true;
-  }
 
   static void base64(std::string& out, const char* p, size_t n) {
     static const char* digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -34,8 +22,7 @@ struct http_caller {
   void issue(Conn& c, Slot& s) {
     const bool writes = op != "get";
     char key[16];
-    const int n = fmt_key(key, op == "load" ? seq++ : s.rng.below(keys));
-    s.kind = 0;
+    const int n = next_key(key, s);
     value.clear();
     if (writes) vals.put(value, s.rng, vsize);
     if (is_etcd) {
@@ -62,9 +49,6 @@ struct http_caller {
     c.out += body;
     c.fifo.push_back(s.id);
   }
-  // A request cannot be withdrawn, so its connection is replaced.
-  void abandon(Conn& c, Slot&) { shutdown(c.fd, SHUT_RDWR); }
-
   // Returns the size of the answer at `p`; 0: it is incomplete. `ok`: its status is 200.
   static size_t answer(const char* p, size_t n, bool& ok) {
     const char* end = (const char*)memmem(p, n, "\r\n\r\n", 4);
@@ -85,19 +69,9 @@ struct http_caller {
       const size_t n = answer(c.in.data() + used, c.inlen - used, ok);
       if (!n) return used;
       used += n;
-      Slot& s = r.slots[size_t(c.fifo[c.fifo_head++])];
-      if (c.fifo_head == c.fifo.size()) {
-        c.fifo.clear();
-        c.fifo_head = 0;
-      }
-      r.complete(s, ok ? OK_DONE : FAIL);
+      r.complete_oldest(c, ok);
     }
   }
 };
 
-int main(int argc, char** argv) {
-  Opts o(argc, argv);
-  http_caller p(o);
-  Runner<http_caller> r(o, p);
-  return r.run();
-}
+int main(int argc, char** argv) { return Runner<http_caller>(Opts(argc, argv)).run(); }

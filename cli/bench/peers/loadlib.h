@@ -1,4 +1,4 @@
-// loadlib.h - closed-loop, single-threaded epoll load framework of etcdload and raftload. One "slot" is one closed-loop client,
+// loadlib.h - closed-loop, single-threaded epoll load framework of the load programs. One "slot" is one closed-loop client,
 // with one request outstanding. Slots are spread over --conns connections. A protocol P supplies hello(), parse(), issue().
 #pragma once
 #include <arpa/inet.h>
@@ -17,6 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <string>
 #include <vector>
@@ -32,7 +33,6 @@ inline uint64_t now_ns() {
 struct Hist {  // log-linear, 128 sub-buckets per octave: < 0.8 % error
   std::vector<uint64_t> c;
   uint64_t n = 0, mx = 0;
-  double sum = 0;
   Hist() : c(64 * 128, 0) {}
   static int idx(uint64_t v) {
     if (v < 128) return int(v);
@@ -48,7 +48,6 @@ struct Hist {  // log-linear, 128 sub-buckets per octave: < 0.8 % error
   void add(uint64_t v) {
     c[idx(v)]++;
     n++;
-    sum += double(v);
     if (v > mx) mx = v;
   }
   double q(double p) const {
@@ -59,11 +58,6 @@ struct Hist {  // log-linear, 128 sub-buckets per octave: < 0.8 % error
       if (s > want) return val(int(i));
     }
     return double(mx);
-  }
-  void clear() {
-    std::fill(c.begin(), c.end(), 0);
-    n = mx = 0;
-    sum = 0;
   }
 };
 
@@ -225,11 +219,9 @@ struct Conn {
   uint32_t hp_ins = 0;
   std::map<std::string, uint32_t> hp;
   std::vector<std::pair<uint32_t, int>> smap;
-  std::vector<int> fifo;
-  size_t fifo_head = 0;
+  std::deque<int> fifo;  // the slots that wait, if answers come in order
   int replies_left = 1;
   int32_t xid = 1;
-  bool connected_zk = false;
   uint32_t watch_stream = 0;  // of etcd, for its events
   std::string watch_in;
   long unwatched = 0;  // watches not yet confirmed
@@ -240,17 +232,16 @@ enum Res { OK_DONE, OK_MORE, FAIL };
 template <class P>
 struct Runner {
   const Opts& o;
-  P& p;
+  P p;
   std::vector<Conn> conns;
   std::vector<Slot> slots;
   int ep = -1;
   Hist h, h2;
   uint64_t errs = 0, conflicts = 0, timeouts = 0, misses = 0, total = 0, issued = 0, limit = 0;
   bool measuring = false;
-  bool stopping = false;
-  uint64_t kill_t = 0, first_after = 0, first_after_get = 0, last_ok = 0, max_gap = 0;
+  uint64_t kill_t = 0, first_after = 0, last_ok = 0, max_gap = 0;
   std::vector<uint64_t> first_conn;
-  Runner(const Opts& o, P& p) : o(o), p(p) {}
+  explicit Runner(const Opts& o) : o(o), p(o) {}
 
   void open_conn(Conn& c) {
     c.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
@@ -261,6 +252,7 @@ struct Runner {
     a.sin_port = htons(uint16_t(c.port));
     inet_pton(AF_INET, c.host.c_str(), &a.sin_addr);
     c.inlen = 0;
+    c.fifo.clear();
     c.out.clear();
     c.outpos = 0;
     c.want_w = true;
@@ -316,7 +308,7 @@ struct Runner {
     }
   }
   void start(Slot& s) {  // new operation
-    if (stopping || (limit && issued >= limit)) {
+    if (limit && issued >= limit) {
       s.busy = false;
       return;
     }
@@ -353,6 +345,11 @@ struct Runner {
       s.wait_retry = true;
       s.retry_at = t + 2000000;
     }
+  }
+  void complete_oldest(Conn& c, bool ok) {
+    const int slot = c.fifo.front();
+    c.fifo.pop_front();
+    complete(slots[size_t(slot)], ok ? OK_DONE : FAIL);
   }
   int run() {
     signal(SIGPIPE, SIG_IGN);
@@ -397,8 +394,6 @@ struct Runner {
     uint64_t e0 = 0, cf0 = 0;
     auto begin = [&] {
       measuring = true;
-      h.clear();
-      h2.clear();
       e0 = errs;
       cf0 = conflicts;
       s0 = sys_now();
@@ -583,4 +578,16 @@ inline int fmt_key(char* b, uint64_t k) {
   }
   return 12;
 }
+// The options that all protocols have, and their defaults for hello() and abandon().
+struct Caller {
+  Values vals;
+  std::string op;
+  uint64_t keys, seq = 0;
+  size_t vsize;
+  explicit Caller(const Opts& o) : op(o.s("op", "put")), keys(uint64_t(o.l("keys", 100000))), vsize(size_t(o.l("vsize", 100))) {}
+  int next_key(char* b, Slot& s) { return fmt_key(b, op == "load" ? seq++ : s.rng.below(keys)); }
+  void hello(Conn& c) { c.ready = true; }
+  // A request cannot be withdrawn, so its connection is replaced.
+  void abandon(Conn& c, Slot&) { shutdown(c.fd, SHUT_RDWR); }
+};
 }  // namespace ll

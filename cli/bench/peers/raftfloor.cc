@@ -162,13 +162,10 @@ static int follower(int port, const string& dir, bool rocks) {
     memmove(in.data(), in.data() + p, n - p);
     n -= p;
     char o[18];
-    size_t ol = 0;
     if (hseq) {
       o[0] = 2;
       memcpy(o + 1, &hseq, 8);
-      ol = 9;
-      wall(s, o, ol);
-      ol = 0;
+      wall(s, o, 9);
     }
     if (aseq) {
       log.append(buf.data(), buf.size());
@@ -238,8 +235,6 @@ static int leader(int port, const string& dir, bool rocks, int f1, int f2) {
   std::deque<Rd> rds;
   std::vector<Rd> newrds;
   string fb[2];
-  size_t fo = 0;
-  (void)fo;
   std::mutex mu;
   std::condition_variable cv;
   std::shared_ptr<Batch> job;

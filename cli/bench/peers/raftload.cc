@@ -3,19 +3,11 @@
 // ops: put get(read-index) lget(lease) range mix(--wfrac) load(--total)
 #include "loadlib.h"
 using namespace ll;
-struct Rl {
-  const Opts& o;
-  Values vals;
-  std::string op;
-  uint64_t keys;
+struct Rl : Caller {
   double wfrac;
-  uint64_t seq = 0;
-  Runner<Rl>* R = nullptr;
   bool lease;
-  Rl(const Opts& o)
-      : o(o), op(o.s("op", "put")), keys(uint64_t(o.l("keys", 100000))), wfrac(o.d("wfrac", .5)), lease(o.l("lease", 0)) {}
+  Rl(const Opts& o) : Caller(o), wfrac(o.d("wfrac", .5)), lease(o.l("lease", 0)) {}
   const char* default_ep() { return "127.0.0.1:24791"; }
-  void hello(Conn& c) { c.ready = true; }
   void abandon(Conn&, Slot&) { _exit(3); }
   void issue(Conn& c, Slot& s) {
     char t = op == "put" || op == "load" ? 1
@@ -50,10 +42,4 @@ struct Rl {
     return p;
   }
 };
-int main(int c, char** v) {
-  Opts o(c, v);
-  Rl e(o);
-  Runner<Rl> r(o, e);
-  e.R = &r;
-  return r.run();
-}
+int main(int argc, char** argv) { return Runner<Rl>(Opts(argc, argv)).run(); }

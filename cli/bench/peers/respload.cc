@@ -4,29 +4,15 @@
 #include "loadlib.h"
 using namespace ll;
 
-struct resp_caller {
-  Values vals;
-  std::string op;
+struct resp_caller : Caller {
   bool waits;
-  uint64_t keys, seq = 0;
-  size_t vsize;
 
-  resp_caller(const Opts& o)
-      : op(o.s("op", "put")),
-        waits(o.l("wait", 0) != 0),
-        keys(uint64_t(o.l("keys", 100000))),
-        vsize(size_t(o.l("vsize", 100))) {}
+  resp_caller(const Opts& o) : Caller(o), waits(o.l("wait", 0) != 0) {}
   const char* default_ep() { return "127.0.0.1:6379"; }
-  void hello(Conn& c) {
-    c.fifo.clear();
-    c.fifo_head = 0;
-    c.ready = true;
-  }
 
   void issue(Conn& c, Slot& s) {
     char key[16];
-    const int n = fmt_key(key, op == "load" ? seq++ : s.rng.below(keys));
-    s.kind = 0;
+    const int n = next_key(key, s);
     c.out += op == "get" ? "*2\r\n$3\r\nGET\r\n$" : "*3\r\n$3\r\nSET\r\n$";
     c.out.append(std::to_string(n)).append("\r\n").append(key, size_t(n)).append("\r\n");
     if (op != "get") {
@@ -36,9 +22,6 @@ struct resp_caller {
     }
     c.fifo.push_back(s.id);
   }
-  // A request cannot be withdrawn, so its connection is replaced.
-  void abandon(Conn& c, Slot&) { shutdown(c.fd, SHUT_RDWR); }
-
   // Returns the size of the reply at `p`; 0: it is incomplete. It clears `ok` for an error, a null, or the number 0.
   static size_t reply(const char* p, size_t n, bool& ok) {
     const char* end = (const char*)memchr(p, '\n', n);
@@ -56,16 +39,9 @@ struct resp_caller {
         if (!n) return used;
         at += n;
       }
-      Slot& s = r.slots[size_t(c.fifo[c.fifo_head++])];
-      if (c.fifo_head == c.fifo.size()) hello(c);
-      r.complete(s, ok ? OK_DONE : FAIL);
+      r.complete_oldest(c, ok);
     }
   }
 };
 
-int main(int argc, char** argv) {
-  Opts o(argc, argv);
-  resp_caller p(o);
-  Runner<resp_caller> r(o, p);
-  return r.run();
-}
+int main(int argc, char** argv) { return Runner<resp_caller>(Opts(argc, argv)).run(); }

@@ -4,15 +4,10 @@
 #include "loadlib.h"
 using namespace ll;
 
-struct zk_caller {
+struct zk_caller : Caller {
   enum : int32_t { create = 1, get_data = 4, set_data = 5, sync = 9 };
 
-  Values vals;
-  std::string op;
-  uint64_t keys, seq = 0;
-  size_t vsize;
-
-  zk_caller(const Opts& o) : op(o.s("op", "put")), keys(uint64_t(o.l("keys", 100000))), vsize(size_t(o.l("vsize", 100))) {}
+  using Caller::Caller;
   const char* default_ep() { return "127.0.0.1:2181"; }
 
   static std::string number(int32_t value) {
@@ -33,7 +28,7 @@ struct zk_caller {
 
   void issue(Conn& c, Slot& s) {
     char key[16];
-    const int n = fmt_key(key, op == "load" ? seq++ : s.rng.below(keys));
+    const int n = next_key(key, s);
     memcpy(key, "/key", 4);
     const auto path = sized({key, size_t(n)});
     const auto ask = [&](int32_t type, const std::string& rest) {
@@ -49,8 +44,6 @@ struct zk_caller {
     if (op == "load") return ask(create, sized(value) + number(1) + number(31) + sized("world") + sized("anyone") + number(0));
     ask(set_data, sized(value) + number(-1));
   }
-  void abandon(Conn& c, Slot&) { shutdown(c.fd, SHUT_RDWR); }
-
   size_t parse(Conn& c, Runner<zk_caller>& r) {
     size_t used = 0;
     while (c.inlen - used >= 4 && c.inlen - used >= 4 + number_at(&c.in[used])) {
@@ -67,9 +60,4 @@ struct zk_caller {
   }
 };
 
-int main(int argc, char** argv) {
-  Opts o(argc, argv);
-  zk_caller p(o);
-  Runner<zk_caller> r(o, p);
-  return r.run();
-}
+int main(int argc, char** argv) { return Runner<zk_caller>(Opts(argc, argv)).run(); }
