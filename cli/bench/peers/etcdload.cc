@@ -22,6 +22,10 @@ static inline void fld(std::string& o, int f, const char* p, size_t n) {
   vi(o, n);
   o.append(p, n);
 }
+static inline void fkey(std::string& o, int f, uint64_t k) {
+  char kb[16];
+  fld(o, f, kb, size_t(fmt_key(kb, k)));
+}
 static inline void fint(std::string& o, int f, int64_t v) {
   o += char(f << 3);
   vi(o, uint64_t(v));
@@ -119,10 +123,8 @@ struct Etcd : Caller {
     headers(c, c.watch_stream, "/etcdserverpb.Watch/Watch");
     for (int slot : c.slots)
       for (long i = 0; i < watchers; i++) {
-        char kb[16];
-        int n = fmt_key(kb, uint64_t(slot));
         sub.clear();
-        fld(sub, 1, kb, size_t(n));
+        fkey(sub, 1, uint64_t(slot));
         msg.clear();
         fld(msg, 1, sub.data(), sub.size());
         data(c, c.watch_stream, 0);
@@ -159,13 +161,13 @@ struct Etcd : Caller {
     char b[4] = {char(n >> 24), char(n >> 16), char(n >> 8), char(n)};
     c.out.append(b, 4);
   }
-  void hdr(std::string& b, Conn& c, const char* lit, size_t n, const std::string& key) {
+  void hdr(Conn& c, const std::string& key, std::string_view literal) {
     auto i = c.hp.find(key);
     if (i != c.hp.end()) {
-      b += char(0x80 | (62 + c.hp_ins - 1 - i->second));
+      hb += char(0x80 | (62 + c.hp_ins - 1 - i->second));
       return;
     }
-    b.append(lit, n);
+    hb += literal;
     c.hp[key] = c.hp_ins++;
   }
   std::string hb;
@@ -182,31 +184,10 @@ struct Etcd : Caller {
     hb.clear();
     hb += char(0x83);
     hb += char(0x86);
-    {
-      std::string l;
-      l += char(0x44);
-      l += char(strlen(path));
-      l += path;
-      hdr(hb, c, l.data(), l.size(), path);
-    }
-    {
-      static const std::string a(
-          "\x41\x09"
-          "127.0.0.1",
-          11);
-      hdr(hb, c, a.data(), a.size(), ":a");
-    }
-    {
-      static const std::string a(
-          "\x5f\x10"
-          "application/grpc",
-          18);
-      hdr(hb, c, a.data(), a.size(), "ct");
-    }
-    {
-      static const std::string a("\x40\x02te\x08trailers", 13);
-      hdr(hb, c, a.data(), 13, "te");
-    }
+    hdr(c, path, std::string("\x44") + char(strlen(path)) + path);
+    hdr(c, ":a", "\x41\x09" "127.0.0.1");
+    hdr(c, "ct", "\x5f\x10" "application/grpc");
+    hdr(c, "te", "\x40\x02te\x08trailers");
     frame(c.out, hb.size(), 1, 4, id);
     c.out += hb;
   }
@@ -230,9 +211,7 @@ struct Etcd : Caller {
     c.smap[(s.tag >> 1) & 65535] = {0, -1};
   }
   void putmsg(std::string& m, uint64_t k, const char* v, size_t n, int64_t lease) {
-    char kb[16];
-    int kl = fmt_key(kb, k);
-    fld(m, 1, kb, size_t(kl));
+    fkey(m, 1, k);
     fld(m, 2, v, n);
     if (lease) fint(m, 3, lease);
   }
@@ -245,9 +224,7 @@ struct Etcd : Caller {
   void cmp(uint64_t k, int64_t rev) {
     sub.clear();
     fint(sub, 2, 2);
-    char kb[16];
-    int kl = fmt_key(kb, k);
-    fld(sub, 3, kb, size_t(kl));
+    fkey(sub, 3, k);
     fint(sub, 6, rev);
     fld(msg, 1, sub.data(), sub.size());
   }
@@ -260,9 +237,7 @@ struct Etcd : Caller {
   }
   void oprange(int f, uint64_t k) {
     sub.clear();
-    char kb[16];
-    int kl = fmt_key(kb, k);
-    fld(sub, 1, kb, size_t(kl));
+    fkey(sub, 1, k);
     sub2.clear();
     fld(sub2, 1, sub.data(), sub.size());
     fld(msg, f, sub2.data(), sub2.size());
@@ -298,11 +273,15 @@ struct Etcd : Caller {
     add(3, 1, get);
     add(3, 1, owner);
   }
+  void grant(Conn& c, Slot& s) {
+    msg.clear();
+    fint(msg, 1, ttl);
+    s.stage = 1;
+    call(c, s, "/etcdserverpb.Lease/LeaseGrant");
+  }
   uint64_t own(Slot& s, uint64_t j) { return (uint64_t(s.id) * 8 + j) % keys; }  // slot-private keys
   void issue(Conn& c, Slot& s) {
-    if (load == CAS || load == CAS2) s.kind = 0;
-    static const char *KP = "/etcdserverpb.KV/Put", *KR = "/etcdserverpb.KV/Range", *KT = "/etcdserverpb.KV/Txn",
-                      *LG = "/etcdserverpb.Lease/LeaseGrant";
+    static const char *KP = "/etcdserverpb.KV/Put", *KR = "/etcdserverpb.KV/Range", *KT = "/etcdserverpb.KV/Txn";
     char kb[16];
     int k = load;
     if (load == MIX) k = s.rng.unit() < wfrac ? PUT : GET;
@@ -313,7 +292,6 @@ struct Etcd : Caller {
         call(c, s, KP);
         break;
       case LOAD:
-        s.kind = 0;
         put(s, seq++, 0);
         call(c, s, KP);
         break;
@@ -321,8 +299,7 @@ struct Etcd : Caller {
       case SGET: {
         s.kind = load == MIX;
         msg.clear();
-        int n = fmt_key(kb, s.rng.below(keys));
-        fld(msg, 1, kb, size_t(n));
+        fkey(msg, 1, s.rng.below(keys));
         if (k == SGET) fint(msg, 7, 1);
         call(c, s, KR);
         break;
@@ -336,35 +313,23 @@ struct Etcd : Caller {
         call(c, s, KR);
         break;
       }
-      case CAS: {
-        if (s.cache.empty()) s.cache.assign(8, 0);
-        if (s.stage == 0) s.a = s.rng.below(8);
-        uint64_t key = own(s, s.a);
-        msg.clear();
-        cmp(key, s.cache[s.a]);
-        std::string v;
-        vals.put(v, s.rng, vsize);
-        opput(2, key, v.data(), v.size());
-        oprange(3, key);
-        call(c, s, KT);
-        break;
-      }
+      case CAS:
       case CAS2: {
         if (s.cache.empty()) s.cache.assign(8, 0);
         if (s.stage == 0) {
           s.a = s.rng.below(8);
-          s.b = (s.a + 1 + s.rng.below(7)) % 8;
+          if (load == CAS2) s.b = (s.a + 1 + s.rng.below(7)) % 8;
         }
         uint64_t ka = own(s, s.a), kb2 = own(s, s.b);
         msg.clear();
         cmp(ka, s.cache[s.a]);
-        cmp(kb2, s.cache[s.b]);
+        if (load == CAS2) cmp(kb2, s.cache[s.b]);
         std::string v;
         vals.put(v, s.rng, vsize);
         opput(2, ka, v.data(), v.size());
-        opput(2, kb2, v.data(), v.size());
+        if (load == CAS2) opput(2, kb2, v.data(), v.size());
         oprange(3, ka);
-        oprange(3, kb2);
+        if (load == CAS2) oprange(3, kb2);
         call(c, s, KT);
         break;
       }
@@ -396,25 +361,16 @@ struct Etcd : Caller {
         break;
       case LEASEPUT: {
         int64_t& L = leases[s.id & 63];
-        if (!L) {
-          msg.clear();
-          fint(msg, 1, ttl);
-          s.stage = 1;
-          call(c, s, LG);
-          break;
-        }
+        if (!L) return grant(c, s);
         s.stage = 0;
         put(s, s.rng.below(keys), L);
         call(c, s, KP);
         break;
       }
       case MUTEX:
+        if (!s.lease) return grant(c, s);
         msg.clear();
-        if (!s.lease) {
-          fint(msg, 1, ttl);
-          s.stage = 1;
-          call(c, s, LG);
-        } else if (s.stage < 2) {
+        if (s.stage < 2) {
           lock(s);
           s.stage = 2;
           call(c, s, KT);
@@ -426,22 +382,15 @@ struct Etcd : Caller {
         }
         break;
       case TOLD:
-        s.kind = 0;
         s.a = uint64_t(watchers);
         put(s, uint64_t(s.id), 0);
         call(c, s, KP);
         break;
       case LEASEOWN:
-        if (s.stage == 0) {
-          msg.clear();
-          fint(msg, 1, ttl);
-          s.stage = 1;
-          call(c, s, LG);
-        } else {
-          s.stage = 2;
-          put(s, s.rng.below(keys), s.lease);
-          call(c, s, KP);
-        }
+        if (s.stage == 0) return grant(c, s);
+        s.stage = 2;
+        put(s, s.rng.below(keys), s.lease);
+        call(c, s, KP);
         break;
     }
   }
@@ -451,10 +400,11 @@ struct Etcd : Caller {
     const uint8_t* v = nullptr;
     size_t n = 0;
   };
-  int64_t hrev(const uint8_t* s, size_t n) {
-    Pb h(s, n);
-    while (h.next())
-      if (h.f == 3) return int64_t(h.v);
+  // Returns a field that is a number; 0: it is absent.
+  static int64_t number(const uint8_t* s, size_t n, int field) {
+    Pb m(s, n);
+    while (m.next())
+      if (m.f == field) return int64_t(m.v);
     return 0;
   }
   Res reply(Slot& s, Runner<Etcd>& r) {
@@ -492,7 +442,7 @@ struct Etcd : Caller {
         int nk = 0;
         while (m.next()) {
           if (m.f == 1)
-            rev = hrev(m.s, m.n);
+            rev = number(m.s, m.n, 3);
           else if (m.f == 2)
             ok = m.v;
           else if (m.f == 3) {
@@ -554,32 +504,14 @@ struct Etcd : Caller {
         s.stage = 1;
         return OK_MORE;
       }
-      case LEASEPUT:
-        if (s.stage == 1) {
-          Pb m(b, n);
-          while (m.next())
-            if (m.f == 2) leases[s.id & 63] = int64_t(m.v);
-          return OK_MORE;
-        }
-        return OK_DONE;
       case MUTEX:
-        if (s.stage == 2) {
-          Pb m(b, n);
-          bool ok = false;
-          while (m.next())
-            if (m.f == 2) ok = m.v;
-          return ok ? OK_MORE : FAIL;  // no other client wants it
-        }
-        if (s.stage == 3) return OK_DONE;
+        if (s.stage == 2) return number(b, n, 2) ? OK_MORE : FAIL;  // no other client wants it
         [[fallthrough]];
+      case LEASEPUT:
       case LEASEOWN:
-        if (s.stage == 1) {
-          Pb m(b, n);
-          while (m.next())
-            if (m.f == 2) s.lease = int64_t(m.v);
-          return OK_MORE;
-        }
-        return OK_DONE;
+        if (s.stage != 1) return OK_DONE;
+        (load == LEASEPUT ? leases[s.id & 63] : s.lease) = number(b, n, 2);
+        return OK_MORE;
       default:
         return OK_DONE;
     }
