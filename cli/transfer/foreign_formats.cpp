@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/transfer/formats/found_keys.hpp"
 #include "core/base/text/utf8.hpp"
 #include "messages/json/bytes.hpp"
 
@@ -25,11 +26,6 @@ constexpr std::array<compressed_form, 5> compressed_forms{{{"\x1f\x8b", "gzip", 
                                                             "xz", "xzcat FILE"},
                                                            {"BZh", "bzip2", "bzcat FILE"},
                                                            {"PK\x03\x04", "zip", "unzip -p FILE"}}};
-
-std::string_view without_blanks(std::string_view line) {
-  line.remove_prefix(std::min(line.find_first_not_of(blank_bytes), line.size()));
-  return line.substr(0, line.find_last_not_of(blank_bytes) + 1);
-}
 
 std::size_t first_broken_byte(std::string_view line) {
   std::size_t at = 0;
@@ -89,7 +85,7 @@ line_mistake why_no_text(std::string_view line, bool is_first) {
 
 line_mistake why_no_object(std::string_view line, const json::flaw& wrong) {
   if (auto mistake = why_no_text(line, true); !mistake.message.empty()) return mistake;
-  const auto content = without_blanks(line);
+  const auto content = formats::stripped(line);
   if (content.starts_with('[') && wrong.kind == json::flaw_kind::syntax) return why_no_array();
   if (!content.starts_with('{') && !content.starts_with('[')) return {0, why_no_json(content)};
   const auto column = json::column_of(line, wrong.at);
