@@ -7,20 +7,12 @@
 
 namespace kahuna::cli {
 
-namespace {
-
-template <class Command>
-bool is(const request& asked) {
-  return command_of<Command>(asked) != nullptr;
-}
-
-}  // namespace
-
 std::optional<outcome> transaction_guard::refuse(const request& asked) {
   if (failed_in_ == 0) return std::nullopt;
   // Operators' commands do not belong to transactions.
   if (!std::holds_alternative<kv::statement>(asked)) return std::nullopt;
-  if (!is<kv::rollback_step>(asked) && !is<kv::begin_command>(asked))
+  const bool is_rollback = command_of<kv::rollback_step>(asked) != nullptr;
+  if (!is_rollback && command_of<kv::begin_command>(asked) == nullptr)
     return error{errc::aborted,
                  "the transaction was rolled back, because " +
                      (is_no_ ? "the condition of line " + std::to_string(failed_in_) +
@@ -28,7 +20,7 @@ std::optional<outcome> transaction_guard::refuse(const request& asked) {
                              : "line " + std::to_string(failed_in_) +
                                    " had an error, which says what to do; none of its writes is stored")};
   begun_in_ = failed_in_ = 0;
-  return is<kv::rollback_step>(asked) ? std::optional<outcome>(kv::rollback_response{}) : std::nullopt;
+  return is_rollback ? std::optional<outcome>(kv::rollback_response{}) : std::nullopt;
 }
 
 bool transaction_guard::take(const request& asked, const outcome& what, std::size_t line) {
