@@ -52,7 +52,7 @@ transfer_report delete_missing(client::client& connection, std::vector<kv::delet
 }
 
 // "12 keys to set (2 new), 3 to delete, 1,189 are equal"
-std::string summary_of(const exact_plan& plan) {
+std::string plan_in_words(const exact_plan& plan) {
   auto text = number_of(plan.lines.size(), "key") + " to set" +
               (plan.added == 0 ? "" : " (" + with_commas(plan.added) + " new)") + ", " + with_commas(plan.deletions.size()) +
               " to delete, " + with_commas(plan.equal) + (plan.equal == 1 ? " is equal" : " are equal");
@@ -126,7 +126,7 @@ transfer_report import_exactly(client::client& connection, const import_command&
   auto& plan = *planned;
 
   const auto what =
-      (prefix->empty() ? std::string() : "keys that start with " + escape_text(*prefix) + ": ") + summary_of(plan);
+      (prefix->empty() ? std::string() : "keys that start with " + escape_text(*prefix) + ": ") + plan_in_words(plan);
   if (plan.is_empty()) return {what + "; there is nothing to do", true};
   if (order.is_preview) return {what + "; nothing was changed", true};
   if (!order.is_confirmed && !order.confirm) return nothing_done(what + "; write yes at the end of the command to do it");
