@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <boost/program_options.hpp>
-#include <charconv>
 #include <cstdint>
 #include <limits>
 #include <sstream>
 #include <stdexcept>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "client/shell/language/command_help.hpp"
@@ -282,13 +280,9 @@ class reader {
 
   std::int64_t number(std::string_view name) const {
     const auto& digits = text(name);
-    const auto* end = digits.data() + digits.size();
-    std::int64_t value = 0;
-    const auto [stop, code] = std::from_chars(digits.data(), end, value);
-    if (code != std::errc{} || stop != end)
-      throw usage_failure("--" + std::string(name) + " must be a whole number of 64 bits, not " +
-                          (digits.empty() ? "nothing" : escape_text(digits)));
-    return value;
+    if (const auto value = parse_whole<std::int64_t>(digits)) return *value;
+    throw usage_failure("--" + std::string(name) + " must be a whole number of 64 bits, not " +
+                        (digits.empty() ? "nothing" : escape_text(digits)));
   }
 
   // A number is one of milliseconds.
@@ -339,9 +333,8 @@ class reader {
   static console_command read_console(const std::vector<std::string>& words) {
     console_command order;
     if (words.size() == 1) return order;
-    const auto& digits = words[1];
-    const auto [stop, code] = std::from_chars(digits.data(), digits.data() + digits.size(), order.port);
-    if (words.size() > 2 || code != std::errc{} || stop != digits.data() + digits.size() || order.port == 0)
+    order.port = parse_whole<std::uint16_t>(words[1]).value_or(0);
+    if (words.size() > 2 || order.port == 0)
       throw usage_failure("console takes a port from 1 to 65535, or nothing: then a free one is taken");
     return order;
   }
@@ -414,9 +407,7 @@ class reader {
     }
     auto* asked = std::get_if<request>(&parsed);
     if (asked == nullptr) throw usage_failure(escape_text(words.front()) + " is a command for the shell, which is kahuna-cli without a command, at a terminal");
-    const auto* statement = std::get_if<kv::statement>(asked);
-    if (statement != nullptr && std::holds_alternative<kv::begin_command>(statement->what))
-      throw usage_failure(std::string(only_begun));
+    if (command_of<kv::begin_command>(*asked) != nullptr) throw usage_failure(std::string(only_begun));
     refuse_brief(*asked);
     // A single command can't have the option `session`, so the value was meant.
     auto* said = std::get_if<kv::statement>(asked);
@@ -428,13 +419,11 @@ class reader {
 
   // What would be over again as soon as the program has ended, which is at once.
   static void refuse_brief(const request& asked) {
-    const auto* statement = std::get_if<kv::statement>(&asked);
-    if (statement == nullptr) return;
-    const auto* lock = std::get_if<kv::lock_command>(&statement->what);
+    const auto* lock = command_of<kv::lock_command>(asked);
     if (lock != nullptr && lock->expires_ms == 0)
       throw usage_failure("the lock would be free again as soon as this has ended; give ex TIME, or a command after --: kahuna-cli lock " +
                           shell_quoted(lock->name) + " -- COMMAND");
-    if (std::holds_alternative<kv::attach_request>(statement->what))
+    if (command_of<kv::attach_request>(asked) != nullptr)
       throw usage_failure("the key would be deleted again as soon as this has ended; give ex TIME instead of session, or set it in a shell "
                           "that stays");
   }

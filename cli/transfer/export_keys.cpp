@@ -11,12 +11,14 @@
 
 #include "cli/progress.hpp"
 #include "cli/signals.hpp"
+#include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/formats/env_lines.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "cli/transfer/transfer_keys.hpp"
 #include "client/internal/answers.hpp"
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/output/output.hpp"
+#include "client/shell/write_all.hpp"
 
 namespace kahuna::cli {
 
@@ -26,17 +28,6 @@ using batch = result<std::vector<kv::listed_key>>;
 
 batch wait_for_batch(client::prefix_reading& reading) {
   return client::wait_for<batch>([&](auto done) { reading.next(std::move(done)); });
-}
-
-// Returns how many bytes standard output accepted; if not all, errno has the reason.
-std::size_t write_out(std::string_view bytes) {
-  std::size_t written = 0;
-  while (written < bytes.size()) {
-    const auto count = ::write(STDOUT_FILENO, bytes.data() + written, bytes.size() - written);
-    if (count < 0 && errno != EINTR) break;
-    written += static_cast<std::size_t>(std::max<ssize_t>(0, count));
-  }
-  return written;
 }
 
 // Removes this many bytes from the output's end, so that it ends with a whole line. False: the output is not a file.
@@ -56,7 +47,7 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
   std::uint64_t expiring = 0;
   while (what.limit == 0 || count < what.limit) {
     auto found = wait_for_batch(reading);
-    if (!found) return {std::string(to_string(found.error().code)) + ": " + found.error().message, false};
+    if (!found) return {in_words(found.error()), false};
     if (found->empty()) break;
     if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);
     for (const auto& item : *found) {
@@ -76,12 +67,12 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
     }
     count += found->size();
   }
-  if (const auto written = write_out(lines); written != lines.size()) {
+  if (const auto written = write_all(STDOUT_FILENO, lines); written != lines.size()) {
     const std::string why = std::strerror(errno);
     take_back(written);
     return {"cannot write the output: " + why + "; repeat the export", false};
   }
-  auto summary = with_commas(count) + (count == 1 ? " key exported" : " keys exported");
+  auto summary = number_of(count, "key") + " exported";
   if (!folder.empty()) summary += ", without " + escape_text(folder) + " before their names";
   if (expiring != 0) summary += "; the file does not say that " + with_commas(expiring) + " of them will expire";
   return {std::move(summary), true};
@@ -120,7 +111,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
   };
   auto found = wait_for_batch(*reading);
   for (;;) {
-    if (!found) return stopped(std::string(to_string(found.error().code)) + ": " + found.error().message);
+    if (!found) return stopped(in_words(found.error()));
     if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);
     if (found->empty()) break;
     // The last line gets a mark, so the next batch must be known first.
@@ -133,7 +124,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
           item,
           is_marked ? std::optional(export_mark{what.prefix_or_bucket, lines_before + count + found->size()}) : std::nullopt);
     }
-    if (const auto written = write_out(lines); written != lines.size()) {
+    if (const auto written = write_all(STDOUT_FILENO, lines); written != lines.size()) {
       const auto why = "cannot write the output: " + std::string(std::strerror(errno));
       const auto whole = std::string_view(lines).substr(0, written).rfind('\n') + 1;
       if (!take_back(written - whole)) {
@@ -153,8 +144,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
     found = may_be_whole ? std::move(next) : wait_for_batch(*reading);
   }
   shown.clear();
-  auto summary = with_commas(count) + (count == 1 ? " key exported" : " keys exported") + ", as of " +
-                 std::to_string(reading->moment().value);
+  auto summary = number_of(count, "key") + " exported, as of " + std::to_string(reading->moment().value);
   // Perhaps the name of a file.
   if (count == 0 && !what.prefix_or_bucket.empty() && what.after.empty())
     summary += "; " + escape_text(what.prefix_or_bucket) + " is a prefix of keys; to write a file: " + order.program +

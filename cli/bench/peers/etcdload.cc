@@ -22,6 +22,10 @@ static inline void fld(std::string& o, int f, const char* p, size_t n) {
   vi(o, n);
   o.append(p, n);
 }
+static inline void fkey(std::string& o, int f, uint64_t k) {
+  char kb[16];
+  fld(o, f, kb, size_t(fmt_key(kb, k)));
+}
 static inline void fint(std::string& o, int f, int64_t v) {
   o += char(f << 3);
   vi(o, uint64_t(v));
@@ -65,33 +69,24 @@ struct Pb {
   }
 };
 enum { PUT, GET, SGET, MIX, CAS, CAS2, XFER, RANGE, LEASEPUT, LEASEOWN, MUTEX, TOLD, LOAD };
-struct Etcd {
-  const Opts& o;
-  Values vals;
-  int op;
-  uint64_t keys;
-  size_t vsize;
+struct Etcd : Caller {
+  int load;
   double wfrac;
-  uint64_t seq = 0;
   int64_t ttl;
   long watchers;
   std::string msg, sub, sub2;
   size_t prefdig;
-  Runner<Etcd>* R = nullptr;
   int64_t leases[64] = {0};
-  uint64_t range_kvs = 0;
-  Etcd(const Opts& o) : o(o) {
+  Etcd(const Opts& o) : Caller(o) {
     static const std::map<std::string, int> M{{"put", PUT},           {"get", GET},           {"sget", SGET}, {"mix", MIX},
                                               {"cas", CAS},           {"cas2", CAS2},         {"xfer", XFER}, {"range", RANGE},
                                               {"leaseput", LEASEPUT}, {"leaseown", LEASEOWN}, {"mutex", MUTEX},       {"told", TOLD}, {"load", LOAD}};
-    auto i = M.find(o.s("op", "put"));
+    auto i = M.find(op);
     if (i == M.end()) {
       fprintf(stderr, "bad op\n");
       exit(2);
     }
-    op = i->second;
-    keys = uint64_t(o.l("keys", 100000));
-    vsize = size_t(o.l("vsize", 100));
+    load = i->second;
     wfrac = o.d("wfrac", .5);
     ttl = o.l("ttl", 600);
     watchers = o.l("watchers", 1);
@@ -116,8 +111,8 @@ struct Etcd {
     const unsigned char st[12] = {0, 2, 0, 0, 0, 0, 0, 4, 0x7f, 0xff, 0xff, 0xff};
     c.out.append((const char*)st, 12);
     wu(c, 0x7fffffff - 65535);
-    c.ready = op != TOLD;
-    if (op == TOLD) watch_all(c);
+    c.ready = load != TOLD;
+    if (load == TOLD) watch_all(c);
   }
   // One stream for all watches of the connection. Its slots start once the node has confirmed all.
   void watch_all(Conn& c) {
@@ -128,10 +123,8 @@ struct Etcd {
     headers(c, c.watch_stream, "/etcdserverpb.Watch/Watch");
     for (int slot : c.slots)
       for (long i = 0; i < watchers; i++) {
-        char kb[16];
-        int n = fmt_key(kb, uint64_t(slot));
         sub.clear();
-        fld(sub, 1, kb, size_t(n));
+        fkey(sub, 1, uint64_t(slot));
         msg.clear();
         fld(msg, 1, sub.data(), sub.size());
         data(c, c.watch_stream, 0);
@@ -168,13 +161,13 @@ struct Etcd {
     char b[4] = {char(n >> 24), char(n >> 16), char(n >> 8), char(n)};
     c.out.append(b, 4);
   }
-  void hdr(std::string& b, Conn& c, const char* lit, size_t n, const std::string& key) {
+  void hdr(Conn& c, const std::string& key, std::string_view literal) {
     auto i = c.hp.find(key);
     if (i != c.hp.end()) {
-      b += char(0x80 | (62 + c.hp_ins - 1 - i->second));
+      hb += char(0x80 | (62 + c.hp_ins - 1 - i->second));
       return;
     }
-    b.append(lit, n);
+    hb += literal;
     c.hp[key] = c.hp_ins++;
   }
   std::string hb;
@@ -191,31 +184,10 @@ struct Etcd {
     hb.clear();
     hb += char(0x83);
     hb += char(0x86);
-    {
-      std::string l;
-      l += char(0x44);
-      l += char(strlen(path));
-      l += path;
-      hdr(hb, c, l.data(), l.size(), path);
-    }
-    {
-      static const std::string a(
-          "\x41\x09"
-          "127.0.0.1",
-          11);
-      hdr(hb, c, a.data(), a.size(), ":a");
-    }
-    {
-      static const std::string a(
-          "\x5f\x10"
-          "application/grpc",
-          18);
-      hdr(hb, c, a.data(), a.size(), "ct");
-    }
-    {
-      static const std::string a("\x40\x02te\x08trailers", 13);
-      hdr(hb, c, a.data(), 13, "te");
-    }
+    hdr(c, path, std::string("\x44") + char(strlen(path)) + path);
+    hdr(c, ":a", "\x41\x09" "127.0.0.1");
+    hdr(c, "ct", "\x5f\x10" "application/grpc");
+    hdr(c, "te", "\x40\x02te\x08trailers");
     frame(c.out, hb.size(), 1, 4, id);
     c.out += hb;
   }
@@ -239,9 +211,7 @@ struct Etcd {
     c.smap[(s.tag >> 1) & 65535] = {0, -1};
   }
   void putmsg(std::string& m, uint64_t k, const char* v, size_t n, int64_t lease) {
-    char kb[16];
-    int kl = fmt_key(kb, k);
-    fld(m, 1, kb, size_t(kl));
+    fkey(m, 1, k);
     fld(m, 2, v, n);
     if (lease) fint(m, 3, lease);
   }
@@ -254,9 +224,7 @@ struct Etcd {
   void cmp(uint64_t k, int64_t rev) {
     sub.clear();
     fint(sub, 2, 2);
-    char kb[16];
-    int kl = fmt_key(kb, k);
-    fld(sub, 3, kb, size_t(kl));
+    fkey(sub, 3, k);
     fint(sub, 6, rev);
     fld(msg, 1, sub.data(), sub.size());
   }
@@ -269,9 +237,7 @@ struct Etcd {
   }
   void oprange(int f, uint64_t k) {
     sub.clear();
-    char kb[16];
-    int kl = fmt_key(kb, k);
-    fld(sub, 1, kb, size_t(kl));
+    fkey(sub, 1, k);
     sub2.clear();
     fld(sub2, 1, sub.data(), sub.size());
     fld(msg, f, sub2.data(), sub2.size());
@@ -307,14 +273,18 @@ struct Etcd {
     add(3, 1, get);
     add(3, 1, owner);
   }
+  void grant(Conn& c, Slot& s) {
+    msg.clear();
+    fint(msg, 1, ttl);
+    s.stage = 1;
+    call(c, s, "/etcdserverpb.Lease/LeaseGrant");
+  }
   uint64_t own(Slot& s, uint64_t j) { return (uint64_t(s.id) * 8 + j) % keys; }  // slot-private keys
   void issue(Conn& c, Slot& s) {
-    if (op == CAS || op == CAS2) s.kind = 0;
-    static const char *KP = "/etcdserverpb.KV/Put", *KR = "/etcdserverpb.KV/Range", *KT = "/etcdserverpb.KV/Txn",
-                      *LG = "/etcdserverpb.Lease/LeaseGrant";
+    static const char *KP = "/etcdserverpb.KV/Put", *KR = "/etcdserverpb.KV/Range", *KT = "/etcdserverpb.KV/Txn";
     char kb[16];
-    int k = op;
-    if (op == MIX) k = s.rng.unit() < wfrac ? PUT : GET;
+    int k = load;
+    if (load == MIX) k = s.rng.unit() < wfrac ? PUT : GET;
     switch (k) {
       case PUT:
         s.kind = 0;
@@ -322,16 +292,14 @@ struct Etcd {
         call(c, s, KP);
         break;
       case LOAD:
-        s.kind = 0;
         put(s, seq++, 0);
         call(c, s, KP);
         break;
       case GET:
       case SGET: {
-        s.kind = op == MIX;
+        s.kind = load == MIX;
         msg.clear();
-        int n = fmt_key(kb, s.rng.below(keys));
-        fld(msg, 1, kb, size_t(n));
+        fkey(msg, 1, s.rng.below(keys));
         if (k == SGET) fint(msg, 7, 1);
         call(c, s, KR);
         break;
@@ -345,35 +313,23 @@ struct Etcd {
         call(c, s, KR);
         break;
       }
-      case CAS: {
-        if (s.cache.empty()) s.cache.assign(8, 0);
-        if (s.stage == 0) s.a = s.rng.below(8);
-        uint64_t key = own(s, s.a);
-        msg.clear();
-        cmp(key, s.cache[s.a]);
-        std::string v;
-        vals.put(v, s.rng, vsize);
-        opput(2, key, v.data(), v.size());
-        oprange(3, key);
-        call(c, s, KT);
-        break;
-      }
+      case CAS:
       case CAS2: {
         if (s.cache.empty()) s.cache.assign(8, 0);
         if (s.stage == 0) {
           s.a = s.rng.below(8);
-          s.b = (s.a + 1 + s.rng.below(7)) % 8;
+          if (load == CAS2) s.b = (s.a + 1 + s.rng.below(7)) % 8;
         }
         uint64_t ka = own(s, s.a), kb2 = own(s, s.b);
         msg.clear();
         cmp(ka, s.cache[s.a]);
-        cmp(kb2, s.cache[s.b]);
+        if (load == CAS2) cmp(kb2, s.cache[s.b]);
         std::string v;
         vals.put(v, s.rng, vsize);
         opput(2, ka, v.data(), v.size());
-        opput(2, kb2, v.data(), v.size());
+        if (load == CAS2) opput(2, kb2, v.data(), v.size());
         oprange(3, ka);
-        oprange(3, kb2);
+        if (load == CAS2) oprange(3, kb2);
         call(c, s, KT);
         break;
       }
@@ -405,25 +361,16 @@ struct Etcd {
         break;
       case LEASEPUT: {
         int64_t& L = leases[s.id & 63];
-        if (!L) {
-          msg.clear();
-          fint(msg, 1, ttl);
-          s.stage = 1;
-          call(c, s, LG);
-          break;
-        }
+        if (!L) return grant(c, s);
         s.stage = 0;
         put(s, s.rng.below(keys), L);
         call(c, s, KP);
         break;
       }
       case MUTEX:
+        if (!s.lease) return grant(c, s);
         msg.clear();
-        if (!s.lease) {
-          fint(msg, 1, ttl);
-          s.stage = 1;
-          call(c, s, LG);
-        } else if (s.stage < 2) {
+        if (s.stage < 2) {
           lock(s);
           s.stage = 2;
           call(c, s, KT);
@@ -435,22 +382,15 @@ struct Etcd {
         }
         break;
       case TOLD:
-        s.kind = 0;
         s.a = uint64_t(watchers);
         put(s, uint64_t(s.id), 0);
         call(c, s, KP);
         break;
       case LEASEOWN:
-        if (s.stage == 0) {
-          msg.clear();
-          fint(msg, 1, ttl);
-          s.stage = 1;
-          call(c, s, LG);
-        } else {
-          s.stage = 2;
-          put(s, s.rng.below(keys), s.lease);
-          call(c, s, KP);
-        }
+        if (s.stage == 0) return grant(c, s);
+        s.stage = 2;
+        put(s, s.rng.below(keys), s.lease);
+        call(c, s, KP);
         break;
     }
   }
@@ -460,17 +400,18 @@ struct Etcd {
     const uint8_t* v = nullptr;
     size_t n = 0;
   };
-  int64_t hrev(const uint8_t* s, size_t n) {
-    Pb h(s, n);
-    while (h.next())
-      if (h.f == 3) return int64_t(h.v);
+  // Returns a field that is a number; 0: it is absent.
+  static int64_t number(const uint8_t* s, size_t n, int field) {
+    Pb m(s, n);
+    while (m.next())
+      if (m.f == field) return int64_t(m.v);
     return 0;
   }
-  Res reply(Slot& s) {
+  Res reply(Slot& s, Runner<Etcd>& r) {
     if (s.body.size() < 5) return FAIL;
     const uint8_t* b = (const uint8_t*)s.body.data() + 5;
     size_t n = s.body.size() - 5;
-    switch (op) {
+    switch (load) {
       case GET:
       case SGET: {
         Pb m(b, n);
@@ -480,7 +421,7 @@ struct Etcd {
             f = true;
             break;
           }
-        if (!f) R->misses++;
+        if (!f) r.misses++;
         return OK_DONE;
       }
       case RANGE: {
@@ -488,7 +429,7 @@ struct Etcd {
         int k = 0;
         while (m.next())
           if (m.f == 2) k++;
-        if (k != 100) R->misses++;
+        if (k != 100) r.misses++;
         return OK_DONE;
       }
       case CAS:
@@ -501,7 +442,7 @@ struct Etcd {
         int nk = 0;
         while (m.next()) {
           if (m.f == 1)
-            rev = hrev(m.s, m.n);
+            rev = number(m.s, m.n, 3);
           else if (m.f == 2)
             ok = m.v;
           else if (m.f == 3) {
@@ -526,7 +467,7 @@ struct Etcd {
               }
           }
         }
-        if (op == XFER) {
+        if (load == XFER) {
           if (s.stage == 1) {
             if (nk != 2) return FAIL;
             s.ra = kv[0].mod;
@@ -548,47 +489,29 @@ struct Etcd {
             return OK_MORE;
           }
           if (ok) return OK_DONE;
-          R->conflicts++;
+          r.conflicts++;
           s.stage = 2;
           return OK_MORE;
         }
         if (ok) {
           s.cache[s.a] = rev;
-          if (op == CAS2) s.cache[s.b] = rev;
+          if (load == CAS2) s.cache[s.b] = rev;
           return OK_DONE;
         }
-        R->conflicts++;
+        r.conflicts++;
         s.cache[s.a] = kv[0].mod;
-        if (op == CAS2) s.cache[s.b] = kv[1].mod;
+        if (load == CAS2) s.cache[s.b] = kv[1].mod;
         s.stage = 1;
         return OK_MORE;
       }
-      case LEASEPUT:
-        if (s.stage == 1) {
-          Pb m(b, n);
-          while (m.next())
-            if (m.f == 2) leases[s.id & 63] = int64_t(m.v);
-          return OK_MORE;
-        }
-        return OK_DONE;
       case MUTEX:
-        if (s.stage == 2) {
-          Pb m(b, n);
-          bool ok = false;
-          while (m.next())
-            if (m.f == 2) ok = m.v;
-          return ok ? OK_MORE : FAIL;  // no other client wants it
-        }
-        if (s.stage == 3) return OK_DONE;
+        if (s.stage == 2) return number(b, n, 2) ? OK_MORE : FAIL;  // no other client wants it
         [[fallthrough]];
+      case LEASEPUT:
       case LEASEOWN:
-        if (s.stage == 1) {
-          Pb m(b, n);
-          while (m.next())
-            if (m.f == 2) s.lease = int64_t(m.v);
-          return OK_MORE;
-        }
-        return OK_DONE;
+        if (s.stage != 1) return OK_DONE;
+        (load == LEASEPUT ? leases[s.id & 63] : s.lease) = number(b, n, 2);
+        return OK_MORE;
       default:
         return OK_DONE;
     }
@@ -636,18 +559,12 @@ struct Etcd {
           Slot& s = r.slots[size_t(e.second)];
           e = {0, -1};
           if (type == 3) s.body.clear();
-          if (op == TOLD) continue;  // the notifications decide when it is over
-          r.complete(s, reply(s));
+          if (load == TOLD) continue;  // the notifications decide when it is over
+          r.complete(s, reply(s, r));
         }
       }
     }
     return pos;
   }
 };
-int main(int c, char** v) {
-  Opts o(c, v);
-  Etcd e(o);
-  Runner<Etcd> r(o, e);
-  e.R = &r;
-  return r.run();
-}
+int main(int argc, char** argv) { return Runner<Etcd>(Opts(argc, argv)).run(); }
