@@ -200,13 +200,7 @@ void on_drain(self_pointer self) {
 }
 
 // Sends at once where nothing else waits, else after what does, so that it all goes together.
-void want_drain(self_pointer self) {
-  auto& state = self->state;
-  if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0) return on_drain(self);
-  state.is_drain_sent = true;
-  post_to_self<link_message>(self, drain{});
-}
+void want_drain(self_pointer self) { drain_after_mailbox<link_message>(self, on_drain); }
 
 template <class Body>
 void send_at_once(self_pointer self, frame_kind kind, const Body& body) {

@@ -36,6 +36,16 @@ void post_to_self(caf::local_actor* self, Message message, std::optional<duratio
   enqueue_message(self, *self, message, delay);
 }
 
+// Calls `work` at once if the mailbox is empty. Otherwise the actor gets one `drain` after the messages that wait, so that
+// their outputs go together. Its handler must reset `is_drain_sent`.
+template <class Message, class Self>
+void drain_after_mailbox(Self* self, void (*work)(Self*)) {
+  if (self->state.is_drain_sent) return;
+  if (self->mailbox().size() == 0) return work(self);
+  self->state.is_drain_sent = true;
+  post_to_self<Message>(self, drain{});
+}
+
 // Makes CAF's handler of a variant from the handlers of its alternatives. It does not compile if one is missing.
 template <class Message, class... Handlers>
 auto on_each(Handlers... handlers) {

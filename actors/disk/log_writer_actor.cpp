@@ -69,13 +69,7 @@ void pass_on_collected(self_pointer self) {
 }
 
 // After what is in the mailbox, so that it all goes together.
-void want_sent(self_pointer self) {
-  auto& state = self->state;
-  if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0) return pass_on_collected(self);
-  state.is_drain_sent = true;
-  post_to_self<log_writer_message>(self, drain{});
-}
+void want_sent(self_pointer self) { drain_after_mailbox<log_writer_message>(self, pass_on_collected); }
 
 void take_synced(self_pointer self) {
   auto& state = self->state;

@@ -27,13 +27,7 @@ void honour(self_pointer self) {
 }
 
 // Called after every input. If other messages wait, asks after them, so that they share a question.
-void settle(self_pointer self) {
-  auto& state = self->state;
-  if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0) return honour(self);
-  state.is_drain_sent = true;
-  post_to_self<confirmer_message>(self, drain{});
-}
+void settle(self_pointer self) { drain_after_mailbox<confirmer_message>(self, honour); }
 
 }  // namespace
 

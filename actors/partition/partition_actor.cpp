@@ -162,13 +162,7 @@ void finish_turn(self_pointer self) {
 }
 
 // Ends every input: at once where nothing else waits, else after what does, so that it all goes together.
-void settle(self_pointer self) {
-  auto& state = self->state;
-  if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0) return finish_turn(self);
-  state.is_drain_sent = true;
-  post_to_self<partition_message>(self, drain{});
-}
+void settle(self_pointer self) { drain_after_mailbox<partition_message>(self, finish_turn); }
 
 replica::carried_partition carried_of(const partition_settings& settings) {
   replica::carried_partition carried;

@@ -70,11 +70,7 @@ void honour_all(self_pointer self) {
 
 // Ends every input: at once where nothing else waits, else after what does, so that it all goes together.
 void settle(self_pointer self) {
-  auto& state = self->state;
-  if (state.is_drain_sent || !state.core->has_ready()) return;
-  if (self->mailbox().size() == 0) return honour_all(self);
-  state.is_drain_sent = true;
-  post_to_self<raft_peer_message>(self, drain{});
+  if (self->state.core->has_ready()) drain_after_mailbox<raft_peer_message>(self, honour_all);
 }
 
 // Whether a follower's wait for its silent leader may end before the next tick.

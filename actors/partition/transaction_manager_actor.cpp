@@ -29,10 +29,7 @@ void step(self_pointer self, kv::manager_input input) {
   // After a pause, so that the other actors of this thread come first.
   if (state.core->has_running_scripts() && !std::exchange(state.is_turn_sent, true))
     post_to_self<transaction_manager_message>(self, pause_ended{}, std::chrono::microseconds(100));
-  if (state.is_drain_sent) return;
-  if (self->mailbox().size() == 0) return honour(self);
-  state.is_drain_sent = true;
-  post_to_self<transaction_manager_message>(self, drain{});
+  drain_after_mailbox<transaction_manager_message>(self, honour);
 }
 
 void report(transaction_manager_state& state) {
