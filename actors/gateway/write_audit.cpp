@@ -14,6 +14,12 @@ namespace {
 
 constexpr std::string_view unknown_words = "outcome unknown";
 
+audit_event& add_event(std::string_view what, std::optional<std::string> key, std::string_view detail,
+                       std::vector<audit_event>& events) {
+  return events.emplace_back(
+      audit_event{.kind = audit_kind::write, .what = std::string(what), .detail = std::string(detail), .key = std::move(key)});
+}
+
 // Adds nothing if it was not done.
 template <class Request, class Answers>
 void add_write([[maybe_unused]] const Request& request, [[maybe_unused]] const Answers& answers,
@@ -25,12 +31,9 @@ void add_write([[maybe_unused]] const Request& request, [[maybe_unused]] const A
     if constexpr (Request::row.is_write) {
       const auto* done = std::get_if<typename Request::response_type>(&answers);
       if (done == nullptr || !done->is_done()) return;
-      audit_event event{audit_kind::write};
-      event.what = Request::row.name;
-      event.key = request.key;
+      auto& event = add_event(Request::row.name, request.key, "", events);
       if (done->revision >= 0) event.revision = static_cast<std::uint64_t>(done->revision);
       if (done->modified != timestamp{}) event.stamp = done->modified;
-      events.push_back(std::move(event));
     }
   }
 }
@@ -38,11 +41,7 @@ void add_write([[maybe_unused]] const Request& request, [[maybe_unused]] const A
 // Notes that a lock was granted, released or extended: by its name, and by its token, which differs for each holder. The
 // session's number stays with its client.
 void add_lock_event(std::string_view what, std::string_view key, timestamp token, std::vector<audit_event>& events) {
-  audit_event event{audit_kind::write};
-  event.what = what;
-  event.key = std::string(kv::lock_name(key));
-  if (token != timestamp{}) event.detail = "token " + std::to_string(token.value);
-  events.push_back(std::move(event));
+  add_event(what, std::string(kv::lock_name(key)), token != timestamp{} ? "token " + std::to_string(token.value) : "", events);
 }
 
 void add_write(const kv::claim_request& request, const kv::operation_response& response, std::vector<audit_event>& events) {
@@ -65,9 +64,7 @@ void add_etcd_writes(const kv::etcd_write_request& request, const kv::request_su
                      std::optional<std::uint64_t> revision, std::vector<audit_event>& events) {
   for (const auto& range : summary.ranges) {
     if (!range.is_written) continue;
-    audit_event event{audit_kind::write};
-    event.what = kv::etcd_write_request::row.name;
-    event.key = std::string(range.first);
+    auto& event = add_event(kv::etcd_write_request::row.name, std::string(range.first), "", events);
     event.revision = revision;
     if (!range.range_end.empty()) event.detail = "and the keys after it, before " + std::string(range.range_end);
     if (!range.range_end.empty() && request.method == kv::etcd_method::lease_revoke)
@@ -75,18 +72,12 @@ void add_etcd_writes(const kv::etcd_write_request& request, const kv::request_su
     if (!revision) event.detail = unknown_words;
     if (request.method == kv::etcd_method::txn)
       event.detail += event.detail.empty() ? "if its branch of the txn was taken" : ", if its branch of the txn was taken";
-    events.push_back(std::move(event));
   }
 }
 
 void add_write(const kv::restore_request& request, const kv::operation_response& response, std::vector<audit_event>& events) {
   if (!std::holds_alternative<kv::mode_response>(response)) return;
-  for (const auto& key : request.keys) {
-    audit_event event{audit_kind::write};
-    event.what = kv::restore_request::row.name;
-    event.key = key.key;
-    events.push_back(std::move(event));
-  }
+  for (const auto& key : request.keys) add_event(kv::restore_request::row.name, key.key, "", events);
 }
 
 void add_all_of(const kv::several_step& step, const kv::operation_response& response, std::vector<audit_event>& events) {
@@ -101,14 +92,7 @@ void add_all_of(const kv::write_and_commit_step& step, const kv::operation_respo
                 std::vector<audit_event>& events) {
   if (!std::holds_alternative<kv::commit_response>(response)) return;
   for (const auto& write : step.writes)
-    std::visit(
-        [&](const auto& request) {
-          audit_event event{audit_kind::write};
-          event.what = std::decay_t<decltype(request)>::row.name;
-          event.key = request.key;
-          events.push_back(std::move(event));
-        },
-        write);
+    std::visit([&]<class Request>(const Request& request) { add_event(Request::row.name, request.key, "", events); }, write);
 }
 
 // The answer to a repetition may lack the revisions.
@@ -120,33 +104,21 @@ void add_all_of(const kv::run_and_commit_step& step, const kv::operation_respons
         [&]<class Request>(const Request& request) {
           if (i < all->answers.size()) return add_write(request, all->answers[i], events);
           if constexpr (requires { requires Request::row.is_write; }) {
-            audit_event event{audit_kind::write};
-            event.what = Request::row.name;
-            event.key = request.key;
-            events.push_back(std::move(event));
+            add_event(Request::row.name, request.key, "", events);
           }
         },
         step.operations[i]);
 }
 
-void add_possible_write(std::string_view what, std::optional<std::string> key, std::string_view detail,
-                        std::vector<audit_event>& events) {
-  audit_event event{audit_kind::write};
-  event.what = what;
-  event.detail = detail;
-  event.key = std::move(key);
-  events.push_back(std::move(event));
-}
-
 // Notes the keys that a script names for writing, in any branch.
 void add_script_writes(const kv::request_summary& summary, std::string_view detail, std::vector<audit_event>& events) {
   for (const auto& named : summary.names)
-    if (named.is_written) add_possible_write("script", named.name, detail, events);
+    if (named.is_written) add_event("script", named.name, detail, events);
 }
 
 void add_redis_writes(const kv::redis_step& step, std::string_view detail, std::vector<audit_event>& events) {
   for (const auto& named : step.keys)
-    if (named.is_written) add_possible_write("redis", named.key, detail, events);
+    if (named.is_written) add_event("redis", named.key, detail, events);
 }
 
 void add_all_of(const kv::redis_step& step, const kv::operation_response& response, std::vector<audit_event>& events) {
@@ -166,7 +138,7 @@ std::optional<timestamp> commit_stamp_in(const kv::operation_response& response,
 // --- unknown outcomes
 
 void add_unknown(std::string_view what, std::optional<std::string> key, std::vector<audit_event>& events) {
-  add_possible_write(what, std::move(key), unknown_words, events);
+  add_event(what, std::move(key), unknown_words, events);
 }
 
 template <class Request>
@@ -248,12 +220,8 @@ std::vector<audit_event> writes_of(const kv::operation& op, const kv::request_su
           add_write(step, response, events);
       },
       asked->step);
-  if (const auto committed = commit_stamp_in(response, !events.empty())) {
-    audit_event event{audit_kind::write};
-    event.what = "commit";
-    event.stamp = committed;
-    events.push_back(std::move(event));
-  }
+  if (const auto committed = commit_stamp_in(response, !events.empty()))
+    add_event("commit", std::nullopt, "", events).stamp = committed;
   name_transaction(*asked, events);
   return events;
 }
