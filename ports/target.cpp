@@ -1,6 +1,6 @@
 #include "ports/target.hpp"
 
-#include <charconv>
+#include "ports/number.hpp"
 
 namespace kahuna::web {
 
@@ -18,10 +18,9 @@ std::optional<std::string> decode(std::string_view written, plus means) {
       decoded += written[i];
     } else {
       const auto digits = written.substr(i + 1, 2);
-      unsigned char byte = 0;
-      const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), byte, 16);
-      if (digits.size() < 2 || read.ptr != digits.data() + 2) return std::nullopt;
-      decoded += static_cast<char>(byte);
+      const auto byte = parse_number<unsigned char>(digits, 16);
+      if (digits.size() < 2 || !byte) return std::nullopt;
+      decoded += static_cast<char>(*byte);
       i += 2;
     }
   }

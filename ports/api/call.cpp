@@ -1,12 +1,12 @@
 #include "ports/api/call.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/wall_clock.hpp"
+#include "ports/number.hpp"
 
 namespace kahuna::web::api {
 
@@ -32,11 +32,8 @@ std::optional<std::string_view> part_of(std::string_view field, std::string_view
 
 template <class Number>
 std::optional<Number> number_of(std::string_view text, int base = 10) {
-  Number number = 0;
   if (text.starts_with('+')) text.remove_prefix(1);
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (text.empty() || failure != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return parse_number<Number>(text, base);
 }
 
 error invalid(std::string message) { return {errc::invalid_argument, std::move(message)}; }

@@ -1,10 +1,10 @@
 #include "ports/api/conditions.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 
 #include "ports/answer_head.hpp"
+#include "ports/number.hpp"
 
 namespace kahuna::web::api {
 
@@ -20,11 +20,7 @@ std::string_view without_blanks(std::string_view text) {
 std::optional<std::int64_t> revision_in(std::string_view tag) {
   if (tag.starts_with("W/")) tag.remove_prefix(2);
   if (tag.size() < 3 || tag.front() != '"' || tag.back() != '"') return std::nullopt;
-  tag = tag.substr(1, tag.size() - 2);
-  std::int64_t revision = 0;
-  const auto [end, failure] = std::from_chars(tag.data(), tag.data() + tag.size(), revision);
-  if (failure != std::errc() || end != tag.data() + tag.size()) return std::nullopt;
-  return revision;
+  return parse_number<std::int64_t>(tag.substr(1, tag.size() - 2));
 }
 
 error wrong(std::string message) { return {errc::invalid_argument, std::move(message)}; }

@@ -1,12 +1,12 @@
 #include "ports/api/tickets.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "messages/codec/portable_archive.hpp"
 #include "messages/json/bytes.hpp"
 #include "messages/json/coordination.hpp"
+#include "ports/number.hpp"
 
 namespace kahuna::web::api {
 
@@ -16,14 +16,6 @@ constexpr std::size_t partitions_max = 65'536;
 
 error not_ours(std::string_view what) {
   return {errc::invalid_argument, std::string(what) + ": not recognized; send it exactly as an answer returned it"};
-}
-
-template <class Number>
-std::optional<Number> number_in(std::string_view text, int base = 10) {
-  Number number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (text.empty() || failure != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
 }
 
 // Splits at the first '-'.
@@ -56,7 +48,7 @@ std::string text_of(const client::watch_position& position) {
 
 std::optional<client::watch_position> position_in(std::string_view text) {
   if (!text.starts_with('~')) {
-    const auto moment = number_in<std::uint64_t>(text);
+    const auto moment = parse_number<std::uint64_t>(text);
     if (!moment) return std::nullopt;
     return *moment == 0 ? client::watch_position() : client::watch_position(kv::moment_of(*moment));
   }
@@ -78,8 +70,8 @@ std::string to_ticket(const kv::session_reference& session) {
 
 result<kv::session_reference> session_in(std::string_view ticket) {
   const auto [name, time] = halves_of(ticket);
-  const auto number = name.size() == 16 ? number_in<std::uint64_t>(name, 16) : std::nullopt;
-  const auto ttl_ms = number_in<std::uint32_t>(time);
+  const auto number = name.size() == 16 ? parse_number<std::uint64_t>(name, 16) : std::nullopt;
+  const auto ttl_ms = parse_number<std::uint32_t>(time);
   if (!number || *number == 0 || !ttl_ms || *ttl_ms < kv::session_ttl_ms_min || *ttl_ms > kv::session_ttl_ms_max)
     return not_ours("session");
   return kv::session_reference{*number, *ttl_ms, {}};
@@ -91,8 +83,8 @@ std::string to_ticket(const session_part& part) {
 
 result<session_part> part_in(std::string_view ticket) {
   const auto [partition, stamp] = halves_of(ticket);
-  const auto number = number_in<std::uint32_t>(partition);
-  const auto opened = number_in<std::uint64_t>(stamp);
+  const auto number = parse_number<std::uint32_t>(partition);
+  const auto opened = parse_number<std::uint64_t>(stamp);
   if (!number || *number >= partitions_max || !opened) return not_ours("part of a session");
   return session_part{partition_id{*number}, timestamp{*opened}};
 }
@@ -124,7 +116,7 @@ std::string to_ticket(const kv::read_view& view) {
 
 std::optional<kv::read_view> view_in(std::string_view ticket) {
   const auto [stamp, time] = halves_of(ticket);
-  const auto visible = number_in<std::uint64_t>(stamp), judged_ms = number_in<std::uint64_t>(time);
+  const auto visible = parse_number<std::uint64_t>(stamp), judged_ms = parse_number<std::uint64_t>(time);
   // A year and a month are no view.
   if (!visible || !judged_ms || kv::moment_of(*visible).value != *visible) return std::nullopt;
   return kv::read_view{timestamp{*visible}, *judged_ms};

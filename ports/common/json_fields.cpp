@@ -1,9 +1,9 @@
 #include "ports/common/json_fields.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "core/base/text/units.hpp"
+#include "ports/number.hpp"
 
 namespace kahuna::web::common {
 
@@ -42,9 +42,7 @@ std::optional<std::int64_t> json_fields::number(const std::string& name) {
   const auto* field = fields_.find(name);
   if (field == nullptr) return std::nullopt;
   const std::string_view digits = field->text ? std::string_view(*field->text) : field->raw;
-  std::int64_t number = 0;
-  const auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  if (!digits.empty() && failure == std::errc() && end == digits.data() + digits.size()) return number;
+  if (const auto number = parse_number<std::int64_t>(digits)) return number;
   wrong(name + ": expected a whole number, found " + std::string(digits.substr(0, 40)));
   return std::nullopt;
 }

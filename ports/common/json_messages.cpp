@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "messages/json/bytes.hpp"
+#include "ports/number.hpp"
 
 namespace kahuna::web::common {
 
@@ -15,10 +16,8 @@ namespace {
 // Reads a number, or a string that contains one. As in protobuf's own parsers, it may have a fraction of 0 or an exponent.
 template <class Number>
 std::optional<Number> number_in(const scalar& from) {
+  if (const auto number = parse_number<Number>(from.text)) return number;
   const auto* end = from.text.data() + from.text.size();
-  Number number = 0;
-  if (const auto read = std::from_chars(from.text.data(), end, number); read.ec == std::errc() && read.ptr == end)
-    return number;
   double real = 0;
   const auto read = std::from_chars(from.text.data(), end, real);
   constexpr double exact_max = 9'007'199'254'740'992.0;  // 2^53

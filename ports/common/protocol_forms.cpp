@@ -1,13 +1,13 @@
 #include "ports/common/protocol_forms.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <string>
 
 #include "core/base/refusals.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/json/answers.hpp"
+#include "ports/number.hpp"
 
 namespace kahuna::web::common {
 
@@ -60,10 +60,8 @@ void add_retry_after(fields& head, std::optional<std::chrono::milliseconds> paus
 
 std::optional<std::chrono::milliseconds> timeout_in(std::string_view text) {
   if (text.size() < 2 || text.size() > 9) return std::nullopt;
-  std::int64_t number = 0;
-  const auto* end = text.data() + text.size() - 1;
-  if (const auto read = std::from_chars(text.data(), end, number); read.ec != std::errc() || read.ptr != end || number < 0)
-    return std::nullopt;
+  const auto number = parse_number<std::int64_t>(text.substr(0, text.size() - 1)).value_or(-1);
+  if (number < 0) return std::nullopt;
   using std::chrono::duration_cast;
   using std::chrono::milliseconds;
   switch (text.back()) {

@@ -1,13 +1,13 @@
 #include "ports/original/range_reading.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "core/api/validation.hpp"
 #include "core/base/memory_claim.hpp"
 #include "messages/json/bytes.hpp"
 #include "ports/common/bucket_pages.hpp"
+#include "ports/number.hpp"
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
@@ -26,13 +26,12 @@ std::string write_cursor(timestamp moment, const std::string& key) {
 bool continue_at_cursor(range_request& asked, const std::string& cursor) {
   const auto dot = cursor.find('.');
   if (dot == std::string::npos) return false;
-  timestamp moment{};
-  const auto number = std::from_chars(cursor.data(), cursor.data() + dot, moment.value);
+  const auto moment = parse_number<std::uint64_t>(std::string_view(cursor).substr(0, dot));
   auto key = json::from_base64url(std::string_view(cursor).substr(dot + 1));
-  if (!key || number.ec != std::errc() || number.ptr != cursor.data() + dot) return false;
+  if (!key || !moment) return false;
   asked.start = text{std::move(*key)};
   asked.is_start_included = false;
-  if (moment != timestamp{}) asked.as_of = stamp_of(moment);
+  if (*moment != 0) asked.as_of = stamp_of(timestamp{*moment});
   return true;
 }
 
