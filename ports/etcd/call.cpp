@@ -56,6 +56,10 @@ void call::ask(kv::operation op, std::function<void(kv::etcd_response)> then) {
   });
 }
 
+void call::relay(kv::operation op) {
+  ask(std::move(op), [this](const kv::etcd_response& told) { answer(with_header(told)); });
+}
+
 std::string call::with_header(const kv::etcd_response& told) const {
   std::string message;
   protobuf::writer to(message);

@@ -117,6 +117,8 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   void submit(kv::operation op, std::chrono::milliseconds within, answered done);
   // Errors end the call.
   void ask(kv::operation op, std::function<void(kv::etcd_response)> then);
+  // Answers the call with what the leader answers.
+  void relay(kv::operation op);
   // Tells the leader that the request of this watch need not wait any longer. The end of the call does so for all.
   void end_wait(std::uint64_t watch);
   // The watch has no request under way, and asks no more.

@@ -19,11 +19,6 @@ constexpr std::uint64_t named_keys_max = 64;
 // Of a stream. Further ones wait in its connection, where the server counts their memory.
 constexpr std::size_t renewals_under_way_max = 256;
 
-void serve_read(const call_pointer& call, etcd_method method, std::string message) {
-  call->ask(kv::etcd_read_request{method, std::move(message), 0, {}},
-            [call](const kv::etcd_response& told) { call->answer(call->with_header(told)); });
-}
-
 std::int64_t random_id() { return static_cast<std::int64_t>(client::random_number() >> 1 | 1); }
 
 // Returns the range of the longest prefix that two keys share.
@@ -93,8 +88,7 @@ void serve_lease_grant(const call_pointer& call, std::string message) {
   auto asked = protobuf::decode<messages::lease_grant_request>(message);
   if (!asked) return call->end(refused(messages::failure::malformed));
   if (asked->id == 0) asked->id = random_id();
-  call->ask(kv::etcd_write_request{etcd_method::lease_grant, protobuf::encode(*asked)},
-            [call](const kv::etcd_response& told) { call->answer(call->with_header(told)); });
+  call->relay(kv::etcd_write_request{etcd_method::lease_grant, protobuf::encode(*asked)});
 }
 
 void serve_lease_revoke(const call_pointer& call, std::string message) {
@@ -104,12 +98,5 @@ void serve_lease_revoke(const call_pointer& call, std::string message) {
 }
 
 void serve_lease_keep_alive(const call_pointer& call, std::string) { std::make_shared<renewals>(call)->listen(); }
-
-void serve_lease_time_to_live(const call_pointer& call, std::string message) {
-  serve_read(call, etcd_method::lease_time_to_live, std::move(message));
-}
-void serve_lease_leases(const call_pointer& call, std::string message) {
-  serve_read(call, etcd_method::lease_leases, std::move(message));
-}
 
 }  // namespace kahuna::web::etcd

@@ -11,6 +11,7 @@ namespace kahuna::web::etcd {
 
 namespace {
 
+using kv::etcd_method;
 namespace messages = kahuna::etcd;
 
 template <class Request, class Response>
@@ -18,6 +19,17 @@ constexpr method row(std::string_view grpc_path, std::string_view json_path, voi
                      std::string_view other_json_path = {}) {
   return {grpc_path, {json_path, other_json_path}, false, common::message_of_json<Request>, common::json_of_message<Response>,
           serve};
+}
+
+// These serve the methods that the leader answers by itself.
+template <etcd_method Method>
+void relay_write(const call_pointer& call, std::string message) {
+  call->relay(kv::etcd_write_request{Method, std::move(message)});
+}
+
+template <etcd_method Method>
+void relay_read(const call_pointer& call, std::string message) {
+  call->relay(kv::etcd_read_request{Method, std::move(message), 0, {}});
 }
 
 constexpr method stream(method of) {
@@ -46,11 +58,12 @@ constexpr std::array rows{
     row<messages::range_request, messages::range_response>("/etcdserverpb.KV/Range", "/kv/range", serve_range),
     stream(row<messages::range_request, range_stream_response>("/etcdserverpb.KV/RangeStream", "/kv/rangestream",
                                                                serve_range_stream)),
-    row<messages::put_request, messages::put_response>("/etcdserverpb.KV/Put", "/kv/put", serve_put),
+    row<messages::put_request, messages::put_response>("/etcdserverpb.KV/Put", "/kv/put", relay_write<etcd_method::put>),
     row<messages::delete_range_request, messages::delete_range_response>("/etcdserverpb.KV/DeleteRange", "/kv/deleterange",
-                                                                         serve_delete_range),
+                                                                         relay_write<etcd_method::delete_range>),
     row<messages::txn_request, messages::txn_response>("/etcdserverpb.KV/Txn", "/kv/txn", serve_txn),
-    row<messages::compaction_request, messages::empty_response>("/etcdserverpb.KV/Compact", "/kv/compaction", serve_compact),
+    row<messages::compaction_request, messages::empty_response>("/etcdserverpb.KV/Compact", "/kv/compaction",
+                                                                relay_write<etcd_method::compact>),
     watching,
     row<messages::lease_grant_request, messages::lease_grant_response>("/etcdserverpb.Lease/LeaseGrant", "/lease/grant",
                                                                        serve_lease_grant),
@@ -59,9 +72,10 @@ constexpr std::array rows{
     stream(row<messages::lease_request, messages::lease_keep_alive_response>("/etcdserverpb.Lease/LeaseKeepAlive",
                                                                              "/lease/keepalive", serve_lease_keep_alive)),
     row<messages::lease_request, messages::lease_time_to_live_response>(
-        "/etcdserverpb.Lease/LeaseTimeToLive", "/lease/timetolive", serve_lease_time_to_live, "/kv/lease/timetolive"),
-    row<empty_request, messages::lease_leases_response>("/etcdserverpb.Lease/LeaseLeases", "/lease/leases", serve_lease_leases,
-                                                        "/kv/lease/leases"),
+        "/etcdserverpb.Lease/LeaseTimeToLive", "/lease/timetolive", relay_read<etcd_method::lease_time_to_live>,
+        "/kv/lease/timetolive"),
+    row<empty_request, messages::lease_leases_response>("/etcdserverpb.Lease/LeaseLeases", "/lease/leases",
+                                                        relay_read<etcd_method::lease_leases>, "/kv/lease/leases"),
     row<empty_request, member_list_response>("/etcdserverpb.Cluster/MemberList", "/cluster/member/list", serve_member_list),
     row<empty_request, messages::status_response>("/etcdserverpb.Maintenance/Status", "/maintenance/status", serve_status),
     row<empty_request, hash_response>("/etcdserverpb.Maintenance/Hash", "/maintenance/hash", serve_hash),

@@ -13,16 +13,11 @@ namespace kahuna::web::etcd {
 void serve_range(const call_pointer& call, std::string message);
 void serve_range_stream(const call_pointer& call, std::string message);
 // keys.cpp
-void serve_put(const call_pointer& call, std::string message);
-void serve_delete_range(const call_pointer& call, std::string message);
 void serve_txn(const call_pointer& call, std::string message);
-void serve_compact(const call_pointer& call, std::string message);
 // leases.cpp
 void serve_lease_grant(const call_pointer& call, std::string message);
 void serve_lease_revoke(const call_pointer& call, std::string message);
 void serve_lease_keep_alive(const call_pointer& call, std::string message);
-void serve_lease_time_to_live(const call_pointer& call, std::string message);
-void serve_lease_leases(const call_pointer& call, std::string message);
 // watches.cpp
 std::optional<std::string> watch_message_of(std::string_view json, std::size_t& items_left);
 void serve_watch(const call_pointer& call, std::string message);
