@@ -73,10 +73,8 @@ void serve_status(const call_pointer& call, std::string message) {
 }
 
 // There are no alarms, so none is listed or needs to be disarmed.
-void serve_alarm(const call_pointer& call, std::string message) {
-  const auto asked = protobuf::decode<alarm_request>(message);
-  if (!asked) return call->end(refused(kahuna::etcd::failure::malformed));
-  if (asked->action == alarm_action::activate)
+void serve_alarm(const call_pointer& call, alarm_request asked) {
+  if (asked.action == alarm_action::activate)
     return call->end({grpc_code::unimplemented,
                       "alarms cannot be activated here; to refuse writes, use kahuna-cli cluster set mode read-only"});
   call->answer_empty();
@@ -87,12 +85,10 @@ void serve_defragment(const call_pointer& call, std::string) {
   if (call->allows("operate", {{access::right::operate}})) call->answer_empty();
 }
 
-void serve_move_leader(const call_pointer& call, std::string message) {
-  const auto asked = protobuf::decode<move_leader_request>(message);
-  if (!asked) return call->end(refused(kahuna::etcd::failure::malformed));
+void serve_move_leader(const call_pointer& call, move_leader_request asked) {
   if (!call->allows("operate", {{access::right::operate}})) return;
   const auto members = call->node()->members();
-  const auto target = std::ranges::find(members, asked->target, &known_member::id);
+  const auto target = std::ranges::find(members, asked.target, &known_member::id);
   if (target == members.end()) return call->end({grpc_code::failed_precondition, "etcdserver: bad leader transferee"});
   using overview = result<client::cluster_overview>;
   call->cluster().submit_transfer(call->node()->partition, target->name, call->here<overview>([call](const overview& seen) {

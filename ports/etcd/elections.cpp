@@ -64,10 +64,8 @@ struct observation : std::enable_shared_from_this<observation> {
 
 }  // namespace
 
-void serve_campaign(const call_pointer& call, std::string message) {
-  const auto wanted = protobuf::decode<campaign_request>(message);
-  if (!wanted) return call->end(refused(kahuna::etcd::failure::malformed));
-  enter(call, wanted->name, wanted->lease, wanted->value, [call, wanted = *wanted](const turn& own) {
+void serve_campaign(const call_pointer& call, campaign_request wanted) {
+  enter(call, wanted.name, wanted.lease, wanted.value, [call, wanted](const turn& own) {
     if (own.is_new || own.value == wanted.value) return answer_campaign(call, wanted, own);
     // The lease takes part already: only changes its value.
     change_own(call, {wanted.name, own.key, own.revision, own.lease}, &wanted.value, [=](bool is_done, const response_header&) {
@@ -76,19 +74,15 @@ void serve_campaign(const call_pointer& call, std::string message) {
   });
 }
 
-void serve_proclaim(const call_pointer& call, std::string message) {
-  const auto wanted = protobuf::decode<proclaim_request>(message);
-  if (!wanted) return call->end(refused(kahuna::etcd::failure::malformed));
-  if (!wanted->leader) return call->end(no_key);
-  change_own(call, *wanted->leader, &wanted->value, [call](bool is_done, const response_header& header) {
+void serve_proclaim(const call_pointer& call, proclaim_request wanted) {
+  if (!wanted.leader) return call->end(no_key);
+  change_own(call, *wanted.leader, &wanted.value, [call](bool is_done, const response_header& header) {
     is_done ? call->answer(protobuf::encode(kahuna::etcd::empty_response{header})) : call->end(not_leader);
   });
 }
 
-void serve_leader(const call_pointer& call, std::string message) {
-  const auto wanted = protobuf::decode<leader_request>(message);
-  if (!wanted) return call->end(refused(kahuna::etcd::failure::malformed));
-  find_first(call, wanted->name, [call](std::optional<key_value> leader, const response_header& header) {
+void serve_leader(const call_pointer& call, leader_request wanted) {
+  find_first(call, wanted.name, [call](std::optional<key_value> leader, const response_header& header) {
     leader ? call->answer(protobuf::encode(leader_response{header, std::move(leader)})) : call->end(no_leader);
   });
 }
@@ -103,11 +97,9 @@ void serve_observe(const call_pointer& call, std::string) {
   });
 }
 
-void serve_resign(const call_pointer& call, std::string message) {
-  const auto wanted = protobuf::decode<resign_request>(message);
-  if (!wanted) return call->end(refused(kahuna::etcd::failure::malformed));
-  if (!wanted->leader) return call->end(no_key);
-  change_own(call, *wanted->leader, nullptr, [call](bool, const response_header& header) {
+void serve_resign(const call_pointer& call, resign_request wanted) {
+  if (!wanted.leader) return call->end(no_key);
+  change_own(call, *wanted.leader, nullptr, [call](bool, const response_header& header) {
     call->answer(protobuf::encode(kahuna::etcd::empty_response{header}));
   });
 }

@@ -48,12 +48,10 @@ class range_hash final : public range_pages {
 
 void serve_hash(const call_pointer& call, std::string) { std::make_shared<range_hash>(call, 0, std::nullopt)->read(); }
 
-void serve_hash_kv(const call_pointer& call, std::string message) {
-  const auto asked = protobuf::decode<hash_request>(message);
-  if (!asked) return call->end(refused(kahuna::etcd::failure::malformed));
+void serve_hash_kv(const call_pointer& call, hash_request asked) {
   // A watch from the first revision is told the compacted one.
   call->ask(kv::etcd_watch_request{.first = all_keys, .from = 1, .without_puts = true, .without_deletes = true},
-            [call, revision = asked->revision](const kv::etcd_response& told) {
+            [call, revision = asked.revision](const kv::etcd_response& told) {
               std::make_shared<range_hash>(call, revision, told.compacted != 0 ? told.compacted : -1)->read();
             });
 }

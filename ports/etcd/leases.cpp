@@ -84,18 +84,12 @@ struct renewals : std::enable_shared_from_this<renewals> {
 
 }  // namespace
 
-void serve_lease_grant(const call_pointer& call, std::string message) {
-  auto asked = protobuf::decode<messages::lease_grant_request>(message);
-  if (!asked) return call->end(refused(messages::failure::malformed));
-  if (asked->id == 0) asked->id = random_id();
-  call->relay(kv::etcd_write_request{etcd_method::lease_grant, protobuf::encode(*asked)});
+void serve_lease_grant(const call_pointer& call, messages::lease_grant_request asked) {
+  if (asked.id == 0) asked.id = random_id();
+  call->relay(kv::etcd_write_request{etcd_method::lease_grant, protobuf::encode(asked)});
 }
 
-void serve_lease_revoke(const call_pointer& call, std::string message) {
-  const auto asked = protobuf::decode<messages::lease_request>(message);
-  if (!asked) return call->end(refused(messages::failure::malformed));
-  revoke(call, asked->id, 1, true);
-}
+void serve_lease_revoke(const call_pointer& call, messages::lease_request asked) { revoke(call, asked.id, 1, true); }
 
 void serve_lease_keep_alive(const call_pointer& call, std::string) { std::make_shared<renewals>(call)->listen(); }
 

@@ -21,6 +21,16 @@ constexpr method row(std::string_view grpc_path, std::string_view json_path, voi
           serve};
 }
 
+// Makes the row of a method whose function takes the decoded request.
+template <class Request, class Response, void (*Serve)(const call_pointer&, Request)>
+constexpr method row(std::string_view grpc_path, std::string_view json_path, std::string_view other_json_path = {}) {
+  const auto decode = [](const call_pointer& call, std::string message) {
+    auto asked = protobuf::decode<Request>(message);
+    asked ? Serve(call, std::move(*asked)) : call->end(refused(messages::failure::malformed));
+  };
+  return row<Request, Response>(grpc_path, json_path, decode, other_json_path);
+}
+
 // These serve the methods that the leader answers by itself.
 template <etcd_method Method>
 void relay_write(const call_pointer& call, std::string message) {
@@ -65,10 +75,10 @@ constexpr std::array rows{
     row<messages::compaction_request, messages::empty_response>("/etcdserverpb.KV/Compact", "/kv/compaction",
                                                                 relay_write<etcd_method::compact>),
     watching,
-    row<messages::lease_grant_request, messages::lease_grant_response>("/etcdserverpb.Lease/LeaseGrant", "/lease/grant",
-                                                                       serve_lease_grant),
-    row<messages::lease_request, messages::empty_response>("/etcdserverpb.Lease/LeaseRevoke", "/lease/revoke",
-                                                           serve_lease_revoke, "/kv/lease/revoke"),
+    row<messages::lease_grant_request, messages::lease_grant_response, serve_lease_grant>("/etcdserverpb.Lease/LeaseGrant",
+                                                                                          "/lease/grant"),
+    row<messages::lease_request, messages::empty_response, serve_lease_revoke>("/etcdserverpb.Lease/LeaseRevoke",
+                                                                               "/lease/revoke", "/kv/lease/revoke"),
     stream(row<messages::lease_request, messages::lease_keep_alive_response>("/etcdserverpb.Lease/LeaseKeepAlive",
                                                                              "/lease/keepalive", serve_lease_keep_alive)),
     row<messages::lease_request, messages::lease_time_to_live_response>(
@@ -79,24 +89,24 @@ constexpr std::array rows{
     row<empty_request, member_list_response>("/etcdserverpb.Cluster/MemberList", "/cluster/member/list", serve_member_list),
     row<empty_request, messages::status_response>("/etcdserverpb.Maintenance/Status", "/maintenance/status", serve_status),
     row<empty_request, hash_response>("/etcdserverpb.Maintenance/Hash", "/maintenance/hash", serve_hash),
-    row<hash_request, hash_response>("/etcdserverpb.Maintenance/HashKV", "/maintenance/hashkv", serve_hash_kv),
+    row<hash_request, hash_response, serve_hash_kv>("/etcdserverpb.Maintenance/HashKV", "/maintenance/hashkv"),
     stream(
         row<empty_request, snapshot_response>("/etcdserverpb.Maintenance/Snapshot", "/maintenance/snapshot", serve_snapshot)),
-    row<alarm_request, messages::empty_response>("/etcdserverpb.Maintenance/Alarm", "/maintenance/alarm", serve_alarm),
+    row<alarm_request, messages::empty_response, serve_alarm>("/etcdserverpb.Maintenance/Alarm", "/maintenance/alarm"),
     row<empty_request, messages::empty_response>("/etcdserverpb.Maintenance/Defragment", "/maintenance/defragment",
                                                  serve_defragment),
-    row<move_leader_request, messages::empty_response>("/etcdserverpb.Maintenance/MoveLeader",
-                                                       "/maintenance/transfer-leadership", serve_move_leader),
+    row<move_leader_request, messages::empty_response, serve_move_leader>("/etcdserverpb.Maintenance/MoveLeader",
+                                                                          "/maintenance/transfer-leadership"),
     row<empty_request, auth_status_response>("/etcdserverpb.Auth/AuthStatus", "/auth/status", serve_auth_status),
     // Served by the door itself, since the caller is unknown before this call.
     row<authenticate_request, authenticate_response>("/etcdserverpb.Auth/Authenticate", "/auth/authenticate", nullptr),
-    waiting(row<lock_request, lock_response>("/v3lockpb.Lock/Lock", "/lock/lock", serve_lock)),
-    row<unlock_request, messages::empty_response>("/v3lockpb.Lock/Unlock", "/lock/unlock", serve_unlock),
-    waiting(row<campaign_request, campaign_response>("/v3electionpb.Election/Campaign", "/election/campaign", serve_campaign)),
-    row<proclaim_request, messages::empty_response>("/v3electionpb.Election/Proclaim", "/election/proclaim", serve_proclaim),
-    row<leader_request, leader_response>("/v3electionpb.Election/Leader", "/election/leader", serve_leader),
+    waiting(row<lock_request, lock_response, serve_lock>("/v3lockpb.Lock/Lock", "/lock/lock")),
+    row<unlock_request, messages::empty_response, serve_unlock>("/v3lockpb.Lock/Unlock", "/lock/unlock"),
+    waiting(row<campaign_request, campaign_response, serve_campaign>("/v3electionpb.Election/Campaign", "/election/campaign")),
+    row<proclaim_request, messages::empty_response, serve_proclaim>("/v3electionpb.Election/Proclaim", "/election/proclaim"),
+    row<leader_request, leader_response, serve_leader>("/v3electionpb.Election/Leader", "/election/leader"),
     stream(row<leader_request, leader_response>("/v3electionpb.Election/Observe", "/election/observe", serve_observe)),
-    row<resign_request, messages::empty_response>("/v3electionpb.Election/Resign", "/election/resign", serve_resign),
+    row<resign_request, messages::empty_response, serve_resign>("/v3electionpb.Election/Resign", "/election/resign"),
     after_login(
         row<user_add_request, messages::empty_response>("/etcdserverpb.Auth/UserAdd", "/auth/user/add", serve_user_add)),
     after_login(row<name_request, roles_response>("/etcdserverpb.Auth/UserGet", "/auth/user/get", serve_user_get)),

@@ -61,15 +61,10 @@ struct cancel_request {
   }
 };
 
-struct progress_request {
-  template <class Visitor>
-  void fields(Visitor&) {}
-};
-
 struct watch_request {
   std::optional<create_request> create{};
   std::optional<cancel_request> cancel{};
-  std::optional<progress_request> progress{};
+  std::optional<empty_request> progress{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
