@@ -26,7 +26,7 @@ class door {
   // Longer bodies are answered with 413, unread.
   virtual std::size_t body_bytes_max(const request& head) const = 0;
   // Whether pages of any site may request it, under any name of this host: only if it reveals no data.
-  virtual bool is_for_any_site(const request& head) const = 0;
+  virtual bool is_for_any_site(const request&) const { return false; }
 
   // Whether it goes on serving after the cluster has closed for a move.
   virtual bool serves_while_closed() const { return false; }

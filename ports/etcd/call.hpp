@@ -77,7 +77,7 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   // The call waits for as long as its caller likes, and ends with the server.
   void make_lasting(call_record& record);
   // Whether the call has ended or the caller has left, so that nothing more needs to be done.
-  virtual bool is_over() const = 0;
+  bool is_over() const { return is_over_; }
   // Passes the messages of a stream in order, then nullopt after the last one. An empty function: they may wait for the next
   // listen().
   virtual void listen(std::function<void(std::optional<std::string>)> take) = 0;
@@ -144,6 +144,7 @@ class call : public common::cluster_call, public std::enable_shared_from_this<ca
   void release();
 
   std::function<void()> left_{};
+  bool is_over_ = false;
 
  private:
   const node_pointer node_;

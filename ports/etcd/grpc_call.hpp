@@ -28,7 +28,6 @@ class grpc_call final : public call {
   void begin_long_answer(std::string header, std::size_t bytes) override;
   void send_items(std::string items, std::function<void()> taken) override;
   void end_long_answer(std::string rest) override;
-  bool is_over() const override { return is_over_; }
   void listen(std::function<void(std::optional<std::string>)> take) override { with_->listen(std::move(take)); }
   bool requires_leader() const override { return requires_leader_; }
   std::chrono::milliseconds timeout() const override;
@@ -42,7 +41,6 @@ class grpc_call final : public call {
   executor::timer timer_;
   bool requires_leader_ = false;
   bool is_served_ = false;  // its message was taken; further ones are ignored
-  bool is_over_ = false;
 };
 
 }  // namespace kahuna::web::etcd

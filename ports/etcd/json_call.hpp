@@ -42,7 +42,6 @@ class json_call final : public call {
   void begin_long_answer(std::string header, std::size_t bytes) override;
   void send_items(std::string items, std::function<void()> taken) override;
   void end_long_answer(std::string rest) override;
-  bool is_over() const override { return is_over_; }
   void listen(std::function<void(std::optional<std::string>)> take) override;
 
  private:
@@ -60,7 +59,6 @@ class json_call final : public call {
   bool is_listened_to_ = false;
   bool has_begun_ = false;
   bool has_items_ = false;  // of a long answer
-  bool is_over_ = false;
 };
 
 }  // namespace kahuna::web::etcd

@@ -26,7 +26,6 @@ class original_door final : public door {
   std::string_view name() const override { return "original"; }
   bool takes(const request& head) const override;
   std::size_t body_bytes_max(const request& head) const override;
-  bool is_for_any_site(const request&) const override { return false; }
   void serve(std::shared_ptr<exchange> call) override;
   bool takes_rpc(const request& head) const override;
   void serve_rpc(std::shared_ptr<rpc_exchange> call) override;
