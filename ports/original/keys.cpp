@@ -10,11 +10,7 @@ namespace kahuna::web::original {
 namespace {
 
 write_answer written(key_outcome type, std::int64_t revision, timestamp modified) {
-  write_answer answer;
-  answer.type = type;
-  answer.revision = revision;
-  answer.modified = stamp_of(modified);
-  return answer;
+  return {{type}, revision, stamp_of(modified)};
 }
 
 template <class Response>
@@ -101,7 +97,7 @@ void serve_get(const backend_pointer& cluster, get_request asked, answered<get_a
   });
 }
 
-void serve_exists(const backend_pointer& cluster, exists_request asked, answered<exists_answer> done) {
+void serve_exists(const backend_pointer& cluster, get_request asked, answered<exists_answer> done) {
   if (auto why = refusal_of<exists_answer>(asked)) return done(std::move(*why));
   const auto get = reading(asked);
   const auto answer = [done](const auto& told) { done(found<exists_answer>(told, key_outcome::exists)); };

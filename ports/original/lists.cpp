@@ -23,14 +23,10 @@ void serve_list(const backend_pointer& cluster, range_request asked, client::lis
   if (!reading) return done(refused<Answer>(reading.error()));
   (*reading)->read_page(cluster, SIZE_MAX, [done = std::move(done)](result<range_answer> page) {
     if (!page) return done(refused<Answer>(page.error()));
-    if constexpr (is_range) {
+    if constexpr (is_range)
       done(std::move(*page));
-    } else {
-      Answer answer;
-      answer.type = page->type;
-      answer.items = std::move(page->items);
-      done(std::move(answer));
-    }
+    else
+      done(Answer{bucket_answer(std::move(*page))});
   });
 }
 

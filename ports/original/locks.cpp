@@ -23,12 +23,7 @@ std::uint64_t draw_session() {
   return std::max<std::uint64_t>(1, std::uint64_t{device()} << 32 | device());
 }
 
-lock_answer locked(lock_outcome type, timestamp token = {}) {
-  lock_answer answer;
-  answer.type = type;
-  answer.token = static_cast<std::int64_t>(token.value);
-  return answer;
-}
+lock_answer locked(lock_outcome type, timestamp token = {}) { return {{type}, static_cast<std::int64_t>(token.value)}; }
 
 template <class Request>
 std::optional<lock_answer> refusal_of_lock(const Request& asked) {
@@ -85,7 +80,7 @@ void serve_lock(const backend_pointer& cluster, lock_request asked, answered<loc
   });
 }
 
-void serve_relock(const backend_pointer& cluster, relock_request asked, answered<lock_answer> done) {
+void serve_relock(const backend_pointer& cluster, lock_request asked, answered<lock_answer> done) {
   if (auto why = refusal_of_lock(asked)) return done(std::move(*why));
   with_own(cluster, asked, done, [cluster, asked, done](timestamp token) {
     ask(cluster, kv::relock_request{kv::lock_key(asked.resource.value), token, asked.expires_ms}, done,

@@ -86,19 +86,12 @@ template <class Request>
 void write_each(const backend_pointer& cluster, void (*serve)(const backend_pointer&, Request, answered<write_answer>),
                 key_outcome type, std::vector<Request> items, const answered<write_many_answer>& done) {
   std::vector<written_item> told;
-  for (const auto& item : items) told.push_back({{}, {}, item.key, 0, {}, item.space, {}});
+  for (const auto& item : items) told.push_back({{}, item.key, item.space});
   serve_each<Request, write_answer>(cluster, serve, std::move(items),
                                     [done, type, told = std::move(told)](std::vector<write_answer> answers) mutable {
-                                      for (std::size_t i = 0; i < answers.size(); ++i) {
-                                        told[i].type = answers[i].type;
-                                        told[i].revision = answers[i].revision;
-                                        told[i].modified = answers[i].modified;
-                                        told[i].reason = std::move(answers[i].reason);
-                                      }
-                                      write_many_answer answer;
-                                      answer.type = type;
-                                      answer.items = std::move(told);
-                                      done(std::move(answer));
+                                      for (std::size_t i = 0; i < answers.size(); ++i)
+                                        static_cast<write_answer&>(told[i]) = std::move(answers[i]);
+                                      done({{type}, std::move(told)});
                                     });
 }
 
@@ -115,19 +108,12 @@ void read_each(const backend_pointer& cluster, void (*serve)(const backend_point
   }
   serve_each<Request, Answer>(cluster, serve, std::move(requests),
                               [done, items = std::move(asked.items)](std::vector<Answer> answers) mutable {
-                                read_many_answer<Item> answer;
-                                answer.type = key_outcome::got;
+                                read_many_answer<Item> answer{{key_outcome::got}};
                                 for (std::size_t i = 0; i < answers.size(); ++i) {
                                   auto& item = answer.items.emplace_back();
-                                  item.type = answers[i].type;
+                                  static_cast<Answer&>(item) = std::move(answers[i]);
                                   item.key = std::move(items[i].key);
                                   item.space = items[i].space;
-                                  if constexpr (requires { answers[i].value; }) item.value = std::move(answers[i].value);
-                                  item.revision = answers[i].revision;
-                                  item.expires = answers[i].expires;
-                                  item.modified = answers[i].modified;
-                                  item.state = answers[i].state;
-                                  item.reason = std::move(answers[i].reason);
                                 }
                                 done(std::move(answer));
                               });
@@ -148,8 +134,7 @@ void serve_get_many(const backend_pointer& cluster, get_many_request asked, answ
   read_each(cluster, serve_get, std::move(asked), done);
 }
 
-void serve_exists_many(const backend_pointer& cluster, exists_many_request asked,
-                       answered<read_many_answer<present_item>> done) {
+void serve_exists_many(const backend_pointer& cluster, get_many_request asked, answered<read_many_answer<present_item>> done) {
   read_each(cluster, serve_exists, std::move(asked), done);
 }
 

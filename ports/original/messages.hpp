@@ -94,6 +94,14 @@ struct operation_id {
   std::uint64_t low = 0;
 };
 
+// What all answers have.
+template <class Outcome>
+struct basic_answer {
+  Outcome type = Outcome::failed;
+  std::optional<text> reason{};  // of a refusal
+  text served_from{};
+};
+
 namespace detail {
 
 template <class Visitor>
@@ -202,16 +210,11 @@ struct get_request {
   }
 };
 
-struct exists_request : get_request {};
-
 // The answer to set, extend and delete.
-struct write_answer {
-  text served_from{};
-  key_outcome type = key_outcome::failed;
+struct write_answer : basic_answer<key_outcome> {
   std::int64_t revision = 0;
   stamp modified{};
   std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};  // of a refusal
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -227,16 +230,28 @@ struct write_answer {
 // The `state` of existing keys.
 inline constexpr std::int64_t state_set = 1;
 
-struct get_answer {
-  text served_from{};
-  key_outcome type = key_outcome::failed;
-  std::optional<std::string> value{};
+struct exists_answer : basic_answer<key_outcome> {
   std::int64_t revision = 0;
   stamp expires{};
   stamp modified{};
   std::int64_t state = 0;
   std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};
+
+  template <class Visitor>
+  void fields(Visitor& visit) {
+    visit(1, "servedFrom", served_from);
+    visit(2, "type", type);
+    visit(3, "revision", revision);
+    detail::visit_stamp(visit, 4, "expires", expires);
+    detail::visit_stamp(visit, 10, "lastModified", modified);
+    visit(13, "", state);
+    visit(14, "", elapsed_ms);
+    detail::visit_in_json(visit, "reason", reason);
+  }
+};
+
+struct get_answer : exists_answer {
+  std::optional<std::string> value{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -248,29 +263,6 @@ struct get_answer {
     detail::visit_stamp(visit, 11, "lastModified", modified);
     visit(14, "", state);
     visit(15, "", elapsed_ms);
-    detail::visit_in_json(visit, "reason", reason);
-  }
-};
-
-struct exists_answer {
-  text served_from{};
-  key_outcome type = key_outcome::failed;
-  std::int64_t revision = 0;
-  stamp expires{};
-  stamp modified{};
-  std::int64_t state = 0;
-  std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};
-
-  template <class Visitor>
-  void fields(Visitor& visit) {
-    visit(1, "servedFrom", served_from);
-    visit(2, "type", type);
-    visit(3, "revision", revision);
-    detail::visit_stamp(visit, 4, "expires", expires);
-    detail::visit_stamp(visit, 10, "lastModified", modified);
-    visit(13, "", state);
-    visit(14, "", elapsed_ms);
     detail::visit_in_json(visit, "reason", reason);
   }
 };
@@ -297,14 +289,9 @@ struct delete_many_request {
   }
 };
 
-struct written_item {
-  text served_from{};
-  key_outcome type = key_outcome::failed;
+struct written_item : write_answer {
   text key{};
-  std::int64_t revision = 0;
-  stamp modified{};
   durability space = durability::ephemeral;
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -318,14 +305,13 @@ struct written_item {
   }
 };
 
-struct write_many_answer {
+// Each item has a type of its own, besides that of the call.
+struct write_many_answer : basic_answer<key_outcome> {
   static constexpr bool has_type_in_json_only = true;
   static constexpr bool follows_writes = true;
 
-  key_outcome type = key_outcome::failed;  // of the call; each item has its own
   std::vector<written_item> items{};
   std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -362,18 +348,9 @@ struct get_many_request {
   }
 };
 
-struct exists_many_request : get_many_request {};
-
-struct got_item {
-  key_outcome type = key_outcome::failed;
+struct got_item : get_answer {
   text key{};
   durability space = durability::ephemeral;
-  std::optional<std::string> value{};
-  std::int64_t revision = 0;
-  stamp expires{};
-  stamp modified{};
-  std::int64_t state = 0;
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -405,14 +382,11 @@ struct present_item : got_item {
 
 // `Item`: got_item or present_item.
 template <class Item>
-struct read_many_answer {
+struct read_many_answer : basic_answer<key_outcome> {
   static constexpr bool has_type_in_json_only = true;
 
-  text served_from{};
-  key_outcome type = key_outcome::failed;
   std::vector<Item> items{};
   std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};
 
   std::size_t size() const {
     std::size_t bytes = 0;
@@ -479,11 +453,8 @@ struct listed_item {
   }
 };
 
-struct bucket_answer {
-  text served_from{};
-  key_outcome type = key_outcome::failed;
+struct bucket_answer : basic_answer<key_outcome> {
   std::vector<listed_item> items{};
-  std::optional<text> reason{};
 
   std::size_t size() const {
     std::size_t bytes = 0;
@@ -527,8 +498,6 @@ struct lock_request {
   }
 };
 
-struct relock_request : lock_request {};
-
 struct unlock_request {
   text resource{};
   std::optional<std::string> owner{};
@@ -542,11 +511,8 @@ struct unlock_request {
   }
 };
 
-struct lock_answer {
-  text served_from{};
-  lock_outcome type = lock_outcome::failed;
+struct lock_answer : basic_answer<lock_outcome> {
   std::int64_t token = 0;
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -568,13 +534,10 @@ struct holder_request {
   }
 };
 
-struct holder_answer {
-  text served_from{};
-  lock_outcome type = lock_outcome::failed;
+struct holder_answer : basic_answer<lock_outcome> {
   std::optional<std::string> owner{};
   stamp expires{};
   std::int64_t token = 0;
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -595,10 +558,7 @@ struct any_request {
 };
 
 // The answer to calls that have no result.
-struct plain_answer {
-  key_outcome type = key_outcome::failed;
-  std::optional<text> reason{};
-
+struct plain_answer : basic_answer<key_outcome> {
   template <class Visitor>
   void fields(Visitor& visit) {
     visit(2, "type", type);

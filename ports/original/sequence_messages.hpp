@@ -81,13 +81,10 @@ struct sequence_entry {
   }
 };
 
-struct sequence_answer {
-  text served_from{};
-  sequence_outcome type = sequence_outcome::failed;
+struct sequence_answer : basic_answer<sequence_outcome> {
   std::optional<sequence_entry> sequence{};
   std::int64_t revision = 0;
   std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {
@@ -117,12 +114,9 @@ struct sequence_allocation {
   }
 };
 
-struct allocation_answer {
-  text served_from{};
-  sequence_outcome type = sequence_outcome::failed;
+struct allocation_answer : basic_answer<sequence_outcome> {
   std::optional<sequence_allocation> allocation{};
   std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {

@@ -105,12 +105,7 @@ Answer damaged(const std::string& name) {
                          "the key " + key_of_sequence(name) + " holds no sequence; delete the sequence, and create it again");
 }
 
-sequence_answer sequence_told(sequence_outcome type, std::int64_t revision) {
-  sequence_answer answer;
-  answer.type = type;
-  answer.revision = revision;
-  return answer;
-}
+sequence_answer sequence_told(sequence_outcome type, std::int64_t revision) { return {{type}, {}, revision}; }
 
 allocation_answer allocated(const std::string& name, std::int64_t count, const kv::script_response& told) {
   if (!told.is_done() || told.result.empty()) return damaged<allocation_answer>(name);

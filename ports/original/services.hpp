@@ -21,7 +21,7 @@ void serve_set(const backend_pointer& cluster, set_request asked, answered<write
 void serve_extend(const backend_pointer& cluster, extend_request asked, answered<write_answer> done);
 void serve_delete(const backend_pointer& cluster, delete_request asked, answered<write_answer> done);
 void serve_get(const backend_pointer& cluster, get_request asked, answered<get_answer> done);
-void serve_exists(const backend_pointer& cluster, exists_request asked, answered<exists_answer> done);
+void serve_exists(const backend_pointer& cluster, get_request asked, answered<exists_answer> done);
 // lists.cpp
 void serve_bucket(const backend_pointer& cluster, bucket_request asked, answered<bucket_answer> done);
 void serve_scan(const backend_pointer& cluster, scan_request asked, answered<scan_answer> done);
@@ -51,11 +51,10 @@ void serve_reserve(const backend_pointer& cluster, reserve_request asked, answer
 void serve_set_many(const backend_pointer& cluster, set_many_request asked, answered<write_many_answer> done);
 void serve_delete_many(const backend_pointer& cluster, delete_many_request asked, answered<write_many_answer> done);
 void serve_get_many(const backend_pointer& cluster, get_many_request asked, answered<read_many_answer<got_item>> done);
-void serve_exists_many(const backend_pointer& cluster, exists_many_request asked,
-                       answered<read_many_answer<present_item>> done);
+void serve_exists_many(const backend_pointer& cluster, get_many_request asked, answered<read_many_answer<present_item>> done);
 // locks.cpp
 void serve_lock(const backend_pointer& cluster, lock_request asked, answered<lock_answer> done);
-void serve_relock(const backend_pointer& cluster, relock_request asked, answered<lock_answer> done);
+void serve_relock(const backend_pointer& cluster, lock_request asked, answered<lock_answer> done);
 void serve_unlock(const backend_pointer& cluster, unlock_request asked, answered<lock_answer> done);
 void serve_holder(const backend_pointer& cluster, holder_request asked, answered<holder_answer> done);
 

@@ -52,14 +52,11 @@ struct result_item {
   }
 };
 
-struct script_answer {
+struct script_answer : basic_answer<key_outcome> {
   static constexpr bool follows_writes = true;
 
-  text served_from{};
-  key_outcome type = key_outcome::failed;
   std::vector<result_item> values{};
   std::int64_t elapsed_ms = 0;
-  std::optional<text> reason{};
 
   std::size_t size() const {
     std::size_t bytes = 0;
@@ -94,11 +91,8 @@ struct start_request {
   }
 };
 
-struct start_answer {
-  text served_from{};
-  key_outcome type = key_outcome::failed;
+struct start_answer : basic_answer<key_outcome> {
   stamp transaction{};
-  std::optional<text> reason{};
 
   template <class Visitor>
   void fields(Visitor& visit) {

@@ -10,16 +10,10 @@ namespace kahuna::web::original {
 
 namespace {
 
-plain_answer outcome_only(key_outcome type) {
-  plain_answer answer;
-  answer.type = type;
-  return answer;
-}
-
 step_done answering_with(key_outcome success, answered<plain_answer> done) {
   return [success, done = std::move(done)](const kv::operation_response& response) {
     const auto* failure = std::get_if<error>(&response);
-    done(failure != nullptr ? refused<plain_answer>(*failure) : outcome_only(success));
+    done(failure != nullptr ? refused<plain_answer>(*failure) : plain_answer{{success}});
   };
 }
 
@@ -60,9 +54,7 @@ void serve_start(const backend_pointer& cluster, start_request asked, answered<s
   cluster->begin(options, [cluster, timeout = options.timeout, as_of = moment_of(asked.as_of),
                            done = std::move(done)](result<step_sender> begun) {
     if (!begun) return done(refused<start_answer>(begun.error()));
-    start_answer answer;
-    answer.type = key_outcome::set;
-    answer.transaction = draw_stamp();
+    const start_answer answer{{key_outcome::set}, draw_stamp()};
     cluster->with_transactions(
         [name = transaction_name{cluster->user_name(), answer.transaction}, send = std::move(*begun), timeout, as_of](
             open_transactions& all, const step_done& then) { then(response_for(all.add(name, send, timeout, as_of))); },

@@ -324,7 +324,7 @@ CAF_TEST(random calls are answered as by a simple model) {
         break;
       }
       case 4: {
-        exists_request asked;
+        get_request asked;
         asked.key = key;
         asked.revision = draw({-1, -1, 0, 5});
         asked.space = space;
@@ -383,7 +383,7 @@ CAF_TEST(random locks have one owner at a time) {
         break;
       }
       case 1: {
-        relock_request longer;
+        lock_request longer;
         static_cast<lock_request&>(longer) = asked;
         const auto told = ask<lock_answer>("locks/try-extend", longer, dice);
         CAF_REQUIRE(told.type == (is_own ? lock_outcome::extended : other));
