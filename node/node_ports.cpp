@@ -10,6 +10,13 @@ namespace {
 
 bool is_loopback(const std::string& host) { return host == "localhost" || host.starts_with("127.") || host == "::1"; }
 
+// `flag` names the option in the error.
+result<std::vector<messages::listener>> listen_for(const routing::endpoint& at, const std::string& flag) {
+  auto listening = messages::listen_on(at.host, at.port);
+  if (listening) return listening;
+  return error{errc::invalid_argument, "can't listen on " + at.text() + " (" + flag + "): " + listening.error().message};
+}
+
 bool is_protected(const config::node_options& options, const std::vector<messages::listener>& listening) {
   return std::ranges::all_of(listening, &messages::listener::is_loopback) || (!options.certs.empty() && !options.also_plain);
 }
@@ -17,10 +24,8 @@ bool is_protected(const config::node_options& options, const std::vector<message
 }  // namespace
 
 result<node_port> open_node_port(const config::node_options& options) {
-  const auto listening = messages::listen_on(options.listen.host, options.listen.port);
-  if (!listening)
-    return error{errc::invalid_argument,
-                 "can't listen on " + options.listen.text() + " (--listen): " + listening.error().message};
+  const auto listening = listen_for(options.listen, "--listen");
+  if (!listening) return listening.error();
   node_port port;
   port.is_for_this_machine =
       std::all_of(listening->begin(), listening->end(), [](const auto& listener) { return listener.is_loopback; });
@@ -32,17 +37,12 @@ result<node_port> open_node_port(const config::node_options& options) {
 }
 
 result<std::vector<messages::listener>> open_http_port(const config::node_options& options) {
-  auto listening = messages::listen_on(options.http->host, options.http->port);
-  if (listening) return listening;
-  return error{errc::invalid_argument,
-               "can't listen on " + options.http->text() + " (--http, which may be off): " + listening.error().message};
+  return listen_for(*options.http, "--http, which may be off");
 }
 
 result<std::vector<messages::listener>> open_redis_port(const config::node_options& options) {
-  auto listening = messages::listen_on(options.redis->host, options.redis->port);
-  if (!listening)
-    return error{errc::invalid_argument,
-                 "can't listen on " + options.redis->text() + " (--redis): " + listening.error().message};
+  auto listening = listen_for(*options.redis, "--redis");
+  if (!listening) return listening;
   if (is_protected(options, *listening) || options.http_serves == config::http_service::everything) return listening;
   return error{
       errc::invalid_argument,

@@ -23,17 +23,8 @@ struct name_and_secret {
   security::secret_bytes secret;
 };
 
-bool is_scheme(std::string_view authorization) {
-  if (authorization.size() < scheme.size()) return false;
-  for (std::size_t i = 0; i < scheme.size(); ++i) {
-    const char c = authorization[i];
-    if ((c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c) != scheme[i]) return false;
-  }
-  return true;
-}
-
 std::optional<name_and_secret> read_basic(std::string_view authorization) {
-  if (!is_scheme(authorization)) return std::nullopt;
+  if (!web::is_same_name(authorization.substr(0, scheme.size()), scheme)) return std::nullopt;
   auto text = json::from_base64(authorization.substr(scheme.size()));
   if (!text) return std::nullopt;
   std::optional<name_and_secret> given;
