@@ -260,28 +260,25 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   }
 
   void finish() {
-    if (is_over) return;
-    write({watch_line{.what = cli::watched_answer{changes(), false}}});
-    output->end();
-    stop();
+    if (!is_over) end_with({.what = cli::watched_answer{changes(), false}});
   }
 
   // The server ends. The caller continues at another node, from the position in this last line.
   void leave() {
     if (is_over) return;
     if (!has_begun) return fail({errc::unavailable, "this node is stopping; ask another one"});
-    write({sign_of_life()});
-    output->end();
-    stop();
+    end_with(sign_of_life());
   }
 
   void fail(const error& why) {
-    if (!has_begun) {
-      call->fail(why);
-    } else {
-      write({watch_line{.fields = object_of(why)}});
-      output->end();
-    }
+    if (has_begun) return end_with({.fields = object_of(why)});
+    call->fail(why);
+    stop();
+  }
+
+  void end_with(watch_line last) {
+    write({std::move(last)});
+    output->end();
     stop();
   }
 
