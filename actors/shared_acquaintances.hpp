@@ -29,7 +29,7 @@ class shared_acquaintances {
     ++version_;
   }
 
-  void take_map(const routing::partition_map& map) {
+  void on_map(const routing::partition_map& map) {
     const std::lock_guard lock(mutex_);
     known_.take_map(map);
     noted_level_ = map.noted_level;
@@ -48,7 +48,7 @@ class shared_acquaintances {
     look_whether_to_wait();
   }
   // Returns whether this node will never take part.
-  bool take_refused_by(node_id member) {
+  bool on_refused_by(node_id member) {
     const std::lock_guard lock(mutex_);
     known_.take_refused_by(member);
     return known_.waits_in_vain();

@@ -20,7 +20,7 @@ class shared_addresses {
     node_id id{};
   };
 
-  void take_map(const routing::partition_map& map) {
+  void on_map(const routing::partition_map& map) {
     const std::lock_guard guard(mutex_);
     std::map<node_id, place> next;
     for (const auto& member : map.members) next[member.id] = {member.name, member.address, url_of(member.id), member.id};

@@ -32,7 +32,7 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
   leader_meter = std::make_shared<replica::leader_meter>(member.newest.partitions);
   cluster_settings.meter = leader_meter;
   cluster_settings.damages = damages;
-  http_places->take_map(member.newest);
+  http_places->on_map(member.newest);
   cluster_settings.http = http_places;
   cluster_settings.is_new_here = member.is_new && !member.is_founder;
   cluster_settings.is_forming = member.is_new && member.is_founder;

@@ -73,7 +73,7 @@ void running_node::implementation::watch_disk() {
       },
       [this] { return directory && (directory->data()->is_merging() || directory->log_files()->is_merging()); },
       options.disk_reserve_bytes);
-  disk->tell([this](const actors::disk_reading& now) { take_room(now); });
+  disk->tell([this](const actors::disk_reading& now) { on_room(now); });
 }
 
 void running_node::implementation::spawn_disk_actors() {
@@ -96,7 +96,7 @@ void running_node::implementation::spawn_disk_actors() {
 }
 
 // Called from any thread.
-void running_node::implementation::take_room(const actors::disk_reading& now) {
+void running_node::implementation::on_room(const actors::disk_reading& now) {
   const auto mib = [](std::uint64_t bytes) { return std::to_string(bytes >> 20); };
   const bool is_fine = now.room == routing::disk_room::enough;
   events->write(is_fine ? severity::info : severity::warn, "disk room",

@@ -120,7 +120,7 @@ struct running_node::implementation {
   void watch_disk();
   void watch_directory();
   void spawn_disk_actors();
-  void take_room(const actors::disk_reading& now);
+  void on_room(const actors::disk_reading& now);
   actors::link_handle spawn_link(const routing::member& peer);
   std::variant<actors::hosted_replica, start_failure> open_replica(partition_id id, raft::configuration founders);
   std::optional<start_failure> open_replicas();

@@ -71,7 +71,7 @@ std::optional<start_failure> running_node::implementation::start() {
   level.raise(member.newest.level);
   if (const auto failure = secured.expect_members(member.newest.members.size())) return start_failure{2, failure->message};
   acquaintances = std::make_shared<actors::shared_acquaintances>(member.self, member.incarnation);
-  acquaintances->take_map(member.newest);
+  acquaintances->on_map(member.newest);
 
   watch_disk();
   ephemeral_budget = std::make_shared<actors::shared_memory_budget>(memory.ephemeral_keys, member.newest.partitions);

@@ -221,7 +221,7 @@ void connection::receive() {
   if (phase_ == phase::calls) return receive_calls(*said);
   if (phase_ == phase::reading) {
     if (!reader_.has_begun()) begun_at_ = clock::now();
-    if (!said->empty() && !take_preface(*said)) reader_.read(*said);
+    if (!said->empty() && !on_preface(*said)) reader_.read(*said);
     return;
   }
   ignored_bytes_ += said->size();
@@ -253,7 +253,7 @@ void connection::talk() {
   }
 }
 
-bool connection::take_preface(std::string_view said) {
+bool connection::on_preface(std::string_view said) {
   // No method of HTTP/1 begins with these bytes.
   constexpr auto mark = http2_session::preface.substr(0, 4);
   if (requests_ != 0 || reader_.has_begun()) return false;

@@ -130,7 +130,7 @@ class connection final : private http2_carrier, private conversation_carrier {
   void receive();
   bool begin_speaking();
   // Whether the caller speaks HTTP/2, as far as the first bytes show.
-  bool take_preface(std::string_view said);
+  bool on_preface(std::string_view said);
   void receive_calls(std::string_view said);
   bool is_reading() const { return phase_ == phase::reading || phase_ == phase::calls || is_hearing(); }
   bool is_hearing() const { return phase_ == phase::talking && !is_silent_ && talk_->wants_bytes(); }

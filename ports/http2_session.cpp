@@ -83,13 +83,13 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
       asked_.head.add(std::move(name), std::move(value));
     }
   }
-  void take_head() { has_head_ = true; }
-  void take_data(std::string_view bytes) {
+  void on_head() { has_head_ = true; }
+  void on_data(std::string_view bytes) {
     if (is_over_ || has_ended_) return;
     received_ += bytes;
     if (!hold(received_.size() + waiting_bytes_)) fail(exhausted, too_many_requests);
   }
-  void take_end() { has_input_ended_ = true; }
+  void on_end() { has_input_ended_ = true; }
 
   // Processes what was received. Doors may be called now.
   void look() {
@@ -499,17 +499,17 @@ struct http2_session::callbacks {
     }
     const auto found = self.streams_.find(frame->hd.stream_id);
     if (found == self.streams_.end()) return 0;
-    if (frame->hd.type == NGHTTP2_HEADERS) found->second->take_head();
+    if (frame->hd.type == NGHTTP2_HEADERS) found->second->on_head();
     if ((frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
         (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
-      found->second->take_end();
+      found->second->on_end();
     self.touched_.insert(*found);
     return 0;
   }
 
   static int data(nghttp2_session*, std::uint8_t, std::int32_t id, const std::uint8_t* bytes, std::size_t size, void* user) {
     const auto found = of(user).streams_.find(id);
-    if (found != of(user).streams_.end()) found->second->take_data({reinterpret_cast<const char*>(bytes), size});
+    if (found != of(user).streams_.end()) found->second->on_data({reinterpret_cast<const char*>(bytes), size});
     return 0;
   }
 

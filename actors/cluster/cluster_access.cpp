@@ -222,7 +222,7 @@ void cluster_access::begin() {
 
 void cluster_access::lead(bool is_leading) { step(access::system_leadership{is_leading}); }
 
-bool cluster_access::take_answer(const system_answer& answered) {
+bool cluster_access::on_answer(const system_answer& answered) {
   if (answered.token <= tokens_above) return false;
   auto news = record_.take_answer(answered.token, answered.response);
   if (!news) die(fatal_status::damaged, "the record of users and rights in partition 0 is damaged: " + news.error().message);
@@ -234,7 +234,7 @@ bool cluster_access::take_answer(const system_answer& answered) {
   return true;
 }
 
-void cluster_access::take_heard(access_heard& heard) {
+void cluster_access::on_heard(access_heard& heard) {
   auto& news = heard.news;
   const auto known = newest().version;
   if (news.record) {
@@ -257,7 +257,7 @@ void cluster_access::on_version_followed(const access_taken& taken) {
   settle();
 }
 
-void cluster_access::take_command(access_asked& asked) {
+void cluster_access::on_command(access_asked& asked) {
   const auto& state = self_->state;
   const auto token = ++last_token_;
   access::command_asked command{token,        asked.request.what,

@@ -20,7 +20,7 @@ constexpr std::uint64_t sweep_interval_ticks = 4;  // of partitions: what they d
 
 void take_seen(self_pointer self, const peer_seen& seen) {
   auto& state = self->state;
-  const bool is_news = state.peers.take_seen(seen);
+  const bool is_news = state.peers.on_seen(seen);
   state.access->on_peer(seen);
   if (!is_news) return;
   state.disk->tell_partitions();
@@ -158,13 +158,13 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
   state.condition = std::make_unique<cluster_condition>(self);
   return {on_each<cluster_message>(
       [=](const cluster_wiring& wiring) {
-        self->state.members->take_wiring(wiring);
+        self->state.members->on_wiring(wiring);
         self->state.condition->tell();  // to those that were connected before
         on_tick(self);
       },
       [=](const leaders_changed& news) {
         auto& current = self->state;
-        current.leaders->take_own(news);
+        current.leaders->on_own(news);
         const auto is_system = [](const routing::partition_leader& known) { return known.partition == partition_id{0}; };
         if (std::none_of(news.partitions.begin(), news.partitions.end(), is_system)) return;
         // The table knows the last one: the news may have several leaders of a partition, or come late.
@@ -174,12 +174,12 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         current.members->step(routing::system_leadership{is_leading, is_leading && started_at_ms ? started_at_ms() : 0});
         current.access->lead(is_leading);
       },
-      [=](const leaders_heard& news) { self->state.leaders->take_heard(news); },
+      [=](const leaders_heard& news) { self->state.leaders->on_heard(news); },
       [=](const peer_seen& seen) {
         take_seen(self, seen);
       },
       [=](const peer_unreached& news) { self->state.readiness->on_unreached(news); },
-      [=](const map_heard& heard) { self->state.members->take_map(heard.peer, heard.news); },
+      [=](const map_heard& heard) { self->state.members->on_map(heard.peer, heard.news); },
       [=](const trouble_told& told) { self->state.condition->take(told); },
       [=](condition_heard& heard) {
         auto& current = self->state;
@@ -190,7 +190,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         current.settings.http->heard(node, heard.condition.http_address);
         current.pace->note(heard.condition);
         if (current.settings.meter) current.settings.meter->take(node, heard.condition.led, current.leaders->all());
-        if (current.peers.take_condition(std::move(heard.condition)).disk_room != room) current.disk->tell_partitions();
+        if (current.peers.on_condition(std::move(heard.condition)).disk_room != room) current.disk->tell_partitions();
       },
       [=](const zone_heard& heard) {
         if (heard.peer != self->state.settings.self) self->state.peers.note_reached();
@@ -202,15 +202,15 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
       },
       [=](const compact_everything&) { self->state.disk->compact_all_files(); },
       [=](const everything_compacted& report) { self->state.disk->on_compacted(report); },
-      [=](system_answer& answer) { self->state.members->take_system_answer(answer); },
-      [=](group_ordered& ordered) { self->state.members->take_group_order(ordered); },
-      [=](group_reported& reported) { self->state.members->take_group_report(reported); },
-      [=](membership_asked& asked) { self->state.members->take_command(asked); },
-      [=](access_heard& heard) { self->state.access->take_heard(heard); },
+      [=](system_answer& answer) { self->state.members->on_system_answer(answer); },
+      [=](group_ordered& ordered) { self->state.members->on_group_order(ordered); },
+      [=](group_reported& reported) { self->state.members->on_group_report(reported); },
+      [=](membership_asked& asked) { self->state.members->on_command(asked); },
+      [=](access_heard& heard) { self->state.access->on_heard(heard); },
       [=](const access_taken& taken) { self->state.access->on_version_followed(taken); },
-      [=](access_asked& asked) { self->state.access->take_command(asked); },
-      [=](const replicas_changed& news) { self->state.members->take_replicas(news); },
-      [=](const hosting_settled& news) { self->state.members->take_settled(news); },
+      [=](access_asked& asked) { self->state.access->on_command(asked); },
+      [=](const replicas_changed& news) { self->state.members->on_replicas(news); },
+      [=](const hosting_settled& news) { self->state.members->on_settled(news); },
       [=](const pace_seen& seen) { self->state.pace->take(seen); },
       [=](const hand_over_all&) { self->state.leaders->hand_over_all(); },
       [=](const node_tick&) { on_tick(self); },

@@ -66,7 +66,7 @@ leaders_changed cluster_leaders::take(const std::vector<routing::partition_leade
   return changed;
 }
 
-void cluster_leaders::take_own(const leaders_changed& news) {
+void cluster_leaders::on_own(const leaders_changed& news) {
   auto changed = take(news.partitions, &replica::leader_table::take_own);
   if (changed.partitions.empty()) return;
   leaders_changed led_here;
@@ -79,7 +79,7 @@ void cluster_leaders::take_own(const leaders_changed& news) {
   post(self_, self_->state.members->wiring().gateway, std::move(changed));
 }
 
-void cluster_leaders::take_heard(const leaders_heard& news) {
+void cluster_leaders::on_heard(const leaders_heard& news) {
   auto changed = take(news.partitions, &replica::leader_table::take_heard);
   if (!changed.partitions.empty()) post(self_, self_->state.members->wiring().gateway, std::move(changed));
 }

@@ -43,7 +43,7 @@ void cluster_members::tell_host() {
   if (wiring_.replica_host)
     post(self_, wiring_.replica_host, map_changed{map_});
   else
-    take_settled({map_.version});
+    on_settled({map_.version});
 }
 
 // To everybody here and elsewhere whom the newest map concerns.
@@ -61,7 +61,7 @@ void cluster_members::spread_map() {
 void cluster_members::adopt(routing::partition_map map) {
   auto& state = self_->state;
   map_ = std::move(map);
-  state.settings.http->take_map(map_);
+  state.settings.http->on_map(map_);
   state.leaders->postpone_placing();
   if (is_wired_) spread_map();
 }
@@ -71,7 +71,7 @@ void cluster_members::send_order(const routing::group_order& order) {
   const auto leader = state.leaders->of(order.partition).leader;
   if (leader == state.settings.self) {
     group_ordered ordered{state.settings.self, order};
-    take_group_order(ordered);
+    on_group_order(ordered);
   } else {
     send_to(leader, order);
   }
@@ -120,7 +120,7 @@ void cluster_members::send_to_all(const link_message& message) const {
   for (const auto& [peer, link] : wiring_.links) post(self_, link, message);
 }
 
-void cluster_members::take_wiring(const cluster_wiring& wiring) {
+void cluster_members::on_wiring(const cluster_wiring& wiring) {
   auto& state = self_->state;
   wiring_ = wiring;
   is_wired_ = true;
@@ -131,13 +131,13 @@ void cluster_members::take_wiring(const cluster_wiring& wiring) {
     spread_map();
   } else {
     keep_links();
-    if (!wiring_.replica_host) take_settled({map_.version});
+    if (!wiring_.replica_host) on_settled({map_.version});
   }
   tell_reachable();
   state.access->begin();
 }
 
-void cluster_members::take_map(node_id from, const messages::map_news& news) {
+void cluster_members::on_map(node_id from, const messages::map_news& news) {
   if (news.settled_version != 0) step(routing::replicas_settled{from, news.settled_version});
   if (news.version < map_.version) return send_map(from);
   if (!news.map || news.map->version <= map_.version) return;
@@ -146,26 +146,26 @@ void cluster_members::take_map(node_id from, const messages::map_news& news) {
   adopt(*news.map);
 }
 
-void cluster_members::take_system_answer(system_answer& answered) {
-  if (self_->state.access->take_answer(answered)) return;
+void cluster_members::on_system_answer(system_answer& answered) {
+  if (self_->state.access->on_answer(answered)) return;
   auto news = record_.take_answer(answered.token, answered.response);
   if (!news) die(fatal_status::damaged, "the partition map in partition 0 is damaged: " + news.error().message);
   if (*news) std::visit([this](auto& told) { this->step(std::move(told)); }, **news);
 }
 
 // An order that is older than the map is of one who led partition 0 once: what it wants may have been taken back, and be dropped.
-void cluster_members::take_group_order(group_ordered& ordered) {
+void cluster_members::on_group_order(group_ordered& ordered) {
   if (ordered.order.version < map_.version) return;
   if (const auto held = wiring_.partitions.find(ordered.order.partition); held != wiring_.partitions.end())
     post(self_, held->second, std::move(ordered));
 }
 
-void cluster_members::take_group_report(group_reported& reported) {
+void cluster_members::on_group_report(group_reported& reported) {
   if (reported.to == self_->state.settings.self) return step(std::move(reported.report));
   send_to(reported.to, std::move(reported.report));
 }
 
-void cluster_members::take_command(membership_asked& asked) {
+void cluster_members::on_command(membership_asked& asked) {
   // Whoever comes by TLS has a name.
   if (auto why = why_out_of_reach(self_->state, !asked.asked.user.empty()))
     return post(self_, wiring_.gateway,
@@ -185,7 +185,7 @@ void cluster_members::tell_reachable() {
   step(std::move(reachable));
 }
 
-void cluster_members::take_replicas(const replicas_changed& news) {
+void cluster_members::on_replicas(const replicas_changed& news) {
   auto& state = self_->state;
   std::map<partition_id, raft_peer_handle> made;
   for (const auto& [partition, peer] : news.raft_peers)
@@ -202,7 +202,7 @@ void cluster_members::take_replicas(const replicas_changed& news) {
 }
 
 // At once, because the next step of a change may wait for it; and again with every version that is told.
-void cluster_members::take_settled(const hosting_settled& news) {
+void cluster_members::on_settled(const hosting_settled& news) {
   settled_version_ = news.version;
   step(routing::replicas_settled{self_->state.settings.self, news.version});
   tell_version();

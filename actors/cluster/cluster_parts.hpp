@@ -48,10 +48,10 @@ class cluster_peers {
   bool has_been_reached() const { return has_been_reached_; }
 
   // Returns whether the node has come or gone.
-  bool take_seen(const peer_seen& seen);
+  bool on_seen(const peer_seen& seen);
   void on_unreached(const peer_unreached& news);
   // Returns the node's previous condition.
-  messages::node_condition take_condition(messages::node_condition heard);
+  messages::node_condition on_condition(messages::node_condition heard);
   void note_reached() { has_been_reached_ = true; }
   // The link to the node has ended.
   void forget(node_id peer);
@@ -84,14 +84,14 @@ class cluster_members {
   // Sends a question to partition 0. If this node does not host it, the answer is `not_leader`.
   void ask_system(replica::system_question asked);
   // Sets the node's other actors, and tells them of a map that came earlier.
-  void take_wiring(const cluster_wiring& wiring);
-  void take_map(node_id from, const messages::map_news& news);
-  void take_system_answer(system_answer& answered);
-  void take_group_order(group_ordered& ordered);
-  void take_group_report(group_reported& reported);
-  void take_command(membership_asked& asked);
-  void take_replicas(const replicas_changed& news);
-  void take_settled(const hosting_settled& news);
+  void on_wiring(const cluster_wiring& wiring);
+  void on_map(node_id from, const messages::map_news& news);
+  void on_system_answer(system_answer& answered);
+  void on_group_order(group_ordered& ordered);
+  void on_group_report(group_reported& reported);
+  void on_command(membership_asked& asked);
+  void on_replicas(const replicas_changed& news);
+  void on_settled(const hosting_settled& news);
   void tell_reachable();
   // Tells all other nodes the version known here, and the one by which the replicas here are settled.
   void tell_version();
@@ -128,10 +128,10 @@ class cluster_access {
   // Whether this node leads partition 0.
   void lead(bool is_leading);
   // Returns false if the answer is not to a question about the record.
-  bool take_answer(const system_answer& answered);
-  void take_heard(access_heard& heard);
+  bool on_answer(const system_answer& answered);
+  void on_heard(access_heard& heard);
   void on_version_followed(const access_taken& taken);
-  void take_command(access_asked& asked);
+  void on_command(access_asked& asked);
   // Must be called after the peer's connection is noted.
   void on_peer(const peer_seen& seen);
   void tick();
@@ -186,8 +186,8 @@ class cluster_leaders {
   bool is_leaving() const { return is_leaving_; }                                     // this node stops soon
   std::uint32_t busy_percent() const { return busy_percent_; }                        // in the last second
 
-  void take_own(const leaders_changed& news);
-  void take_heard(const leaders_heard& news);
+  void on_own(const leaders_changed& news);
+  void on_heard(const leaders_heard& news);
   void forget_own(partition_id partition);
   // Tells all other nodes what this one leads: a node without a replica has no other way to know.
   void tell();

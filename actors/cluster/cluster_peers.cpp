@@ -7,7 +7,7 @@ namespace kahuna::actors {
 
 // --- the others ---------------------------------------------------------------------------------------------------
 
-bool cluster_peers::take_seen(const peer_seen& seen) {
+bool cluster_peers::on_seen(const peer_seen& seen) {
   if (!seen.is_connected) {
     conditions_.erase(seen.peer);
     return connected_.erase(seen.peer) != 0;
@@ -28,7 +28,7 @@ void cluster_peers::on_unreached(const peer_unreached& news) {
   if (news.is_contradicting) contradicting_.insert(news.peer);
 }
 
-messages::node_condition cluster_peers::take_condition(messages::node_condition heard) {
+messages::node_condition cluster_peers::on_condition(messages::node_condition heard) {
   auto& known = conditions_[heard.node];
   return std::exchange(known, std::move(heard));
 }

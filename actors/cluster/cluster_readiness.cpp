@@ -125,7 +125,7 @@ void cluster_readiness::on_unreached(const peer_unreached& news) {
             "delete it, and start the node again");
   const bool is_about_self = messages::is_about_the_refused(news.reason);
   const bool waits_in_vain =
-      is_about_self && state.settings.acquaintances != nullptr && state.settings.acquaintances->take_refused_by(news.peer);
+      is_about_self && state.settings.acquaintances != nullptr && state.settings.acquaintances->on_refused_by(news.peer);
   if (waits_in_vain || routing::is_outvoted(map, state.settings.self, state.peers.refusing(), is_about_self))
     die(fatal_status::refused, m->name + " says: " + news.reason);
   // The members that are connected know this node by its present data directory.

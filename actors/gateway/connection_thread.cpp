@@ -73,7 +73,7 @@ class client_sockets {
     report_sending(socket, socket.stream.unsent_bytes() == 0);
   }
 
-  void take_transferred(const caf::io::data_transferred_msg& message) {
+  void on_transferred(const caf::io::data_transferred_msg& message) {
     auto* socket = find(message.handle);
     if (socket == nullptr) return;
     socket->stream.transferred(message.written);
@@ -161,7 +161,7 @@ caf::behavior connection_thread(messages::turn_taking_broker* self, std::shared_
       [=](const messages::passed_frames& passed) {
         for (const auto& frame : passed.frames) sockets->send(frame);
       },
-      [=](const caf::io::data_transferred_msg& message) { sockets->take_transferred(message); },
+      [=](const caf::io::data_transferred_msg& message) { sockets->on_transferred(message); },
       [=](const caf::io::connection_closed_msg& message) { sockets->on_closed(message.handle); },
       [=](const handed_socket& handed) { sockets->add(handed); },
       [=](const stop&) { sockets->leave(); },

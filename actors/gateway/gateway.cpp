@@ -37,7 +37,7 @@ void take_map(gateway_pointer self, const map_changed& news) {
                               state.settings.map.level != news.map.level ||
                               (state.settings.map.placements != news.map.placements && std::ranges::all_of(news.map.placements, &routing::placement::is_settled));
   state.settings.map = news.map;
-  state.settings.acquaintances->take_map(news.map);
+  state.settings.acquaintances->on_map(news.map);
   std::vector<std::uint64_t> former;
   std::vector<std::uint64_t> outdated;
   std::vector<std::uint64_t> posing;
@@ -181,7 +181,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   // The multiplexer looks at its sockets before it runs what was posted.
   state.settings.inbox->open([&network = self->backend(), gateway = caf::actor(self)] { network.post([gateway] { caf::anon_send(gateway, inbox_filled{}); }); });
 
-  return {[=](caf::io::new_data_msg& message) { take_data(self, message); },
+  return {[=](caf::io::new_data_msg& message) { on_data(self, message); },
       on_each<gateway_message>(
       [=](partition_replies& replies) { answer_all(self, replies.replies); },
       [=](const drain&) { self->state.outbox->drain(); },

@@ -141,7 +141,7 @@ void note_refusal(gateway_pointer self, const gateway_connection& connection, co
       event_of(self, connection, audit_kind::refusal, std::string(to_string(reason.code)), reason.message));
 }
 
-void take_login(gateway_pointer self, gateway_connection& connection, const messages::frame& received) {
+void on_login(gateway_pointer self, gateway_connection& connection, const messages::frame& received) {
   auto& state = self->state;
   auto& access = *state.access;
   const auto now = now_of(*self);

@@ -34,7 +34,7 @@ void observe(gateway_pointer self, timestamp stamp) {
   if (!self->state.settings.clock->observe_remote(stamp)) tell_refused(self, stamp);
 }
 
-void take_told(gateway_pointer self, const gateway_connection& connection, timestamp told) {
+void on_told(gateway_pointer self, const gateway_connection& connection, timestamp told) {
   if (!self->state.settings.clock->take_told(connection.node, told)) tell_refused(self, told);
 }
 
@@ -275,7 +275,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::n
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::peer_messages& body) {
   auto& state = self->state;
-  take_told(self, connection, body.now);
+  on_told(self, connection, body.now);
   if (!state.settings.acquaintances->takes_part()) return std::nullopt;
   state.outbox->to_raft_peers(connection.node, body.envelopes);
   return std::nullopt;
@@ -297,7 +297,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::f
 }
 
 complaint take(gateway_pointer self, gateway_connection& connection, messages::forwarded_replies& body) {
-  take_told(self, connection, body.now);
+  on_told(self, connection, body.now);
   for (auto& reply : body.replies) {
     // No other node can know the answer.
     const auto* asked = self->state.requests->find(reply.token);
@@ -363,7 +363,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::r
 }
 
 template <class Body>
-complaint take_body(gateway_pointer self, gateway_connection& connection, std::string_view body) {
+complaint on_body(gateway_pointer self, gateway_connection& connection, std::string_view body) {
   auto decoded = messages::decode<Body>(body);
   if (!decoded) return decoded.error().message;
   return take(self, connection, *decoded);
@@ -375,7 +375,7 @@ std::string not_allowed(frame_sender peer, frame_kind kind) {
   return "a frame of kind " + std::to_string(static_cast<int>(kind)) + ", which this connection may not send";
 }
 
-complaint take_frame(gateway_pointer self, gateway_connection& connection, frame_kind kind, std::string_view body) {
+complaint on_frame(gateway_pointer self, gateway_connection& connection, frame_kind kind, std::string_view body) {
   if (connection.is_leaving || is_login_refused(self->state, connection)) return std::nullopt;
   if (!messages::may_send(connection.peer, kind)) return not_allowed(connection.peer, kind);
   // The answer would be newer than the peer's level. Logins precede the agreement on a level.
@@ -385,50 +385,50 @@ complaint take_frame(gateway_pointer self, gateway_connection& connection, frame
     case frame_kind::login:
     case frame_kind::proof:
       if (connection.channel == nullptr || !connection.is_secured()) return "a password login without TLS";
-      take_login(self, connection, {kind, body});
+      on_login(self, connection, {kind, body});
       return std::nullopt;
     case frame_kind::act_for:
-      return take_body<messages::act_for>(self, connection, body);
+      return on_body<messages::act_for>(self, connection, body);
     case frame_kind::hello:
-      return take_body<messages::hello>(self, connection, body);
+      return on_body<messages::hello>(self, connection, body);
     case frame_kind::ping:
-      return take_body<messages::ping>(self, connection, body);
+      return on_body<messages::ping>(self, connection, body);
     case frame_kind::client_requests:
-      return take_body<messages::client_requests>(self, connection, body);
+      return on_body<messages::client_requests>(self, connection, body);
     case frame_kind::leaders:
-      return take_body<messages::leaders>(self, connection, body);
+      return on_body<messages::leaders>(self, connection, body);
     case frame_kind::cluster_request:
-      return take_body<messages::cluster_request>(self, connection, body);
+      return on_body<messages::cluster_request>(self, connection, body);
     case frame_kind::transfer_leader:
-      return take_body<messages::transfer_leader>(self, connection, body);
+      return on_body<messages::transfer_leader>(self, connection, body);
     case frame_kind::membership_request:
-      return take_body<messages::membership_request>(self, connection, body);
+      return on_body<messages::membership_request>(self, connection, body);
     case frame_kind::access_request:
-      return take_body<messages::access_request>(self, connection, body);
+      return on_body<messages::access_request>(self, connection, body);
     case frame_kind::relayed_order:
-      return take_body<messages::relayed_order>(self, connection, body);
+      return on_body<messages::relayed_order>(self, connection, body);
     case frame_kind::access_news:
-      return take_body<messages::access_news>(self, connection, body);
+      return on_body<messages::access_news>(self, connection, body);
     case frame_kind::introduction:
-      return take_body<messages::introduction>(self, connection, body);
+      return on_body<messages::introduction>(self, connection, body);
     case frame_kind::map_news:
-      return take_body<messages::map_news>(self, connection, body);
+      return on_body<messages::map_news>(self, connection, body);
     case frame_kind::merge_files:
-      return take_body<messages::merge_files>(self, connection, body);
+      return on_body<messages::merge_files>(self, connection, body);
     case frame_kind::peer_messages:
-      return take_body<messages::peer_messages>(self, connection, body);
+      return on_body<messages::peer_messages>(self, connection, body);
     case frame_kind::forwarded_requests:
-      return take_body<messages::forwarded_requests>(self, connection, body);
+      return on_body<messages::forwarded_requests>(self, connection, body);
     case frame_kind::forwarded_replies:
-      return take_body<messages::forwarded_replies>(self, connection, body);
+      return on_body<messages::forwarded_replies>(self, connection, body);
     case frame_kind::group_order:
-      return take_body<messages::group_order>(self, connection, body);
+      return on_body<messages::group_order>(self, connection, body);
     case frame_kind::group_report:
-      return take_body<messages::group_report>(self, connection, body);
+      return on_body<messages::group_report>(self, connection, body);
     case frame_kind::leadership_question:
-      return take_body<raft::leadership_question>(self, connection, body);
+      return on_body<raft::leadership_question>(self, connection, body);
     case frame_kind::node_condition:
-      return take_body<messages::node_condition>(self, connection, body);
+      return on_body<messages::node_condition>(self, connection, body);
     // Only a dialed node sends these (outbound_connection.hpp).
     case frame_kind::welcome:
     case frame_kind::refusal:
@@ -458,7 +458,7 @@ void on_frames(gateway_pointer self, gateway_connection* connection, std::size_t
   bool had_frames = false;
   while (const auto frame = connection->stream.next()) {
     had_frames = true;
-    const auto wrong = take_frame(self, *connection, frame->kind, frame->body);
+    const auto wrong = on_frame(self, *connection, frame->kind, frame->body);
     // The handler may have closed the connection.
     connection = connections.find(number);
     if (connection == nullptr) return;
@@ -500,7 +500,7 @@ void on_arrived(gateway_pointer self, caf::io::connection_handle handle) {
 
 }  // namespace
 
-void take_data(gateway_pointer self, caf::io::new_data_msg& message) {
+void on_data(gateway_pointer self, caf::io::new_data_msg& message) {
   auto* connection = self->state.connections->find(message.handle);
   if (connection == nullptr) return;
   const bool may_have_more = connection->is_node() && message.buf.size() >= messages::read_bytes_max;

@@ -16,7 +16,7 @@ namespace kahuna::actors {
 
 // --- gateway_frames.cpp
 
-void take_data(gateway_pointer self, caf::io::new_data_msg& message);
+void on_data(gateway_pointer self, caf::io::new_data_msg& message);
 void on_passed(gateway_pointer self, messages::passed_frame& frame, instant now);
 // A step of a handshake is done.
 void on_handshake_result(gateway_pointer self, greeting& done);
@@ -45,7 +45,7 @@ void begin_client(gateway_pointer self, const gateway_connection& connection);
 // Writes to the audit log, if the peer was judged.
 void note_refusal(gateway_pointer self, const gateway_connection& connection, const connection_refusal& refusal);
 // Handles a frame of a login by password. Requires TLS.
-void take_login(gateway_pointer self, gateway_connection& connection, const messages::frame& received);
+void on_login(gateway_pointer self, gateway_connection& connection, const messages::frame& received);
 // A member acts for a user that it has authenticated. Returns why the connection must be closed, or nothing.
 std::optional<std::string> begin_acting(gateway_pointer self, gateway_connection& connection, messages::act_for& asked);
 // Whether the login was refused, and the refusal is not sent yet: further frames are ignored.

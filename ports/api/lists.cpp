@@ -54,8 +54,8 @@ struct listing : std::enable_shared_from_this<listing> {
     const auto write = [self = shared_from_this(), keys = std::make_shared<std::vector<kv::listed_key>>(std::move(keys))] {
       return self->write(std::exchange(*keys, {}));
     };
-    if (bytes <= common::bytes_handled_here) return take_written(write());
-    call->thread().work(write, [self = shared_from_this()](written_rows written) { self->take_written(std::move(written)); });
+    if (bytes <= common::bytes_handled_here) return on_written(write());
+    call->thread().work(write, [self = shared_from_this()](written_rows written) { self->on_written(std::move(written)); });
   }
 
   // Pure, except for `rows`, which has one user at a time.
@@ -71,7 +71,7 @@ struct listing : std::enable_shared_from_this<listing> {
     return written;
   }
 
-  void take_written(written_rows written) {
+  void on_written(written_rows written) {
     body_bytes += is_lines ? 0 : written.text.size();
     held.force(body_bytes);
     if (written.has_more || !is_lines) {

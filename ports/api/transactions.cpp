@@ -125,7 +125,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
     }
     unconverted_bytes += kv::payload_bytes(response);
     const auto* page = std::get_if<kv::list_response>(&response);
-    if (page != nullptr && !take_page(*page)) return go_on();
+    if (page != nullptr && !on_page(*page)) return go_on();
     if (std::exchange(unconverted_bytes, 0) <= converted_here_bytes_max) {
       add_results(step, response);
       return go_on();
@@ -185,7 +185,7 @@ struct transacting : std::enable_shared_from_this<transacting> {
   const bucket_reading& bucket_being_read() const { return std::get<bucket_reading>(order.operations.at(results.size())); }
 
   // Returns whether the list is complete.
-  bool take_page(const kv::list_response& page) {
+  bool on_page(const kv::list_response& page) {
     const auto& reading = bucket_being_read();
     list.items.insert(list.items.end(), page.items.begin(), page.items.end());
     list.continue_after = page.continue_after;

@@ -25,10 +25,10 @@ void range_pages::read() {
   if (call_->is_over()) return;
   if (!head_.empty() && !memory_claim(call_->memory()).fits(page_memory_bytes)) return wait(no_memory_left());
   call_->submit(kv::etcd_read_request{kv::etcd_method::range, message_, header_.revision, after_},
-                [self = shared_from_this()](result<kv::etcd_response> told) { self->take_page(std::move(told)); });
+                [self = shared_from_this()](result<kv::etcd_response> told) { self->on_page(std::move(told)); });
 }
 
-void range_pages::take_page(result<kv::etcd_response> told) {
+void range_pages::on_page(result<kv::etcd_response> told) {
   if (!told) return !head_.empty() && is_retryable(told.error().code) ? wait(told.error()) : call_->fail(told.error());
   waits_since_.reset();
   if (head_.empty()) {

@@ -42,7 +42,7 @@ class range_pages : public std::enable_shared_from_this<range_pages> {
   std::string tail_;  // the fields after the list; complete with the last page
 
  private:
-  void take_page(result<kv::etcd_response> told);
+  void on_page(result<kv::etcd_response> told);
   void wait(const error& why);
 
   const shared_bytes message_;

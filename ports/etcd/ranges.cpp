@@ -133,7 +133,7 @@ class sorted_range final : public range_pages {
     const auto self = std::static_pointer_cast<sorted_range>(shared_from_this());
     call_->thread().work([self, is_last] { return self->sorted(is_last); },
                          [self, is_last](result<std::string> made) {
-                           made ? self->take_sorted(std::move(*made), is_last) : self->call_->fail(made.error());
+                           made ? self->on_sorted(std::move(*made), is_last) : self->call_->fail(made.error());
                          });
   }
 
@@ -150,7 +150,7 @@ class sorted_range final : public range_pages {
     return protobuf::encode(*whole);
   }
 
-  void take_sorted(std::string made, bool is_last) {
+  void on_sorted(std::string made, bool is_last) {
     meter_.reset();
     if (is_last) {
       if (has_room(call_->new_meter()->add(made.size()))) answer(std::move(made));

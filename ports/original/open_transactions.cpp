@@ -130,7 +130,7 @@ void open_transactions::send_next(const transaction_name& name) {
   auto& transaction = known->second;
   transaction.is_under_way = true;
   const auto take = [weak = weak_from_this(), name](kv::operation_response response) {
-    if (const auto self = weak.lock()) self->take_answer(name, std::move(response));
+    if (const auto self = weak.lock()) self->on_answer(name, std::move(response));
   };
   const auto& next = transaction.steps.front();
   if (const auto first = next.write ? transaction.answers.find(*next.write) : transaction.answers.end();
@@ -140,7 +140,7 @@ void open_transactions::send_next(const transaction_name& name) {
   send(next.step, take);
 }
 
-void open_transactions::take_answer(const transaction_name& name, kv::operation_response response) {
+void open_transactions::on_answer(const transaction_name& name, kv::operation_response response) {
   const auto known = open_.find(name);
   if (known == open_.end()) return;  // it was rolled back meanwhile, and the step was answered then
   auto& transaction = known->second;

@@ -102,7 +102,7 @@ class open_transactions : public std::enable_shared_from_this<open_transactions>
   static kv::operation_response answer_after(ending how, const kv::transaction_step& step);
   ending ending_of(const transaction_name& name) const;
   void send_next(const transaction_name& name);
-  void take_answer(const transaction_name& name, kv::operation_response response);
+  void on_answer(const transaction_name& name, kv::operation_response response);
   bool has_room(const memory_claim& claim, std::size_t more_bytes) const;
   void resize(memory_claim& claim, std::size_t bytes);
   void keep_answer(kept_transaction& transaction, const write_name& write, const kv::operation_response& response);

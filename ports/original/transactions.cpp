@@ -17,8 +17,8 @@ step_done answering_with(key_outcome success, answered<plain_answer> done) {
   };
 }
 
-void take_step(const backend_pointer& cluster, const stamp& id, kv::transaction_step step, key_outcome success,
-               answered<plain_answer> done) {
+void run_step(const backend_pointer& cluster, const stamp& id, kv::transaction_step step, key_outcome success,
+              answered<plain_answer> done) {
   submit_step(cluster, id, std::move(step), {}, answering_with(success, std::move(done)));
 }
 
@@ -66,17 +66,17 @@ void serve_start(const backend_pointer& cluster, start_request asked, answered<s
 }
 
 void serve_commit(const backend_pointer& cluster, end_request asked, answered<plain_answer> done) {
-  take_step(cluster, asked.transaction, kv::commit_step{}, key_outcome::committed, std::move(done));
+  run_step(cluster, asked.transaction, kv::commit_step{}, key_outcome::committed, std::move(done));
 }
 
 void serve_rollback(const backend_pointer& cluster, end_request asked, answered<plain_answer> done) {
-  take_step(cluster, asked.transaction, kv::rollback_step{}, key_outcome::rolled_back, std::move(done));
+  run_step(cluster, asked.transaction, kv::rollback_step{}, key_outcome::rolled_back, std::move(done));
 }
 
 void serve_lock_key(const backend_pointer& cluster, key_lock_request asked, answered<plain_answer> done) {
   if (auto why = refusal_of<plain_answer>(asked)) return done(std::move(*why));
   kv::lock_step step{{{space_of(asked.space), std::move(asked.key.value), kv::lock_demand::exclusive}}};
-  take_step(cluster, asked.transaction, std::move(step), key_outcome::locked, std::move(done));
+  run_step(cluster, asked.transaction, std::move(step), key_outcome::locked, std::move(done));
 }
 
 // The list that follows locks its bucket, and the commit validates it.

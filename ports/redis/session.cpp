@@ -190,7 +190,7 @@ void session::serve_data() {
   commands.insert(commands.begin(), std::move(first));
   rows.insert(rows.begin(), row);
   send_step({.commands = std::move(commands), .is_pipeline = true}, std::move(rows),
-            [this](auto& step, const auto& ran) { take_pipeline(step, ran); });
+            [this](auto& step, const auto& ran) { on_pipeline(step, ran); });
 }
 
 // Collects the commands that have arrived after the present one, up to the first that has to go alone.

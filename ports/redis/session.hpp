@@ -141,7 +141,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void send_step(kv::redis_step step, command_rows rows, step_done done);
   bool has_room_for(std::size_t bytes) const;
   bool run_natively(const kv::redis_command& command);
-  void take_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran);
+  void on_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran);
   // Queues the present command, or this reply in its place.
   void queue(const std::optional<reply>& ready);
   void answer_or_queue(const reply& what);
@@ -153,7 +153,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void forget_watched();
 
   // --- session_login
-  void take_login(const principal_pointer& by);
+  void on_login(const principal_pointer& by);
   void identify();
   void log_in(const std::string& user, const shared_bytes& password, std::function<void()> then);
   void serve_auth();

@@ -22,7 +22,7 @@ std::optional<reply> check_label(const shared_bytes& label) {
 }  // namespace
 
 // A connection that has logged in has no idle timeout, so it has to end with its login.
-void session::take_login(const principal_pointer& by) {
+void session::on_login(const principal_pointer& by) {
   by_ = by;
   if (!by->login) return;
   guarded_ = front_.guard().add(*by->login, [this] {
@@ -46,7 +46,7 @@ void session::identify() {
       if (login_)
         by_ = *by;
       else
-        take_login(*by);
+        on_login(*by);
       return dispatch();
     }
     fail(by.error());
@@ -62,7 +62,7 @@ void session::log_in(const std::string& user, const shared_bytes& password, std:
   }
   auto checked = await<found_principal>([this, user, password, then = std::move(then)](const found_principal& by) {
     if (by) {
-      take_login(*by);
+      on_login(*by);
       has_sent_password_ = true;
       return then();
     }

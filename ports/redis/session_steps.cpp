@@ -75,7 +75,7 @@ bool session::run_natively(const kv::redis_command& command) {
   return true;
 }
 
-void session::take_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran) {
+void session::on_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran) {
   auto& commands = step.commands;
   // The commands after a cut are read, locked and counted against the user's limit in vain.
   if (ran) joined_max_ = std::max(2 * ran->replies.size(), ran->replies.size() < commands.size() ? 0 : joined_max_);

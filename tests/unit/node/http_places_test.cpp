@@ -33,12 +33,12 @@ CAF_TEST(http addresses of members are kept until they leave) {
   map.members[1] = {.id = node_id{2}, .name = "n2", .address = "b:1"};
   actors::shared_addresses addresses;
   addresses.heard(node_id{1}, "http://a:2");  // not a member yet
-  addresses.take_map(map);
+  addresses.on_map(map);
   CAF_CHECK_EQUAL(addresses.url(node_id{1}), "");
   addresses.heard(node_id{1}, "http://a:2");
   addresses.heard(node_id{2}, "http://b:2");
   map.members.pop_back();
-  addresses.take_map(map);
+  addresses.on_map(map);
   const auto left = addresses.all();
   CAF_REQUIRE_EQUAL(left.size(), 1u);
   CAF_CHECK_EQUAL(left[0].node + ' ' + left[0].address + ' ' + left[0].url, "n1 a:1 http://a:2");
