@@ -4,7 +4,6 @@
 #pragma once
 
 #include <mutex>
-#include <utility>
 
 #include "core/raft/leadership_rounds.hpp"
 

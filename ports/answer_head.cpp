@@ -1,6 +1,5 @@
 #include "ports/answer_head.hpp"
 
-#include <algorithm>
 #include <boost/beast/http/status.hpp>
 #include <chrono>
 

@@ -8,7 +8,6 @@
 #include <caf/io/all.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
 #include <future>
-#include <optional>
 #include <thread>
 #include <utility>
 

@@ -1,7 +1,6 @@
 #include "actors/cluster/clock_monitor.hpp"
 
 #include <chrono>
-#include <utility>
 
 namespace kahuna::actors {
 

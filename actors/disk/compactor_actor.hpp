@@ -3,7 +3,6 @@
 #pragma once
 
 #include <memory>
-#include <string>
 
 #include "actors/disk/disk_monitor.hpp"
 #include "actors/interfaces.hpp"

@@ -8,7 +8,6 @@
 #include <functional>
 #include <mutex>
 #include <optional>
-#include <utility>
 
 #include "core/routing/disk_room.hpp"
 #include "persistence/disk_space.hpp"

@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <utility>
 
-#include "actors/node_clock.hpp"
 #include "messages/wall_clock.hpp"
 #include "persistence/rocksdb/table_check.hpp"
 

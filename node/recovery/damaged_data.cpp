@@ -8,12 +8,10 @@
 #include <cstdio>
 #include <cstring>
 #include <fstream>
-#include <iterator>
 #include <limits>
 #include <utility>
 
 #include "actors/fatal.hpp"
-#include "actors/node_clock.hpp"
 #include "core/replica/automatic_rejoin.hpp"
 #include "core/routing/disk_room.hpp"
 #include "messages/wall_clock.hpp"

@@ -1,6 +1,5 @@
 // Sessions: /v1/sessions. The name of a session identifies it (tickets.hpp); it has a part in each partition where something is
 // attached to it.
-#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>

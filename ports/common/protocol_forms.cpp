@@ -5,7 +5,6 @@
 #include <string>
 
 #include "core/base/refusals.hpp"
-#include "core/base/text/units.hpp"
 #include "messages/json/answers.hpp"
 #include "ports/number.hpp"
 

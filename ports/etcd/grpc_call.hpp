@@ -4,7 +4,6 @@
 #include <chrono>
 #include <memory>
 #include <optional>
-#include <string_view>
 
 #include "ports/etcd/call.hpp"
 #include "ports/etcd/methods.hpp"

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/etcd/errors.hpp"
 #include "ports/common/json_messages.hpp"
 #include "ports/common/protocol_forms.hpp"
 

@@ -7,9 +7,7 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "ports/original/backend.hpp"

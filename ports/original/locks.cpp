@@ -3,11 +3,9 @@
 // Here the owner becomes the lock's note, by which its token is found. A caller that asks again gets the lock that it already
 // has, so it may repeat every call whose answer was lost.
 #include <algorithm>
-#include <memory>
 #include <random>
 #include <utility>
 
-#include "core/api/validation.hpp"
 #include "messages/wall_clock.hpp"
 #include "ports/original/outcomes.hpp"
 

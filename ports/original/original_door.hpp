@@ -2,9 +2,7 @@
 // /v1/locks/ and /v1/sequences/.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
-#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>

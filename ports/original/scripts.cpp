@@ -2,7 +2,6 @@
 #include <array>
 #include <charconv>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "core/api/script_names.hpp"
