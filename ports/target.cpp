@@ -1,6 +1,6 @@
 #include "ports/target.hpp"
 
-#include "ports/number.hpp"
+#include "core/base/text/units.hpp"
 
 namespace kahuna::web {
 
@@ -18,7 +18,7 @@ std::optional<std::string> decode(std::string_view written, plus means) {
       decoded += written[i];
     } else {
       const auto digits = written.substr(i + 1, 2);
-      const auto byte = parse_number<unsigned char>(digits, 16);
+      const auto byte = parse_whole<unsigned char>(digits, 16);
       if (digits.size() < 2 || !byte) return std::nullopt;
       decoded += static_cast<char>(*byte);
       i += 2;

@@ -6,7 +6,6 @@
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
 #include "messages/wall_clock.hpp"
-#include "ports/number.hpp"
 
 namespace kahuna::web::api {
 
@@ -33,7 +32,7 @@ std::optional<std::string_view> part_of(std::string_view field, std::string_view
 template <class Number>
 std::optional<Number> number_of(std::string_view text, int base = 10) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  return parse_number<Number>(text, base);
+  return parse_whole<Number>(text, base);
 }
 
 error invalid(std::string message) { return {errc::invalid_argument, std::move(message)}; }

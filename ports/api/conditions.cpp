@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "core/base/text/units.hpp"
 #include "ports/answer_head.hpp"
-#include "ports/number.hpp"
 
 namespace kahuna::web::api {
 
@@ -20,7 +20,7 @@ std::string_view without_blanks(std::string_view text) {
 std::optional<std::int64_t> revision_in(std::string_view tag) {
   if (tag.starts_with("W/")) tag.remove_prefix(2);
   if (tag.size() < 3 || tag.front() != '"' || tag.back() != '"') return std::nullopt;
-  return parse_number<std::int64_t>(tag.substr(1, tag.size() - 2));
+  return parse_whole<std::int64_t>(tag.substr(1, tag.size() - 2));
 }
 
 error wrong(std::string message) { return {errc::invalid_argument, std::move(message)}; }

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/text/units.hpp"
 #include "messages/codec/portable_archive.hpp"
 #include "messages/json/bytes.hpp"
 #include "messages/json/coordination.hpp"
-#include "ports/number.hpp"
 
 namespace kahuna::web::api {
 
@@ -48,7 +48,7 @@ std::string text_of(const client::watch_position& position) {
 
 std::optional<client::watch_position> position_in(std::string_view text) {
   if (!text.starts_with('~')) {
-    const auto moment = parse_number<std::uint64_t>(text);
+    const auto moment = parse_whole<std::uint64_t>(text);
     if (!moment) return std::nullopt;
     return *moment == 0 ? client::watch_position() : client::watch_position(kv::moment_of(*moment));
   }
@@ -70,8 +70,8 @@ std::string to_ticket(const kv::session_reference& session) {
 
 result<kv::session_reference> session_in(std::string_view ticket) {
   const auto [name, time] = halves_of(ticket);
-  const auto number = name.size() == 16 ? parse_number<std::uint64_t>(name, 16) : std::nullopt;
-  const auto ttl_ms = parse_number<std::uint32_t>(time);
+  const auto number = name.size() == 16 ? parse_whole<std::uint64_t>(name, 16) : std::nullopt;
+  const auto ttl_ms = parse_whole<std::uint32_t>(time);
   if (!number || *number == 0 || !ttl_ms || *ttl_ms < kv::session_ttl_ms_min || *ttl_ms > kv::session_ttl_ms_max)
     return not_ours("session");
   return kv::session_reference{*number, *ttl_ms, {}};
@@ -83,8 +83,8 @@ std::string to_ticket(const session_part& part) {
 
 result<session_part> part_in(std::string_view ticket) {
   const auto [partition, stamp] = halves_of(ticket);
-  const auto number = parse_number<std::uint32_t>(partition);
-  const auto opened = parse_number<std::uint64_t>(stamp);
+  const auto number = parse_whole<std::uint32_t>(partition);
+  const auto opened = parse_whole<std::uint64_t>(stamp);
   if (!number || *number >= partitions_max || !opened) return not_ours("part of a session");
   return session_part{partition_id{*number}, timestamp{*opened}};
 }
@@ -116,7 +116,7 @@ std::string to_ticket(const kv::read_view& view) {
 
 std::optional<kv::read_view> view_in(std::string_view ticket) {
   const auto [stamp, time] = halves_of(ticket);
-  const auto visible = parse_number<std::uint64_t>(stamp), judged_ms = parse_number<std::uint64_t>(time);
+  const auto visible = parse_whole<std::uint64_t>(stamp), judged_ms = parse_whole<std::uint64_t>(time);
   // A year and a month are no view.
   if (!visible || !judged_ms || kv::moment_of(*visible).value != *visible) return std::nullopt;
   return kv::read_view{timestamp{*visible}, *judged_ms};

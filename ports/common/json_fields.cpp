@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/base/text/units.hpp"
-#include "ports/number.hpp"
 
 namespace kahuna::web::common {
 
@@ -42,7 +41,7 @@ std::optional<std::int64_t> json_fields::number(const std::string& name) {
   const auto* field = fields_.find(name);
   if (field == nullptr) return std::nullopt;
   const std::string_view digits = field->text ? std::string_view(*field->text) : field->raw;
-  if (const auto number = parse_number<std::int64_t>(digits)) return number;
+  if (const auto number = parse_whole<std::int64_t>(digits)) return number;
   wrong(name + ": expected a whole number, found " + std::string(digits.substr(0, 40)));
   return std::nullopt;
 }

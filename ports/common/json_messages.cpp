@@ -4,8 +4,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "core/base/text/units.hpp"
 #include "messages/json/bytes.hpp"
-#include "ports/number.hpp"
 
 namespace kahuna::web::common {
 
@@ -16,7 +16,7 @@ namespace {
 // Reads a number, or a string that contains one. As in protobuf's own parsers, it may have a fraction of 0 or an exponent.
 template <class Number>
 std::optional<Number> number_in(const scalar& from) {
-  if (const auto number = parse_number<Number>(from.text)) return number;
+  if (const auto number = parse_whole<Number>(from.text)) return number;
   const auto* end = from.text.data() + from.text.size();
   double real = 0;
   const auto read = std::from_chars(from.text.data(), end, real);

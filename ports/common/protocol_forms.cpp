@@ -5,8 +5,8 @@
 #include <string>
 
 #include "core/base/refusals.hpp"
+#include "core/base/text/units.hpp"
 #include "messages/json/answers.hpp"
-#include "ports/number.hpp"
 
 namespace kahuna::web::common {
 
@@ -59,7 +59,7 @@ void add_retry_after(fields& head, std::optional<std::chrono::milliseconds> paus
 
 std::optional<std::chrono::milliseconds> timeout_in(std::string_view text) {
   if (text.size() < 2 || text.size() > 9) return std::nullopt;
-  const auto number = parse_number<std::int64_t>(text.substr(0, text.size() - 1)).value_or(-1);
+  const auto number = parse_whole<std::int64_t>(text.substr(0, text.size() - 1)).value_or(-1);
   if (number < 0) return std::nullopt;
   using std::chrono::duration_cast;
   using std::chrono::milliseconds;

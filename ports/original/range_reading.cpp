@@ -5,9 +5,9 @@
 
 #include "core/api/validation.hpp"
 #include "core/base/memory_claim.hpp"
+#include "core/base/text/units.hpp"
 #include "messages/json/bytes.hpp"
 #include "ports/common/bucket_pages.hpp"
-#include "ports/number.hpp"
 #include "ports/original/outcomes.hpp"
 #include "ports/original/services.hpp"
 
@@ -26,7 +26,7 @@ std::string write_cursor(timestamp moment, const std::string& key) {
 bool continue_at_cursor(range_request& asked, const std::string& cursor) {
   const auto dot = cursor.find('.');
   if (dot == std::string::npos) return false;
-  const auto moment = parse_number<std::uint64_t>(std::string_view(cursor).substr(0, dot));
+  const auto moment = parse_whole<std::uint64_t>(std::string_view(cursor).substr(0, dot));
   auto key = json::from_base64url(std::string_view(cursor).substr(dot + 1));
   if (!key || !moment) return false;
   asked.start = text{std::move(*key)};
