@@ -439,8 +439,11 @@ void switchboard::arrive(int to, partition_id partition, kv::partition_request r
 node_view switchboard::view_of(int number) {
   node_view view{*at(number).known_map(), {}};
   for (std::uint32_t p = 0; p < view.map.partitions; ++p) {
-    view.leaders.push_back(at(number).leader_of(partition_id{p}));
-    view.leaders.back().partition = partition_id{p};
+    auto& known = view.leaders.emplace_back(at(number).leader_of(partition_id{p}));
+    known.partition = partition_id{p};
+    // A gateway hears that its node has been deposed no sooner than the partition does.
+    if (const auto* own = at(number).find_replica(known.partition); own != nullptr && own->led().role == raft::role_kind::leader)
+      known = {known.partition, own->led().term, at(number).id()};
   }
   return view;
 }
