@@ -697,9 +697,7 @@ CAF_TEST(what comes while a batch is on its way is the next batch) {
   const auto batches = std::make_shared<std::vector<std::size_t>>();
   const log_disk_handle disk = sys.spawn([batches]() -> log_disk_handle::behavior_type {
     return {on_some<log_disk_message>(
-        [=](const log_batch& batch) { batches->push_back(batch.writes.size()); }),
-        [](const member_note_asked&) {},
-        [](const replica_record_asked&) {}};
+        [=](const log_batch& batch) { batches->push_back(batch.writes.size()); })};
   });
   const auto writer = sys.spawn(log_writer_actor, disk, &silent_metrics(), nodes[node_id{1}].data_keeper, std::size_t{1} << 20,
                                 std::make_shared<next_log_batch>());
@@ -789,9 +787,7 @@ CAF_TEST(large writes take turns and small ones pass them) {
         [=](const log_batch& batch) {
               batches->emplace_back();
               for (const auto& write : batch.writes) batches->back().push_back(write.partition.value);
-            }),
-        [](const member_note_asked&) {},
-        [](const replica_record_asked&) {}};
+            })};
   });
   const auto writer = sys.spawn(log_writer_actor, disk, &silent_metrics(), nodes[node_id{1}].data_keeper, std::size_t{1} << 30,
                                 std::make_shared<next_log_batch>());

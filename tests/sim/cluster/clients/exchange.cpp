@@ -19,7 +19,7 @@ void exchange::run_in(int node, std::uint64_t life, event what) {
 
 bool exchange::is_connected(int from, int to) { return life_of(to) != 0 && !net.is_cut(from, to) && !net.is_cut(to, from); }
 
-std::uint64_t exchange::expect(question asked, std::int64_t budget_us) {
+std::uint64_t exchange::await_answer(question asked, std::int64_t budget_us) {
   const auto token = next_token_++;
   questions_[token] = std::move(asked);
   w.at(budget_us, [this, token] { answered(token, {error{errc::timeout, "no answer came in time"}, {}, {}}); });
@@ -28,7 +28,7 @@ std::uint64_t exchange::expect(question asked, std::int64_t budget_us) {
 
 void exchange::ask(int from, int to, partition_id partition, kv::partition_request request, timestamp clock, std::int64_t budget_us,
                    answer_handler done) {
-  request.origin = expect({from, partition, std::move(done)}, budget_us);
+  request.origin = await_answer({from, partition, std::move(done)}, budget_us);
   net.send(from, to, network::copies::maybe_two, [this, to, partition, clock, budget_us, request = std::move(request)] {
     arrive(to, partition, request, clock, budget_us);
   });
@@ -56,7 +56,7 @@ void exchange::route(int node, routing::may_go way, kv::partition_request reques
   const bool is_here = found->next == self || request.is_for_follower;
   if (!is_here && !connected.contains(found->next)) return done({kv::no_way_to(found->partition, found->next), {}, {}});
   const auto in_this_life = [this, node, life = life_of(node), done = std::move(done)](const answer& a) { run_in(node, life, [done, a] { done(a); }); };
-  const auto token = request.origin = expect({is_here ? own_gateway : node, found->partition, in_this_life}, budget_us);
+  const auto token = request.origin = await_answer({is_here ? own_gateway : node, found->partition, in_this_life}, budget_us);
   if (is_here) return arrive(node, found->partition, std::move(request), clock, budget_us);
   // Nothing of a client arrives twice: what it sends again is another attempt, and says so.
   const auto to = static_cast<int>(found->next.value) - 1;

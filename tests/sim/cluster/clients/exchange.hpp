@@ -74,7 +74,7 @@ class exchange {
     partition_id partition;
     answer_handler done;
   };
-  std::uint64_t expect(question asked, std::int64_t budget_us);
+  std::uint64_t await_answer(question asked, std::int64_t budget_us);
   void route(int node, routing::may_go way, kv::partition_request request, timestamp clock, std::int64_t budget_us, answer_handler done);
   void answered(std::uint64_t token, const answer& a);
 
