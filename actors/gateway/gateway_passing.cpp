@@ -5,6 +5,7 @@
 #include "actors/gateway/connection_thread.hpp"
 #include "actors/gateway/gateway_connections.hpp"
 #include "actors/interfaces.hpp"
+#include "actors/post.hpp"
 #include "messages/batch.hpp"
 
 namespace kahuna::actors {
@@ -13,7 +14,7 @@ void gateway_connections::divert(gateway_connection& connection, caf::actor to) 
   connection.far.actor = std::move(to);
   connection.stream.divert([this, &connection](std::vector<char> frames) {
     const auto bytes = sizeof(messages::passed_frame) + frames.size();
-    if (to_pass_.empty()) caf::anon_send(caf::actor_cast<caf::actor>(&owner_), drain{});
+    if (to_pass_.empty()) post(caf::actor_cast<gateway_handle>(&owner_), drain{});
     pass(connection, {connection.number, messages::encoded_frames{std::move(frames)}, bytes});
   });
 }
