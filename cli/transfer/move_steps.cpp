@@ -4,6 +4,7 @@
 // this whether a cluster that it finds open has everything.
 #include "cli/transfer/move_steps.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 #include "client/shell/output/output.hpp"
@@ -19,6 +20,10 @@ namespace {
 constexpr std::chrono::milliseconds move_look_interval{100};
 // A shorter wait is not worth a message.
 constexpr std::chrono::seconds quiet_wait_max{1};
+
+// A closed partition still takes back claims, and opens an empty session to remember one whose session it does not know.
+// Programs that keep asking for locks would therefore keep the list of sessions from ever being empty.
+bool holds_anything(const client::listed_session& session) { return !session.keys.empty() || !session.locks.empty(); }
 
 class cluster_mover {
  public:
@@ -77,7 +82,7 @@ class cluster_mover {
           throw move_failure{"the lock " + escape_text(lock.name) + " is held until " + write_date(holder.expires_at_ms) +
                              ", and neither cluster would serve before that; move once it is free, or allow a longer wait"};
     for (const auto& session : means_.sessions())
-      if (session.ttl >= wait_)
+      if (holds_anything(session) && session.ttl >= wait_)
         throw move_failure{
             "a session has a TTL of " + std::to_string(session.ttl.count()) +
             " ms, for which neither cluster would serve; end its program (see \"sessions\"), or allow a longer wait"};
@@ -92,7 +97,7 @@ class cluster_mover {
     await([&] {
       if (KAHUNA_PLANTED("move.locks_not_awaited")) return std::string();
       if (const auto held = means_.locks(1); !held.empty()) return "the lock " + escape_text(held.front().name) + " to end";
-      return std::string(means_.sessions().empty() ? "" : "the sessions to end");
+      return std::string(std::ranges::none_of(means_.sessions(), holds_anything) ? "" : "the sessions to end");
     });
     if (!KAHUNA_PLANTED("move.last_backup_left_out")) copy_persistent_keys();
     const auto standby = standby_state();

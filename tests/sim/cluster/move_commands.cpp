@@ -130,7 +130,8 @@ class simulated_means final : public cli::move_means {
     std::vector<kahuna::client::listed_session> all;
     for (std::uint32_t p = 0; p < first_.partitions(); ++p)
       for (const auto& part : first_.call(kv::sessions_request{.partition = partition_id{p}}).sessions)
-        all.push_back({.id = part.session, .ttl = std::chrono::milliseconds(part.ttl_ms)});
+        all.push_back(
+            {.id = part.session, .ttl = std::chrono::milliseconds(part.ttl_ms), .keys = part.keys, .locks = part.locks});
     return all;
   }
 
