@@ -63,7 +63,7 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"disk.sync_error_ignored", "a node goes on after a failed sync of its log", "sync_errors"},
     {"watch.passes_promise", "a watch is told what comes after the writes of a transaction that is not decided", "coordination watches"},
     {"watch.upto_ahead", "a watch is told that it has heard more than it has", "coordination watches"},
-    {"watch.collected_off_by_one", "a watch goes on where changes were collected", "coordination watches revisions"},
+    {"watch.collected_off_by_one", "a watch goes on where changes were collected", "fixed plain calm coordination watches=3 revisions=1 sessions=0 claims=0 counts=0 ephemeral_programs=0 partitions=1 nodes=3 append_clients=0 register_clients=2 think=20 full_disks=0 loss=0 late=0 delay=3 final_hang=0"},
     {"history.not_held", "history is removed while it is being read", "coordination watches revisions=2 full_disks=0"},
     {"mode.write_after_answer", "a partition takes writes after it has answered that it is read-only", "operator modes"},
     {"mode.lost_with_leader", "a new leader does not know that its partition is read-only", "operator modes"},
