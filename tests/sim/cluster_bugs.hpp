@@ -15,7 +15,7 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"raft.log_match_not_tested", "a follower does not compare the term of the entry before"},
     {"raft.vote_for_a_stale_log", "a vote for a candidate whose log is behind"},
     {"raft.two_votes_in_a_term", "a second vote in a term", "fixed plain nodes=5 partitions=3 delay=110 loss=12 strikes=90"},
-    {"raft.older_term_committed_by_counting", "entries of older terms commit by counting replicas", "fixed plain struck calm strikes=70 partitions=2 register_clients=6 append_clients=4 ephemeral=0 disk=2 full_disks=0 loss=0 flushes=0 attempts=100"},
+    {"raft.older_term_committed_by_counting", "entries of older terms commit by counting replicas", "fixed plain struck calm strikes=85 partitions=2 register_clients=6 append_clients=4 ephemeral=0 disk=2 full_disks=0 loss=0 flushes=0 attempts=100 late=0 one_node=0 final_hang=0 slices=0 think=20"},
     {"raft.handed_out_before_committed", "entries are handed out when they are durable, committed or not"},
     {"raft.votes_while_a_lease_may_hold", "votes while a leader may hold a lease", "lease pauses"},
     {"raft.lease_longer_than_its_promises", "a lease outlasts what followers promised", "lease"},
