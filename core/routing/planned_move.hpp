@@ -1,4 +1,4 @@
-// How far a cluster has come with its move to a standby (cli/transfer/move_cluster.cpp). Part of the partition map, so that all
+// How far a cluster has come with its move to a standby (cli/transfer/move_steps.cpp). Part of the partition map, so that all
 // nodes and clients hear of it. It only sends clients away; the mode `closed` of each partition is what refuses their requests.
 #pragma once
 
@@ -16,7 +16,7 @@ struct planned_move {
 
   std::string to{};          // an address of the standby; empty: the cluster does not move
   bool is_decided = false;   // the standby has everything, and may be serving
-  std::uint64_t number = 0;  // random, so that a cancelled move cannot decide a later one; at last, see move_cluster.cpp
+  std::uint64_t number = 0;  // random, so that a cancelled move cannot decide a later one; at last, see move_steps.cpp
   // Once it is decided: what the standby has reached, as in kv::standby_state.
   timestamp reached{};
   std::uint64_t source = 0;
