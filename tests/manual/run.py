@@ -186,11 +186,12 @@ def main() -> int:
 
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--source", type=absolute, default=Path(__file__).resolve().parents[2], help="the repository")
-    parser.add_argument("--bin", type=absolute, required=True, help="the folder of kahuna-node and kahuna-cli")
+    parser.add_argument("--bin", type=absolute, required=True, help="the folder of the programs, unless KAHUNA_BIN names another")
     parser.add_argument("--cpp", type=absolute, help="the program that was compiled from the output of unite_programs.py")
     parser.add_argument("--keep-going", action="store_true", help="continue with a page after a block has failed")
     parser.add_argument("pages", nargs="*", type=absolute, help="the pages to run, by default all")
     options = parser.parse_args()
+    options.bin = absolute(os.environ.get("KAHUNA_BIN") or str(options.bin))
     if missing := [name for name in ("curl", "jq", "node", "python3") if not shutil.which(name)]:
         parser.error(f"the examples need {', '.join(missing)}")
 

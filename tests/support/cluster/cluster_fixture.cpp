@@ -35,10 +35,12 @@ std::string partition_threads_of(int node) {
 
 bool has_test_hooks_or_skip() {
 #ifdef KAHUNA_FAULT_POINTS
-  if (std::getenv("KAHUNA_BIN") == nullptr) return true;
-#endif
+  ::unsetenv("KAHUNA_BIN");
+  return true;
+#else
   std::puts("  -> skipped: this case needs the test hooks of a debug build");
   return false;
+#endif
 }
 
 std::string programs_folder() {

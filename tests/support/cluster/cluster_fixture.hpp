@@ -19,7 +19,8 @@ class certificates;
 std::string programs_folder();
 std::string node_program();
 std::string cli_program();
-// Whether these programs have fault points and planted defects. If not, it reports a skipped case.
+// Makes this build's programs those under test from now on, and returns whether they have fault points and planted defects. If they do not,
+// it reports a skipped case.
 bool has_test_hooks_or_skip();
 
 struct cluster_options {
