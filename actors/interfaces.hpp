@@ -142,9 +142,11 @@ struct manager_update {
   kv::manager_news news;
 };
 
-// transaction_manager → gateway: what it asks of other partitions, wherever they are led.
+// transaction_manager → gateway: what it asks of other partitions, wherever they are led. A follower asks for read indexes this way.
+using partition_asker = std::variant<transaction_manager_handle, partition_handle>;
 struct manager_requests {
   std::vector<kv::remote_request> requests;
+  partition_asker by;
 };
 
 // gateway → transaction_manager: the answers, by the manager's tokens.

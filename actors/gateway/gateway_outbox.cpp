@@ -46,7 +46,7 @@ void gateway_outbox::drop_waiting(partition_id partition, std::uint64_t token) {
   want_drain();
 }
 
-void gateway_outbox::to_manager(const transaction_manager_handle& manager, kv::partition_reply reply) {
+void gateway_outbox::to_manager(const partition_asker& manager, kv::partition_reply reply) {
   to_managers_[manager].push_back(std::move(reply));
   want_drain();
 }
@@ -99,7 +99,8 @@ void gateway_outbox::drain() {
     post(self_, wiring.raft_peers.at(partition), peer_input{std::move(input)});
   for (auto& [peer, requests] : std::exchange(to_forward_, {}))
     post(self_, wiring.links.at(peer), forward_requests{std::move(requests)});
-  for (auto& [manager, replies] : std::exchange(to_managers_, {})) post(self_, manager, manager_answers{std::move(replies)});
+  for (auto& asker : std::exchange(to_managers_, {}))
+    std::visit([&](const auto& to) { post(self_, to, manager_answers{std::move(asker.second)}); }, asker.first);
   for (auto& [peer, replies] : std::exchange(to_return_, {}))
     if (const auto link = wiring.links.find(peer); link != wiring.links.end())
       post(self_, link->second, forward_replies{std::move(replies)});

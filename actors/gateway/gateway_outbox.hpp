@@ -33,7 +33,7 @@ class gateway_outbox {
   void to_partition(partition_id partition, kv::partition_request&& request);
   // The partition may drop the waiting request with this token.
   void drop_waiting(partition_id partition, std::uint64_t token);
-  void to_manager(const transaction_manager_handle& manager, kv::partition_reply reply);
+  void to_manager(const partition_asker& manager, kv::partition_reply reply);
   // Drops messages to replicas that are not here.
   void to_raft_peers(node_id from, std::vector<messages::peer_envelope>& envelopes);
   void forward(node_id to, messages::forwarded_request request);
@@ -61,7 +61,7 @@ class gateway_outbox {
   std::map<partition_id, std::vector<raft::peer_message>> to_raft_peers_;
   std::map<node_id, std::vector<messages::forwarded_request>> to_forward_;
   std::map<node_id, std::vector<messages::forwarded_reply>> to_return_;
-  std::map<transaction_manager_handle, std::vector<kv::partition_reply>> to_managers_;
+  std::map<partition_asker, std::vector<kv::partition_reply>> to_managers_;
   std::vector<std::uint64_t> connections_with_replies_;  // their client_replies are not empty
 };
 

@@ -266,7 +266,7 @@ std::optional<error> refusal_now(const gateway_state& state, const kv::operation
 
 void on_manager_requests(gateway_pointer self, manager_requests& asked) {
   auto& state = self->state;
-  const auto manager = caf::actor_cast<transaction_manager_handle>(self->current_sender());
+  const auto& manager = asked.by;
   for (auto& request : asked.requests) {
     if (auto why = refusal_now(state, request.op, "this node")) {
       state.outbox->to_manager(manager, {request.token, std::move(*why)});

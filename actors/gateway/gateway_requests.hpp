@@ -37,7 +37,7 @@ struct peer_node {  // its gateway forwarded the request
   std::uint64_t token = 0;  // that gateway's
 };
 struct local_manager {  // a transaction manager of this node, or a follower that asks for a read index
-  transaction_manager_handle actor;
+  partition_asker actor;
   std::uint64_t token = 0;  // the manager's
 };
 struct no_requester {};  // the gateway itself, which ignores the answer

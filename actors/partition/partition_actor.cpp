@@ -109,7 +109,7 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
     post(self, state.confirmer,
                reads_to_confirm{{{log, state.driver->role().term}, std::exchange(outputs.raft.reads, {})}, partition_handle(self)});
   if (!outputs.raft.is_empty()) post(self, state.raft_peer, std::move(outputs.raft));
-  if (!outputs.questions.empty()) post(self, state.gateway, manager_requests{std::move(outputs.questions)});
+  if (!outputs.questions.empty()) post(self, state.gateway, manager_requests{std::move(outputs.questions), partition_handle(self)});
   for (auto& [partition, news] : outputs.managers) {
     post(self, partition == log ? state.transaction_manager : state.homes.at(partition).manager, manager_update{std::move(news)});
   }

@@ -18,7 +18,7 @@ void honour(self_pointer self) {
   auto ready = state.core->take_ready();
   if (!ready.own.empty()) post(self, state.carrier, client_operations{std::move(ready.own), state.settings.options.self});
   for (auto& wanted : ready.joint) post(self, state.carrier, joint_commit_asked{std::move(wanted)});
-  if (!ready.remote.empty()) post(self, state.gateway, manager_requests{std::move(ready.remote)});
+  if (!ready.remote.empty()) post(self, state.gateway, manager_requests{std::move(ready.remote), transaction_manager_handle(self)});
   if (!ready.replies.empty()) post(self, state.gateway, partition_replies{std::move(ready.replies)});
 }
 

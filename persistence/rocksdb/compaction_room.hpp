@@ -11,7 +11,7 @@
 #include <memory>
 
 namespace rocksdb {
-class SstFileManager;
+class SstFileManager;  // NOLINT(readability-identifier-naming)
 }  // namespace rocksdb
 
 namespace kahuna::persistence {

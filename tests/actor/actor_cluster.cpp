@@ -371,7 +371,7 @@ gateway_handle actor_cluster::make_gateway(int node) {
           if (is_alive()) take_replies(node, replies);
         },
         [=, this](const manager_requests& asked) {
-          if (is_alive()) ask_for_manager(node, asked, caf::actor_cast<transaction_manager_handle>(self->current_sender()));
+          if (is_alive()) ask_for_manager(node, asked, std::get<transaction_manager_handle>(asked.by));
         },
         [=, this](const leaders_changed& news) {
           if (!is_ending_) note_leaders(node, news);

@@ -150,6 +150,24 @@ CAF_TEST(a partition is told which waiting clients have disconnected) {
   CAF_CHECK(!heard->has_gone(heard->request(1).origin));
 }
 
+CAF_TEST(a follower that asks as a manager does gets a message for a partition) {
+  start();
+  const caf::scoped_actor follower(sys, true);
+  manager_requests asked{{}, caf::actor_cast<partition_handle>(follower)};
+  auto& request = asked.requests.emplace_back();
+  request.token = 7;
+  request.op = kv::get_request{.key = "k"};
+  request.budget_ms = 30'000;
+  post(gateway, std::move(asked));
+  CAF_REQUIRE(eventually(timeout, [&] { return heard->asked() == 1; }));
+  partition_replies replies;
+  replies.replies.push_back({heard->request(0).origin, kv::get_response{}});
+  post(gateway, std::move(replies));
+  follower->receive(
+      [](const partition_message& told) { CAF_CHECK_EQUAL(std::get<manager_answers>(told).replies.at(0).origin, 7u); },
+      caf::after(timeout) >> [] { CAF_ERROR("the follower has got nothing"); });
+}
+
 CAF_TEST(a transaction manager reaches the log that carries a partition and gets the answer directly) {
   start();
   const caf::scoped_actor log(sys, true);
@@ -162,7 +180,8 @@ CAF_TEST(a transaction manager reaches the log that carries a partition and gets
     request.op = kv::get_request{.key = "k"};
     request.budget_ms = 30'000;
   }
-  post(manager.ptr(), gateway, std::move(asked));
+  asked.by = caf::actor_cast<transaction_manager_handle>(manager);
+  post(gateway, std::move(asked));
   log->receive(
       [&](const partition_message& message) {
         const auto& carried = std::get<carried_operations>(message);

@@ -76,7 +76,7 @@ gateway_handle::behavior_type listening_gateway(gateway_handle::pointer self, st
       [=](const manager_requests& asked) {
         manager_answers answers;
         for (const auto& request : asked.requests) answers.replies.push_back({request.token, error{errc::not_leader, "no way"}});
-        post(self, caf::actor_cast<transaction_manager_handle>(self->current_sender()), std::move(answers));
+        std::visit([&](const auto& by) { post(self, by, answers); }, asked.by);
       },
       [=](const leaders_changed& news) {
         for (const auto& entry : news.partitions) heard->leaders[entry.partition] = entry;
