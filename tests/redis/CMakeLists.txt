@@ -19,11 +19,13 @@ redis_test(redis_same_replies same_replies.py)
 redis_test(redis_differences differences.py)
 redis_test(redis_port port_test.py Connections Keys Secured Options)
 redis_test(redis_three_nodes port_test.py ThreeNodes)
-# Only debug builds have planted bugs.
+redis_test(redis_lost_answers faults_test.py Unknown)
+# Only debug builds have planted bugs, so this test always runs this build's programs.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
-  set(planted Planted)
+  redis_test(redis_planted faults_test.py Planted)
+  set_property(TEST redis_planted APPEND PROPERTY ENVIRONMENT KAHUNA_BIN=${PROJECT_BINARY_DIR}/bin)
+  add_dependencies(redis_planted redis_check)
 endif()
-redis_test(redis_lost_answers faults_test.py Unknown ${planted})
 redis_test(redis_faults faults_test.py Faults)
 
 foreach(name redis_lost_answers redis_faults)
