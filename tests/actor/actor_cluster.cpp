@@ -332,7 +332,7 @@ node_view actor_cluster::view_of(int node) {
   return view;
 }
 
-void actor_cluster::ask_for_manager(int node, const manager_requests& asked, const transaction_manager_handle& manager) {
+void actor_cluster::ask_for_manager(int node, const manager_requests& asked) {
   auto& n = at(node);
   for (const auto& request : asked.requests) {
     const auto partition = *kv::partition_of(map_, request.op);
@@ -342,13 +342,13 @@ void actor_cluster::ask_for_manager(int node, const manager_requests& asked, con
     carried.issued_at = n.clock->now();
     carried.op = request.op;
     ask(node, to, partition, std::move(carried), n.clock->observed(), std::min<std::int64_t>(request.budget_ms, 1'000) * 1'000,
-        [this, node, life = n.life, manager, token = request.token](const answer& a) {
+        [this, node, life = n.life, asker = asked.by, token = request.token](const answer& a) {
           auto& asking = at(node);
           if (!asking.is_up || asking.life != life) return;
           static_cast<void>(asking.clock->observe_remote(a.now));
           manager_answers answers;
           answers.replies.push_back({token, a.response});
-          post(manager, std::move(answers));
+          std::visit([&](const auto& to) { post(to, std::move(answers)); }, asker);
         });
   }
 }
@@ -371,7 +371,7 @@ gateway_handle actor_cluster::make_gateway(int node) {
           if (is_alive()) take_replies(node, replies);
         },
         [=, this](const manager_requests& asked) {
-          if (is_alive()) ask_for_manager(node, asked, std::get<transaction_manager_handle>(asked.by));
+          if (is_alive()) ask_for_manager(node, asked);
         },
         [=, this](const leaders_changed& news) {
           if (!is_ending_) note_leaders(node, news);

@@ -90,7 +90,7 @@ class actor_cluster final : public exchange {
   void carry(node_id from, node_id to, const actors::leaders_changed& news);
   void carry(node_id from, node_id to, const raft::leadership_question& question);
   void take_replies(int node, const actors::partition_replies& replies);
-  void ask_for_manager(int node, const actors::manager_requests& asked, const actors::transaction_manager_handle& manager);
+  void ask_for_manager(int node, const actors::manager_requests& asked);
   void note_leaders(int node, const actors::leaders_changed& news);
 
   actors::gateway_handle make_gateway(int node);

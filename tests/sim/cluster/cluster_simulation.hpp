@@ -22,7 +22,7 @@
 #include "tests/sim/cluster/clients/moment_reader.hpp"
 #include "tests/sim/cluster/node.hpp"
 #include "tests/sim/cluster/options.hpp"
-#include "tests/sim/cluster/standby_site.hpp"
+#include "tests/sim/cluster/move/standby_site.hpp"
 #include "tests/sim/cluster/clients/session_client.hpp"
 #include "tests/sim/cluster/clients/watch_client.hpp"
 #include "tests/sim/cluster/clients/watching_program.hpp"

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/cluster/blocking_command.hpp"
-#include "tests/sim/cluster/move_commands.hpp"
+#include "tests/sim/cluster/move/blocking_command.hpp"
+#include "tests/sim/cluster/move/move_commands.hpp"
 #include "tests/sim/cluster/node.hpp"
 
 namespace kahuna::testing {

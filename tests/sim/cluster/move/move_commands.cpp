@@ -1,4 +1,4 @@
-#include "tests/sim/cluster/move_commands.hpp"
+#include "tests/sim/cluster/move/move_commands.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "tests/sim/cluster/blocking_command.hpp"
+#include "tests/sim/cluster/move/blocking_command.hpp"
 
 #include <utility>
 

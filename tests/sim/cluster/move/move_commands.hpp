@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/api/operation.hpp"
-#include "tests/sim/cluster/blocking_command.hpp"
+#include "tests/sim/cluster/move/blocking_command.hpp"
 
 namespace kahuna::testing {
 

@@ -1,4 +1,4 @@
-#include "tests/sim/cluster/standby_site.hpp"
+#include "tests/sim/cluster/move/standby_site.hpp"
 
 #include <utility>
 
