@@ -24,7 +24,7 @@ void copy_folder(const fs::path& from, const fs::path& to) {
   for (const auto& entry : fs::directory_iterator(from)) {
     const auto name = entry.path().filename();
     if (name == data_directory::copy_name || name == data_directory::lock_name || name == spare_file::name) continue;
-    // An older release deleted files gradually, and had not finished this one.
+    // RocksDB had not finished deleting it.
     if (name.extension() == ".trash") continue;
     if (entry.is_directory())
       copy_folder(entry.path(), to / name);

@@ -275,6 +275,7 @@ class rocksdb_store final : public ordered_store {
     if (s == sync::yes && settings_.calls != nullptr)
       settings_.calls->synced(std::chrono::duration_cast<duration>(std::chrono::steady_clock::now() - began));
     if (!status.ok()) return error_of(status, settings_.path);
+    if (settings_.room) settings_.room->note_stored(changes.batch().GetDataSize());
     measure_pressure();
     if (changes.erased() != 0 && (erased_ += changes.erased()) >= erased_per_flush) {
       erased_ = 0;
@@ -333,6 +334,7 @@ class rocksdb_store final : public ordered_store {
       due = tombstone_space_.take_due([&](const key_range& range) { return bytes_of(range); }, what, steady_now());
       if (due.empty()) return std::nullopt;
     }
+    const auto awaited = settings_.room ? settings_.room->await() : nullptr;
     // What was erased since the last flush hides nothing in the files yet.
     auto failure = compaction_failure(compacting_.run([this] { return families_.flush(rocksdb::FlushOptions()); }));
     if (what == merging::everything)
@@ -387,6 +389,7 @@ class rocksdb_store final : public ordered_store {
     auto found = store_pressure::none;
     if (memtables + 1 >= memtables_max || files >= files_lagging) found = store_pressure::lagging;
     if (memtables >= memtables_max || files >= files_max) found = store_pressure::full;
+    if (settings_.room) settings_.room->note_lagging(found != store_pressure::none);
     if (settings_.calls != nullptr) settings_.calls->note_full(found == store_pressure::full);
     return pressure_ = found;
   }
@@ -487,7 +490,9 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.compaction_readahead_size = read_piece_bytes;
   options.writable_file_max_buffer_size = written_piece_bytes;
   if (settings.room) options.sst_file_manager = settings.room->files();
-  // RocksDB's default is 16 MiB a second.
+  // The log's compactions drop most of what they read, and the log would grow while they wait.
+  if (settings.room && settings.kept == journal::none) options.rate_limiter = compaction_room::limiter_of(settings.room);
+  // By default RocksDB would take the rate limiter's.
   options.delayed_write_rate = 512 << 20;
   if (settings.damaged) options.listeners.push_back(std::make_shared<damage_listener>(settings.path, settings.damaged));
   return options;

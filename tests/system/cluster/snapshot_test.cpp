@@ -13,10 +13,10 @@ using namespace kahuna::testing;
 
 namespace {
 
-std::uint64_t bytes_of(const std::filesystem::path& directory) {
+std::uint64_t bytes_of(const std::filesystem::path& directory, bool counts_trash) {
   std::uint64_t bytes = 0;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(directory))
-    if (std::error_code gone; entry.is_regular_file(gone)) bytes += entry.file_size(gone);
+    if (std::error_code gone; entry.is_regular_file(gone) && (counts_trash || entry.path().extension() != ".trash")) bytes += entry.file_size(gone);
   return bytes;
 }
 
@@ -44,11 +44,14 @@ CAF_TEST(the log stays bounded while a member is away and the member gets a snap
   nodes.kill(away);
   overwrite(writer, 400 << 20);
   for (int node = 1; node <= 2; ++node) {
-    const auto bytes = bytes_of(nodes.data_directory(node) / "log");
+    const auto bytes = bytes_of(nodes.data_directory(node) / "log", false);
     CAF_MESSAGE(nodes.node_name(node) << ": a log of " << (bytes >> 20) << " MiB after 400 MiB of writes");
     // What is kept, what comes until the next flush, and what the store of the log needs to give place back.
     CAF_CHECK(bytes < (300u << 20));
   }
+  // Obsolete files of the log may wait behind those of the data.
+  for (int node = 1; node <= 2; ++node)
+    CAF_CHECK(eventually(milliseconds(10'000), [&] { return bytes_of(nodes.data_directory(node) / "log", true) < (300u << 20); }));
   nodes.start_all_and_wait();
   CAF_CHECK_EQUAL(nodes.wait_until_caught_up(away, milliseconds(30'000)).value_or(""), "");
   CAF_CHECK(nodes.log(away).find("snapshot installed") != std::string::npos);

@@ -164,15 +164,32 @@ CAF_TEST(files are not merged where there is no room for the new ones) {
   CAF_CHECK_LESS((*opened)->file_bytes(), 1'200'000u);
 }
 
-CAF_TEST(files that an older release has left to be deleted gradually are gone after opening) {
+CAF_TEST(compacted files are deleted gradually unless the compaction was ordered) {
   const kahuna::testing::temporary_directory directory;
-  const auto trash = directory.path() / "000099.sst.trash";
-  std::ofstream(trash) << "obsolete";
   const auto room = std::make_shared<compaction_room>();
-  const auto opened =
-      open_rocksdb({.path = directory.path().string(), .kept = journal::none, .may_create = true, .room = room});
+  room->allow(10'000 * mib, mib);
+  auto opened = open_rocksdb({.path = directory.path().string(), .kept = journal::none, .may_create = true, .room = room});
   CAF_REQUIRE(opened.has_value());
-  CAF_CHECK(!std::filesystem::exists(trash));
+  const auto write_files = [&](int count) {
+    for (int file = 0; file < count; ++file) {
+      const auto batch = (*opened)->make_batch();
+      for (int i = 0; i < 16; ++i) batch->put(family::main, "key" + std::to_string(i), std::string(mib, 'v'));
+      CAF_REQUIRE(!(*opened)->write(*batch, sync::no));
+      CAF_REQUIRE(!(*opened)->flush());
+    }
+  };
+  const auto has_trash = [&] {
+    for (const auto& file : std::filesystem::directory_iterator(directory.path()))
+      if (file.path().extension() == ".trash") return true;
+    return false;
+  };
+  write_files(2);
+  CAF_REQUIRE(!(*opened)->merge(merging::everything));
+  CAF_CHECK(!has_trash());
+  // RocksDB compacts four new files by itself.
+  write_files(4);
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(30), has_trash));
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(30), [&] { return !has_trash(); }));
 }
 
 CAF_TEST(a store takes writes after its files have grown by more than was last seen free) {
