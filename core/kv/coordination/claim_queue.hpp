@@ -21,6 +21,7 @@ struct waiting_claim {
   instant until;                // then the answer is that the lock is busy
   bool is_asked_again = false;  // the client will repeat it after that answer
   bool is_answered = false;     // keeps its place, but is granted nothing until the client repeats it
+  std::uint64_t sequence = 0;   // of its request
 };
 
 inline claim_identity identity_of(const claim_request& asked) { return {asked.session.number, asked.number}; }
@@ -45,9 +46,10 @@ class claim_queue {
     for (auto next = claims_.begin(); next != claims_.end() && count != 0; ++next, --count) visit(next->second);
   }
 
-  std::optional<timestamp> asked_at(const claim_identity& identity) const {
+  // nullptr: not in the queue.
+  const waiting_claim* find(const claim_identity& identity) const {
     const auto known = asked_at_.find(identity);
-    return known == asked_at_.end() ? std::nullopt : std::optional(known->second);
+    return known == asked_at_.end() ? nullptr : &claims_.at({known->second, identity});
   }
 
   // Ignores the claim itself.

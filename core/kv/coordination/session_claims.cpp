@@ -197,8 +197,11 @@ void session_manager::evaluate(const partition_request& request, const claim_req
   if (asked.expires_ms != 0) claim.asked.expires_ms += clock_lag_ms(request.issued_at, host_.last_stamp());
   const auto queue = queues_.find(asked.key);
   // A repeated claim keeps its age.
-  const auto before = queue != queues_.end() ? queue->second.asked_at(identity) : std::nullopt;
-  if (before) claim.asked.asked_at = std::min(claim.asked.asked_at, *before);
+  const auto* before = queue != queues_.end() ? queue->second.find(identity) : nullptr;
+  if (before != nullptr) claim.asked.asked_at = std::min(claim.asked.asked_at, before->asked.asked_at);
+  // An earlier attempt of this request knows better than the estimate.
+  claim.sequence = request.sequence;
+  if (before != nullptr && before->sequence == request.sequence) claim.is_asked_again |= before->is_asked_again;
   const bool has_older = queue != queues_.end() && queue->second.has_older(claim.asked.asked_at, identity) &&
                          !KAHUNA_PLANTED("locks.older_claim_passed");
   if (!has_older && has_room(read->record, asked, unix_ms(host_.last_stamp()))) {
@@ -218,7 +221,7 @@ void session_manager::evaluate(const partition_request& request, const claim_req
                                      claim_response{false, {}, opened(session, {}), seen_holders(read->record)});
   }
   // A claim with a place needs no new one.
-  if (!before && waiting_at_.size() >= waiting_claims_max)
+  if (before == nullptr && waiting_at_.size() >= waiting_claims_max)
     return host_.reply_now(request.origin,
                            overloaded_for(std::chrono::milliseconds(1000), "too many claims wait in this partition"));
   if (read->record.free_from_ms != 0) want_look(asked.key, read->record.free_from_ms);

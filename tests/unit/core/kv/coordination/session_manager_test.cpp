@@ -560,6 +560,17 @@ CAF_TEST(a claim whose wait is over keeps its place for the next request) {
   CAF_CHECK_EQUAL(core->look().waiting_claims, 0u);
 }
 
+CAF_TEST(a second attempt keeps the place of the first one if the clock of its client is ahead) {
+  const auto first = token(done(claim("l", session(1, {}, 60'000), 1)));
+  ask_twice(waiting(claim("l", session(2), 1), longest_claim_wait_ms(0)), wall);
+  --next_sequence;
+  const auto rest = ask_twice(waiting(claim("l", session(2), 1), 1), wall + 250);
+  pass(milliseconds(300));
+  CAF_CHECK_EQUAL(said(rest), "busy");
+  done(release("l", first));
+  CAF_CHECK_EQUAL(said(done(claim("l", session(3), 1))), "busy");
+}
+
 CAF_TEST(a place is kept also if a second attempt waited only for the remaining time) {
   for (const std::uint64_t waited_ms : {24'000u, 2'000u}) {
     const auto name = "l" + std::to_string(waited_ms);
