@@ -13,7 +13,7 @@ class silence final : public node_metrics {
   void connections(std::size_t, std::size_t) override {}
   void secured_connections(std::size_t, std::size_t) override {}
   void connection_closed(std::string_view) override {}
-  void transactions_ended(std::uint64_t, std::uint64_t) override {}
+  void transactions_ended(const kv::transaction_counts&) override {}
   void mailbox_seen(std::string_view, std::size_t) override {}
 };
 

@@ -31,8 +31,11 @@ void post(const caf::typed_actor<caf::reacts_to<Message>, Requests...>& to, std:
   post(nullptr, to, std::move(message));
 }
 
-template <class Message>
-void post_to_self(caf::local_actor* self, Message message, std::optional<duration> delay = std::nullopt) {
+template <class Message, class Self>
+void post_to_self(Self* self, std::type_identity_t<Message> message, std::optional<duration> delay = std::nullopt) {
+  // A broker has no signatures.
+  if constexpr (!std::is_same_v<typename Self::signatures, caf::none_t>)
+    static_assert(caf::detail::tl_contains<typename Self::signatures, caf::reacts_to<Message>>::value);
   enqueue_message(self, *self, message, delay);
 }
 

@@ -96,6 +96,18 @@ std::string differing_partitions(const cluster_overview& overview, node_id node)
   return "its data differs from that of other replicas in partition " + numbers + "; \"cluster verify\" says what to do";
 }
 
+// Adds a trouble for each partition that this node leads, and whose oldest promise has outlasted a usual election.
+void add_old_promises(const heard& all, node_id node, std::vector<std::string>& troubles) {
+  constexpr std::uint64_t old_ms = 5'000;
+  const auto reply = all.answered.find(node);
+  if (reply == all.answered.end()) return;
+  for (const auto& replica : reply->second->replicas)
+    if (const auto anchor = std::to_string(replica.promise_anchor.value); replica.promise_age_ms >= old_ms)
+      troubles.push_back("a transaction has blocked keys of partition " + std::to_string(replica.partition.value) + " for " +
+                         std::to_string(replica.promise_age_ms / 1000) + " s, and only partition " + anchor +
+                         " can decide it; see that a majority of its replicas runs");
+}
+
 }  // namespace
 
 const replica_state* partition_overview::leading() const {
@@ -160,6 +172,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     if (std::any_of(map.drained.begin(), map.drained.end(), [&](const auto& drained) { return drained.id == member.id; }))
       condition.troubles.emplace_back("drained: it leads nothing until its next start");
     if (auto differing = differing_partitions(overview, member.id); !differing.empty()) condition.troubles.push_back(std::move(differing));
+    add_old_promises(all, member.id, condition.troubles);
     overview.history_since_ms = std::max(overview.history_since_ms, condition.history_since_ms);
     overview.members.push_back({member.name, member.address, all.answered.contains(member.id), led[member.id], held[member.id], member.state, member.zone,
                                 std::move(condition.troubles), condition.level, condition.merged, member.id.value, condition.openness, condition.certificate_until_ms,

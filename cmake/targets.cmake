@@ -73,7 +73,7 @@ function(kahuna_write_once path content)
 endfunction()
 
 # The sets of headers that are compiled once. Each has the headers that nearly all of its users include, so that an edit of one of them
-# compiles little that it would not compile anyway. The preset lint uses none, and so finds missing includes.
+# compiles little that it would not compile anyway. The preset lint uses none, and so finds most missing includes.
 set(kahuna_headers_std <algorithm> <array> <chrono> <cstdint> <deque> <filesystem> <functional> <future> <map> <memory> <optional> <set>
   <sstream> <string> <string_view> <unordered_map> <unordered_set> <variant> <vector>)
 set(kahuna_headers_api ${kahuna_headers_std} ${PROJECT_SOURCE_DIR}/core/api/operation.hpp)

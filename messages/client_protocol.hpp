@@ -307,6 +307,8 @@ struct replica_report {
   kv::verification_result verified{};
   kv::standby_state standby{};
   std::uint64_t standby_lag_ms = 0;  // from the leader: the age of `standby.reached`
+  std::uint64_t promise_age_ms = 0;  // of the oldest promise whose outcome it does not know
+  partition_id promise_anchor{};     // of that promise
 
   friend bool operator==(const replica_report&, const replica_report&) = default;
 
@@ -315,6 +317,7 @@ struct replica_report {
     archive& partition& role& term& commit_index& applied_index& description;
     if (class_version >= 1) archive& mode& backups;
     if (class_version >= 2) archive& digest& verified& standby& standby_lag_ms;
+    if (class_version >= 3) archive& promise_age_ms& promise_anchor;
   }
 };
 
@@ -409,7 +412,7 @@ BOOST_CLASS_VERSION(kahuna::messages::hello, 1)
 BOOST_CLASS_VERSION(kahuna::messages::welcome, 1)
 BOOST_CLASS_VERSION(kahuna::messages::map_news, 1)
 BOOST_CLASS_VERSION(kahuna::messages::client_request, 2)
-BOOST_CLASS_VERSION(kahuna::messages::replica_report, 2)
+BOOST_CLASS_VERSION(kahuna::messages::replica_report, 3)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 1)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 3)
 BOOST_CLASS_VERSION(kahuna::messages::node_condition, 3)
@@ -421,7 +424,7 @@ inline constexpr std::array<growth, 2> growths_of<welcome>{{{1, 0}, {5, 1}}};
 template <>
 inline constexpr std::array<growth, 3> growths_of<client_request>{{{1, 0}, {5, 1}, {7, 2}}};
 template <>
-inline constexpr std::array<growth, 3> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}}};
+inline constexpr std::array<growth, 4> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}, {8, 3}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<cluster_request>{{{1, 0}, {6, 1}}};
 template <>

@@ -70,6 +70,9 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.options.ephemeral_budget = ephemeral_budget;
   settings.manager.options = {id, routing::slices_of(member.newest)};
   settings.manager.options.may_commit_jointly = true;
+  // Nodes that are far apart have a longer election timeout, and their transactions take longer.
+  auto& grace = settings.manager.options.grace;
+  grace = std::max(grace, settings.raft.options.election_timeout * 5 / 3);
   settings.manager.options.bounds = settings.options.bounds;
   settings.manager.options.written_bytes_max = settings.options.bounds.transaction_bytes_max();
   settings.manager.options.answered_bytes_max = settings.options.bounds.transaction_bytes_max();

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "actors/fatal.hpp"
@@ -20,12 +21,33 @@ namespace {
 
 // --- news ---------------------------------------------------------------------------------------------------------
 
+// Of a request that will not be answered by the partition or node that it was given to. A write may still come to be applied.
+void answer_lost(gateway_pointer self, const gateway_requests::unanswered& lost, errc of_read, const char* why) {
+  // Locks and steps of transactions may be asked for again, and are answered like reads.
+  if (!lost.is_write) note_unknown(self->state, lost.token);
+  answer(self, lost.token, error{lost.is_write ? errc::leadership_lost : of_read, why});
+}
+
+// A former leader whose machine has died refuses nothing, so what was forwarded to it is refused here. An ephemeral write is not
+// repeated at another leader, so only its answer can help.
 void take_leaders(gateway_pointer self, const leaders_changed& news) {
   auto& state = self->state;
+  std::map<partition_id, node_id> successors;
+  for (const auto& entry : news.partitions)
+    if (entry.leader != no_node && entry.leader != state.routes.leaders().at(entry.partition.value).leader)
+      successors.emplace(entry.partition, entry.leader);
   state.routes.take(news);
   const messages::leaders body{news.partitions};
   for (const auto& [number, connection] : state.connections->all())
     if (connection->is_client()) state.connections->send(*connection, messages::frame_kind::leaders, body);
+  if (successors.empty()) return;
+  const auto is_astray = [&](const gateway_request& request) {
+    const auto successor = successors.find(request.partition);
+    return successor != successors.end() && request.forwarded_to != no_node && request.forwarded_to != successor->second &&
+           !(request.is_write && request.space == kv::durability::ephemeral);
+  };
+  for (const auto& request : state.requests->those(is_astray))
+    answer_lost(self, request, errc::not_leader, "the partition has another leader now; retry");
 }
 
 // Clients hear of members that come and go, of a move, of the level, and of the replicas' places once these have settled. A node that was a member and
@@ -61,13 +83,6 @@ void take_map(gateway_pointer self, const map_changed& news) {
     if (auto* connection = connections.find(number)) connections.close(*connection, "has another node's certificate", "", now);
   for (const auto number : outdated)
     if (auto* connection = connections.find(number)) connections.close(*connection, "speaks an older format level", "", now);
-}
-
-// Of a request that will not be answered by the partition or node that it was given to. A write may still come to be applied.
-void answer_lost(gateway_pointer self, const gateway_requests::unanswered& lost, errc of_read, const char* why) {
-  // Locks and steps of transactions may be asked for again, and are answered like reads.
-  if (!lost.is_write) note_unknown(self->state, lost.token);
-  answer(self, lost.token, error{lost.is_write ? errc::leadership_lost : of_read, why});
 }
 
 // What waits for a replica that is gone is answered: its requester tries elsewhere.

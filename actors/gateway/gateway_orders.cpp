@@ -45,6 +45,8 @@ messages::cluster_reply cluster_reply_of(node_id self, const messages::cluster_r
     reply.replicas.back().verified = own->figures.verified;
     reply.replicas.back().standby = own->figures.standby;
     reply.replicas.back().standby_lag_ms = own->figures.standby_lag_ms;
+    reply.replicas.back().promise_age_ms = own->figures.promise_age_ms;
+    reply.replicas.back().promise_anchor = own->figures.promise_anchor;
   }
   reply.answered = answered;
   return reply;

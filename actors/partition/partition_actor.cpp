@@ -137,8 +137,7 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
   }
   state.moves->take_outputs(outputs, now_of(*self));
   deliver_moves(self);
-  if (const auto& ended = outputs.transactions; ended.committed != 0 || ended.given_up != 0)
-    state.settings.metrics->transactions_ended(ended.committed, ended.given_up);
+  if (outputs.transactions != kv::transaction_counts{}) state.settings.metrics->transactions_ended(outputs.transactions);
   if (!outputs.leaders.empty()) {
     post(self, state.cluster, leaders_changed{std::move(outputs.leaders)});
     if (state.is_fault_told) withdraw_leaderships(self);

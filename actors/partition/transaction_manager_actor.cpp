@@ -32,12 +32,6 @@ void step(self_pointer self, kv::manager_input input) {
   drain_after_mailbox<transaction_manager_message>(self, honour);
 }
 
-void report(transaction_manager_state& state) {
-  const auto committed = state.core->committed() - std::exchange(state.committed_reported, state.core->committed());
-  const auto aborted = state.core->aborted() - std::exchange(state.aborted_reported, state.core->aborted());
-  if (committed != 0 || aborted != 0) state.settings.metrics->transactions_ended(committed, aborted);
-}
-
 }  // namespace
 
 transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer self, transaction_manager_settings settings,
@@ -61,7 +55,7 @@ transaction_manager_handle::behavior_type transaction_manager_actor(self_pointer
       },
       [=](const node_tick&) {
         step(self, kv::manager_tick{});
-        report(self->state);
+        self->state.settings.metrics->transactions_ended(self->state.core->take_counts());
       },
       [=](const pause_ended&) {
         self->state.is_turn_sent = false;

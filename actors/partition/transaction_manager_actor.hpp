@@ -33,8 +33,6 @@ struct transaction_manager_state {
   gateway_handle gateway;
   bool is_drain_sent = false;
   bool is_turn_sent = false;
-  std::uint64_t committed_reported = 0;
-  std::uint64_t aborted_reported = 0;
 };
 
 transaction_manager_handle::behavior_type transaction_manager_actor(

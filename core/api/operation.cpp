@@ -144,6 +144,7 @@ std::size_t bytes_of(const std::vector<intended_write>& writes) {
 std::size_t bytes_of(const participant_reserve& r) {
   std::size_t bytes = 0;
   for (const auto& wanted : r.keys) bytes += sizeof wanted + wanted.key.size();
+  for (const auto& read : r.reads) bytes += sizeof read + read.key.size();
   return bytes;
 }
 
@@ -210,6 +211,7 @@ std::size_t payload_bytes(const operation_response& response) {
   if (const auto* verdict = std::get_if<vote>(answer)) {
     std::size_t bytes = 0;
     for (const auto& newest : verdict->reserved) bytes += newest ? bytes_of(*newest) : 0;
+    for (const auto& read : verdict->found) bytes += read.newest ? bytes_of(*read.newest) : 0;
     return bytes;
   }
   const auto* read = std::get_if<read_answer>(answer);

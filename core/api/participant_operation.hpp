@@ -24,6 +24,7 @@ namespace kahuna::kv {
 
 inline constexpr format_level format_level_of_reservations = 7;
 inline constexpr format_level format_level_of_follower_reads = 7;
+inline constexpr format_level format_level_of_queued_reservations = 8;
 
 // The newest version of a key when the transaction read it, live or not.
 struct observed_key {
@@ -132,12 +133,27 @@ struct participant_prepare {
   KAHUNA_FIELDS(participant_prepare, seen, writes)
 };
 
-// Locks, reads and promises persistent keys in one step, before the transaction's writes are known. The answer is a vote with the
-// keys' versions, or a no if a key is locked. The anchor logs no promise, because its commit validates. Repeated: an error.
-struct participant_reserve {
-  std::vector<wanted_lock> keys;
+// What the answer to a participant_reserve is worth. The numbers are on the wire: never change or reuse one.
+enum class reserve_mode : std::uint8_t {
+  promised = 0,     // a promise in the log protects the keys; the anchor logs none, because its commit validates
+  unconfirmed = 1,  // the versions may be outdated, and the client hears nothing of them before they are validated
+  confirmed = 2,    // the versions are current, as those of a participant_read
+};
 
-  KAHUNA_FIELDS(participant_reserve, keys)
+// Does several participant_reads in their order, and waits for each lock. The answer is a vote. It has the first reads' answers, up
+// to a limit of bytes; a promise that would exceed that limit is refused. Repeated: an error after a promise, else like the reads.
+struct participant_reserve {
+  std::vector<wanted_lock> keys{};  // from a coordinator of level 7, instead of `reads`
+  std::vector<participant_read> reads{};
+  reserve_mode mode = reserve_mode::promised;
+
+  friend bool operator==(const participant_reserve&, const participant_reserve&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & keys;
+    if (class_version >= 1) archive & reads & mode;
+  }
 };
 
 // The anchor's own part, and the decision: one entry that validates, writes, and records. Accepted only in the term that
@@ -243,8 +259,9 @@ struct participant_request {
   format_level level() const {
     if (std::holds_alternative<read_point_request>(body)) return format_level_of_follower_reads;
     const auto* outcome = std::get_if<participant_resolve>(&body);
-    if (std::holds_alternative<participant_reserve>(body) || (outcome != nullptr && !outcome->reserved_writes.empty()))
-      return format_level_of_reservations;
+    if (outcome != nullptr && !outcome->reserved_writes.empty()) return format_level_of_reservations;
+    if (const auto* reserve = std::get_if<participant_reserve>(&body))
+      return reserve->reads.empty() ? format_level_of_reservations : format_level_of_queued_reservations;
     const auto* page = std::get_if<participant_list>(&body);
     return page != nullptr ? page->list.level() : format_level_first;
   }
@@ -281,7 +298,8 @@ struct vote {
   timestamp prepared;                // lower bound of the transaction's commit timestamp
   std::uint64_t valid_until_ms = 0;  // the commit must come before this Unix time; 0: no bound
   bool is_lock_lost = false;         // reason of a no: a required lock is no longer held
-  std::vector<std::optional<kv::version>> reserved{};  // the newest versions of reserved keys, judged at `prepared`
+  std::vector<std::optional<kv::version>> reserved{};  // for participant_reserve::keys: their newest versions, judged at `prepared`
+  std::vector<read_answer> found{};                    // for participant_reserve::reads
 
   friend bool operator==(const vote&, const vote&) = default;
 
@@ -290,6 +308,7 @@ struct vote {
     archive& is_yes& why& prepared& valid_until_ms;
     if (class_version >= 1) archive& is_lock_lost;
     if (class_version >= 2) archive& reserved;
+    if (class_version >= 3) archive& found;
   }
 };
 

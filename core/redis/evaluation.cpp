@@ -39,6 +39,20 @@ std::optional<error> validate(const kv::redis_step& step) {
   return error{errc::invalid_argument, "the step names other keys than its commands use; send the commands to the Redis port"};
 }
 
+std::size_t commands_before(const kv::redis_step& step, const std::function<bool(const kv::redis_key&)>& is_barred) {
+  if (step.commands.size() < 2) return 1;
+  const auto allowed = static_cast<std::size_t>(std::ranges::find_if(step.keys, is_barred) - step.keys.begin());
+  if (allowed == step.keys.size() || validate(step)) return step.commands.size();
+  std::vector<kv::redis_key> keys;
+  std::size_t count = 0;
+  for (const auto& command : step.commands) {
+    add_keys(*find_command(command.words[0]), command, keys);
+    if (keys.size() > allowed) break;
+    ++count;
+  }
+  return std::max<std::size_t>(count, 1);
+}
+
 evaluation::evaluation(kv::redis_step step, kv::limits bounds, std::size_t kept_bytes_max)
     : step_(std::move(step)), step_bytes_(kv::payload_bytes(step_)), kept_bytes_max_(kept_bytes_max), keys_(bounds) {}
 

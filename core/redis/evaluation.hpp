@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +22,9 @@ std::vector<kv::redis_key> keys_of(const kv::redis_step& step, const command_row
 
 // Refuses a step that no Redis port would send, as any native client can send one. Requires that it has passed kv::validate().
 std::optional<error> validate(const kv::redis_step& step);
+
+// Returns how many commands of a pipeline come before the first one with such a key, but at least 1. The step may be invalid.
+std::size_t commands_before(const kv::redis_step& step, const std::function<bool(const kv::redis_key&)>& is_barred);
 
 class evaluation {
  public:

@@ -45,7 +45,8 @@ BOOST_CLASS_VERSION(kahuna::kv::version, 1)
 BOOST_CLASS_VERSION(kahuna::kv::listed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::observed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
-BOOST_CLASS_VERSION(kahuna::kv::vote, 2)
+BOOST_CLASS_VERSION(kahuna::kv::vote, 3)
+BOOST_CLASS_VERSION(kahuna::kv::participant_reserve, 1)
 BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 3)
 BOOST_CLASS_VERSION(kahuna::kv::participant_commit, 1)
 BOOST_CLASS_VERSION(kahuna::kv::participant_resolve, 1)
@@ -98,10 +99,12 @@ inline constexpr std::array<growth, 3> growths_of<kv::write_batch>{{{1, 0}, {4, 
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::observed_key>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 3> growths_of<kv::vote>{{{1, 0}, {5, 1}, {7, 2}}};
+inline constexpr std::array<growth, 4> growths_of<kv::vote>{{{1, 0}, {5, 1}, {7, 2}, {8, 3}}};
 template <>
 inline constexpr std::array<growth, 4> growths_of<kv::transaction_status>{{{1, 0}, {5, 1}, {6, 2}, {7, 3}}};
 // Reservations, and reads at followers.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::participant_reserve>{{{7, 0}, {8, 1}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::participant_commit>{{{1, 0}, {7, 1}}};
 template <>

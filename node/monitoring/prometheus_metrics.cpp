@@ -184,6 +184,8 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
        [](const figures& f) { return f.pending_requests; });
   each("kahuna_transaction_promises", "Transactions that are prepared here and not decided.", MetricType::Gauge,
        [](const figures& f) { return f.promises; });
+  each("kahuna_oldest_promise_seconds", "The age of the oldest of those transactions, at the leader.", MetricType::Gauge,
+       [](const figures& f) { return static_cast<double>(f.promise_age_ms) / 1000; });
   each("kahuna_lock_holders", "Transactions that hold locks here or have promised.", MetricType::Gauge,
        [](const figures& f) { return f.lock_holders; });
   each("kahuna_lock_waiters", "Transactions and single writes that wait for a lock.", MetricType::Gauge,
@@ -321,6 +323,9 @@ prometheus_metrics::prometheus_metrics() {
   auto& transactions = BuildCounter().Name("kahuna_transactions_total").Help("Transactions that this node coordinated to their end.").Register(registry_);
   transactions_committed_ = &transactions.Add({{"result", "committed"}});
   transactions_aborted_ = &transactions.Add({{"result", "aborted"}});
+  auto& commits = BuildCounter().Name("kahuna_commits_total").Help("Transactions that this node committed, by the protocol.").Register(registry_);
+  for (const auto* kind : kv::commit_kind_names) commits_.push_back(&commits.Add({{"kind", kind}}));
+  reservation_restarts_ = &BuildCounter().Name("kahuna_reservation_restarts_total").Help("Times that a transaction released its keys and queued for them again.").Register(registry_).Add({});
   leader_changes_ = &BuildCounter().Name("kahuna_leader_changes_total").Help("New leaders that this node heard of, over all partitions.").Register(registry_).Add({});
   auto& connections = BuildGauge().Name("kahuna_connections").Help("Accepted connections, by who is at the other end.").Register(registry_);
   auto& plain = BuildGauge().Name("kahuna_plain_connections").Help("Those of kahuna_connections that are not encrypted.").Register(registry_);
@@ -384,9 +389,14 @@ void prometheus_metrics::connection_closed(std::string_view reason) {
   connections_closed_->Add({{"reason", std::string(reason)}}).Increment();
 }
 
-void prometheus_metrics::transactions_ended(std::uint64_t committed, std::uint64_t aborted) {
-  transactions_committed_->Increment(static_cast<double>(committed));
-  transactions_aborted_->Increment(static_cast<double>(aborted));
+void prometheus_metrics::transactions_ended(const kv::transaction_counts& ended) {
+  for (std::size_t kind = 0; kind < commits_.size(); ++kind) {
+    if (ended.commits[kind] == 0) continue;
+    commits_[kind]->Increment(static_cast<double>(ended.commits[kind]));
+    transactions_committed_->Increment(static_cast<double>(ended.commits[kind]));
+  }
+  transactions_aborted_->Increment(static_cast<double>(ended.aborted));
+  reservation_restarts_->Increment(static_cast<double>(ended.restarts));
 }
 
 void prometheus_metrics::mailbox_seen(std::string_view actor, std::size_t waiting) {

@@ -75,7 +75,7 @@ class prometheus_metrics final : public actors::node_metrics {
   void connections(std::size_t clients, std::size_t nodes) override;
   void secured_connections(std::size_t clients, std::size_t nodes) override;
   void connection_closed(std::string_view reason) override;
-  void transactions_ended(std::uint64_t committed, std::uint64_t aborted) override;
+  void transactions_ended(const kv::transaction_counts& ended) override;
   void mailbox_seen(std::string_view actor, std::size_t waiting) override;
 
   // Called on the HTTP server's thread alone. `door` is a constant.
@@ -106,6 +106,8 @@ class prometheus_metrics final : public actors::node_metrics {
   prometheus::Counter* leader_changes_;
   prometheus::Counter* transactions_committed_;
   prometheus::Counter* transactions_aborted_;
+  std::vector<prometheus::Counter*> commits_;  // by kv::commit_kind
+  prometheus::Counter* reservation_restarts_;
   struct connection_gauges {
     prometheus::Gauge* all = nullptr;
     prometheus::Gauge* plain = nullptr;

@@ -227,7 +227,7 @@ CAF_TEST(a node that stops answers waiting requests at once) {
   CAF_CHECK_EQUAL(why.message, "this node is stopping; ask another");
 }
 
-CAF_TEST(forwarded requests are answered at once if the connection for their answers breaks but not if it is renewed) {
+CAF_TEST(forwarded requests are answered at once if their leader changes or their connection breaks but not if it is renewed) {
   constexpr node_id n2{2};
   gateway_settings settings;
   settings.map = routing::form_cluster({{"n1", "127.0.0.1:1"}, {"n2", "127.0.0.1:2"}}, 1, 1);
@@ -281,6 +281,17 @@ CAF_TEST(forwarded requests are answered at once if the connection for their ans
   forward(++sequence, kv::set_request{.key = "k", .value = "v"});
   leader.reset();
   CAF_CHECK(failure(*client, sequence).code == errc::leadership_lost);
+
+  leader = dial();
+  const auto ephemeral = forward(++sequence, kv::set_request{.key = "k", .value = "v", .space = kv::durability::ephemeral});
+  forward(++sequence, kv::get_request{.key = "k"});
+  post(gateway, leaders_changed{{{partition_id{0}, term_id{2}, n1}}});
+  CAF_CHECK_EQUAL(failure(*client, sequence).message, "the partition has another leader now; retry");
+  // No other leader takes the ephemeral write, so it still gets its answer.
+  CAF_REQUIRE(
+      leader->say(messages::frame_kind::forwarded_replies, messages::forwarded_replies{{}, {{ephemeral, kv::set_response{}}}}));
+  const auto reply = client->receive(timeout);
+  CAF_CHECK(reply && std::holds_alternative<kv::set_response>(reply->response));
 }
 
 CAF_TEST(a waiting request ends when its user loses the right to it) {

@@ -55,7 +55,8 @@ std::vector<kv::operation> transaction_operations() {
            kv::participant_list{{.bucket = "b"}, kv::lock_demand::shared}, kv::participant_validate{seen},
            kv::participant_prepare{seen, writes},
            kv::participant_commit{seen, writes, timestamp{9}, 5000, {partition_id{1}, partition_id{300}}},
-           kv::participant_resolve{timestamp{9}, writes}, kv::participant_reserve{{{.key = "k"}}}, kv::read_point_request{node_id{2}, partition_id{1}, term_id{3}}, kv::participant_lookup{}, kv::participant_forget{},
+           kv::participant_resolve{timestamp{9}, writes}, kv::participant_reserve{{{.key = "k"}}},
+           kv::participant_reserve{.reads = {{.key = "k"}}, .mode = kv::reserve_mode::unconfirmed}, kv::read_point_request{node_id{2}, partition_id{1}, term_id{3}}, kv::participant_lookup{}, kv::participant_forget{},
            kv::transaction_query{true, true, kv::wait_order::in_order, false}, kv::participant_stop_waiting{}})
     all.push_back(kv::participant_request{partition_id{3}, id, term_id{6}, partition_id{4}, 6000, body});
   return all;

@@ -396,6 +396,11 @@ partition_core::figures partition_core::look() const {
   f.pending_requests = pending_requests();
   f.window_clients = window().clients();
   f.promises = transactions_.prepared().size();
+  for (const auto& [id, promise] : transactions_.prepared())
+    if (has_begun_serving_ && unix_ms(promise.prepared) + f.promise_age_ms < unix_ms(clock_.last())) {
+      f.promise_age_ms = unix_ms(clock_.last()) - unix_ms(promise.prepared);
+      f.promise_anchor = promise.anchor;
+    }
   f.lock_waiters = participant_.lock_waiters();
   f.lock_holders = participant_.holders();
   f.takes_data = room_.takes_data;

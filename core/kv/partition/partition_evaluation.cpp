@@ -147,6 +147,7 @@ void partition_core::hand_to_manager(partition_request request) {
     request.clock_lag_ms = clock_lag_ms(request.issued_at, stamp_);
   else
     allow_for_paused_clock(request.op, request.issued_at, stamp_);
+  request.level = store_.level();
   ready_.manager.requests.push_back(std::move(request));
 }
 

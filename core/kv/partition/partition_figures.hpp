@@ -19,7 +19,9 @@ struct partition_figures {
   std::size_t cache_bytes = 0;
   std::size_t pending_requests = 0;
   std::size_t window_clients = 0;
-  std::size_t promises = 0;      // of transactions that are prepared here and not decided
+  std::size_t promises = 0;          // of transactions that are prepared here and not decided
+  std::uint64_t promise_age_ms = 0;  // of the oldest of them; known to the leader
+  partition_id promise_anchor{};
   std::size_t lock_holders = 0;  // transactions that hold locks or have promised
   std::size_t lock_waiters = 0;  // transactions and single writes that wait for one of them
   bool takes_data = true;        // the disks have room for more

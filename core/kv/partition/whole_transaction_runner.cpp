@@ -9,6 +9,7 @@
 #include "core/kv/partition/partition_core.hpp"
 #include "core/kv/txn/kept_answer.hpp"
 #include "core/kv/txn/whole_transaction.hpp"
+#include "core/redis/evaluation.hpp"
 
 namespace kahuna::kv {
 
@@ -53,10 +54,23 @@ bool whole_transaction_runner::run(partition_request request) {
   anchor->now_ = now_;
   anchor->expired_ms_ = 0;
   anchor->stamp_ = anchor->last_stamp();
+  request.commands_max = commands_to_run(*anchor, std::get<transaction_request>(request.op).step);
   if (try_to_run(*anchor, request)) return true;
   KAHUNA_SOMETIMES("transaction.whole_takes_locks");
   anchor->hand_to_manager(std::move(request));
   return true;
+}
+
+// A pipeline is no transaction, so it ends before a command that would need another log, or would wait for a lock.
+std::size_t whole_transaction_runner::commands_to_run(const partition_core& anchor, const transaction_step& step) const {
+  const auto* pipeline = std::get_if<redis_step>(&step);
+  const auto& slices = anchor.options_.slices;
+  if (pipeline == nullptr || !pipeline->is_pipeline || !slices) return redis_commands_max;
+  return redis::commands_before(*pipeline, [&](const redis_key& named) {
+    auto* core = find_(routing::partition_of_key(*slices, named.key));
+    return core == nullptr ||
+           (!core->participant_.is_idle() && named.space == durability::persistent && !core->participant_.is_free({named.key}));
+  });
 }
 
 bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_request& request) {
@@ -65,15 +79,15 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
   if (request.waits >= runner_waits_max || payload_bytes(request.op) > runner_bytes_max ||
       (text != nullptr && text->text.size() > runner_text_bytes_max))
     return false;
-  whole_transaction whole(step, {anchor.options_.bounds}, clock_lag_ms(request.issued_at, anchor.last_stamp()));
+  whole_transaction whole(step, {.bounds = anchor.options_.bounds, .commands_max = request.commands_max},
+                          clock_lag_ms(request.issued_at, anchor.last_stamp()));
   working_set keys;
   parts all;
   if (whole.has_ended() || !find_parts(anchor, whole, keys, all)) return false;
   if (std::ranges::any_of(all, [](const auto& part) { return part.second == nullptr; })) {
-    // A required lock is validated by its token, which a reservation does not know.
+    // A required lock is validated by its token, which a promise before the evaluation does not know.
     const auto is_lock = [](const auto& named) { return is_lock_key(named.first.second); };
-    request.may_reserve =
-        whole.may_write() && std::ranges::none_of(keys.keys, is_lock) && anchor.store_.level() >= format_level_of_reservations;
+    request.may_promise = whole.may_write() && std::ranges::none_of(keys.keys, is_lock);
     return false;
   }
   all.emplace(anchor.id_, &anchor);
@@ -112,7 +126,10 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
   if (payload_bytes(answer) > runner_bytes_max) return false;
 
   KAHUNA_SOMETIMES("transaction.run_in_one_request");
-  ++(std::holds_alternative<error>(answer) || is_refusal(answer) ? ended_.given_up : ended_.committed);
+  if (std::holds_alternative<error>(answer) || is_refusal(answer))
+    ++ended_.aborted;
+  else
+    ended_.add(commit_kind::without_locks);
   for (const auto& [partition, core] : all) core->next_stamp(stamp - 1);
   if (!whole.may_write() && (found == reading::applied || KAHUNA_PLANTED("transaction.one_request_answers_early"))) {
     anchor.answer_when_certain(0, request.origin, with_commit_stamp(std::move(answer), stamp), now_);

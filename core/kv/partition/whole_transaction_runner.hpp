@@ -19,6 +19,7 @@
 #include <set>
 
 #include "core/kv/txn/partition_request.hpp"
+#include "core/kv/txn/transaction_counts.hpp"
 
 namespace kahuna::kv {
 
@@ -45,17 +46,14 @@ class whole_transaction_runner {
   // Returns the partitions whose open batches have to be proposed as one entry.
   std::set<partition_id> take_written();
 
-  struct tally {
-    std::uint64_t committed = 0;
-    std::uint64_t given_up = 0;  // refused, thrown, rolled back or failed
-  };
-  const tally& ended() const { return ended_; }
+  const transaction_counts& ended() const { return ended_; }
 
  private:
   using parts = std::map<partition_id, partition_core*>;
 
   // False: the manager has to run it, and nothing was done.
   bool try_to_run(partition_core& anchor, partition_request& request);
+  std::size_t commands_to_run(const partition_core& anchor, const transaction_step& step) const;
   bool find_parts(const partition_core& anchor, const whole_transaction& whole, working_set& keys, parts& all) const;
   bool pass_others(partition_request& request, const working_set& keys, const parts& all) const;
   enum class reading : std::uint8_t { applied, needs_entry, unfit };
@@ -69,7 +67,7 @@ class whole_transaction_runner {
   std::size_t work_ = 0;
   std::set<partition_id> written_;
   std::size_t written_bytes_ = 0;
-  tally ended_;
+  transaction_counts ended_;
 };
 
 }  // namespace kahuna::kv

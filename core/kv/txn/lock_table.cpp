@@ -274,9 +274,9 @@ bool lock_table::waits_for_older(const transaction_id& owner) const {
   return false;
 }
 
-bool lock_table::is_waiting(const transaction_id& owner) const {
+std::string_view lock_table::awaited_by(const transaction_id& owner) const {
   const auto found = owners_.find(owner);
-  return found != owners_.end() && found->second.waits_for.has_value();
+  return found != owners_.end() && found->second.waits_for ? std::string_view(*found->second.waits_for) : std::string_view();
 }
 
 std::string lock_table::describe() const {

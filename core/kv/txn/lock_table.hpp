@@ -73,7 +73,9 @@ class lock_table {
   // Resources and modes.
   std::vector<std::pair<std::string, lock_mode>> held_by(const transaction_id& owner) const;
   bool is_promised(const transaction_id& owner) const;
-  bool is_waiting(const transaction_id& owner) const;
+  bool is_waiting(const transaction_id& owner) const { return !awaited_by(owner).empty(); }
+  // Returns the resource that the owner waits for; empty: none.
+  std::string_view awaited_by(const transaction_id& owner) const;
   bool has(const transaction_id& owner) const { return owners_.contains(owner); }
   bool is_empty() const { return owners_.empty(); }
   std::size_t owners() const { return owners_.size(); }

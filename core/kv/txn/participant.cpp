@@ -52,6 +52,9 @@ wait_order order_of(const operation& op) {
   const auto* asked = std::get_if<participant_request>(&op);
   if (asked == nullptr) return wait_order::first;
   const auto* read = std::get_if<participant_read>(&asked->body);
+  // All reads of one request have the same order.
+  if (const auto* several = std::get_if<participant_reserve>(&asked->body); several != nullptr && !several->reads.empty())
+    read = &several->reads.front();
   return read != nullptr ? read->order : wait_order::out_of_order;
 }
 
@@ -74,7 +77,7 @@ void participant::begin(instant now) {
   for (const auto& [id, prepared] : replicated_.prepared()) {
     // Its coordinator may have gone with the leader that promised: it is asked about as soon as somebody waits.
     if (KAHUNA_PLANTED("transaction.promises_not_restored")) continue;
-    known_transactions_[id] = {prepared.term, prepared.anchor, prepared.deadline_ms, now, {}};
+    known_transactions_[id] = {prepared.term, prepared.anchor, prepared.deadline_ms, now, {}, prepared.is_reservation};
     for (const auto& key : prepared.read_keys)
       locks_.restore(id, resource_of_key(durability::persistent, key), txn::lock_mode::shared);
     for (const auto& bucket : prepared.read_buckets)
@@ -382,30 +385,31 @@ std::vector<participant::due_request> participant::take_due(proposal_number appl
 // knows which of the two a write waits for.
 wait_order participant::order_of_wait(const operation& op, const txn::transaction_id& owner) const {
   const auto order = order_of(op);
-  const auto* read = order == wait_order::in_order ? std::get_if<participant_read>(&std::get<participant_request>(op).body) : nullptr;
-  if (read != nullptr && read->lock == lock_demand::exclusive) {
-    const auto bucket = resource_of_bucket_of(read->space, read->key);
-    const auto keys = resource_of_key(read->space, std::string(routing::bucket_of(read->key)) + '/');
-    const auto is_its_key = [&](const auto& held) { return held.first.starts_with(keys); };
-    if (!bucket.empty() && !locks_.holds(owner, bucket) && std::ranges::any_of(locks_.held_by(owner), is_its_key))
-      return wait_order::out_of_order;
-  }
-  return order == wait_order::first && !is_single_operation(owner) && locks_.holds_any(owner) ? wait_order::in_order : order;
+  if (order == wait_order::out_of_order || is_single_operation(owner) || !locks_.holds_any(owner)) return order;
+  const auto keys = key_resources_in(locks_.awaited_by(owner));
+  const auto is_its_key = [&](const auto& held) { return held.first.starts_with(keys); };
+  return !keys.empty() && std::ranges::any_of(locks_.held_by(owner), is_its_key) ? wait_order::out_of_order : wait_order::in_order;
+}
+
+// Whether the transaction has promised, and waits for no lock anywhere.
+bool participant::is_past_waiting(const txn::transaction_id& id) const {
+  const auto known = known_transactions_.find(id);
+  return locks_.is_promised(id) && (known == known_transactions_.end() || !known->second.is_reservation);
 }
 
 // Of a wait that has just begun: a circle is to be broken at once. One that is not known is a single operation, which is over in a
-// moment; one that has promised waits for nobody.
+// moment. A reservation gives way only to older transactions.
 void participant::tell(const txn::transaction_id& id, transaction_query what) {
   const auto known = known_transactions_.find(id);
-  if (known != known_transactions_.end() && !locks_.is_promised(id))
-    host_.ask({id, known->second.term, known->second.anchor, what});
+  if (known == known_transactions_.end() || is_past_waiting(id) || (known->second.is_reservation && !what.is_wound)) return;
+  host_.ask({id, known->second.term, known->second.anchor, what});
 }
 
 void participant::tell_if_stuck(parked_request& waiter) {
   const auto& op = waiter.request.op;
   if (waiter.is_told_stuck || order_of_wait(op, *waiter.owner) != wait_order::out_of_order || !locks_.waits_for_older(*waiter.owner)) return;
   waiter.is_told_stuck = true;
-  tell(*waiter.owner, {.order = order_of(op), .is_stuck = true});
+  tell(*waiter.owner, {.order = std::min(order_of(op), wait_order::in_order), .is_stuck = true});
 }
 
 // The remaining waiters now wait for another transaction, which can close a cycle as a new wait does.
@@ -462,7 +466,7 @@ void participant::sweep(std::uint64_t now_ms, instant now) {
       const auto order = order_of_wait(parked.request.op, owner);
       for (const auto& blocker : locks_.blockers_of(owner)) {
         auto& asked = to_ask[blocker];
-        if (!locks_.is_promised(blocker)) note_waiter(asked, order, owner < blocker);
+        if (!is_past_waiting(blocker)) note_waiter(asked, order, owner < blocker);
       }
       if (order == wait_order::out_of_order && locks_.waits_for_older(owner)) to_ask[owner].is_stuck = true;
     }

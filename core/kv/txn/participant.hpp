@@ -148,10 +148,11 @@ class participant {
     std::uint64_t deadline_ms = 0;
     instant since{};
     instant asked_at{};
+    bool is_reservation = false;               // it may wait for locks elsewhere after its promise
     std::set<std::string> read_for_writing{};  // requested for reading, but held exclusively (upgrade_memory.hpp)
   };
 
-  // --- participant_requests.cpp
+  // --- participant_reads.cpp and participant_requests.cpp
   void evaluate(const partition_request& request, const participant_request& asked, const participant_read& body, instant now);
   void evaluate(const partition_request& request, const participant_request& asked, const participant_list& body, instant now);
   void evaluate(const partition_request& request, const participant_request& asked, const participant_validate& body,
@@ -173,6 +174,13 @@ class participant {
                 instant now);
   void evaluate(const partition_request& request, const participant_request& asked, const read_point_request& body,
                 instant now);
+  // Returns the answer without the version; nullopt: the request waits. `may_guess`: whether the key may be written later.
+  std::optional<read_answer> lock_for(const partition_request& request, const participant_request& asked,
+                                      const participant_read& read, bool may_guess, instant now);
+  // Adds the version, and returns the proposal that it rests on.
+  result<proposal_number> read_into(read_answer& found, const participant_read& read);
+  void promise_reserved(const partition_request& request, const participant_request& asked,
+                        const std::vector<participant_read>& reads, vote verdict);
   void propose_promise(const partition_request& request, prepared_transaction promise, vote verdict);
   // Returns in words what has changed since it was read; nullopt: nothing.
   result<std::optional<std::string>> find_change(const observation& seen, timestamp stamp, vote& out,
@@ -206,6 +214,7 @@ class participant {
   void refuse_parked(parked_request& parked, error why);
   // Makes the requests that wait for its outcome due, and frees what it held.
   void transaction_ended(const txn::transaction_id& id);
+  bool is_past_waiting(const txn::transaction_id& id) const;
   void tell(const txn::transaction_id& id, transaction_query what);
   void tell_if_stuck(parked_request& waiter);
   void tell_of_new_holder(const txn::transaction_id& holder, wait_order order, const std::string& resource);

@@ -136,42 +136,6 @@ bool participant::is_for_upgrade(const txn::transaction_id& id, const std::strin
   return guessed.contains(bucket);
 }
 
-void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_read& body,
-                           instant now) {
-  const auto resource = resource_of_key(body.space, body.key);
-  auto lock = body.lock;
-  bool holds_bucket = false;
-  if (lock == lock_demand::none) {
-    if (const auto writer = locks_.promised_writer(resource, asked.id)) return await_outcome(*writer, request, now);
-  } else {
-    known_transactions_.try_emplace(asked.id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now, {}});
-    const auto bucket = resource_of_bucket_of(body.space, body.key);
-    if (body.is_bucket) {
-      const auto mode = lock == lock_demand::exclusive ? txn::lock_mode::exclusive : txn::lock_mode::shared;
-      if (acquire(request, asked.id, bucket, mode, now)) host_.reply_now(request.origin, participant_response(read_answer{}));
-      return;
-    }
-    // Readers that were granted the shared lock together would wait for each other.
-    if (lock == lock_demand::shared && upgraded_.has(resource, now) && !locks_.holds_only(asked.id, resource, txn::lock_mode::shared)) {
-      lock = lock_demand::exclusive;
-      known_transactions_.at(asked.id).read_for_writing.insert(resource);
-    }
-    holds_bucket = lock == lock_demand::exclusive && is_for_upgrade(asked.id, bucket, now);
-    if (holds_bucket && !acquire(request, asked.id, bucket, txn::lock_mode::exclusive, now)) return;
-    const bool has_lock = lock == lock_demand::exclusive
-                              ? acquire_for_write(request, asked.id, body.space, body.key, now)
-                              : acquire(request, asked.id, resource, txn::lock_mode::shared, now);
-    if (!has_lock) return;
-  }
-  if (body.space == durability::persistent)
-    if (const auto reader = reader_past_expiry(body.key, asked.id)) return await_outcome(*reader, request, now);
-  auto current = host_.keys_of(body.space).written(body.key);
-  if (!current) return host_.reply_now(request.origin, current.error());
-  const auto now_ms = unix_ms(host_.stamp());
-  if (body.space == durability::persistent) host_.note_expiry(passed_expiry_ms(current->newest, now_ms));
-  host_.answer_when_certain(current->rests_on, request.origin, read_answer{std::move(current->newest), now_ms, lock, holds_bucket}, now);
-}
-
 void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_list& body,
                            instant now) {
   const auto& wanted = body.list;

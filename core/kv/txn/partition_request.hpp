@@ -34,7 +34,9 @@ struct partition_request : request_identity {
   // Of a whole transaction, set by the partition.
   std::int64_t clock_lag_ms = 0;  // see paused_clock.hpp
   std::uint32_t waits = 0;        // how often it was tried in one turn, and met another transaction
-  bool may_reserve = false;       // only the logs of its keys have kept it from running in one turn
+  bool may_promise = false;       // only the logs of its keys have kept it from running in one turn
+  std::size_t commands_max = redis_commands_max;  // a pipeline ends after so many
+  format_level level = format_level_first;        // the cluster's; set for every step of a transaction
   // Of a read that a follower may answer. The last two are set from the leader's read_point.
   bool is_for_follower = false;
   log_index read_index{};

@@ -3,7 +3,7 @@
 //   nothing written          validate at every partition that was read, in one round; holds and records nothing
 //   all at the anchor        one entry at the anchor
 //   all in one log           one entry with the parts of all
-//   keys are reserved        one entry at the anchor, which also has the writes of the others
+//   keys are promised        one entry at the anchor, which also has the writes of the others
 //   otherwise                promises of all others at once, each replicated; then one entry at the anchor, which checks and writes its
 //                            own part and records the decision: the commit point. The client is answered; the others are told afterwards.
 #include <algorithm>
@@ -58,13 +58,19 @@ std::set<partition_id> transaction_manager_core::participants_of(const transacti
   return all;
 }
 
+std::vector<intended_write> transaction_manager_core::writes_at(partition_id partition, const std::vector<intended_write>& all) const {
+  std::vector<intended_write> own;
+  std::ranges::copy_if(all, std::back_inserter(own), [&](const auto& write) { return routing::partition_of_key(options_.slices, write.key) == partition; });
+  return own;
+}
+
 void transaction_manager_core::start_commit(transaction& t) {
-  if (t.reservation) return send_commit(t);
+  if (t.is_promising) return send_commit(t);
   const auto all = participants_of(t);
   // What was refused is told if what it was judged by proves to be so, as where nothing was to be written.
   const bool has_writes = !t.refusal && t.has_writes();
   const bool is_writing = has_writes || !t.commit_identity.receipt.empty();
-  if (all.empty() && !is_writing) return finish_committed(t, stamp_, {});
+  if (all.empty() && !is_writing) return finish_committed(t, commit_kind::read_only, stamp_, {});
 
   t.in = is_writing ? phase::preparing : phase::validating;
   const bool has_others = all.size() > all.count(options_.self);
@@ -120,7 +126,7 @@ void transaction_manager_core::took_vote(transaction& t, const call& asked, cons
     // Each partition judges expiry by its own clock, and repeated reads were judged by the one here.
     if (t.valid_until_ms != 0 && t.valid_until_ms <= unix_ms(stamp_)) return abort(t, "a key that it read has expired");
     if (t.refusal) return refuse(t);
-    return finish_committed(t, t.voted, {});
+    return finish_committed(t, commit_kind::read_only, t.voted, {});
   }
   send_commit(t);
 }
@@ -133,7 +139,7 @@ void transaction_manager_core::send_commit(transaction& t) {
   others.erase(options_.self);
   call c(purpose::commit, t.header.id, options_.self, std::max(t.deadline, now_ + release_patience));
   participant_commit commit{observed_at(t, options_.self), t.written_at(options_.self), t.voted, t.valid_until_ms, {others.begin(), others.end()}};
-  if (t.reservation && !KAHUNA_PLANTED("transaction.reserved_writes_not_logged"))
+  if (t.is_promising && !KAHUNA_PLANTED("transaction.reserved_writes_not_logged"))
     for (const auto partition : others) std::ranges::move(t.written_at(partition), std::back_inserter(commit.reserved_writes));
   c.op = about(t, options_.self, std::move(commit));
   c.identity = t.commit_identity;
@@ -161,25 +167,28 @@ void transaction_manager_core::took_decision(transaction& t, const transaction_s
   // The entry has ended it everywhere.
   if (is_joint) {
     t.touched.clear();
-    return finish_committed(t, status.committed, {});
+    return finish_committed(t, commit_kind::one_log, status.committed, {});
   }
   auto others = participants_of(t);
   others.erase(options_.self);
-  finish_committed(t, status.committed, {others.begin(), others.end()});
+  const auto kind = others.empty() ? commit_kind::one_partition : t.is_promising ? commit_kind::reserved : commit_kind::two_phase;
+  finish_committed(t, kind, status.committed, {others.begin(), others.end()});
 }
 
 operation_response transaction_manager_core::repeated_commit(const request_identity& asked, const transaction_status& status) const {
   return asked.is_whole ? answer_in_receipt(options_.receipts, status.receipt, status.committed) : commit_response{status.committed, status.receipt};
 }
 
-void transaction_manager_core::finish_committed(transaction& t, timestamp committed, const std::vector<partition_id>& to_tell) {
-  const bool is_given_up = t.outcome && (std::holds_alternative<error>(*t.outcome) || is_refusal(*t.outcome));
-  ++(is_given_up ? aborted_ : committed_);
+void transaction_manager_core::finish_committed(transaction& t, commit_kind kind, timestamp committed, const std::vector<partition_id>& to_tell) {
+  if (t.outcome && (std::holds_alternative<error>(*t.outcome) || is_refusal(*t.outcome)))
+    ++counts_.aborted;
+  else
+    counts_.add(kind);
   KAHUNA_FAULT_POINT("transaction.decided");
   answer(t, t.outcome ? with_commit_stamp(std::move(*t.outcome), committed) : commit_response{committed});
   if (!to_tell.empty()) telling_[t.holder()] = {*term_, to_tell.size()};
   for (const auto partition : to_tell)
-    resolve(t.holder(), *term_, partition, committed, telling_patience, t.reservation ? t.written_at(partition) : std::vector<intended_write>());
+    resolve(t.holder(), *term_, partition, committed, telling_patience, t.is_promising ? t.written_at(partition) : std::vector<intended_write>());
   // Where it only locked there is nothing to be told but that it is over. The anchor's own locks went with the commit's entry.
   for (const auto partition : t.touched)
     if (std::find(to_tell.begin(), to_tell.end(), partition) == to_tell.end() &&
@@ -196,7 +205,7 @@ void transaction_manager_core::refuse(transaction& t) {
 // Nothing of it is decided, and nothing will be: what was promised is let go. `is_asked_for`: by its own client.
 void transaction_manager_core::abort(transaction& t, const std::string& why, bool is_asked_for, std::optional<operation_response> told) {
   KAHUNA_CHECK(t.in != phase::committing, describe());
-  ++aborted_;
+  ++counts_.aborted;
   KAHUNA_FAULT_POINT("transaction.aborted");
   if (!t.answer && is_commit(t.step)) {
     // Another leader of the anchor may have committed it, before steps that came late began it again here.

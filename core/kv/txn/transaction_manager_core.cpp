@@ -22,8 +22,6 @@ constexpr duration question_patience = std::chrono::seconds(5);
 // A commit that is refused for load is given up before its client's attempt ends: the client learns that nothing was applied.
 constexpr std::uint32_t overloaded_commits_max = 3;
 constexpr std::size_t finished_max = 100'000;
-// Replaces the grace where the transaction's client does nothing.
-constexpr duration idle_grace = std::chrono::milliseconds(100);
 // That it waits for an older one is said again while it does so; after so long without a word the older one has gone.
 constexpr duration stuck_for = std::chrono::milliseconds(400);
 
@@ -216,7 +214,6 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
 
   if (owner == transactions_.end() || asked.what == purpose::hurry) return;
   auto& t = owner->second;
-  if (asked.what == purpose::reserve) return took_reservation(t, asked, std::get_if<vote>(said));
   if (asked.what == purpose::commit) {
     if (status != nullptr) return took_decision(t, *status);
     // Refused before anything was proposed: it can be tried again. Anything else may have been proposed.
@@ -232,31 +229,42 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
     forget_transaction(t, {transaction_state::pending, {}, {}, now_ + finished_kept});
     return;
   }
-  if (failure != nullptr) {
-    if (repeat_later(token, asked, *failure)) return;
-    // To begin it again would not help: whoever asked is to hear why.
-    if (failure->code == errc::read_only) return abort(t, failure->message, false, response);
-    if (asked.what == purpose::vote || failure->code == errc::aborted || failure->code == errc::view_lost)
-      return abort(t, failure->message);
-    if (t.whole && asked.what == purpose::history && (failure->code == errc::invalid_argument || failure->code == errc::history_collected))
-      return take_read_of_whole(t, std::move(response));
-    if (is_commit(t.step)) {
-      // Its writes can't be made, and the next attempt of it must not find that they can.
-      const bool is_damaged = failure->code == errc::data_corrupted;
-      return abort(t, failure->message, false, is_damaged ? std::optional(response) : std::nullopt);
-    }
-    // The step can't be done; the transaction goes on.
-    auto why = *failure;
-    if (is_retryable(why.code)) why = {errc::unavailable, "partition " + std::to_string(asked.partition.value) + " can't be asked: " + why.message};
-    return answer(t, std::move(why));
-  }
+  if (failure != nullptr) return on_failure(t, token, asked, *failure);
   if (asked.what == purpose::history) return answer_read(t, std::move(response));
   if (said == nullptr) return answer(t, error{errc::internal, "a participant answered with another operation's answer"});
-  if (const auto* read = std::get_if<read_answer>(said); read != nullptr && asked.what == purpose::read) return took_read(t, asked, *read);
+  if (const auto* read = std::get_if<read_answer>(said); read != nullptr && asked.what == purpose::read) return took_reads(t, asked, {*read});
+  if (auto* verdict = std::get_if<vote>(std::get_if<participant_response>(&response)); verdict != nullptr && asked.what == purpose::read) {
+    if (!verdict->is_yes && t.is_promising) return restart(t, false);
+    t.voted = std::max(t.voted, verdict->prepared);
+    lower_expiry(t.valid_until_ms, verdict->valid_until_ms);
+    return took_reads(t, asked, std::move(verdict->found));
+  }
   if (auto* list = std::get_if<list_answer>(std::get_if<participant_response>(&response)); list != nullptr && asked.what == purpose::list)
     return took_list(t, asked, std::move(*list));
   if (const auto* verdict = std::get_if<vote>(said); verdict != nullptr && asked.what == purpose::vote) return took_vote(t, asked, *verdict);
   answer(t, error{errc::internal, "a participant answered with another operation's answer"});
+}
+
+void transaction_manager_core::on_failure(transaction& t, std::uint64_t token, const call& asked, const error& why) {
+  // It has given way to an older transaction. After any other failure, its promises would block readers while it repeats the request.
+  const bool has_given_way = why.code == errc::aborted;
+  if (asked.what == purpose::read && t.is_reserving && (has_given_way || t.is_promising))
+    return restart(t, has_given_way && t.is_promising);
+  if (repeat_later(token, asked, why)) return;
+  // To begin it again would not help: whoever asked is to hear why.
+  if (why.code == errc::read_only) return abort(t, why.message, false, why);
+  if (asked.what == purpose::vote || why.code == errc::aborted || why.code == errc::view_lost)
+    return abort(t, why.message);
+  if (t.whole && asked.what == purpose::history && (why.code == errc::invalid_argument || why.code == errc::history_collected))
+    return take_read_of_whole(t, why);
+  if (is_commit(t.step)) {
+    // Its writes can't be made, and the next attempt of it must not find that they can.
+    const bool is_damaged = why.code == errc::data_corrupted;
+    return abort(t, why.message, false, is_damaged ? std::optional<operation_response>(why) : std::nullopt);
+  }
+  // The step can't be done; the transaction goes on.
+  if (!is_retryable(why.code)) return answer(t, why);
+  answer(t, error{errc::unavailable, "partition " + std::to_string(asked.partition.value) + " can't be asked: " + why.message});
 }
 
 // --- being asked --------------------------------------------------------------------------------------------------
@@ -272,12 +280,8 @@ void transaction_manager_core::reply(std::uint64_t origin, operation_response re
 void transaction_manager_core::take_query(const partition_request& request) {
   const auto& asked = std::get<participant_request>(request.op);
   const auto& query = std::get<transaction_query>(asked.body);
-  if (hear_of_reservation(asked.id)) return reply(request.origin, participant_response(transaction_status{}));
-  const auto found = transactions_.find(asked.id);
-  if (found != transactions_.end() && asked.term == *term_) {
-    hear_of(found->second, query);
-    if (transactions_.contains(asked.id)) return reply(request.origin, participant_response(transaction_status{}));
-  }
+  if (auto* t = find_holder(asked.id, asked.term)) hear_of(*t, query);
+  if (find_holder(asked.id, asked.term) != nullptr) return reply(request.origin, participant_response(transaction_status{}));
   look_up(asked.id, asked.term, request.origin, std::nullopt);
 }
 
@@ -285,20 +289,23 @@ void transaction_manager_core::take_query(const partition_request& request) {
 // a waste: mostly it is done in a moment, and of many that want the same key only the oldest would ever get anywhere. But nobody may
 // wait in a circle. Every circle has one in it that waits out of order, and somebody who waits for that one. If it waits for an older
 // one, it is stuck, and wanted: it is aborted. If it waits for a younger one, that one, which waits too, is told not to.
+// A reservation is never stuck, since it queues by its age at all partitions at once. It stops waiting for any older one instead.
 void transaction_manager_core::hear_of(transaction& t, const transaction_query& news) {
   if (t.in == phase::committing) return;
-  constexpr std::string_view why = "an older transaction needs what it holds";
   const bool is_waiting = t.in == phase::active && !t.answer;
+  const bool may_restart = t.is_promising || (t.is_reserving && t.missing != 0);
   t.is_wanted = t.is_wanted || news.is_wanted;
   // The news may be of an earlier wait. If it is of one in order, that is for a bucket (participant::order_of_wait).
-  if (news.is_stuck && is_waiting && (t.order == wait_order::out_of_order || news.order == wait_order::in_order)) t.stuck_at = now_;
+  if (news.is_stuck && is_waiting && !t.is_reserving && (t.order == wait_order::out_of_order || news.order == wait_order::in_order)) t.stuck_at = now_;
   const bool is_stuck = is_waiting && t.stuck_at && now_ - *t.stuck_at < stuck_for;
   if (t.is_wanted && is_stuck) return abort(t, "it would wait for another transaction that waits for it");
-  if (!news.is_wound) return;
+  // Promises block readers too, so they are not kept for long while another partition is silent or a script runs.
+  if (!news.is_wound && !t.is_promising) return;
   if (!t.wounded_at) t.wounded_at = now_;
-  const bool is_idle = t.answer && now_ - t.answered_at >= idle_grace;
-  if (is_idle || now_ - *t.wounded_at >= grace) return abort(t, std::string(why));
-  if (news.order != wait_order::out_of_order) return;
+  const bool is_idle = t.answer && now_ - t.answered_at >= options_.grace / 5;
+  if (is_idle || now_ - *t.wounded_at >= options_.grace)
+    return may_restart ? restart(t, false) : abort(t, "an older transaction needs what it holds");
+  if (!news.is_wound || (news.order != wait_order::out_of_order && !may_restart)) return;
   t.must_not_wait = true;
   std::vector<partition_id> asked;
   for (const auto token : t.calls)
@@ -316,9 +323,7 @@ void transaction_manager_core::hurry(transaction& t, partition_id partition) {
 
 // On the partition's behalf. One that is anchored here is asked like any other, but without a way.
 void transaction_manager_core::take_question(const manager_news::question& question) {
-  if (hear_of_reservation(question.id)) return;
-  if (question.anchor == options_.self && question.term == *term_)
-    if (const auto found = transactions_.find(question.id); found != transactions_.end()) return hear_of(found->second, question.what);
+  if (auto* t = find_holder(question.id, question.term); t != nullptr && question.anchor == options_.self) return hear_of(*t, question.what);
   if (KAHUNA_PLANTED("transaction.resolved_without_asking"))
     return resolve(question.id, question.term, options_.self, timestamp{}, question_patience);
   const bool is_under_way = !questions_under_way_.insert(question.id).second;
@@ -382,8 +387,7 @@ std::string transaction_manager_core::describe() const {
     out << "term " << *term_;
   else
     out << "not leading";
-  out << " open " << transactions_.size() << " asked " << calls_.size() << " to be told " << telling_.size() << " committed "
-      << committed_ << " aborted " << aborted_;
+  out << " open " << transactions_.size() << " asked " << calls_.size() << " to be told " << telling_.size();
   return out.str();
 }
 

@@ -31,6 +31,7 @@
 #include "core/base/memory_claim.hpp"
 #include "core/base/prng.hpp"
 #include "core/kv/txn/partition_request.hpp"
+#include "core/kv/txn/transaction_counts.hpp"
 #include "core/kv/txn/whole_transaction.hpp"
 #include "core/routing/partition_map.hpp"
 
@@ -49,6 +50,8 @@ struct manager_options {
   std::shared_ptr<memory_budget> budget{};             // for what is kept, shared with the node's other managers; nullptr: none
   bool may_commit_jointly = false;                     // whoever drives it takes joint_commits
   limits bounds{};                                     // for the values that scripts compute
+  // A transaction that others wait for has so long to end. If its client does nothing, it has a fifth of that.
+  duration grace = std::chrono::milliseconds(500);
   receipt_codec receipts{};                            // needed for transactions in one request
 };
 
@@ -88,16 +91,13 @@ class transaction_manager_core {
 
   bool has_running_scripts() const { return !running_.empty(); }
   std::size_t open_transactions() const { return transactions_.size(); }
-  std::uint64_t committed() const { return committed_; }
-  std::uint64_t aborted() const { return aborted_; }
+  transaction_counts take_counts() { return std::exchange(counts_, {}); }
   void check_invariants() const;
   std::string describe() const;
 
  private:
   // A decision is told until it is confirmed: the participant's group may be without a quorum for long.
   static constexpr duration telling_patience = std::chrono::hours(24 * 365);
-  // A transaction that others wait for has so long to end.
-  static constexpr duration grace = std::chrono::milliseconds(500);
   // What became of a transaction is known here for so long at least.
   static constexpr duration finished_kept = std::chrono::seconds(10);
 
@@ -124,7 +124,8 @@ class transaction_manager_core {
     std::optional<operation_response> answer;
     request_identity commit_identity;  // of the client's request for a commit: under it the partition remembers the answer
 
-    // Keys that the step needs and that are not there yet. A line is asked for one after the other, all lines at the same time.
+    // Keys that the step needs and that are not there yet. All lines are asked for at the same time. A line has one request under
+    // way, for its next keys that are in one partition.
     std::vector<std::deque<participant_read>> lines;
     std::size_t missing = 0;  // in all lines, with those that are being asked for
     key_name last_wanted;     // the last of them all, in their order
@@ -137,6 +138,7 @@ class transaction_manager_core {
     std::optional<operation_response> outcome;
     std::size_t whole_bytes = 0;  // of either
     std::int64_t clock_lag_ms = 0;
+    std::size_t commands_max = 0;
 
     std::map<key_name, working_bucket> buckets;
     std::set<partition_id> touched;  // that may hold something of it
@@ -156,13 +158,16 @@ class transaction_manager_core {
     std::uint64_t valid_until_ms = 0;
     bool is_joint = false;  // its commit was asked of all partitions at once
 
-    // While it reserves its keys, partitions know it by another id. No late message can then affect a later attempt under locks.
+    bool may_batch = false;     // all nodes take several reads in one request
+    bool is_reserving = false;  // the step asks all partitions at once, and may release its keys and ask again
+    bool is_promising = false;  // they promise as they answer
+    // Each attempt to reserve has an id of its own at the partitions, so that no late message affects the next one.
     std::optional<txn::transaction_id> reservation;
     const txn::transaction_id& holder() const { return reservation ? *reservation : header.id; }
   };
 
   // Something asked of a partition and not answered yet; repeated until it is.
-  enum class purpose : std::uint8_t { read, list, history, reserve, vote, commit, resolve, lookup, question, hurry };
+  enum class purpose : std::uint8_t { read, list, history, vote, commit, resolve, lookup, question, hurry };
   struct call {
     call(purpose of_kind, const txn::transaction_id& of, partition_id to, instant until) : what(of_kind), id(of), partition(to), ends(until) {}
 
@@ -207,16 +212,10 @@ class transaction_manager_core {
   void hear_of(transaction& t, const transaction_query& news);
   void hurry(transaction& t, partition_id partition);
   void take_answer(std::uint64_t token, operation_response response);
+  void on_failure(transaction& t, std::uint64_t token, const call& asked, const error& why);
   void on_tick();
 
   void begin_step(transaction& t, partition_request& request);
-  void read_keys(transaction& t);
-  bool line_up(transaction& t);
-  static void line_up_buckets(transaction& t);
-  void ask_next(transaction& t, std::size_t line);
-  wait_order order_of(const transaction& t, const key_name& name) const;
-  void drop_reads(transaction& t);
-  static void note_locked(transaction& t, const key_name& name);
   void run(transaction& t);
   template <class Step>
   void run_step(transaction& t, const Step& step);
@@ -237,8 +236,6 @@ class transaction_manager_core {
   // Of one operation, whose key is there.
   template <class Request>
   result<step_answer> evaluate_in(transaction& t, const Request& request);
-  // Whether so many more keys and buckets may be touched; where not, the step was answered.
-  bool has_room(transaction& t, std::size_t more, std::size_t more_named_bytes);
   // What a step has written is taken back where the step can't be done.
   struct written_before {
     std::size_t written_bytes = 0;
@@ -247,8 +244,6 @@ class transaction_manager_core {
   template <class Operations>
   written_before remember(transaction& t, const Operations& operations);
   void take_back(transaction& t, written_before before);
-  bool keep_key(transaction& t, const call& asked, read_answer found);
-  void took_read(transaction& t, const call& asked, read_answer answer);
   void took_list(transaction& t, const call& asked, list_answer answer);
   bool may_keep(transaction& t, std::size_t bytes);
   bool keep_read(transaction& t, std::size_t bytes);
@@ -263,23 +258,30 @@ class transaction_manager_core {
   void continue_scripts();
   void commit_whole(transaction& t);
 
-  // --- transaction_reservations.cpp
-  void begin_reserving(transaction& t);
-  bool ask_to_reserve(transaction& t, bool is_at_anchor);
-  // `verdict`: nullptr if the request has failed.
-  void took_reservation(transaction& t, const call& asked, const vote* verdict);
-  // Returns whether the reservation is still in use.
-  bool hear_of_reservation(const txn::transaction_id& id);
-  void give_up_reserving(transaction& t);
-  std::vector<intended_write> writes_at(partition_id partition, const std::vector<intended_write>& all) const;
+  // --- transaction_reads.cpp
+  void read_keys(transaction& t);
+  bool line_up(transaction& t);
+  // Whether so many more keys and buckets may be touched; where not, the step was answered.
+  bool has_room(transaction& t, std::size_t more, std::size_t more_named_bytes);
+  void ask_next(transaction& t, std::size_t line);
+  wait_order order_of(const transaction& t, const key_name& name) const;
+  void drop_reads(transaction& t);
+  static void note_locked(transaction& t, const key_name& name);
+  bool keep_key(transaction& t, partition_id partition, const participant_read& read, read_answer found);
+  void took_reads(transaction& t, const call& asked, std::vector<read_answer> found);
+  // Releases all keys of a reservation, and asks for them again.
+  void restart(transaction& t, bool is_promising);
+  // Returns the open transaction that partitions know by this id, or nullptr.
+  transaction* find_holder(const txn::transaction_id& id, term_id term);
 
+  std::vector<intended_write> writes_at(partition_id partition, const std::vector<intended_write>& all) const;
   void start_commit(transaction& t);
   void ask_for_votes(transaction& t);
   void commit_jointly(transaction& t);
   void took_vote(transaction& t, const call& asked, const vote& verdict);
   void send_commit(transaction& t);
   void took_decision(transaction& t, const transaction_status& status);
-  void finish_committed(transaction& t, timestamp committed, const std::vector<partition_id>& to_tell);
+  void finish_committed(transaction& t, commit_kind kind, timestamp committed, const std::vector<partition_id>& to_tell);
   void refuse(transaction& t);
   // `told`: what a commit is answered instead of `aborted`.
   void abort(transaction& t, const std::string& why, bool is_asked_for = false, std::optional<operation_response> told = {});
@@ -322,14 +324,12 @@ class transaction_manager_core {
   };
   std::map<txn::transaction_id, to_be_told> telling_;
   std::set<txn::transaction_id> questions_under_way_;
-  instant locks_until_{};       // no keys are reserved before: a reservation has blocked others for too long
   instant apart_until_{};       // no joint commit is tried before: partitions have logs of their own
   std::size_t kept_bytes_ = 0;  // of all transactions
   memory_claim claim_{options_.budget};  // kept_bytes_ at the last take_ready()
   // Starts at a random number: a late answer to a manager that this node had before, and dropped, matches no request of this one.
   std::uint64_t next_token_;
-  std::uint64_t committed_ = 0;
-  std::uint64_t aborted_ = 0;
+  transaction_counts counts_;
   manager_ready ready_;
 };
 

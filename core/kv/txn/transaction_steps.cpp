@@ -1,6 +1,5 @@
 // The steps of a transaction, until it ends: what it reads is asked of the partitions once, and what it writes is kept here.
 #include <algorithm>
-#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -28,11 +27,6 @@ error committed_already() {
 
 bool is_other_step(request_digest first, request_digest second) {
   return are_different(first, second) && !KAHUNA_PLANTED("transaction.other_step_taken_for_retry");
-}
-
-bool is_same(const std::optional<version>& a, const std::optional<version>& b) {
-  if (!a || !b) return !a && !b;
-  return a->revision == b->revision && a->is_tombstone == b->is_tombstone && a->modified == b->modified;
 }
 
 bool comes_before(const get_by_bucket_request& request, std::string_view a, std::string_view b) { return request.is_reversed ? a > b : a < b; }
@@ -141,14 +135,13 @@ void transaction_manager_core::begin_step(transaction& t, partition_request& req
   if (const auto* last = std::get_if<commit_with_receipt>(&t.step)) t.commit_identity.receipt = last->receipt;
   KAHUNA_FAULT_POINT("transaction.step_begun");
   t.clock_lag_ms = request.clock_lag_ms;
-  if (request.is_whole && !begin_whole(t)) return;
-  request.may_reserve && now_ >= locks_until_ ? begin_reserving(t) : read_keys(t);
-}
-
-void transaction_manager_core::read_keys(transaction& t) {
-  if (!line_up(t)) return;
-  if (t.missing == 0) return run(t);
-  for (std::size_t line = 0; line < t.lines.size(); ++line) ask_next(t, line);
+  t.commands_max = request.commands_max;
+  t.may_batch = request.level >= format_level_of_queued_reservations;
+  // A transaction that has seen nothing yet can release its keys without its client's knowledge.
+  const bool is_fresh = t.keys.empty() && t.buckets.empty() && t.touched.empty();
+  t.is_reserving = t.may_batch && is_fresh && (request.is_whole || std::holds_alternative<lock_step>(t.step));
+  t.is_promising = t.is_reserving && request.may_promise;
+  if (!request.is_whole || begin_whole(t)) read_keys(t);
 }
 
 void transaction_manager_core::answer(transaction& t, operation_response response) {
@@ -177,152 +170,6 @@ void transaction_manager_core::answer_read(transaction& t, operation_response re
 
 void transaction_manager_core::reject(transaction& t, error why) {
   t.commit_identity.is_whole ? abort(t, why.message, false, why) : answer(t, std::move(why));
-}
-
-// --- the keys of a step -------------------------------------------------------------------------------------------
-
-// Locks ahead are one line, in the order of names, so that nobody waits in a circle. Others are a line for each partition, where a
-// transaction waits for one lock at a time; so they are taken out of order, and say so (order_of). What locks nothing waits for nobody:
-// each key is a line. False: there are too many, and the step was answered.
-bool transaction_manager_core::line_up(transaction& t) {
-  const bool is_locking = t.header.locking == locking_mode::pessimistic;
-  const auto wanted = t.whole ? t.whole->wanted() : wanted_by(t.step);
-  const bool is_ahead = std::holds_alternative<lock_step>(t.step) || (t.whole && is_locking && wanted.size() <= locks_max);
-  std::map<partition_id, std::size_t> line_of;
-  std::size_t more = 0;
-  std::size_t more_named_bytes = 0;
-  t.lines.clear();
-  for (const auto& [name, lock] : wanted) {
-    const auto demand = is_locking ? lock : lock_demand::none;
-    const auto known = t.keys.find(name);
-    if (known != t.keys.end() && known->second.lock >= demand) continue;
-    if (known == t.keys.end()) {
-      ++more;
-      more_named_bytes += name.second.size();
-    }
-    auto line = t.lines.size();
-    if (is_ahead)
-      line = 0;
-    else if (is_locking)
-      line = line_of.try_emplace(routing::partition_of_key(options_.slices, name.second), line).first->second;
-    if (line == t.lines.size()) t.lines.emplace_back();
-    t.lines[line].push_back({name.first, name.second, demand});
-    t.last_wanted = name;
-  }
-  if (t.whole && is_ahead && !KAHUNA_PLANTED("transaction.buckets_not_locked_ahead")) line_up_buckets(t);
-  if (!has_room(t, more, more_named_bytes)) return false;
-  for (const auto& line : t.lines) t.missing += line.size();
-  return true;
-}
-
-// A script that locked a bucket only when it reads it would hold the bucket's intent lock by then, as would all its rivals. A bucket
-// stands in the line before its keys.
-void transaction_manager_core::line_up_buckets(transaction& t) {
-  for (const auto& [name, lock] : t.whole->wanted_buckets()) {
-    if (t.lines.empty()) t.lines.emplace_back();
-    auto& line = t.lines.front();
-    const key_name first{name.first, name.second + '/'};
-    const auto is_before = [&](const participant_read& read) { return std::tie(read.space, read.key) < std::tie(first.first, first.second); };
-    line.insert(std::ranges::partition_point(line, is_before), {.space = first.first, .key = first.second, .lock = lock, .is_bucket = true});
-  }
-}
-
-bool transaction_manager_core::has_room(transaction& t, std::size_t more, std::size_t more_named_bytes) {
-  if (more != 0 && t.keys.size() + t.buckets.size() + more > options_.keys_max) {
-    reject(t, error{errc::invalid_argument, "a transaction may touch at most " + std::to_string(options_.keys_max) + " keys; split it"});
-    return false;
-  }
-  if (more_named_bytes == 0 || t.named_bytes + more_named_bytes <= options_.named_bytes_max) return true;
-  reject(t, error{errc::invalid_argument, "the names of a transaction's keys have at most " + std::to_string(options_.named_bytes_max) +
-                                              " bytes together; split it"});
-  return false;
-}
-
-void transaction_manager_core::ask_next(transaction& t, std::size_t line) {
-  auto& waiting = t.lines[line];
-  if (waiting.empty()) return;
-  auto wanted = std::move(waiting.front());
-  waiting.pop_front();
-  const key_name name{wanted.space, wanted.key};
-  const auto order = order_of(t, name);
-  const bool is_alone = t.lines.size() == 1;
-  t.order = is_alone ? order : std::min(t.order, order);
-  const auto partition = routing::partition_of_key(options_.slices, wanted.key);
-  call c(purpose::read, t.header.id, partition, t.deadline);
-  c.line = line;
-  if (wanted.lock != lock_demand::none) t.touched.insert(partition);
-  wanted.order = order;
-  c.op = about(t, partition, std::move(wanted));
-  send(std::move(c));
-  hurry(t, partition);
-}
-
-// How a wait for the key stands to what the transaction holds, and to what it may hold by then, because that is asked for beside it.
-wait_order transaction_manager_core::order_of(const transaction& t, const key_name& name) const {
-  const bool is_alone = t.lines.size() == 1;
-  const bool is_behind_all = (!t.last_locked || *t.last_locked < name) && (is_alone || name == t.last_wanted);
-  if (!t.buckets.empty() || t.keys.contains(name) || !is_behind_all) return wait_order::out_of_order;
-  return t.last_locked || !is_alone ? wait_order::in_order : wait_order::first;
-}
-
-// The step is over before everything is there. A lock that was asked for may be granted all the same.
-void transaction_manager_core::drop_reads(transaction& t) {
-  std::erase_if(t.calls, [&](std::uint64_t token) {
-    const auto found = calls_.find(token);
-    if (found->second.what != purpose::read) return false;
-    const auto& read = std::get<participant_read>(std::get<participant_request>(found->second.op).body);
-    if (read.lock != lock_demand::none) note_locked(t, {read.space, read.key});
-    calls_.erase(found);
-    return true;
-  });
-  t.lines.clear();
-  t.missing = 0;
-}
-
-void transaction_manager_core::note_locked(transaction& t, const key_name& name) {
-  if (!t.last_locked || *t.last_locked < name) t.last_locked = name;
-}
-
-// False: the step was answered, or the transaction is over.
-bool transaction_manager_core::keep_key(transaction& t, const call& asked, read_answer found) {
-  const auto& read = std::get<participant_read>(std::get<participant_request>(asked.op).body);
-  const key_name name{read.space, read.key};
-  const auto known = t.keys.find(name);
-  const bool is_new = known == t.keys.end();
-  // It may have seen the key's bucket before, and not this version.
-  const auto bucket = is_new ? t.buckets.find({read.space, std::string(routing::bucket_of(read.key))}) : t.buckets.end();
-  if (is_new ? bucket != t.buckets.end() && found.newest && found.newest->modified > bucket->second.seen
-             : !is_same(known->second.base, found.newest)) {
-    abort(t, "key " + read.key + " was changed by another");
-    return false;
-  }
-  if (is_new && !keep_read(t, sizeof(working_key) + read.key.size() + (found.newest ? found.newest->value.size() : 0))) return false;
-  auto& entry = is_new ? t.keys[name] : known->second;
-  if (is_new) {
-    t.named_bytes += read.key.size();
-    entry.partition = asked.partition;
-    entry.was_live = found.newest && found.newest->is_live(found.judged_ms);
-    entry.base = std::move(found.newest);
-  }
-  entry.lock = std::max({entry.lock, read.lock, found.lock});
-  return true;
-}
-
-void transaction_manager_core::took_read(transaction& t, const call& asked, read_answer found) {
-  const auto& read = std::get<participant_read>(std::get<participant_request>(asked.op).body);
-  const key_name name{read.space, read.key};
-  if (read.lock != lock_demand::none) note_locked(t, name);
-  // Others wait for the bucket with any of its keys, so its lock counts as one after all of them. '0' is the byte after '/'.
-  if (read.is_bucket || found.holds_bucket) note_locked(t, {read.space, std::string(routing::bucket_of(read.key)) + '0'});
-  if (!read.is_bucket && !keep_key(t, asked, std::move(found))) return;
-  const auto is_out_of_order = [&](std::uint64_t token) {
-    const auto& c = calls_.at(token);
-    return c.what == purpose::read && std::get<participant_read>(std::get<participant_request>(c.op).body).order == wait_order::out_of_order;
-  };
-  if (t.stuck_at && std::ranges::none_of(t.calls, is_out_of_order)) t.stuck_at.reset();
-  KAHUNA_FAULT_POINT("transaction.key_read");
-  if (--t.missing == 0) return run(t);
-  ask_next(t, asked.line);
 }
 
 // --- steps --------------------------------------------------------------------------------------------------------
@@ -359,8 +206,8 @@ void transaction_manager_core::run(transaction& t) {
     if constexpr (requires { request.value.size(); }) value_bytes += request.value.size();
   });
   if (value_bytes != 0 && options_.budget != nullptr && !may_keep(t, value_bytes)) return;
-  // A script that has reserved its keys may have to begin again.
-  const auto step = t.reservation ? transaction_step() : std::move(t.step);
+  // A script whose keys are promised may have to begin again.
+  const auto step = t.is_promising ? transaction_step() : std::move(t.step);
   if (auto steps = script_steps_at_once; t.whole) return run_whole(t, steps);
   std::visit([&](const auto& s) { run_step(t, s); }, step);
 }

@@ -14,7 +14,7 @@
 namespace kahuna::kv {
 
 bool transaction_manager_core::begin_whole(transaction& t) {
-  const whole_limits limits{options_.bounds, options_.written_bytes_max, options_.answered_bytes_max};
+  const whole_limits limits{options_.bounds, options_.written_bytes_max, options_.answered_bytes_max, t.commands_max};
   t.whole = std::make_unique<whole_transaction>(t.step, limits, t.clock_lag_ms);
   // Its abort is then recorded in the log: a copy of the request that is run in one turn would not learn of it otherwise.
   if (t.whole->may_write()) t.commit_identity.attempt = std::max(t.commit_identity.attempt, 2u);

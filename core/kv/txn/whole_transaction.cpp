@@ -66,9 +66,16 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
       answer_ = std::move(*wrong);
       return;
     }
-    redis_ = std::make_unique<redis::evaluation>(*commands, limits_.bounds, kept_answer_bytes_max);
-    wanted_ = wanted_by(step);
+    // This counts all commands. Another copy of the request may end later, and must find the answer of this one.
     may_write_ = commands->may_write();
+    auto taken = step;
+    auto& run = std::get<redis_step>(taken);
+    if (run.commands.size() > limits_.commands_max) {
+      run.commands.resize(limits_.commands_max);
+      run.keys = redis::keys_of(run);
+    }
+    wanted_ = wanted_by(taken);
+    redis_ = std::make_unique<redis::evaluation>(std::move(run), limits_.bounds, kept_answer_bytes_max);
     return;
   }
   const auto& text = std::get<script_step>(step);

@@ -25,6 +25,7 @@ struct whole_limits {
   limits bounds{};
   std::size_t written_bytes_max = bounds.transaction_bytes_max();
   std::size_t answered_bytes_max = bounds.transaction_bytes_max();
+  std::size_t commands_max = redis_commands_max;  // a pipeline ends after so many
 };
 
 // A script may take this many steps as soon as its keys are there, however many others are running.

@@ -97,11 +97,11 @@ struct driver_outputs {
   std::vector<raft::raft_input> inputs;  // for the Raft core, after `raft`
   // Installed snapshots. Flush the data once for each that has this log's own partition, then call take_flushed().
   std::vector<std::pair<partition_id, log_index>> installed;
-  std::optional<log_index> returned_at;              // this one of them is no snapshot: the partition is back in its own log
-  std::vector<moving_partition> moving;              // for log_moves
-  std::vector<routing::partition_leader> leaders;    // as this log's replica knows them now
-  kv::whole_transaction_runner::tally transactions;  // that were run in one turn, for metrics
-  std::vector<kv::remote_request> questions;         // for leaders; the answers go to on_read_indexes()
+  std::optional<log_index> returned_at;            // this one of them is no snapshot: the partition is back in its own log
+  std::vector<moving_partition> moving;            // for log_moves
+  std::vector<routing::partition_leader> leaders;  // as this log's replica knows them now
+  kv::transaction_counts transactions;             // that were run in one turn, for metrics
+  std::vector<kv::remote_request> questions;       // for leaders; the answers go to on_read_indexes()
 
   bool is_empty() const {
     return raft.is_empty() && replies.empty() && managers.empty() && inputs.empty() && installed.empty() && moving.empty() &&

@@ -119,8 +119,7 @@ void log_driver::run_whole(timestamp stamp, instant now) {
     if (whole.written_bytes() > joint_commits_bytes_max) propose();
   }
   propose();
-  pending_.transactions.committed += whole.ended().committed;
-  pending_.transactions.given_up += whole.ended().given_up;
+  pending_.transactions.add(whole.ended());
 }
 
 void log_driver::commit_jointly(std::vector<kv::joint_commit> transactions, timestamp stamp, instant now) {

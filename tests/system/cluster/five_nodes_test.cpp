@@ -244,6 +244,46 @@ CAF_TEST(five nodes in zones answer correctly while they fail and grow and shrin
   CAF_CHECK_EQUAL(find_wrong_balance(opened, transfers, closed).value_or(""), "");
 }
 
+CAF_TEST(transfers among ten keys of several logs queue instead of being aborted) {
+  cluster nodes({.nodes = 5, .node_arguments = {"--election-timeout", "3000"}});
+  nodes.start_all_and_wait();
+  auto db = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
+  const auto total = [&](const std::string& name, const std::vector<std::string>& labels) {
+    double sum = 0;
+    for (int node = 1; node <= nodes.size(); ++node)
+      if (const auto answer = http_get(nodes.http_port(node), "/metrics", milliseconds(5'000), nodes.host(node)))
+        sum += parse_metrics(answer->body).sum(name, labels);
+    return sum;
+  };
+  // Returns the number of transfers that have failed.
+  const auto transfer = [&] {
+    std::atomic<int> failed = 0;
+    std::vector<std::jthread> threads(32);
+    for (std::uint64_t seed = 0; seed < threads.size(); ++seed)
+      threads[seed] = std::jthread([&, dice = prng(seed)]() mutable {
+        for (int i = 0; i < 20; ++i) {
+          const auto from = dice.below(10);
+          failed += !db.run_and_commit({kv::add_request{.key = account(from), .amount = -1},
+                                        kv::add_request{.key = account((from + dice.between(1, 9)) % 10), .amount = 1}});
+        }
+      });
+    threads.clear();
+    return failed.load();
+  };
+  // A leader that moves aborts its transactions, so the first rounds may see aborts.
+  CAF_CHECK(eventually(patience, [&] {
+    const auto aborted = total("kahuna_transactions_total", {"result=\"aborted\""});
+    const auto reserved = total("kahuna_commits_total", {"kind=\"reserved\""});
+    CAF_CHECK_EQUAL(transfer(), 0);
+    std::this_thread::sleep_for(milliseconds(300));
+    return total("kahuna_transactions_total", {"result=\"aborted\""}) == aborted &&
+           total("kahuna_commits_total", {"kind=\"reserved\""}) >= reserved + 320;
+  }));
+  std::int64_t sum = 0;
+  for (std::uint64_t i = 0; i < 10; ++i) sum += std::stoll(db.get(get_of(account(i)))->value.str());
+  CAF_CHECK_EQUAL(sum, 0);
+}
+
 CAF_TEST(a follower in another zone answers HTTP and etcd with the latest write) {
   cluster nodes({.node_arguments = slow_elections});
   start_in_zones(nodes);

@@ -120,6 +120,7 @@ CAF_TEST(transactions that ended are counted and who waits for them is seen) {
   CAF_CHECK(!rolled_back->rollback());
   CAF_CHECK(eventually(milliseconds(5'000), [&] {
     return sum(nodes, "kahuna_transactions_total", {"result=\"committed\""}) == 1 &&
+           sum(nodes, "kahuna_commits_total", {"kind=\"one_partition\""}) == 1 && sum(nodes, "kahuna_commits_total") == 1 &&
            sum(nodes, "kahuna_transactions_total", {"result=\"aborted\""}) == 1 && sum(nodes, "kahuna_lock_holders") == 0;
   }));
 }

@@ -54,6 +54,17 @@ CAF_TEST(all nodes answer) {
   CAF_CHECK_EQUAL(partition.leading()->commit_index, 30u);
 }
 
+CAF_TEST(an old promise is a trouble that names its anchor) {
+  auto reply = said(n1, {n1}, 4, n1, role_kind::leader, 5, 5);
+  reply.replicas[0].promise_anchor = partition_id{7};
+  reply.replicas[0].promise_age_ms = 4'999;
+  CAF_CHECK(merge_views(one_partition(), {reply}).members[0].troubles.empty());
+  reply.replicas[0].promise_age_ms = 12'000;
+  CAF_CHECK_EQUAL(merge_views(one_partition(), {reply}).members[0].troubles.at(0),
+                  "a transaction has blocked keys of partition 0 for 12 s, and only partition 7 can decide it; see that a "
+                  "majority of its replicas runs");
+}
+
 CAF_TEST(a node that does not answer is down and its replica unknown) {
   const auto overview = merge_views(one_partition(), {said(n1, {n1, n2}, 4, n1, role_kind::leader, 5, 5),
                                                       said(n2, {n1, n2}, 4, n1, role_kind::follower, 5, 4)});

@@ -495,6 +495,21 @@ CAF_TEST(ranges and remarks and locks of buckets are written from format level 7
   CAF_CHECK_EQUAL(level_of_step(kv::run_and_commit_step{{kv::require_request{}}}), 7);
 }
 
+CAF_TEST(queued reservations and the age of promises are written from format level 8 on) {
+  const kv::participant_reserve reserve{.reads = {{.key = "k", .lock = kv::lock_demand::shared}}, .mode = kv::reserve_mode::confirmed};
+  CAF_CHECK_EQUAL(hex(encode(reserve, 8)), "01" "00" "01" "0100016b010000" "02");
+  CAF_CHECK_EQUAL(kv::level_of(kv::participant_request{{}, {}, {}, {}, 0, reserve}), 8);
+  check_round_trip(reserve);
+  const kv::vote verdict{.is_yes = true, .why = {}, .prepared = {}, .found = {{std::nullopt, 9, kv::lock_demand::exclusive, true}}};
+  CAF_CHECK_EQUAL(hex(encode(verdict, 8)), "03" + hex(encode(verdict, 7)).substr(2) + "01" "0100090201");
+  check_round_trip(verdict);
+  replica_report report;
+  report.promise_age_ms = 300;
+  report.promise_anchor = partition_id{7};
+  CAF_CHECK_EQUAL(hex(encode(report, 8)), "03" + hex(encode(report, 7)).substr(2) + "ac0207");
+  check_round_trip(report);
+}
+
 CAF_TEST(reservations and reads at followers are written from format level 7 on) {
   const auto check = [](const auto& grown, const std::string& version, const std::string& more) {
     CAF_CHECK_EQUAL(hex(encode(grown, 7)), version + hex(encode(grown, 6)).substr(2) + more);

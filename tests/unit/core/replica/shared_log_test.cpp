@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "caf/test/unit_test.hpp"
+#include "core/redis/evaluation.hpp"
 #include "core/replica/logs/joint_entry.hpp"
 #include "core/replica/logs/log_driver.hpp"
 #include "messages/codec/codec.hpp"
@@ -176,6 +177,28 @@ struct fixture {
     }
     leader.logs[log]->find(p1)->step(std::move(work), now);
     return leader.logs[log]->finish_turn({}, stamp, now);
+  }
+  // Sends a pipeline that raises a key of each of these partitions, and commits it. Returns the number of replies.
+  std::size_t pipeline(partition_id log, const std::vector<partition_id>& partitions) {
+    kv::redis_step step{.is_pipeline = true};
+    for (const auto p : partitions) step.commands.push_back({0, {"INCR", shared_bytes(redis_key_of(p).substr(7))}});
+    step.keys = redis::keys_of(step);
+    const auto stamp = timestamp_at(1'700'000'000'000);
+    kv::operations work{{}, stamp};
+    auto& request = work.requests.emplace_back();
+    request.origin = request.sequence = ++asked;
+    request.client = 1;
+    request.issued_at = stamp;
+    request.op = kv::transaction_request{{{stamp, 1, asked}, p1}, 1, 0, step};
+    leader.logs[log]->find(p1)->step(std::move(work), now);
+    leader.replies.clear();
+    commit(log, leader.logs[log]->finish_turn({}, stamp, now));
+    return leader.replies.empty() ? 0 : std::get<kv::redis_response>(leader.replies.back().response).replies.size();
+  }
+  static std::string redis_key_of(partition_id p) {
+    std::string key = "redis0:n";
+    while (routing::partition_of_key(routing::hash_slices{2}, key) != p) key += '+';
+    return key;
   }
   // `led`: the term in which this node leads the shared log.
   void begin_to_join(term_id led) {
@@ -1089,6 +1112,20 @@ CAF_TEST(a partition that lacks entries is complete after a snapshot that includ
   other.take(p0, {.role = raft::role_change{raft::role_kind::leader, term, n2, index}});
   other.take(p0, {.committed = {{term, index, raft::entry_kind::no_op, {}}}});
   CAF_CHECK(other.logs[p0]->find(p1)->is_serving());
+}
+
+CAF_TEST(a pipeline ends before a key of another log or a locked key) {
+  CAF_CHECK_EQUAL(pipeline(p1, {p1, p1, p0, p1}), 2u);
+  CAF_CHECK_EQUAL(leader.value(p1, redis_key_of(p1)), "2");
+  CAF_CHECK_EQUAL(leader.value(p0, redis_key_of(p0)), "");
+  join();
+  commit(p0, leader.logs[p0]->take_ready());
+  CAF_CHECK_EQUAL(pipeline(p0, {p1, p1, p0, p1}), 4u);
+  kv::operations lock{{}, timestamp_at(1'700'000'000'000)};
+  lock.requests.emplace_back().op = kv::participant_request{
+      p0, {{}, 2, 1}, term_id{4}, p0, 0, kv::participant_read{.key = redis_key_of(p0), .lock = kv::lock_demand::exclusive}};
+  leader.logs[p0]->find(p0)->step(std::move(lock), now);
+  CAF_CHECK_EQUAL(pipeline(p0, {p1, p0, p1}), 1u);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -12,7 +12,13 @@ struct fixture : participant_fixture {
   fixture() { anchor = partition_id{1}; }
 
   std::uint64_t reserve(const std::string& key, lock_demand lock = lock_demand::exclusive) {
-    return demand(participant_reserve{{{.key = key, .lock = lock}}});
+    return reserve_all({key}, reserve_mode::promised, lock);
+  }
+  std::uint64_t reserve_all(const std::vector<std::string>& keys, reserve_mode mode,
+                            lock_demand lock = lock_demand::exclusive) {
+    participant_reserve request{.mode = mode};
+    for (const auto& key : keys) request.reads.push_back({.key = key, .lock = lock});
+    return demand(std::move(request));
   }
   template <class Answer>
   Answer said(std::uint64_t asked) const {
@@ -37,7 +43,7 @@ struct fixture : participant_fixture {
 
 CAF_TEST_FIXTURE_SCOPE(participant_reservations_tests, fixture)
 
-CAF_TEST(a reservation is answered with the versions once its entry is applied) {
+CAF_TEST(a reservation of level 7 is answered with the versions once its entry is applied) {
   ask(expiring("k", "old", 1'000));
   commit();
   const auto asked = demand(participant_reserve{{{.key = "absent"}, {.key = "k"}}});
@@ -58,14 +64,74 @@ CAF_TEST(the anchor reserves its keys without an entry) {
   CAF_CHECK_EQUAL(uncommitted.size(), 0u);
 }
 
-CAF_TEST(a reservation that meets a lock is refused and holds nothing) {
+CAF_TEST(reservations wait for a lock and get it by their age) {
   demand(participant_read{.key = "k", .lock = lock_demand::shared});
+  transaction_number = 3;
+  const auto younger = reserve_all({"free", "k"}, reserve_mode::promised);
   transaction_number = 2;
-  CAF_CHECK_EQUAL(outcome(demand(participant_reserve{{{.key = "free"}, {.key = "k"}}})), "no");
+  const auto older = reserve("k");
   CAF_CHECK_EQUAL(uncommitted.size(), 0u);
-  const auto written = ask(set("free", "v"));
+  transaction_number = 1;
+  demand(participant_resolve{});
   commit();
-  CAF_CHECK_EQUAL(answer(written), "set r0");
+  CAF_CHECK_EQUAL(outcome(older), "yes");
+  CAF_CHECK_EQUAL(outcome(younger), "none");
+  transaction_number = 2;
+  demand(participant_resolve{});
+  commit();
+  commit();
+  CAF_REQUIRE_EQUAL(outcome(younger), "yes");
+  CAF_CHECK_EQUAL(said<vote>(younger).found.size(), 2u);
+}
+
+CAF_TEST(a promised reservation hears only of older transactions that wait for it) {
+  transaction_number = 2;
+  promise();
+  transaction_number = 3;
+  reserve("k");
+  CAF_CHECK_EQUAL(questions.size(), 0u);
+  transaction_number = 1;
+  reserve("k");
+  CAF_REQUIRE_EQUAL(questions.size(), 1u);
+  CAF_CHECK(questions[0].id.number == 2 && questions[0].what.is_wound);
+}
+
+CAF_TEST(unconfirmed reads wait for their versions to be committed and write no entry) {
+  ask(set("k", "new"));
+  const auto asked = reserve_all({"absent", "k"}, reserve_mode::unconfirmed);
+  CAF_CHECK_EQUAL(outcome(asked), "none");
+  commit();
+  CAF_REQUIRE_EQUAL(outcome(asked), "yes");
+  CAF_CHECK_EQUAL(said<vote>(asked).found.at(1).newest.value().value.str(), "new");
+  CAF_CHECK_EQUAL(core->look().promises, 0u);
+  const auto written = ask(set("absent", "v"));
+  commit();
+  CAF_CHECK_EQUAL(answer(written), "none");
+}
+
+CAF_TEST(only confirmed reads wait for a quorum) {
+  now += std::chrono::hours(2);  // the lease has ended
+  CAF_CHECK_EQUAL(outcome(reserve_all({"a", "b"}, reserve_mode::unconfirmed)), "yes");
+  CAF_CHECK_EQUAL(outcome(reserve_all({"c", "d"}, reserve_mode::confirmed)), "none");
+}
+
+CAF_TEST(large values are answered in parts and get no promise) {
+  for (const auto* key : {"a", "b", "c"}) ask(set(key, std::string(400'000, 'v')));
+  commit();
+  CAF_CHECK_EQUAL(outcome(reserve_all({"a", "b", "c"}, reserve_mode::promised)), "no");
+  CAF_CHECK(!core->holds_transactions());
+  CAF_CHECK_EQUAL(said<vote>(reserve_all({"a", "b", "c"}, reserve_mode::unconfirmed)).found.size(), 2u);
+}
+
+CAF_TEST(the leader reports its oldest promise with the anchor) {
+  promise();
+  wall += 7'000;
+  step(sweep{timestamp_at(wall)});
+  CAF_CHECK_EQUAL(core->look().promise_age_ms, 7'000u);
+  CAF_CHECK(core->look().promise_anchor == anchor);
+  demand(participant_resolve{});
+  commit();
+  CAF_CHECK_EQUAL(core->look().promise_age_ms, 0u);
 }
 
 CAF_TEST(readers of a reserved key wait for the writes of the outcome) {
@@ -105,7 +171,7 @@ CAF_TEST(a reservation waits for an outcome that is being logged) {
   commit();
   commit();
   CAF_REQUIRE_EQUAL(outcome(waiting), "yes");
-  CAF_CHECK_EQUAL(said<vote>(waiting).reserved.at(0).value().value.str(), "v");
+  CAF_CHECK_EQUAL(said<vote>(waiting).found.at(0).newest.value().value.str(), "v");
 }
 
 CAF_TEST(a reservation that is aborted while it waits promises nothing) {
@@ -115,7 +181,7 @@ CAF_TEST(a reservation that is aborted while it waits promises nothing) {
   CAF_CHECK_EQUAL(outcome(waiting), "none");
   demand(participant_resolve{});
   commit();
-  CAF_CHECK_EQUAL(outcome(waiting), "no");
+  CAF_CHECK_EQUAL(outcome(waiting), "aborted");
   CAF_CHECK_EQUAL(uncommitted.size(), 0u);
   CAF_CHECK(!core->holds_transactions());
 }

@@ -11,18 +11,41 @@ namespace {
 struct fixture : transaction_manager_fixture {
   fixture() { header.locking = locking_mode::pessimistic; }
 
-  std::uint64_t begin(transaction_step whole) {
+  std::uint64_t begin(transaction_step whole, bool may_promise = true, format_level level = format_level_max) {
     partition_request request;
     request.origin = request.sequence = ++origin;
     request.client = 7;
-    request.may_reserve = true;
+    request.may_promise = may_promise;
+    request.level = level;
     request.op = transaction_request{header, 1, 0, std::move(whole)};
     return send(std::move(request));
   }
   // Adds 1 to a key of each of the partitions 0 to 2.
-  std::uint64_t begin_adding() {
+  std::uint64_t begin_adding(bool may_promise = true, format_level level = format_level_max) {
     return begin(
-        run_and_commit_step{{add_request{.key = key_of(0)}, add_request{.key = key_of(1)}, add_request{.key = key_of(2)}}});
+        run_and_commit_step{{add_request{.key = key_of(0)}, add_request{.key = key_of(1)}, add_request{.key = key_of(2)}}},
+        may_promise, level);
+  }
+  // Tells the coordinator that another transaction waits for the keys that this id holds.
+  void hear_of(const txn::transaction_id& id, transaction_query what) {
+    manager_news news;
+    news.questions.push_back({id, term_id{1}, partition_id{0}, what});
+    step(std::move(news));
+  }
+  // Returns the requests for keys that are not answered yet, which all have this mode.
+  std::vector<participant_request> reserving(reserve_mode mode) const {
+    std::vector<participant_request> all;
+    for (const auto& [token, request] : unanswered<participant_reserve>()) {
+      CAF_CHECK(std::get<participant_reserve>(request.body).mode == mode);
+      all.push_back(request);
+    }
+    return all;
+  }
+  static participant_response vote_with(std::size_t keys, const std::string& value) {
+    return vote{.is_yes = true,
+                .why = {},
+                .prepared = timestamp_at(wall_ms),
+                .found = std::vector(keys, read_answer{holding(value), wall_ms})};
   }
 
   // The unanswered requests of a kind, by their tokens.
@@ -53,11 +76,7 @@ struct fixture : transaction_manager_fixture {
 
   static version holding(const std::string& value) { return {0, false, timestamp{1}, timestamp{1}, 0, value}; }
   // Returns the id under which the key is reserved.
-  txn::transaction_id grant(const std::string& value) {
-    return answer_next<participant_reserve>(
-               participant_response(vote{true, {}, timestamp_at(wall_ms), 0, false, {holding(value)}}))
-        .id;
-  }
+  txn::transaction_id grant(const std::string& value) { return answer_next<participant_reserve>(vote_with(1, value)).id; }
   void expect_release(const txn::transaction_id& reservation, const std::string& partitions) {
     CAF_CHECK(reservation != header.id);
     CAF_CHECK_EQUAL(asked_at<participant_resolve>(), partitions);
@@ -68,21 +87,19 @@ struct fixture : transaction_manager_fixture {
   }
   // Grants the locks of keys that now hold 50, one in each partition, and expects a commit by promises that writes 51.
   void expect_commit_under_locks(int keys) {
-    for (int i = 0; i < keys; ++i) {
-      const auto request = answer_next<participant_read>(participant_response(read_answer{holding("50"), wall_ms}));
-      CAF_CHECK(request.id == header.id);
-      CAF_CHECK(std::get<participant_read>(request.body).lock == lock_demand::exclusive);
-    }
+    const auto id = reserving(reserve_mode::unconfirmed).at(0).id;
+    for (int i = 0; i < keys; ++i) CAF_CHECK(grant("50") == id);
     while (manager.has_running_scripts()) step(manager_turn{});
     for (int i = 1; i < keys; ++i) {
       const auto request = answer_next<participant_prepare>(participant_response(vote{true, {}, timestamp_at(wall_ms), 0}));
       CAF_CHECK_EQUAL(text_of(std::get<participant_prepare>(request.body).writes), key_of(request.partition.value) + "=51 ");
     }
     const auto request = answer_next<participant_commit>(committed);
-    CAF_CHECK(request.id == header.id);
+    CAF_CHECK(request.id == id);
     CAF_CHECK_EQUAL(text_of(std::get<participant_commit>(request.body).writes), key_of(0) + "=51 ");
     CAF_CHECK_EQUAL(text_of(std::get<participant_commit>(request.body).reserved_writes), "");
     CAF_CHECK_EQUAL(outcome(origin), "done");
+    CAF_CHECK_EQUAL(commits(commit_kind::two_phase), 1u);
   }
   void expect_outcome(std::uint32_t partition, const txn::transaction_id& id, const std::string& value) {
     const auto request = answer_next<participant_resolve>(committed);
@@ -90,6 +107,8 @@ struct fixture : transaction_manager_fixture {
     CAF_CHECK(request.partition.value == partition && request.id == id && told.committed == decided);
     CAF_CHECK_EQUAL(text_of(told.reserved_writes), key_of(partition) + '=' + value + ' ');
   }
+
+  std::uint64_t commits(commit_kind kind) { return manager.take_counts().commits.at(static_cast<std::size_t>(kind)); }
 
   static std::string text_of(const std::vector<intended_write>& writes) {
     std::string text;
@@ -105,13 +124,90 @@ struct fixture : transaction_manager_fixture {
 
 CAF_TEST_FIXTURE_SCOPE(transaction_reservations_tests, fixture)
 
-CAF_TEST(the anchor reserves first and then all others at once) {
+CAF_TEST(all partitions are asked at once) {
   begin_adding();
-  CAF_CHECK_EQUAL(asked_at<participant_reserve>(), "0");
+  CAF_CHECK_EQUAL(asked_at<participant_reserve>(), "012");
+  CAF_CHECK_EQUAL(reserving(reserve_mode::promised).size(), 3u);
   grant("10");
-  CAF_CHECK_EQUAL(asked_at<participant_reserve>(), "12");
   grant("20");
   CAF_CHECK_EQUAL(asked_at<participant_commit>(), "");
+}
+
+CAF_TEST(each partition gets one request for any number of keys of any durability) {
+  for (const std::size_t count : {65u, 257u, 10'000u}) {
+    run_and_commit_step step;
+    for (std::size_t i = 0; i < count; ++i)
+      step.operations.emplace_back(
+          delete_request{.key = std::to_string(i), .space = i % 2 == 0 ? durability::persistent : durability::ephemeral});
+    ++header.id.number;
+    begin(step, false);
+    std::size_t asked_for = 0;
+    const auto all = reserving(reserve_mode::unconfirmed);
+    for (const auto& request : all) asked_for += std::get<participant_reserve>(request.body).reads.size();
+    CAF_CHECK_EQUAL(all.size(), 4u);
+    CAF_CHECK_EQUAL(asked_for, count);
+    own.clear();
+    remote.clear();
+  }
+}
+
+CAF_TEST(the reads that did not fit into an answer are asked for again) {
+  begin(run_and_commit_step{{add_request{.key = "b/1"}, add_request{.key = "b/2"}, add_request{.key = "b/3"}}}, false);
+  answer_next<participant_reserve>(vote_with(2, "1"));
+  const auto rest = std::get<participant_reserve>(answer_next<participant_reserve>(vote_with(1, "7")).body).reads;
+  CAF_CHECK(rest.size() == 1 && rest[0].key == "b/3");
+  CAF_CHECK_EQUAL(unanswered<participant_reserve>().size(), 0u);
+  CAF_CHECK_EQUAL(unanswered<participant_prepare>().size() + unanswered<participant_commit>().size(), 1u);
+}
+
+CAF_TEST(locks ahead are one confirmed request for each partition) {
+  lock_step step;
+  for (std::size_t i = 0; i < locks_max; ++i) step.locks.push_back({.key = std::to_string(i)});
+  const auto locked = begin(step, false);
+  const auto all = reserving(reserve_mode::confirmed);
+  CAF_CHECK_EQUAL(all.size(), 4u);
+  for (const auto& request : all)
+    answer_next<participant_reserve>(vote_with(std::get<participant_reserve>(request.body).reads.size(), "1"));
+  CAF_CHECK_EQUAL(outcome(locked), "done");
+  // Its client has the answer, so the keys are not released any more.
+  hear_of(all[0].id, {true, true, wait_order::out_of_order, false});
+  CAF_CHECK_EQUAL(asked_at<participant_resolve>(), "");
+}
+
+CAF_TEST(older nodes are asked for one key after the other) {
+  begin_adding(true, format_level_of_queued_reservations - 1);
+  for (int i = 0; i < 3; ++i) {
+    CAF_CHECK_EQUAL(unanswered<participant_read>().size(), 1u);
+    CAF_CHECK(answer_next<participant_read>(participant_response(read_answer{holding("50"), wall_ms})).id == header.id);
+  }
+  CAF_CHECK_EQUAL(asked_at<participant_prepare>(), "12");
+}
+
+CAF_TEST(a reservation waits for older transactions however it blocks younger ones) {
+  const auto whole = begin_adding();
+  const auto reservation = grant("10");
+  hear_of(reservation, {true, false, wait_order::out_of_order, true});
+  CAF_CHECK_EQUAL(asked_at<participant_resolve>() + asked_at<participant_stop_waiting>(), "");
+  CAF_CHECK_EQUAL(outcome(whole), "none");
+}
+
+CAF_TEST(a reservation that waits gives way to an older transaction and keeps its age) {
+  const auto whole = begin_adding();
+  const auto reservation = grant("10");
+  hear_of(reservation, {true, true, wait_order::in_order, false});
+  CAF_CHECK_EQUAL(asked_at<participant_stop_waiting>(), "12");
+  answer_next<participant_reserve>(error{errc::aborted, "an older transaction needs what it holds"});
+  expect_release(reservation, "012");
+  grant("30");  // too late
+  const auto again = reserving(reserve_mode::promised);
+  CAF_REQUIRE_EQUAL(again.size(), 3u);
+  CAF_CHECK(again[0].id != reservation && again[0].id.began_at == header.id.began_at);
+  CAF_CHECK_EQUAL(manager.take_counts().restarts, 1u);
+  for (int i = 0; i < 3; ++i) grant("50");
+  const auto commit = std::get<participant_commit>(answer_next<participant_commit>(committed).body);
+  CAF_CHECK_EQUAL(text_of(commit.writes), key_of(0) + "=51 ");
+  CAF_CHECK_EQUAL(outcome(whole), "done");
+  CAF_CHECK_EQUAL(commits(commit_kind::reserved), 1u);
 }
 
 CAF_TEST(the commit has all writes and each outcome has those of its partition) {
@@ -141,11 +237,11 @@ CAF_TEST(a new leader tells each participant its recorded writes) {
   expect_outcome(2, header.id, "31");
 }
 
-CAF_TEST(a refused reservation begins again under locks with the original id) {
+CAF_TEST(a reservation that is refused a promise begins again without promises) {
   begin_adding();
   const auto reservation = grant("10");
   answer_next<participant_reserve>(participant_response(vote{}));
-  expect_release(reservation, "02");
+  expect_release(reservation, "012");
   grant("30");  // too late
   expect_commit_under_locks(3);
 }
@@ -155,24 +251,24 @@ CAF_TEST(a reservation is also released where its request has failed) {
   const auto reservation = grant("10");
   answer_next<participant_reserve>(error{errc::timeout, "no answer"});
   expect_release(reservation, "012");
+  grant("30");  // too late
   expect_commit_under_locks(3);
 }
 
-CAF_TEST(a long script that others wait for begins again under locks) {
+CAF_TEST(a long script that others wait for begins again without promises) {
   begin(script_step{"LET a = GET @here LET b = GET @there SET @here a + 1 FOR i IN 1..2000 DO LET x = i END SET @there b + 1",
                     {{"here", key_of(0)}, {"there", key_of(1)}}});
   const auto reservation = grant("10");
   grant("20");
   CAF_REQUIRE(manager.has_running_scripts());
-  const auto ask_after = [&](std::uint64_t ms) {
-    manager.step(manager_news{}, timestamp_at(wall_ms + ms), now);
-    manager_news news;
-    news.questions.push_back({reservation, term_id{1}, partition_id{0}, {}});
-    step(std::move(news));
+  const auto ask_after = [&](int ms) {
+    now += std::chrono::milliseconds(ms);
+    hear_of(reservation, {});
   };
+  ask_after(0);
   ask_after(499);
   expect_release(reservation, "");
-  ask_after(500);
+  ask_after(1);
   expect_release(reservation, "01");
   expect_commit_under_locks(2);
 }
