@@ -391,18 +391,17 @@ wait_order participant::order_of_wait(const operation& op, const txn::transactio
   return !keys.empty() && std::ranges::any_of(locks_.held_by(owner), is_its_key) ? wait_order::out_of_order : wait_order::in_order;
 }
 
-// Whether the transaction has promised, and waits for no lock anywhere.
-bool participant::is_past_waiting(const txn::transaction_id& id) const {
+bool participant::is_reservation(const txn::transaction_id& id) const {
   const auto known = known_transactions_.find(id);
-  return locks_.is_promised(id) && (known == known_transactions_.end() || !known->second.is_reservation);
+  return known != known_transactions_.end() && known->second.is_reservation;
 }
 
 // Of a wait that has just begun: a circle is to be broken at once. One that is not known is a single operation, which is over in a
-// moment. A reservation gives way only to older transactions.
+// moment; one that has promised waits for nobody, unless it is a reservation.
 void participant::tell(const txn::transaction_id& id, transaction_query what) {
   const auto known = known_transactions_.find(id);
-  if (known == known_transactions_.end() || is_past_waiting(id) || (known->second.is_reservation && !what.is_wound)) return;
-  host_.ask({id, known->second.term, known->second.anchor, what});
+  if (known != known_transactions_.end() && (known->second.is_reservation ? what.is_wound : !locks_.is_promised(id)))
+    host_.ask({id, known->second.term, known->second.anchor, what});
 }
 
 void participant::tell_if_stuck(parked_request& waiter) {
@@ -466,9 +465,9 @@ void participant::sweep(std::uint64_t now_ms, instant now) {
       const auto order = order_of_wait(parked.request.op, owner);
       for (const auto& blocker : locks_.blockers_of(owner)) {
         auto& asked = to_ask[blocker];
-        if (!is_past_waiting(blocker)) note_waiter(asked, order, owner < blocker);
+        if (!locks_.is_promised(blocker) || is_reservation(blocker)) note_waiter(asked, order, owner < blocker);
       }
-      if (order == wait_order::out_of_order && locks_.waits_for_older(owner)) to_ask[owner].is_stuck = true;
+      if (order == wait_order::out_of_order && !is_reservation(owner) && locks_.waits_for_older(owner)) to_ask[owner].is_stuck = true;
     }
     ++waiting;
   }

@@ -148,7 +148,7 @@ class participant {
     std::uint64_t deadline_ms = 0;
     instant since{};
     instant asked_at{};
-    bool is_reservation = false;               // it may wait for locks elsewhere after its promise
+    bool is_reservation = false;               // it gives way only to older ones, also after its promise
     std::set<std::string> read_for_writing{};  // requested for reading, but held exclusively (upgrade_memory.hpp)
   };
 
@@ -174,9 +174,9 @@ class participant {
                 instant now);
   void evaluate(const partition_request& request, const participant_request& asked, const read_point_request& body,
                 instant now);
-  // Returns the answer without the version; nullopt: the request waits. `may_guess`: whether the key may be written later.
+  // Returns the answer without the version; nullopt: the request waits. An interactive reader may write later.
   std::optional<read_answer> lock_for(const partition_request& request, const participant_request& asked,
-                                      const participant_read& read, bool may_guess, instant now);
+                                      const participant_read& read, bool is_interactive, instant now);
   // Adds the version, and returns the proposal that it rests on.
   result<proposal_number> read_into(read_answer& found, const participant_read& read);
   void promise_reserved(const partition_request& request, const participant_request& asked,
@@ -214,7 +214,7 @@ class participant {
   void refuse_parked(parked_request& parked, error why);
   // Makes the requests that wait for its outcome due, and frees what it held.
   void transaction_ended(const txn::transaction_id& id);
-  bool is_past_waiting(const txn::transaction_id& id) const;
+  bool is_reservation(const txn::transaction_id& id) const;
   void tell(const txn::transaction_id& id, transaction_query what);
   void tell_if_stuck(parked_request& waiter);
   void tell_of_new_holder(const txn::transaction_id& holder, wait_order order, const std::string& resource);

@@ -17,7 +17,7 @@ constexpr std::size_t reserved_bytes_max = 1 << 20;
 }  // namespace
 
 std::optional<read_answer> participant::lock_for(const partition_request& request, const participant_request& asked,
-                                                 const participant_read& read, bool may_guess, instant now) {
+                                                 const participant_read& read, bool is_interactive, instant now) {
   const auto resource = resource_of_key(read.space, read.key);
   read_answer found{.newest = {}, .lock = read.lock};
   std::optional<txn::transaction_id> undecided;
@@ -26,19 +26,20 @@ std::optional<read_answer> participant::lock_for(const partition_request& reques
   } else {
     auto& known = known_transactions_.try_emplace(asked.id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now})
                       .first->second;
+    known.is_reservation = !is_interactive;
     const auto bucket = resource_of_bucket_of(read.space, read.key);
     if (read.is_bucket) {
       const auto mode = read.lock == lock_demand::exclusive ? txn::lock_mode::exclusive : txn::lock_mode::shared;
       return acquire(request, asked.id, bucket, mode, now) ? std::optional(read_answer{}) : std::nullopt;
     }
     // Readers that were granted the shared lock together would wait for each other.
-    if (may_guess && read.lock == lock_demand::shared && upgraded_.has(resource, now) &&
+    if (is_interactive && read.lock == lock_demand::shared && upgraded_.has(resource, now) &&
         !locks_.holds_only(asked.id, resource, txn::lock_mode::shared)) {
       found.lock = lock_demand::exclusive;
       known.read_for_writing.insert(resource);
     }
     const bool is_exclusive = found.lock == lock_demand::exclusive;
-    found.holds_bucket = may_guess && is_exclusive && is_for_upgrade(asked.id, bucket, now);
+    found.holds_bucket = is_interactive && is_exclusive && is_for_upgrade(asked.id, bucket, now);
     if (found.holds_bucket && !acquire(request, asked.id, bucket, txn::lock_mode::exclusive, now)) return std::nullopt;
     if (is_exclusive ? !acquire_for_write(request, asked.id, read.space, read.key, now)
                      : !acquire(request, asked.id, resource, txn::lock_mode::shared, now))
@@ -108,8 +109,7 @@ void participant::evaluate(const partition_request& request, const participant_r
 // The versions may be uncommitted, because the promise, or the anchor's commit, follows them in this log.
 void participant::promise_reserved(const partition_request& request, const participant_request& asked,
                                    const std::vector<participant_read>& reads, vote verdict) {
-  const auto known = known_transactions_.find(asked.id);
-  if (known == known_transactions_.end() || verdict.found.size() != reads.size() || host_.why_not_written(request)) {
+  if (!known_transactions_.contains(asked.id) || verdict.found.size() != reads.size() || host_.why_not_written(request)) {
     transaction_ended(asked.id);
     return host_.reply_now(request.origin, participant_response(vote{}));
   }
@@ -121,7 +121,6 @@ void participant::promise_reserved(const partition_request& request, const parti
   if (asked.partition == asked.anchor) return host_.reply_now(request.origin, participant_response(std::move(verdict)));
 
   KAHUNA_SOMETIMES("transaction.keys_reserved");
-  known->second.is_reservation = true;
   prepared_transaction promise{
       asked.id, asked.term, asked.anchor, verdict.prepared, verdict.valid_until_ms, asked.deadline_ms, {}, {}, {}, true};
   for (const auto& read : reads) {
