@@ -249,6 +249,7 @@ CAF_TEST(the revision that a transaction has set itself it reads before it is co
 // --- locks ahead, and making way ---
 
 CAF_TEST(locks are asked for one after the other in the order of names and what they read is known then) {
+  header.locking = locking_mode::pessimistic;
   std::vector<std::string> keys{key_of(0), key_of(1)};
   std::sort(keys.begin(), keys.end());
   lock_step ahead{{{.key = keys[1]}, {.key = keys[0]}}};

@@ -1,5 +1,7 @@
 // The coordinator's side of a reservation.
 #define CAF_SUITE transaction_reservations
+#include <algorithm>
+
 #include "caf/test/unit_test.hpp"
 #include "tests/unit/core/kv/txn/transaction_manager_fixture.hpp"
 
@@ -48,13 +50,14 @@ struct fixture : transaction_manager_fixture {
                 .found = std::vector(keys, read_answer{holding(value), wall_ms})};
   }
 
-  // The unanswered requests of a kind, by their tokens.
+  // The unanswered requests of a kind with their tokens, by attempt and then by partition.
   template <class Body>
-  std::map<std::uint64_t, participant_request> unanswered() const {
-    std::map<std::uint64_t, participant_request> all;
-    for (const auto& [token, request] : own) all.emplace(token, std::get<participant_request>(request.op));
-    for (const auto& [token, request] : remote) all.emplace(token, std::get<participant_request>(request.op));
+  std::vector<std::pair<std::uint64_t, participant_request>> unanswered() const {
+    std::vector<std::pair<std::uint64_t, participant_request>> all;
+    for (const auto& [token, request] : own) all.emplace_back(token, std::get<participant_request>(request.op));
+    for (const auto& [token, request] : remote) all.emplace_back(token, std::get<participant_request>(request.op));
     std::erase_if(all, [](const auto& one) { return !std::holds_alternative<Body>(one.second.body); });
+    std::ranges::stable_sort(all, {}, [](const auto& one) { return std::pair(one.second.id, one.second.partition); });
     return all;
   }
   // Their partitions, a digit for each.
@@ -64,7 +67,7 @@ struct fixture : transaction_manager_fixture {
     for (const auto& [token, request] : unanswered<Body>()) digits += std::to_string(request.partition.value);
     return digits;
   }
-  // Answers and returns the oldest of them.
+  // Answers and returns the first of them.
   template <class Body>
   participant_request answer_next(operation_response response) {
     const auto all = unanswered<Body>();
