@@ -96,7 +96,7 @@ class [[nodiscard]] transaction {
   void extend_at_commit(kv::extend_request request);
   void add_at_commit(kv::add_request request);
 
-  // Reads keys ahead, 1 to kv::locks_max, and locks them where it locks as it goes, in the order of their names: transactions that
+  // Reads keys ahead, 1 to kv::locks_max, and locks them where it locks as it goes: transactions that
   // begin with this never wait for each other in a circle, and what they read and write of these keys later is answered without
   // asking the keys' partitions. One that only reads locks nothing.
   std::optional<error> lock(std::vector<kv::wanted_lock> keys);

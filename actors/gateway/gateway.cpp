@@ -29,7 +29,7 @@ void answer_lost(gateway_pointer self, const gateway_requests::unanswered& lost,
 }
 
 // A former leader whose machine has died refuses nothing, so what was forwarded to it is refused here. An ephemeral write is not
-// repeated at another leader, so only its answer can help.
+// repeated at another leader, so only its answer can help. A refusal of a lock's request would deny that it may have been applied.
 void take_leaders(gateway_pointer self, const leaders_changed& news) {
   auto& state = self->state;
   std::map<partition_id, node_id> successors;
@@ -44,7 +44,7 @@ void take_leaders(gateway_pointer self, const leaders_changed& news) {
   const auto is_astray = [&](const gateway_request& request) {
     const auto successor = successors.find(request.partition);
     return successor != successors.end() && request.forwarded_to != no_node && request.forwarded_to != successor->second &&
-           !(request.is_write && request.space == kv::durability::ephemeral);
+           (request.is_write ? request.space != kv::durability::ephemeral : request.counts_as != counted::write);
   };
   for (const auto& request : state.requests->those(is_astray))
     answer_lost(self, request, errc::not_leader, "the partition has another leader now; retry");

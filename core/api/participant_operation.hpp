@@ -146,13 +146,14 @@ struct participant_reserve {
   std::vector<wanted_lock> keys{};  // from a coordinator of level 7, instead of `reads`
   std::vector<participant_read> reads{};
   reserve_mode mode = reserve_mode::promised;
+  bool may_restart = true;  // the transaction releases its keys and asks again, instead of being aborted
 
   friend bool operator==(const participant_reserve&, const participant_reserve&) = default;
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
     archive & keys;
-    if (class_version >= 1) archive & reads & mode;
+    if (class_version >= 1) archive & reads & mode & may_restart;
   }
 };
 
@@ -220,10 +221,14 @@ struct transaction_query {
 // Ends the transaction's wait for a lock here, if there is one: the waiting request is answered `aborted`. If this arrives
 // before that request, the older transaction asks again. Repeated: does nothing.
 struct participant_stop_waiting {
+  bool only_if_stuck = false;  // only if it waits for an older transaction
+
   friend bool operator==(const participant_stop_waiting&, const participant_stop_waiting&) = default;
 
   template <class Archive>
-  void serialize(Archive&, unsigned) {}
+  void serialize(Archive& archive, unsigned class_version) {
+    if (class_version >= 1) archive & only_if_stuck;
+  }
 };
 
 // Asks the leader for a read_point. It belongs to no transaction.

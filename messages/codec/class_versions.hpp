@@ -47,6 +47,7 @@ BOOST_CLASS_VERSION(kahuna::kv::observed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
 BOOST_CLASS_VERSION(kahuna::kv::vote, 3)
 BOOST_CLASS_VERSION(kahuna::kv::participant_reserve, 1)
+BOOST_CLASS_VERSION(kahuna::kv::participant_stop_waiting, 1)
 BOOST_CLASS_VERSION(kahuna::kv::transaction_status, 3)
 BOOST_CLASS_VERSION(kahuna::kv::participant_commit, 1)
 BOOST_CLASS_VERSION(kahuna::kv::participant_resolve, 1)
@@ -105,6 +106,8 @@ inline constexpr std::array<growth, 4> growths_of<kv::transaction_status>{{{1, 0
 // Reservations, and reads at followers.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::participant_reserve>{{{7, 0}, {8, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::participant_stop_waiting>{{{1, 0}, {8, 1}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::participant_commit>{{{1, 0}, {7, 1}}};
 template <>

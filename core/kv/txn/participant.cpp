@@ -58,13 +58,6 @@ wait_order order_of(const operation& op) {
   return read != nullptr ? read->order : wait_order::out_of_order;
 }
 
-// Adds a waiter to what the holder of a lock is told.
-void note_waiter(transaction_query& what, wait_order order, bool is_older) {
-  what.is_wanted = what.is_wanted || order != wait_order::first;
-  what.is_wound = what.is_wound || is_older;
-  if (is_older) what.order = std::min(what.order, order);
-}
-
 }  // namespace
 
 // --- serving ------------------------------------------------------------------------------------------------------
@@ -151,7 +144,8 @@ void participant::refuse_parked(parked_request& parked, error why) {
 }
 
 void participant::await_outcome(const txn::transaction_id& of, const partition_request& request, instant now) {
-  waiting_for_outcome_[of].push_back(park(request, std::nullopt, now));
+  auto& parked = waiting_for_outcome_[of].emplace_back(park(request, std::nullopt, now));
+  if (!is_whole(request.op)) ++parked.request.waits;
 }
 
 void participant::await_proposal(proposal_number proposal, const partition_request& request, instant now) {
@@ -179,8 +173,11 @@ bool participant::acquire(const partition_request& request, const txn::transacti
   }
   auto& parked = waiting_for_lock_.emplace(owner, park(request, owner, now)).first->second;
   const auto order = order_of_wait(request.op, owner);
-  for (const auto& holder : locks_.blockers_of(owner))
-    if (owner < holder || order != wait_order::first) tell(holder, {order != wait_order::first, owner < holder, order, false});
+  for (const auto& holder : locks_.blockers_of(owner)) {
+    transaction_query what{.order = order};
+    note_waiter(what, holder, owner, order);
+    if (what.is_wanted || what.is_wound) tell(holder, what);
+  }
   tell_if_stuck(parked);
   return false;
 }
@@ -396,17 +393,27 @@ bool participant::is_reservation(const txn::transaction_id& id) const {
   return known != known_transactions_.end() && known->second.is_reservation;
 }
 
+// Adds a waiter to what the holder of a lock is told. Reservations queue behind older reservations without a word.
+void participant::note_waiter(transaction_query& what, const txn::transaction_id& holder, const txn::transaction_id& waiter,
+                              wait_order order) const {
+  const bool is_older = waiter < holder;
+  if (!is_older && is_reservation(waiter) && is_reservation(holder)) return;
+  what.is_wanted = what.is_wanted || order != wait_order::first;
+  what.is_wound = what.is_wound || is_older;
+  if (is_older) what.order = std::min(what.order, order);
+}
+
 // Of a wait that has just begun: a circle is to be broken at once. One that is not known is a single operation, which is over in a
 // moment; one that has promised waits for nobody, unless it is a reservation.
 void participant::tell(const txn::transaction_id& id, transaction_query what) {
   const auto known = known_transactions_.find(id);
-  if (known != known_transactions_.end() && (known->second.is_reservation ? what.is_wound : !locks_.is_promised(id)))
+  if (known != known_transactions_.end() && (known->second.is_reservation || !locks_.is_promised(id)))
     host_.ask({id, known->second.term, known->second.anchor, what});
 }
 
 void participant::tell_if_stuck(parked_request& waiter) {
   const auto& op = waiter.request.op;
-  if (waiter.is_told_stuck || order_of_wait(op, *waiter.owner) != wait_order::out_of_order || !locks_.waits_for_older(*waiter.owner)) return;
+  if (waiter.is_told_stuck || is_reservation(*waiter.owner) || order_of_wait(op, *waiter.owner) != wait_order::out_of_order || !locks_.waits_for_older(*waiter.owner)) return;
   waiter.is_told_stuck = true;
   tell(*waiter.owner, {.order = std::min(order_of(op), wait_order::in_order), .is_stuck = true});
 }
@@ -418,7 +425,7 @@ void participant::tell_of_new_holder(const txn::transaction_id& holder, wait_ord
   for (const auto& owner : locks_.blocked_by(holder, resource, waiters_checked_max)) {
     const auto waiter = waiting_for_lock_.find(owner);
     if (waiter == waiting_for_lock_.end()) continue;
-    note_waiter(what, order_of_wait(waiter->second.request.op, owner), owner < holder);
+    note_waiter(what, holder, owner, order_of_wait(waiter->second.request.op, owner));
     tell_if_stuck(waiter->second);
   }
   // After a wait out of order, the coordinator takes the holder for stuck until the answer arrives, and would abort it.
@@ -465,21 +472,21 @@ void participant::sweep(std::uint64_t now_ms, instant now) {
       const auto order = order_of_wait(parked.request.op, owner);
       for (const auto& blocker : locks_.blockers_of(owner)) {
         auto& asked = to_ask[blocker];
-        if (!locks_.is_promised(blocker) || is_reservation(blocker)) note_waiter(asked, order, owner < blocker);
+        if (!locks_.is_promised(blocker) || is_reservation(blocker)) note_waiter(asked, blocker, owner, order);
       }
       if (order == wait_order::out_of_order && !is_reservation(owner) && locks_.waits_for_older(owner)) to_ask[owner].is_stuck = true;
     }
     ++waiting;
   }
-  for (const auto& [blocker, what] : to_ask) ask_about(blocker, what, now);
   for (auto waiting = waiting_for_outcome_.begin(); waiting != waiting_for_outcome_.end();) {
     auto& all = waiting->second;
     for (auto& parked : all)
       if (is_given_up(parked)) refuse_parked(parked, late);
     std::erase_if(all, is_given_up);
-    if (!all.empty() && now - all.front().since >= patience) ask_about(waiting->first, {}, now);
+    if (!all.empty() && now - all.front().since >= patience) to_ask[waiting->first].is_wanted |= is_reservation(waiting->first);
     waiting = all.empty() ? waiting_for_outcome_.erase(waiting) : std::next(waiting);
   }
+  for (const auto& [blocker, what] : to_ask) ask_about(blocker, what, now);
   std::vector<txn::transaction_id> overdue;
   for (const auto& [id, known] : known_transactions_) {
     const bool is_promised = locks_.is_promised(id);

@@ -148,7 +148,7 @@ class participant {
     std::uint64_t deadline_ms = 0;
     instant since{};
     instant asked_at{};
-    bool is_reservation = false;               // it gives way only to older ones, also after its promise
+    bool is_reservation = false;               // it may wait for locks elsewhere, also after its promise
     std::set<std::string> read_for_writing{};  // requested for reading, but held exclusively (upgrade_memory.hpp)
   };
 
@@ -174,11 +174,12 @@ class participant {
                 instant now);
   void evaluate(const partition_request& request, const participant_request& asked, const read_point_request& body,
                 instant now);
-  // Returns the answer without the version; nullopt: the request waits. An interactive reader may write later.
+  // Returns the answer without the version; nullopt: the request waits.
   std::optional<read_answer> lock_for(const partition_request& request, const participant_request& asked,
-                                      const participant_read& read, bool is_interactive, instant now);
+                                      const participant_read& read, instant now);
   // Adds the version, and returns the proposal that it rests on.
   result<proposal_number> read_into(read_answer& found, const participant_read& read);
+  bool is_reader_starving() const;
   void promise_reserved(const partition_request& request, const participant_request& asked,
                         const std::vector<participant_read>& reads, vote verdict);
   void propose_promise(const partition_request& request, prepared_transaction promise, vote verdict);
@@ -215,6 +216,8 @@ class participant {
   // Makes the requests that wait for its outcome due, and frees what it held.
   void transaction_ended(const txn::transaction_id& id);
   bool is_reservation(const txn::transaction_id& id) const;
+  void note_waiter(transaction_query& what, const txn::transaction_id& holder, const txn::transaction_id& waiter,
+                   wait_order order) const;
   void tell(const txn::transaction_id& id, transaction_query what);
   void tell_if_stuck(parked_request& waiter);
   void tell_of_new_holder(const txn::transaction_id& holder, wait_order order, const std::string& resource);

@@ -17,7 +17,10 @@ constexpr std::size_t reserved_bytes_max = 1 << 20;
 }  // namespace
 
 std::optional<read_answer> participant::lock_for(const partition_request& request, const participant_request& asked,
-                                                 const participant_read& read, bool is_interactive, instant now) {
+                                                 const participant_read& read, instant now) {
+  const auto* several = std::get_if<participant_reserve>(&asked.body);
+  // Only such a transaction may later write a key that it asks to read.
+  const bool is_interactive = several == nullptr || several->mode == reserve_mode::confirmed;
   const auto resource = resource_of_key(read.space, read.key);
   read_answer found{.newest = {}, .lock = read.lock};
   std::optional<txn::transaction_id> undecided;
@@ -26,7 +29,7 @@ std::optional<read_answer> participant::lock_for(const partition_request& reques
   } else {
     auto& known = known_transactions_.try_emplace(asked.id, known_transaction{asked.term, asked.anchor, asked.deadline_ms, now})
                       .first->second;
-    known.is_reservation = !is_interactive;
+    known.is_reservation = several != nullptr && several->may_restart;
     const auto bucket = resource_of_bucket_of(read.space, read.key);
     if (read.is_bucket) {
       const auto mode = read.lock == lock_demand::exclusive ? txn::lock_mode::exclusive : txn::lock_mode::shared;
@@ -63,7 +66,7 @@ result<proposal_number> participant::read_into(read_answer& found, const partici
 
 void participant::evaluate(const partition_request& request, const participant_request& asked, const participant_read& body,
                            instant now) {
-  auto found = lock_for(request, asked, body, true, now);
+  auto found = lock_for(request, asked, body, now);
   if (!found) return;
   if (body.is_bucket) return host_.reply_now(request.origin, participant_response(std::move(*found)));
   const auto rests_on = read_into(*found, body);
@@ -81,7 +84,9 @@ void participant::evaluate(const partition_request& request, const participant_r
   const auto& reads = body.keys.empty() ? body.reads : of_level_7;
   vote verdict{.is_yes = true, .why = {}, .prepared = {}};
   for (const auto& read : reads) {
-    auto found = lock_for(request, asked, read, body.mode == reserve_mode::confirmed, now);
+    auto found = lock_for(request, asked, read, now);
+    // A coordinator of level 7 cannot give way, so its request is refused instead of waiting.
+    if (!found && !body.keys.empty()) transaction_ended(asked.id);
     if (!found) return;
     verdict.found.push_back(std::move(*found));
   }
@@ -106,10 +111,18 @@ void participant::evaluate(const partition_request& request, const participant_r
   host_.reply_now(request.origin, participant_response(std::move(verdict)));
 }
 
+// A reader of several keys needs a moment at which none of them is promised. Queued reservations would leave it none.
+bool participant::is_reader_starving() const {
+  const auto has_waited_twice = [](const parked_request& parked) { return parked.request.waits >= 2; };
+  return std::ranges::any_of(waiting_for_outcome_,
+                             [&](const auto& of) { return std::ranges::any_of(of.second, has_waited_twice); });
+}
+
 // The versions may be uncommitted, because the promise, or the anchor's commit, follows them in this log.
 void participant::promise_reserved(const partition_request& request, const participant_request& asked,
                                    const std::vector<participant_read>& reads, vote verdict) {
-  if (!known_transactions_.contains(asked.id) || verdict.found.size() != reads.size() || host_.why_not_written(request)) {
+  if (!known_transactions_.contains(asked.id) || verdict.found.size() != reads.size() || host_.why_not_written(request) ||
+      is_reader_starving()) {
     transaction_ended(asked.id);
     return host_.reply_now(request.origin, participant_response(vote{}));
   }

@@ -380,10 +380,11 @@ void participant::evaluate(const partition_request&, const participant_request& 
 void participant::finish_batch(write_batch& batch) { batch.transactions.forgotten = std::exchange(finished_records_, {}); }
 
 void participant::evaluate(const partition_request& request, const participant_request& asked,
-                           const participant_stop_waiting&, instant) {
+                           const participant_stop_waiting& body, instant) {
   const auto known = known_transactions_.find(asked.id);
   if (const auto waiting = waiting_for_lock_.find(asked.id);
-      waiting != waiting_for_lock_.end() && known != known_transactions_.end() && known->second.term == asked.term) {
+      waiting != waiting_for_lock_.end() && known != known_transactions_.end() && known->second.term == asked.term &&
+      (!body.only_if_stuck || locks_.waits_for_older(asked.id))) {
     refuse_parked(waiting->second, {errc::aborted, "an older transaction needs what it holds"});
     waiting_for_lock_.erase(waiting);
     locks_.stop_waiting(asked.id);

@@ -33,7 +33,7 @@ struct partition_request : request_identity {
   std::uint64_t lost_at_ms = 0;  // Unix time at which the user last lost a right: a transaction whose first step came before is aborted
   // Of a whole transaction, set by the partition.
   std::int64_t clock_lag_ms = 0;  // see paused_clock.hpp
-  std::uint32_t waits = 0;        // how often it was tried in one turn, and met another transaction
+  std::uint32_t waits = 0;        // how often it has waited for another transaction; of any request
   bool may_promise = false;       // only the logs of its keys have kept it from running in one turn
   std::size_t commands_max = redis_commands_max;  // a pipeline ends after so many
   format_level level = format_level_first;        // the cluster's; set for every step of a transaction

@@ -246,10 +246,10 @@ void transaction_manager_core::take_answer(std::uint64_t token, operation_respon
 }
 
 void transaction_manager_core::on_failure(transaction& t, std::uint64_t token, const call& asked, const error& why) {
-  // It has given way to an older transaction. After any other failure, its promises would block readers while it repeats the request.
+  // It promises again only if it has given way to an older transaction. Otherwise it may wait for long, and would block readers.
   const bool has_given_way = why.code == errc::aborted;
   if (asked.what == purpose::read && t.is_reserving && (has_given_way || t.is_promising))
-    return restart(t, has_given_way && t.is_promising);
+    return restart(t, has_given_way && t.is_promising && t.must_not_wait);
   if (repeat_later(token, asked, why)) return;
   // To begin it again would not help: whoever asked is to hear why.
   if (why.code == errc::read_only) return abort(t, why.message, false, why);
@@ -289,7 +289,8 @@ void transaction_manager_core::take_query(const partition_request& request) {
 // a waste: mostly it is done in a moment, and of many that want the same key only the oldest would ever get anywhere. But nobody may
 // wait in a circle. Every circle has one in it that waits out of order, and somebody who waits for that one. If it waits for an older
 // one, it is stuck, and wanted: it is aborted. If it waits for a younger one, that one, which waits too, is told not to.
-// A reservation is never stuck, since it queues by its age at all partitions at once. It stops waiting for any older one instead.
+// A reservation restarts instead of being aborted. It does so if it waits and any older one wants what it holds, or if it is stuck and
+// wanted, which it hears only of others than reservations.
 void transaction_manager_core::hear_of(transaction& t, const transaction_query& news) {
   if (t.in == phase::committing) return;
   const bool is_waiting = t.in == phase::active && !t.answer;
@@ -300,24 +301,26 @@ void transaction_manager_core::hear_of(transaction& t, const transaction_query& 
   const bool is_stuck = is_waiting && t.stuck_at && now_ - *t.stuck_at < stuck_for;
   if (t.is_wanted && is_stuck) return abort(t, "it would wait for another transaction that waits for it");
   // Promises block readers too, so they are not kept for long while another partition is silent or a script runs.
-  if (!news.is_wound && !t.is_promising) return;
-  if (!t.wounded_at) t.wounded_at = now_;
-  const bool is_idle = t.answer && now_ - t.answered_at >= options_.grace / 5;
-  if (is_idle || now_ - *t.wounded_at >= options_.grace)
-    return may_restart ? restart(t, false) : abort(t, "an older transaction needs what it holds");
-  if (!news.is_wound || (news.order != wait_order::out_of_order && !may_restart)) return;
-  t.must_not_wait = true;
+  if (news.is_wound || t.is_promising) {
+    if (!t.wounded_at) t.wounded_at = now_;
+    const bool is_idle = t.answer && now_ - t.answered_at >= options_.grace / 5;
+    if (is_idle || now_ - *t.wounded_at >= options_.grace)
+      return may_restart ? restart(t, false) : abort(t, "an older transaction needs what it holds");
+  }
+  const bool is_hurried = news.is_wound && (news.order == wait_order::out_of_order || may_restart);
+  if (!is_hurried && !(news.is_wanted && may_restart)) return;
+  t.must_not_wait = t.must_not_wait || is_hurried;
   std::vector<partition_id> asked;
   for (const auto token : t.calls)
     if (const auto& c = calls_.at(token); c.what == purpose::read || c.what == purpose::list) asked.push_back(c.partition);
-  for (const auto partition : asked) hurry(t, partition);
+  for (const auto partition : asked) hurry(t, partition, true);
 }
 
 // It asks for a lock: whether it waits for it the participant knows.
-void transaction_manager_core::hurry(transaction& t, partition_id partition) {
-  if (!t.must_not_wait) return;
+void transaction_manager_core::hurry(transaction& t, partition_id partition, bool is_wanted) {
+  if (!t.must_not_wait && !is_wanted) return;
   call c(purpose::hurry, t.header.id, partition, t.deadline);
-  c.op = about(t, partition, participant_stop_waiting{});
+  c.op = about(t, partition, participant_stop_waiting{!t.must_not_wait});
   send(std::move(c));
 }
 

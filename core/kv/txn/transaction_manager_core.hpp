@@ -125,7 +125,7 @@ class transaction_manager_core {
     request_identity commit_identity;  // of the client's request for a commit: under it the partition remembers the answer
 
     // Keys that the step needs and that are not there yet. All lines are asked for at the same time. A line has one request under
-    // way, for its next keys that are in one partition.
+    // way, for its next key, or for all of them in a batch.
     std::vector<std::deque<participant_read>> lines;
     std::size_t missing = 0;  // in all lines, with those that are being asked for
     key_name last_wanted;     // the last of them all, in their order
@@ -210,7 +210,7 @@ class transaction_manager_core {
   void take_query(const partition_request& request);
   void take_question(const manager_news::question& question);
   void hear_of(transaction& t, const transaction_query& news);
-  void hurry(transaction& t, partition_id partition);
+  void hurry(transaction& t, partition_id partition, bool is_wanted = false);
   void take_answer(std::uint64_t token, operation_response response);
   void on_failure(transaction& t, std::uint64_t token, const call& asked, const error& why);
   void on_tick();

@@ -73,6 +73,7 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
     if (run.commands.size() > limits_.commands_max) {
       run.commands.resize(limits_.commands_max);
       run.keys = redis::keys_of(run);
+      if (KAHUNA_PLANTED("redis.cut_pipeline_not_kept")) may_write_ = run.may_write();
     }
     wanted_ = wanted_by(taken);
     redis_ = std::make_unique<redis::evaluation>(std::move(run), limits_.bounds, kept_answer_bytes_max);

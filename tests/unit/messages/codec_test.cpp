@@ -497,7 +497,9 @@ CAF_TEST(ranges and remarks and locks of buckets are written from format level 7
 
 CAF_TEST(queued reservations and the age of promises are written from format level 8 on) {
   const kv::participant_reserve reserve{.reads = {{.key = "k", .lock = kv::lock_demand::shared}}, .mode = kv::reserve_mode::confirmed};
-  CAF_CHECK_EQUAL(hex(encode(reserve, 8)), "01" "00" "01" "0100016b010000" "02");
+  CAF_CHECK_EQUAL(hex(encode(reserve, 8)), "01" "00" "01" "0100016b010000" "02" "01");
+  CAF_CHECK_EQUAL(hex(encode(kv::participant_stop_waiting{true}, 8)), "01" "01");
+  CAF_CHECK_EQUAL(hex(encode(kv::participant_stop_waiting{}, 7)), "00");
   CAF_CHECK_EQUAL(kv::level_of(kv::participant_request{{}, {}, {}, {}, 0, reserve}), 8);
   check_round_trip(reserve);
   const kv::vote verdict{.is_yes = true, .why = {}, .prepared = {}, .found = {{std::nullopt, 9, kv::lock_demand::exclusive, true}}};

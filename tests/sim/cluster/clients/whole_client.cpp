@@ -108,14 +108,14 @@ kv::script_step whole_client::draw_script() {
   return {.text = text};
 }
 
-// As MULTI would queue them.
+// As MULTI would queue them, or as a pipeline. The reads come first, so a pipeline that ends early has made no append.
 kv::redis_step whole_client::draw_commands() {
   work_.note = "Redis's commands";
   const auto name_of = [](const std::string& key) { return key.substr(key.find(':') + 1); };
   std::string append = "local list = redis.call('GET', KEYS[1]) ";
   if (board_.w.dice.chance(1, 10)) append += "for i = 1, 15000 do end ";
   append += "return redis.call('SET', KEYS[1], list and list .. ' ' .. ARGV[1] or ARGV[1])";
-  kv::redis_step step;
+  kv::redis_step step{.is_pipeline = board_.w.dice.chance(1, 2)};
   for (const auto& key : keys_) step.commands.push_back({0, {"GET", name_of(key)}});
   for (const auto& [key, values] : work_.appends)
     step.commands.push_back({0, {"EVAL", append, "1", name_of(key), std::to_string(values.front())}});
@@ -137,10 +137,12 @@ void whole_client::take(const outcome& o) {
     work_.ended_as = o.may_be_applied ? ending::unknown : ending::aborted;
     return history_.add(std::move(work_));
   }
+  bool has_appended = !kv::is_refusal(*o.response);
   if (const auto* all = std::get_if<kv::run_and_commit_response>(&*o.response)) {
     for (std::size_t i = 0; i < keys_.size(); ++i) take_read(i, std::get<kv::get_response>(all->answers.at(i)).value.view());
   } else if (const auto* redis = std::get_if<kv::redis_response>(&*o.response)) {
-    for (std::size_t i = 0; i < keys_.size(); ++i) {
+    has_appended = redis->replies.size() == keys_.size() + work_.appends.size();
+    for (std::size_t i = 0; i < std::min(keys_.size(), redis->replies.size()); ++i) {
       auto text = redis->replies.at(i).view();
       text.remove_prefix(text.find('\n') + 1);
       take_read(i, text.substr(0, text.find('\r')));
@@ -152,7 +154,7 @@ void whole_client::take(const outcome& o) {
   }
   board_.w.note(static_cast<std::uint64_t>(work_.ended));
   // What a refused transaction has read is as certain as what a committed one has.
-  if (kv::is_refusal(*o.response)) {
+  if (!has_appended) {
     auto writes = work_;
     writes.ended_as = ending::aborted;
     history_.add(std::move(writes));

@@ -96,6 +96,53 @@ CAF_TEST(a promised reservation hears only of older transactions that wait for i
   CAF_CHECK(questions[0].id.number == 2 && questions[0].what.is_wound);
 }
 
+CAF_TEST(a reservation hears of a younger interactive transaction that holds a lock) {
+  promise();
+  transaction_number = 2;
+  demand(participant_read{.key = "k", .lock = lock_demand::exclusive, .order = wait_order::in_order});
+  CAF_REQUIRE_EQUAL(questions.size(), 1u);
+  CAF_CHECK(questions[0].what.is_wanted && !questions[0].what.is_wound);
+}
+
+CAF_TEST(only a request that waits for an older transaction is stuck) {
+  transaction_number = 2;
+  promise();
+  for (const auto number : {1u, 3u}) {
+    transaction_number = number;
+    const auto waiting = reserve("k");
+    demand(participant_stop_waiting{true});
+    CAF_CHECK_EQUAL(outcome(waiting), number == 1 ? "none" : "aborted");
+  }
+}
+
+CAF_TEST(a reservation of level 7 does not wait) {
+  promise();
+  transaction_number = 2;
+  CAF_CHECK_EQUAL(outcome(demand(participant_reserve{{{.key = "k"}}})), "aborted");
+}
+
+CAF_TEST(no promise is made while a list has waited for two of them) {
+  const auto reserve_as = [&](std::uint64_t number, const std::string& key) {
+    transaction_number = number;
+    const auto asked = reserve(key);
+    commit();
+    return outcome(asked);
+  };
+  const auto end = [&](std::uint64_t number) {
+    transaction_number = number;
+    demand(participant_resolve{});
+    commit();
+  };
+  reserve_as(1, "b/1");
+  const auto list = ask(get_by_bucket_request{.bucket = "b"});
+  CAF_CHECK_EQUAL(reserve_as(2, "b/2"), "yes");
+  end(1);
+  CAF_CHECK_EQUAL(reserve_as(3, "b/1"), "no");
+  end(2);
+  CAF_CHECK(is_answered(list));
+  CAF_CHECK_EQUAL(reserve_as(4, "b/1"), "yes");
+}
+
 CAF_TEST(unconfirmed reads wait for their versions to be committed and write no entry) {
   ask(set("k", "new"));
   const auto asked = reserve_all({"absent", "k"}, reserve_mode::unconfirmed);

@@ -186,12 +186,19 @@ CAF_TEST(older nodes are asked for one key after the other) {
   CAF_CHECK_EQUAL(asked_at<participant_prepare>(), "12");
 }
 
-CAF_TEST(a reservation waits for older transactions however it blocks younger ones) {
+CAF_TEST(a reservation that blocks a reader while it is stuck begins again without promises) {
   const auto whole = begin_adding();
   const auto reservation = grant("10");
-  hear_of(reservation, {true, false, wait_order::out_of_order, true});
-  CAF_CHECK_EQUAL(asked_at<participant_resolve>() + asked_at<participant_stop_waiting>(), "");
+  hear_of(reservation, {});
+  CAF_CHECK_EQUAL(asked_at<participant_stop_waiting>(), "");
+  hear_of(reservation, {.is_wanted = true});
+  CAF_CHECK_EQUAL(asked_at<participant_stop_waiting>(), "12");
+  for (const auto& [token, request] : unanswered<participant_stop_waiting>())
+    CAF_CHECK(std::get<participant_stop_waiting>(request.body).only_if_stuck);
+  answer_next<participant_reserve>(error{errc::aborted, "an older transaction needs what it holds"});
+  grant("30");  // too late
   CAF_CHECK_EQUAL(outcome(whole), "none");
+  expect_commit_under_locks(3);
 }
 
 CAF_TEST(a reservation that waits gives way to an older transaction and keeps its age) {
