@@ -6,6 +6,28 @@
 
 namespace kahuna::cli {
 
+namespace {
+
+// A partition without a replica in the preferred zone cannot be led there, and is not counted.
+std::string trouble_with_leader_zone(const client::cluster_overview& overview) {
+  const auto is_in_zone = [&](const std::string& name) {
+    return std::ranges::any_of(overview.members,
+                               [&](const auto& m) { return m.name == name && m.zone == overview.leaders.zone; });
+  };
+  if (overview.leaders.zone.empty()) return {};
+  if (std::ranges::none_of(overview.members, is_in_zone, &client::member_overview::name))
+    return "no member is in this zone; add one, or run: cluster set leader-zone off";
+  const auto outside = std::ranges::count_if(overview.partitions, [&](const auto& partition) {
+    return partition.leader && !is_in_zone(*partition.leader) &&
+           std::ranges::any_of(partition.replicas, is_in_zone, &client::replica_overview::node);
+  });
+  if (outside == 0) return {};
+  return "other zones lead " + counted(static_cast<std::size_t>(outside), "partition") +
+         "; if that lasts for minutes, check this zone's nodes, or use \"cluster transfer-leader\"";
+}
+
+}  // namespace
+
 bool is_restoring(const client::cluster_overview& overview) {
   return std::any_of(overview.partitions.begin(), overview.partitions.end(),
                      [](const auto& partition) { return partition.mode == kv::partition_mode::restoring; });
@@ -39,6 +61,8 @@ std::vector<std::string> troubles_of(const client::cluster_overview& overview) {
   std::vector<std::string> texts;
   for (const auto& member : overview.members)
     for (const auto& trouble : member.troubles) texts.push_back(member.name + ": " + trouble);
+  if (const auto trouble = trouble_with_leader_zone(overview); !trouble.empty())
+    texts.push_back("leader-zone " + overview.leaders.zone + ": " + trouble);
   return texts;
 }
 

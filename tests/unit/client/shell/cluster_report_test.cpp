@@ -54,6 +54,20 @@ CAF_TEST(tables are aligned) {
   CAF_CHECK(alone.ends_with("0 20\n"));
 }
 
+CAF_TEST(leaders outside the preferred zone are a trouble) {
+  auto overview = two_nodes(false, false);
+  overview.leaders.zone = "east";
+  CAF_CHECK(judge(overview).text.starts_with("degraded: leader-zone east: no member is in this zone"));
+  overview.members[1].zone = "east";
+  CAF_CHECK(judge(overview).text.starts_with("degraded: leader-zone east: other zones lead 1 partition;"));
+  overview.partitions[0].leader = "n2";
+  CAF_CHECK_EQUAL(judge(overview).word, "healthy");
+  // The zone has no replica of this partition.
+  overview.partitions[0].leader = "n1";
+  overview.partitions[0].replicas.pop_back();
+  CAF_CHECK_EQUAL(judge(overview).word, "healthy");
+}
+
 CAF_TEST(a member that leaves and its successor of the same name are told apart) {
   auto overview = two_nodes(true, false);
   overview.members[1].state = routing::member_state::leaving;
