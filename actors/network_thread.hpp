@@ -55,7 +55,7 @@ class evaluating : public on_network_thread<Base> {
 
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t messages_max) override {
     const auto began = messages::turn_list::coarse_time();
-    const thread_load::turn measured(account_.get(), this->turns_.has_value(), began);
+    const thread_load::turn measured(load_.get(), this->turns_.has_value(), began);
     for (std::size_t handled = 1;; ++handled) {
       const auto result = Base::resume(unit, 1);
       const bool has_time = handled < messages_max && messages::turn_list::coarse_time() - began < messages::turn_list::time_max;
@@ -63,12 +63,10 @@ class evaluating : public on_network_thread<Base> {
     }
   }
 
-  void report_turns_to(const std::shared_ptr<thread_load>& load) {
-    if (load != nullptr) account_ = load->open_account();
-  }
+  void report_turns_to(const std::shared_ptr<thread_load>& load) { load_ = load; }
 
  private:
-  std::shared_ptr<thread_load::account> account_;
+  std::shared_ptr<thread_load> load_;
 };
 
 template <class Handle>

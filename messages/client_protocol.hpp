@@ -362,7 +362,7 @@ struct node_condition {
   std::string http_address{};              // where it serves the HTTP API: "https://n1.example:4871"; "": nowhere
   std::uint64_t start = 0;                 // random number of this start of the node; 0: not reported
   bool is_ready = false;                   // it has caught up with all that it holds
-  std::uint32_t busy_percent = 0;          // of a core, used by its busiest thread
+  std::uint32_t busy_percent = 0;          // of a core, used by its busiest thread; 0 from format level 8
   bool may_share_logs = false;             // its setting --logs
   routing::leader_report led{};
 

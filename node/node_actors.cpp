@@ -28,9 +28,6 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
   cluster_settings.program_version = config::version;
   cluster_settings.may_share_logs = options.shares_log;
   cluster_settings.start_number = random_number() | 1;
-  cluster_settings.threads = threads;
-  leader_meter = std::make_shared<replica::leader_meter>(member.newest.partitions);
-  cluster_settings.meter = leader_meter;
   cluster_settings.damages = damages;
   http_places->on_map(member.newest);
   cluster_settings.http = http_places;
@@ -56,7 +53,7 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
 #ifdef KAHUNA_FAULT_POINTS
   // Tests that spread the leaders of many clusters shorten the pause.
   if (const char* quiet_ms = std::getenv("KAHUNA_PLACING_PAUSE_MS"))
-    cluster_settings.quiet_before_placing = std::chrono::milliseconds(std::strtoll(quiet_ms, nullptr, 10));
+    cluster_settings.layout.pause = std::chrono::milliseconds(std::strtoll(quiet_ms, nullptr, 10));
 #endif
   cluster_settings.make_link = [this](const routing::member& peer) { return spawn_link(peer); };
   cluster = system.spawn(actors::cluster_actor, std::move(cluster_settings));
@@ -67,7 +64,6 @@ void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   actors::gateway_settings settings;
   settings.listening = std::move(listening);
   settings.inbox = inbox;
-  settings.meter = leader_meter;
   while (connection_systems.size() < connection_threads) {
     auto& thread = *connection_systems.emplace_back(std::make_unique<messages::broker_system>());
     settings.connection_threads.push_back(actors::spawn_connection_thread(thread.system, inbox));

@@ -24,7 +24,6 @@ void take_seen(self_pointer self, const peer_seen& seen) {
   state.access->on_peer(seen);
   if (!is_news) return;
   state.disk->tell_partitions();
-  state.leaders->postpone_placing();
   state.readiness->expect_lag();
   state.members->tell_reachable();
   // Clients that ask a new node for the others get their addresses from it at once.
@@ -51,15 +50,12 @@ void on_tick(self_pointer self) {
 
   members.step(routing::membership_tick{});
   state.access->tick();
-  state.leaders->place_leaders();
-  state.leaders->place_logs();
+  state.leaders->place();
 
   // Lost or refused news is repeated now and then; it is small.
   if (state.ticks % static_cast<std::uint64_t>(leaders_repeat_interval / state.settings.tick_interval) != 0) return;
   members.tell_version();
   state.access->watch();
-  state.leaders->watch_load();
-  state.leaders->hand_over_if_drained();
   state.disk->look();
   state.condition->tell();
   state.readiness->watch();
@@ -188,8 +184,6 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         current.members->step(routing::address_told{node, heard.condition.address});
         current.members->step(routing::member_told{node, heard.condition.start, heard.condition.is_ready});
         current.settings.http->heard(node, heard.condition.http_address);
-        current.pace->note(heard.condition);
-        if (current.settings.meter) current.settings.meter->take(node, heard.condition.led, current.leaders->all());
         if (current.peers.on_condition(std::move(heard.condition)).disk_room != room) current.disk->tell_partitions();
       },
       [=](const zone_heard& heard) {

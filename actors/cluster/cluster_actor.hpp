@@ -1,7 +1,7 @@
 // The node's view of the cluster: who its members are, who is reached, who leads what; and the node's one timer.
 //
 // Fed by the raft_peers of this node and by what other nodes tell of the partitions that they lead. Leaders are Raft's, and what is
-// kept here are hints for routing, and for handing leaderships over where they are spread unevenly.
+// kept here are hints for routing, and for handing leaderships over to their planned nodes.
 //
 // Members are what partition 0 holds: the newest map that was heard of is kept and told to everybody, and links are made and ended by
 // it. Where this node leads partition 0 it changes them: cluster_members.cpp, around a routing::membership_core.
@@ -18,14 +18,12 @@
 
 #include "actors/shared_access_record.hpp"
 #include "actors/shared_acquaintances.hpp"
-#include "actors/cluster/thread_load.hpp"
 #include "actors/cluster/cluster_parts.hpp"
 #include "actors/shared_damage_report.hpp"
 #include "actors/shared_addresses.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/node_metrics.hpp"
 #include "core/base/event_log.hpp"
-#include "core/replica/leaders/leader_meter.hpp"
 #include "core/routing/membership/membership_core.hpp"
 #include "core/routing/partition_map.hpp"
 #include "messages/codec/shared_format_level.hpp"
@@ -58,12 +56,10 @@ struct cluster_settings {
   std::string program_version{};
   bool may_share_logs = false;              // while one node leads all partitions
   std::uint64_t start_number = 0;           // random: other starts of this node have others
-  std::shared_ptr<thread_load> threads{};  // nothing: the node does not say how busy it is
   std::shared_ptr<shared_addresses> http = std::make_shared<shared_addresses>();  // where the members serve the HTTP API
   std::shared_ptr<const shared_damage_report> damages = std::make_shared<shared_damage_report>();  // a node with damage has not caught up
   std::function<std::uint64_t()> started_at_ms{};  // when this node was started, by the cluster's time; Unix time
-  std::chrono::milliseconds quiet_before_placing{5000};  // leaders stay this long after a member or the map has changed
-  std::shared_ptr<replica::leader_meter> meter{};        // shared with the gateway; nullptr: requests are not counted
+  replica::layout_options layout{};
 };
 
 struct cluster_state {

@@ -1,6 +1,4 @@
-// Tells this node's partitions how full the nodes' disks are, and hands over leaderships when its own disk is full. Also
-// reports this node's disk and security to others.
-#include <algorithm>
+// Tells this node's partitions how full the nodes' disks are. Also reports this node's disk and security to others.
 #include <chrono>
 #include <set>
 #include <utility>
@@ -8,7 +6,6 @@
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/disk/disk_monitor.hpp"
 #include "actors/post.hpp"
-#include "core/replica/leaders/leader_colocation.hpp"
 
 namespace kahuna::actors {
 
@@ -19,11 +16,6 @@ std::map<node_id, routing::disk_room> rooms_of(const cluster_state& state) {
   for (const auto& [node, condition] : state.peers.conditions()) rooms[node] = condition.disk_room;
   if (state.settings.disk != nullptr) rooms[state.settings.self] = state.settings.disk->last().room;
   return rooms;
-}
-
-bool is_full(const std::map<node_id, routing::disk_room>& rooms, node_id node) {
-  const auto known = rooms.find(node);
-  return known != rooms.end() && known->second >= routing::disk_room::full;
 }
 
 // An open node that only this machine reaches tells nothing.
@@ -40,25 +32,6 @@ void put_security(const cluster_settings& settings, messages::node_condition& co
 }
 
 }  // namespace
-
-// Chooses nodes with all entries and free space. Partitions with ephemeral keys decline, since these would be lost.
-void cluster_disk::hand_over_led() {
-  const auto& state = self_->state;
-  const auto rooms = rooms_of(state);
-  if (!is_full(rooms, state.settings.self) || state.leaders->is_leaving()) return;
-  std::set<node_id> with_room;
-  for (const auto node : state.peers.connected())
-    if (!is_full(rooms, node)) with_room.insert(node);
-  for (const auto& chosen : replica::choose_successors(state.members->map(), state.settings.self, state.leaders->all(),
-                                                       with_room, state.pace->in_trouble()))
-    if (state.members->map().placements.at(chosen.partition.value).is_settled())
-      state.leaders->hand_over(chosen, raft::handover_kind::optional);
-}
-
-bool cluster_disk::is_any_full() const {
-  const auto rooms = rooms_of(self_->state);
-  return std::any_of(rooms.begin(), rooms.end(), [&](const auto& entry) { return is_full(rooms, entry.first); });
-}
 
 void cluster_disk::tell_partitions() {
   const auto& state = self_->state;
@@ -103,7 +76,6 @@ void cluster_disk::look() {
   if (disk == nullptr) return;
   disk->look();
   tell_partitions();
-  hand_over_led();
 }
 
 }  // namespace kahuna::actors

@@ -62,7 +62,6 @@ void cluster_members::adopt(routing::partition_map map) {
   auto& state = self_->state;
   map_ = std::move(map);
   state.settings.http->on_map(map_);
-  state.leaders->postpone_placing();
   if (is_wired_) spread_map();
 }
 
@@ -126,7 +125,6 @@ void cluster_members::on_wiring(const cluster_wiring& wiring) {
   is_wired_ = true;
   state.pace->tell_storage(wiring_.raft_peers);
   for (const auto& m : state.settings.map.members) linked_[m.id] = m.address;
-  state.leaders->postpone_placing();
   if (map_.version > state.settings.map.version) {
     spread_map();
   } else {

@@ -1,4 +1,4 @@
-// Reacts to a disk that hangs or is slow, on this node or another.
+// Reacts to a disk that hangs or is slow.
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -34,29 +34,12 @@ void cluster_pace::take(const pace_seen& seen) {
   const auto before = std::exchange(verdict_, compare_disks(reading_, std::move(others), verdict_));
   if (verdict_ == before) return;
   post_to_self<cluster_message>(self_, trouble_told{"pace of the disk", trouble_of(reading_, verdict_)});
-  if (is_hanging() != (before == disk_verdict::hanging)) state.leaders->postpone_placing();
-}
-
-// Treated like a node that comes or goes: leaderships do not return as soon as the disk responds.
-void cluster_pace::note(const messages::node_condition& heard) {
-  const auto& conditions = self_->state.peers.conditions();
-  const auto known = conditions.find(heard.node);
-  const bool was_hanging = known != conditions.end() && known->second.disk == disk_verdict::hanging;
-  if (was_hanging != (heard.disk == disk_verdict::hanging)) self_->state.leaders->postpone_placing();
 }
 
 void cluster_pace::put(messages::node_condition& condition) const {
   condition.disk = verdict_;
   condition.sync_us = static_cast<std::uint32_t>(
       std::min<duration::rep>(reading_.sync_time.count(), std::numeric_limits<std::uint32_t>::max()));
-}
-
-std::map<node_id, disk_verdict> cluster_pace::in_trouble() const {
-  std::map<node_id, disk_verdict> disks;
-  for (const auto& [peer, condition] : self_->state.peers.conditions())
-    if (condition.disk != disk_verdict::well) disks[peer] = condition.disk;
-  if (verdict_ != disk_verdict::well) disks[self_->state.settings.self] = verdict_;
-  return disks;
 }
 
 }  // namespace kahuna::actors

@@ -15,10 +15,8 @@
 #include "core/access/administrators.hpp"
 #include "core/base/disk_pace.hpp"
 #include "core/replica/access_propagation.hpp"
-#include "core/replica/leaders/leader_load.hpp"
-#include "core/replica/leaders/leader_spread.hpp"
+#include "core/replica/leaders/layout_driver.hpp"
 #include "core/replica/leaders/leader_table.hpp"
-#include "core/replica/logs/log_choice.hpp"
 #include "core/replica/system_records.hpp"
 #include "core/routing/membership/membership_core.hpp"
 #include "core/routing/membership/readiness.hpp"
@@ -182,8 +180,6 @@ class cluster_leaders {
 
   const routing::partition_leader& of(partition_id partition) const { return table_.of(partition); }
   const std::vector<routing::partition_leader>& all() const { return table_.all(); }  // by partition
-  bool is_leaving() const { return is_leaving_; }                                     // this node stops soon
-  std::uint32_t busy_percent() const { return busy_percent_; }                        // in the last second
 
   void on_own(const leaders_changed& news);
   void on_heard(const leaders_heard& news);
@@ -193,19 +189,11 @@ class cluster_leaders {
   // As often as tell(): forgets the leaders that no longer say so.
   void forget_silent();
 
-  // An optional handover is declined by a partition that would lose ephemeral keys.
-  void hand_over(const replica::chosen_handover& chosen, raft::handover_kind kind);
   void hand_over_all();
   // Whether this node is to lead nothing until its next start.
   bool is_drained() const;
-  void hand_over_if_drained();
-  // Both at every tick.
-  void place_leaders();
-  void place_logs();
-  // A node or its disk has come or gone: leaderships stay where they are for a while.
-  void postpone_placing();
-  // Once a second: measures how busy this node is. If it leads partition 0, also decides whether one node can lead everything.
-  void watch_load();
+  // Takes the next step toward the planned layout. To be called at every tick.
+  void place();
 
  private:
   using take_function = replica::leader_table::change (replica::leader_table::*)(const routing::partition_leader&);
@@ -215,13 +203,8 @@ class cluster_leaders {
 
   const cluster_pointer self_;
   replica::leader_table table_;
-  replica::join_attempts joins_;  // to shared logs
-  replica::host_choice hosts_;
-  std::uint64_t spread_turn_ = 0;
-  replica::leader_load load_;
-  std::uint32_t busy_percent_ = 0;
-  instant restless_at_{};
-  bool is_leaving_ = false;
+  replica::layout_driver layout_;
+  bool is_leaving_ = false;  // this node stops soon
 };
 
 // The speed of this node's disk: well, slow or hanging.
@@ -233,11 +216,7 @@ class cluster_pace {
   void take(const pace_seen& seen);
   // Tells replicas whether the disk is late or hangs.
   void tell_storage(const std::map<partition_id, raft_peer_handle>& peers);
-  // Must be called before `heard` replaces the node's previous condition.
-  void note(const messages::node_condition& heard);
   void put(messages::node_condition& condition) const;
-  // All nodes with slow or hanging disks, as far as known.
-  std::map<node_id, disk_verdict> in_trouble() const;
 
  private:
   const cluster_pointer self_;
@@ -254,15 +233,12 @@ class cluster_disk {
   void look();
   // Tells the partitions here what has changed for them.
   void tell_partitions();
-  bool is_any_full() const;
   // Fills in the disk and the security of this node.
   void put(messages::node_condition& condition) const;
   void compact_all_files();
   void on_compacted(const everything_compacted& report);
 
  private:
-  void hand_over_led();
-
   const cluster_pointer self_;
   messages::merge_report merged_;
   std::map<partition_id, std::pair<partition_handle, room_changed>> told_rooms_;

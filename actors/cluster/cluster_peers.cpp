@@ -53,8 +53,6 @@ messages::node_condition cluster_condition::own() const {
   condition.program_version = settings.program_version;
   condition.start = settings.start_number;
   condition.is_ready = state.readiness->is_caught_up();
-  condition.busy_percent = state.leaders->busy_percent();
-  if (settings.meter) condition.led = settings.meter->report();
   condition.may_share_logs = settings.may_share_logs;
   condition.http_address = settings.http->url(settings.self);
   return condition;

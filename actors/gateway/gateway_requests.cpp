@@ -234,8 +234,6 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   if (!way_found) return answer(self, token, way_found.error());
   const auto [partition, next] = *way_found;
   entry->partition = partition;
-  if (state.settings.meter && state.routes.leaders()[partition.value].leader == state.settings.self)
-    state.settings.meter->count(state.settings.map, partition, request.op);
   const bool is_read_here = std::exchange(request.is_for_follower, false) && kv::is_follower_read(request.op) &&
                             state.routes.wiring().partitions.contains(partition);
   if (next == state.settings.self || is_read_here) {

@@ -16,7 +16,6 @@
 #include "core/base/event_log.hpp"
 #include "core/base/ids.hpp"
 #include "core/base/time.hpp"
-#include "core/replica/leaders/leader_meter.hpp"
 #include "core/routing/partition_map.hpp"
 #include "messages/codec/shared_format_level.hpp"
 #include "messages/connection/gateway_inbox.hpp"
@@ -49,7 +48,6 @@ struct gateway_settings {
   std::shared_ptr<const shared_replica_states> replica_states =
       std::make_shared<shared_replica_states>();   // of the replicas here
   std::shared_ptr<shared_load_meter> http_load{};  // nullptr: there is no http port
-  std::shared_ptr<replica::leader_meter> meter{};  // nullptr: requests are not counted
 
   std::size_t connections_max = 4096;
   std::size_t handshakes_max = 1024;                 // connections that have not said an accepted hello

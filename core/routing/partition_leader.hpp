@@ -26,7 +26,7 @@ struct partition_load {
   KAHUNA_FIELDS(partition_load, partition, cost, is_hot)
 };
 
-// What a node has recently served as a leader (core/replica/leaders/leader_meter.hpp).
+// What a node of format level 7 has recently served as a leader. Newer nodes send it empty, and ignore it.
 struct leader_report {
   static constexpr format_level level_min = 7;
 

@@ -538,7 +538,10 @@ CAF_TEST(leaders spread and take ephemeral keys along) {
     CAF_REQUIRE_EQUAL(answer(crowded, write), "r0");
   }
   for (auto& [id, n] : nodes)
-    for (auto& [other, link] : n.links) post(n.cluster, peer_seen{other, true});
+    for (auto& [other, link] : n.links) {
+      post(n.cluster, peer_seen{other, true});
+      post(n.cluster, condition_heard{{.node = other, .troubles = {}, .is_ready = true}});
+    }
   pass(std::chrono::milliseconds(12'000));
   CAF_CHECK(leader_of(0) != leader_of(1));
   kv::get_request get;

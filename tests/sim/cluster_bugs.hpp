@@ -95,6 +95,7 @@ inline constexpr planted_defect cluster_bugs[] = {
     {"etcd.watch_hears_the_newest", "a watch that waits is told the newest revision alone", "etcd etcd_watches"},
     {"etcd.compaction_ends_watches", "a watch that continues is ended by a compaction, though its events are stored", "etcd etcd_watches"},
     {"leaders.old_news_believed", "a leader that has stepped down is still named by those that have heard of it", "members plain calm outage replicas=3 nodes=5 partitions=3 member_changes=0"},
+    {"leaders.plan_not_kept", "a planned leader hands its partitions over too", "members plain calm replicas=3 member_changes=0"},
     {"etcd.leases_end_with_their_leader", "a new leader ends the leases at once", "etcd etcd_leases"},
     {"etcd.lease_leaves_its_keys", "a lease ends, and its keys stay", "etcd etcd_leases"},
     {"locks.require_not_validated", "a transaction commits though the lock that it requires has gone", "coordination claims"},

@@ -18,7 +18,7 @@ add_library(kahuna_system_support STATIC
   ${CMAKE_SOURCE_DIR}/tests/support/socket.cpp
   ${CMAKE_SOURCE_DIR}/tests/support/terminal.cpp
   ${CMAKE_SOURCE_DIR}/tests/support/callers/wire_client.cpp)
-target_link_libraries(kahuna_system_support PUBLIC kahuna_checkers kahuna_client kahuna_connection nlohmann_json)
+target_link_libraries(kahuna_system_support PUBLIC kahuna_checkers kahuna_client kahuna_connection kahuna_core_replica nlohmann_json)
 kahuna_precompile(kahuna_system_support client)
 target_compile_definitions(kahuna_system_support PUBLIC
   KAHUNA_BIN_DIR="${CMAKE_BINARY_DIR}/bin"

@@ -60,7 +60,7 @@ unit_test(planted_backup
   ${support}/planted_bugs.cpp
   DEPENDS planted_backup)
 unit_test(planted_leaders
-  SOURCES core/routing/planted_leaders_test.cpp core/routing/drain_rounds.cpp core/replica/steady_load.cpp ${support}/planted_bugs.cpp
+  SOURCES core/routing/planted_leaders_test.cpp core/routing/drain_rounds.cpp ${support}/planted_bugs.cpp
   DEPENDS planted_core_replica)
 
 # Tests of the tests' own parts.

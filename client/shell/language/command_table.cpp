@@ -249,7 +249,7 @@ std::vector<command_row> make_table() {
       {"cluster set history-max-revisions", group::operators, blank(inspection::set, "cluster set"), {{"N", take_history_revisions}}, {},
        "set how many revisions of each key are kept; off keeps all", "cluster set history-max-revisions 100"},
       {"cluster set leaders", group::operators, blank(inspection::set, "cluster set"), {{"auto|spread|gather", take_leader_choice}}, {},
-       "spread the leaders over all nodes, or gather them on one; auto gathers them unless that node is too busy", "cluster set leaders spread"},
+       "spread the leaders over all nodes, or gather them on one; auto is the same as gather", "cluster set leaders spread"},
       {"cluster set leader-zone", group::operators, blank(inspection::set, "cluster set"), {{"ZONE", take_leader_zone}}, {},
        "prefer the nodes of one zone as leaders; off prefers no zone", "cluster set leader-zone east"},
       {"cluster set replication-factor", group::operators, blank(inspection::set, "cluster set"),

@@ -104,7 +104,6 @@ void membership_core::step(membership_input input, instant now) {
     formed_at_ms_ = leadership->formed_at_ms;
     order_.reset();
     led_since_ = now_;
-    is_one_too_busy_.reset();
   } else if (auto* read = std::get_if<record_read<partition_map>>(&input)) {
     take_map(std::move(*read));
   } else if (const auto* written = std::get_if<record_written>(&input)) {
@@ -124,8 +123,6 @@ void membership_core::step(membership_input input, instant now) {
     reports_.on_address(std::move(*moved), now_);
   } else if (const auto* told_of = std::get_if<member_told>(&input)) {
     reports_.on_state(*told_of, now_);
-  } else if (const auto* load = std::get_if<leader_load>(&input)) {
-    is_one_too_busy_ = load->is_one_too_busy;
   } else if (const auto* wish = std::get_if<log_wish>(&input)) {
     wanted_logs_ = *wish;
   } else if (const auto* report = std::get_if<group_report>(&input)) {
@@ -253,7 +250,7 @@ std::optional<partition_map> membership_core::next_version() {
     return later;
   }
   if (auto later = raised(map)) return later;
-  if (auto later = with_news_of_leaders(map)) return later;
+  if (auto later = without_ended_drains(map)) return later;
   if (is_settled && now_ - stepped_at_ < options_.step_interval) return std::nullopt;
   // Such a node could be given a replica in a moment. After a while others are chosen instead, which is reported because the node looks healthy.
   for (const auto node : unsettled()) {
@@ -275,45 +272,39 @@ bool membership_core::have_most_caught_up(const std::vector<node_id>& voters) co
   return 2 * static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), has_caught_up)) > voters.size();
 }
 
-// The guests of unwanted hosts return first, so no partition is ever both a guest and a host.
+// The guests of unwanted hosts return first, one by one, so no partition is ever both a guest and a host. One log for all
+// partitions is written as `sharing`, which older nodes understand.
 std::optional<partition_map> membership_core::regrouped(const partition_map& map) const {
-  if (!wanted_logs_ || wanted_logs_->version != map.version || map.level < format_level_of_hosts) return std::nullopt;
-  auto wanted = wanted_logs_->hosts;
+  if (wanted_logs_.version != map.version) return std::nullopt;
+  auto wanted = wanted_logs_.hosts;
   for (std::uint32_t p = 0; p < wanted.size(); ++p)
     if (is_one_late(map.placements[p].voters)) end_sharing(wanted, p);
+  const bool is_one = map.level >= leader_setting::level_min && std::ranges::count(wanted, partition_id{0}) == map.partitions;
+  if (!is_one && map.level < format_level_of_hosts) wanted.clear();
   bool is_complete = true;
-  for (std::uint32_t p = 0; p < map.hosts.size(); ++p) {
-    if (map.hosts[p].value == p || (!wanted.empty() && wanted[p] == map.hosts[p])) continue;
-    if (have_most_caught_up(map.placements[p].voters)) return with_return_of(map, p);
+  for (partition_id p{0}; p.value < map.partitions; ++p) {
+    const bool stays = !wanted.empty() && wanted[p.value] == host_of(map, p) && is_one == (map.sharing != 0);
+    if (!may_share_log(map, p) || stays) continue;
+    if (have_most_caught_up(map.placements[p.value].voters)) return with_return_of(map, p.value);
     is_complete = false;
   }
-  if (!is_complete || wanted == map.hosts) return std::nullopt;
+  const auto sharing = is_one ? map.partitions - 1 : 0;
+  if (is_one) wanted.clear();
+  if (!is_complete || (wanted == map.hosts && sharing == map.sharing)) return std::nullopt;
   auto later = map;
   later.hosts = std::move(wanted);
+  later.sharing = sharing;
   return later;
 }
 
-// Before a partition is moved, it gets its log to itself. Guests return one by one.
+// Before a partition is moved, it gets its log to itself. That does not wait for members to catch up: the move may be what helps.
 std::optional<partition_map> membership_core::next_placement(const partition_map& map) {
   auto step = next_step(map, usable());
-  const bool is_one_wanted = wanted_logs_ && wanted_logs_->is_one;
-  if (!step && map.sharing == 0 && (!map.hosts.empty() || !is_one_wanted)) return regrouped(map);
-  for (std::uint32_t p = 0; step && p < map.hosts.size(); ++p)
-    if (map.hosts[p].value != p && (step->partition.value == p || step->partition == map.hosts[p])) return with_return_of(map, p);
-  const bool is_held_alike = std::all_of(map.placements.begin(), map.placements.end(),
-                                         [&](const placement& held) { return held.voters == map.placements.front().voters; });
-  const bool may_share = !step && is_one_wanted && is_held_alike && !is_one_late(map.placements.front().voters) && map.level >= leader_setting::level_min;
-  if (may_share ? map.sharing + 1 == map.partitions : (map.sharing == 0 || !wanted_logs_) && !step) return std::nullopt;
-  // A change of members does not wait for that: it may be what helps.
-  if (!may_share && !step && !have_most_caught_up(map.placements.front().voters)) return std::nullopt;
+  if (!step) return regrouped(map);
+  for (partition_id p{0}; p.value < map.partitions; ++p)
+    if (may_share_log(map, p) && (map.sharing != 0 || step->partition == p || step->partition == host_of(map, p))) return with_return_of(map, p.value);
   auto later = map;
-  if (may_share) {
-    later.sharing = map.partitions - 1;
-  } else if (map.sharing != 0) {
-    return with_return_of(map, map.partitions - map.sharing);
-  } else {
-    later.placements[step->partition.value].target = std::move(step->replicas);
-  }
+  later.placements[step->partition.value].target = std::move(step->replicas);
   return later;
 }
 
@@ -625,17 +616,15 @@ result<evaluated> membership_core::evaluate(const drain_member& command) const {
   return evaluated(std::move(later), known->id);
 }
 
-// Drops what ended with a node's restart, and notes what the load of the nodes has come to.
-std::optional<partition_map> membership_core::with_news_of_leaders(const partition_map& map) const {
+// A drain ends with the node's next start.
+std::optional<partition_map> membership_core::without_ended_drains(const partition_map& map) const {
   const auto is_over = [&](const drained_member& drained) {
     const auto* told = reports_.state_of(drained.id);
     return find_member(map, drained.id) == nullptr || (told != nullptr && told->start != drained.start);
   };
-  const bool is_load_news = map.level >= leader_setting::level_min && is_one_too_busy_ && *is_one_too_busy_ != map.leaders.is_one_too_busy;
-  if (!is_load_news && std::none_of(map.drained.begin(), map.drained.end(), is_over)) return std::nullopt;
+  if (std::none_of(map.drained.begin(), map.drained.end(), is_over)) return std::nullopt;
   auto later = map;
   std::erase_if(later.drained, is_over);
-  if (is_load_news) later.leaders.is_one_too_busy = *is_one_too_busy_;
   return later;
 }
 

@@ -49,15 +49,8 @@ struct membership_outcome {
 
 struct membership_tick {};
 
-// Whether leading everything is too much for one node, as the loads of all nodes show.
-struct leader_load {
-  bool is_one_too_busy = false;
-};
-
-// Whether one log is to carry all partitions, as long as their voters stay the same.
+// The hosts that are planned for this version of the map, in the form of partition_map::hosts.
 struct log_wish {
-  bool is_one = false;
-  // Otherwise: the value for partition_map::hosts, as planned for this version of the map.
   std::vector<partition_id> hosts{};
   std::uint64_t version = 0;
 };
@@ -69,7 +62,7 @@ struct command_asked {
 
 using membership_input =
     std::variant<membership_tick, system_leadership, record_read<partition_map>, record_written, record_failed, reachable_nodes,
-                 replicas_settled, zone_told, address_told, member_told, leader_load, log_wish, group_report, command_asked>;
+                 replicas_settled, zone_told, address_told, member_told, log_wish, group_report, command_asked>;
 
 // --- outputs ------------------------------------------------------------------------------------------------------
 
@@ -117,7 +110,7 @@ class membership_core {
   std::optional<partition_map> retargeted(const partition_map& map) const;
   std::optional<partition_map> raised(const partition_map& map) const;
   std::optional<partition_map> next_placement(const partition_map& map);
-  std::optional<partition_map> with_news_of_leaders(const partition_map& map) const;
+  std::optional<partition_map> without_ended_drains(const partition_map& map) const;
   bool is_one_late(const std::vector<node_id>& voters) const;
   bool have_most_caught_up(const std::vector<node_id>& voters) const;
   std::optional<partition_map> regrouped(const partition_map& map) const;
@@ -155,8 +148,7 @@ class membership_core {
   node_id written_about_{};                                     // what the command is about whose change is being written
   member_reports reports_{self_};
   instant version_known_at_{};  // that `map_` has
-  std::optional<log_wish> wanted_logs_;
-  std::optional<bool> is_one_too_busy_;  // as it was told since this node leads partition 0
+  log_wish wanted_logs_;
   instant ordered_at_{};
   std::uint64_t ordered_version_ = 0;
   instant stepped_at_{};

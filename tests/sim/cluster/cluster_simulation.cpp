@@ -150,6 +150,7 @@ void cluster_simulation::inject_faults() {
   if (!options.has_members()) world_.every(options.log_interval_ms, [this] { change_a_log(); });
   world_.every(options.member_interval_ms, [this] { changes_.want_something(); });
   world_.every(options.zone_interval_ms, [this] { changes_.move_to_another_zone(); });
+  if (options.follows_plan) world_.every(1'500, [this] { change_leader_setting(); });
   restart_the_crashed();
 }
 
@@ -410,6 +411,7 @@ void cluster_simulation::settle(std::int64_t patience) {
   if (world_.options.etcd_writers != 0) audit_etcd();
   if (world_.options.checks_rescue() && world_.options.ephemeral_percent != 0) audit_changes_of_logs();
   if (world_.options.checks_rescue() && world_.options.nodes >= 3) audit_cut_link();
+  if (world_.options.has_members() && !standby_) audit_layout();
   for (int p = 0; p < world_.options.partitions; ++p) compare_replicas(nth_partition(p), patience);
   if (world_.options.ends_in_outage) audit_status();
 }

@@ -83,6 +83,10 @@ class cluster_simulation {
   void audit_changes_of_logs();
   // Every partition is served while one link is cut, also if that begins during a change of its log.
   void audit_cut_link();
+  // A healed cluster reaches the planned layout of leaders and logs, and stays there.
+  void audit_layout();
+  void audit_slow_disk();
+  void change_leader_setting();
   // Ends the run with a lasting outage, and checks what `status` says of it.
   void audit_status();
   // Returns whether links may have been cut.

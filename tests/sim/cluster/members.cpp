@@ -44,7 +44,8 @@ std::vector<partition_id> draw_hosts(const routing::partition_map& map, prng& di
 
 node_members::node_members(node& host, map_pointer known)
     : host_(host), world_(host.shared_world()), map_(std::move(known)), core_(host.id(), *map_, options_of(world_.options)),
-      leaders_(map_->partitions), map_access_(kahuna::replica::access_to_map([](std::string_view stored) { return messages::decode<routing::partition_map>(stored); })) {}
+      leaders_(map_->partitions), map_access_(kahuna::replica::access_to_map([](std::string_view stored) { return messages::decode<routing::partition_map>(stored); })),
+      layout_(host.id(), simulated_layout) {}
 
 void node_members::step(routing::membership_input input) {
   core_.step(std::move(input), host_.steady_now());
@@ -85,12 +86,12 @@ void node_members::adopt(routing::partition_map map) {
 
 void node_members::send_map(node_id to) {
   if (to == host_.id()) return;
-  node_news news{map_->version, map_, settled_version_, {}, {}, host_.speaks()};
+  node_news news{map_->version, map_, settled_version_, {}, {}, host_.report()};
   host_.send_to_node(to, [from = host_.id(), news = std::move(news)](node& there) { there.members().take_news(from, news); });
 }
 
 void node_members::take_news(node_id from, const node_news& news) {
-  levels_[from] = news.level;
+  reports_[from] = news.report;
   for (const auto& word : news.led) leaders_.take_heard(word);
   if (!news.zone.empty()) step(routing::zone_told{from, news.zone});
   if (news.settled_version != 0) step(routing::replicas_settled{from, news.settled_version});
@@ -105,14 +106,14 @@ bool node_members::is_peer(node_id node) const {
 
 void node_members::tell_everybody(bool is_map_told) {
   told_at_ = world_.now();
-  node_news news{map_->version, is_map_told ? map_ : nullptr, settled_version_, host_.zone(), leaders_.led_by(host_.id()), host_.speaks()};
+  node_news news{map_->version, is_map_told ? map_ : nullptr, settled_version_, host_.zone(), leaders_.led_by(host_.id()), host_.report()};
   for (const auto& m : map_->members)
     if (is_peer(m.id)) host_.send_to_node(m.id, [from = host_.id(), news](node& there) { there.members().take_news(from, news); });
 }
 
 void node_members::tick() {
   tell_reachable();
-  if (world_.options.log_interval_ms != 0) change_logs();
+  place();
   step(routing::membership_tick{});
   if (!host_.zone().empty()) step(routing::zone_told{host_.id(), host_.zone()});
   if (world_.now() - told_at_ >= told_every_us) tell_everybody(false);
@@ -121,28 +122,42 @@ void node_members::tick() {
   leaders_.forget_silent(host_.id());
 }
 
-// As actors/cluster/cluster_leaders.cpp does it. Whether partitions are to share a log changes now and then, for all nodes at once; and with
-// the leader of partition 0 where nodes disagree.
-void node_members::change_logs() {
-  const auto period = world_.now() / (world_.options.log_interval_ms * 1'000);
-  const bool may_share = !world_.options.disagrees_on_logs || host_.id().value % 2 != 0;
-  routing::log_wish wish{may_share && (!world_.is_faulty || period % 4 != 0), {}, map_->version};
-  if (world_.options.has_hosts) {
-    prng dice(world_.options.seed + (world_.is_faulty ? static_cast<std::uint64_t>(period / 2) : 0));
-    wish.is_one = may_share && dice.chance(1, 4);
-    if (may_share && !wish.is_one) wish.hosts = draw_hosts(*map_, dice);
+// As actors/cluster/cluster_leaders.cpp does it. While the cluster does not follow the plan, leaders stay and logs change at random.
+void node_members::place() {
+  if (!world_.follows_plan && world_.options.log_interval_ms == 0) return;
+  std::map<node_id, kahuna::replica::node_report> reports;
+  for (const auto node : reached()) reports[node] = node == host_.id() ? host_.report() : reports_[node];
+  auto next = layout_.next_step({*map_, leaders_.all(), reports}, host_.steady_now());
+  if (!world_.follows_plan) {
+    next.handovers.clear();
+    next.wish = draw_wish();
   }
-  step(std::move(wish));
-  const auto chosen = kahuna::replica::choose_log_move(*map_, host_.id(), leaders_.all(), ++log_turn_);
-  if (!chosen) return;
-  const bool joins = chosen->members.voters.empty();
   // As often as it likes under faults: so that more is done in little time.
-  if (joins && !world_.is_faulty && !join_attempts_.begin(*map_, chosen->partition, host_.id(), reached(), host_.steady_now())) return;
-  auto* carrier = host_.find_replica(chosen->partition);
-  if (carrier == nullptr || (!joins && chosen->version < carrier->raft().members().change_id)) return;
+  if (world_.is_faulty && !world_.follows_plan) next.move = kahuna::replica::choose_log_move(*map_, host_.id(), leaders_.all(), ++log_turn_);
+  if (next.wish) step(std::move(*next.wish));
+  for (const auto& [partition, order] : next.handovers)
+    if (auto* led = host_.find_replica(partition)) led->transfer_leadership(order.to, order.kind);
+  if (next.move) move_log(*next.move);
+}
+
+// Whether partitions are to share a log changes now and then, for all nodes at once; and with the leader of partition 0 where nodes disagree.
+routing::log_wish node_members::draw_wish() const {
+  if (host_.report().may_share_logs != true) return {{}, map_->version};
+  const auto period = world_.now() / (world_.options.log_interval_ms * 1'000);
+  prng dice(world_.options.seed + (world_.is_faulty ? static_cast<std::uint64_t>(period / 2) : 0));
+  const bool is_one = world_.options.has_hosts ? dice.chance(1, 4) : !world_.is_faulty || period % 4 != 0;
+  const auto is_held_alike = [&](const routing::placement& held) { return held.voters == map_->placements.front().voters; };
+  if (is_one && std::ranges::all_of(map_->placements, is_held_alike)) return {std::vector<partition_id>(map_->partitions), map_->version};
+  return {world_.options.has_hosts ? draw_hosts(*map_, dice) : std::vector<partition_id>(), map_->version};
+}
+
+void node_members::move_log(const kahuna::replica::log_move& move) {
+  const bool joins = move.members.voters.empty();
+  auto* carrier = host_.find_replica(move.partition);
+  if (carrier == nullptr || (!joins && move.version < carrier->raft().members().change_id)) return;
   if (!joins) carrier = host_.find_replica(carrier->last_host());
   if (carrier == nullptr) return;
-  joins ? carrier->join_shared_log({chosen->version, chosen->shared_term, chosen->host}) : carrier->return_to_own_log(chosen->partition, chosen->members);
+  joins ? carrier->join_shared_log({move.version, move.shared_term, move.host}) : carrier->return_to_own_log(move.partition, move.members);
 }
 
 // --- who is reached, and who leads --------------------------------------------------------------------------------
@@ -166,7 +181,7 @@ std::set<node_id> node_members::reached() const {
 void node_members::tell_reachable() {
   routing::reachable_nodes news;
   news.nodes = reached();
-  news.levels = levels_;
+  for (const auto& [peer, report] : reports_) news.levels[peer] = report.level;
   news.levels[host_.id()] = host_.speaks();
   step(std::move(news));
 }

@@ -1,5 +1,5 @@
 // What a simulated node knows of the members of its cluster and of who leads what, and its driver of members: it hears of newer maps and
-// tells of them, and where this node leads partition 0 it has them changed. The leader_table and the map_access are the product's;
+// tells of them, and where this node leads partition 0 it has them changed. The leader_table, the layout_driver and the map_access are the product's;
 // actors/cluster/cluster_members.cpp honours the driver's outputs in the same order.
 //
 // There are no connections here: reached is who was heard of within a while.
@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "core/replica/leaders/layout_driver.hpp"
 #include "core/replica/leaders/leader_table.hpp"
-#include "core/replica/logs/log_choice.hpp"
 #include "core/replica/system_records.hpp"
 #include "core/routing/membership/membership_core.hpp"
 #include "tests/sim/cluster/world.hpp"
@@ -31,8 +31,14 @@ struct node_news {
   std::uint64_t settled_version = 0;  // by which the sender's replicas are settled
   std::string zone;
   std::vector<routing::partition_leader> led;  // by the one who tells
-  format_level level = format_level_first;  // that the sender speaks
+  kahuna::replica::node_report report;
 };
+
+// Sooner than in the product, so that more is done in little time.
+inline constexpr kahuna::replica::layout_options simulated_layout{.pause = std::chrono::milliseconds(300),
+                                                                  .handover_interval = std::chrono::milliseconds(50),
+                                                                  .wait_max = std::chrono::seconds(1),
+                                                                  .ephemeral_patience = std::chrono::seconds(1)};
 
 class node_members {
  public:
@@ -70,7 +76,9 @@ class node_members {
   void send_order(const routing::group_order& order);
   void ask_system(kahuna::replica::system_question asked);
   void tell_reachable();
-  void change_logs();
+  void place();
+  routing::log_wish draw_wish() const;
+  void move_log(const kahuna::replica::log_move& move);
   void tell_everybody(bool is_map_told);
 
   node& host_;
@@ -81,13 +89,13 @@ class node_members {
   kahuna::replica::leader_table leaders_;
   kahuna::replica::map_access map_access_;
   std::map<node_id, std::int64_t> heard_at_;
-  std::map<node_id, format_level> levels_;
+  std::map<node_id, kahuna::replica::node_report> reports_;
   std::uint64_t last_command_token_ = 0;
   std::map<std::uint64_t, answer_handler> commands_;
   std::int64_t told_at_ = 0;
   std::int64_t silence_judged_at_ = 0;
   std::uint64_t log_turn_ = 0;
-  kahuna::replica::join_attempts join_attempts_;
+  kahuna::replica::layout_driver layout_;
 };
 
 }  // namespace kahuna::testing

@@ -149,6 +149,9 @@ class node {
   void set_zone(std::string zone) { zone_ = std::move(zone); }
   // The format level of the program that this life runs: the released one, or today's.
   format_level speaks() const { return speaks_; }
+  // What it tells the others for the placement of leaders and logs.
+  kahuna::replica::node_report report() const;
+  void report_slow_disk(bool is_slow) { is_disk_slow_ = is_slow; }
   // The others refuse its program: its operator starts today's.
   void upgrade();
   void take_map(map_pointer map);
@@ -210,6 +213,7 @@ class node {
   bool is_upgraded_ = false;
   log_disk log_;
   bool is_disk_full_ = false;
+  bool is_disk_slow_ = false;
   std::shared_ptr<persistence::memory_store> data_ = make_data();
   std::map<partition_id, log_index> highest_applied_;
   std::uint64_t directories_;  // that it has had; 0: it has that of a former cluster

@@ -132,6 +132,7 @@ class option_drawer {
       o_.zone_interval_ms = choose_.sometimes("zones", {o_.member_interval_ms == 0 ? 3 : 2, 3}, 30, 500);
     }
     o_.silence_ms = choose_.has("impatient", 1, 2) ? choose_.number("impatient", 100, 1'000) : 10'000;
+    o_.follows_plan = choose_.has("plan", is_plain_ ? 0 : 1, changes_logs_ ? 3 : 2);
     o_.ends_in_outage = choose_.has("outage", is_plain_ ? 0 : 1, 2);
     if (o_.member_interval_ms == 0) return;
     o_.loses_joining = choose_.has("lost_joiners", 1, 8);
@@ -190,7 +191,7 @@ class option_drawer {
     o_.faults_ms = 10'000;
     o_.register_clients = o_.expiry_clients = o_.watch_clients = o_.session_clients = o_.lock_programs = o_.ephemeral_programs = 0;
     o_.revisions_max = o_.moment_readers = o_.mode_clients = o_.backup_clients = o_.etcd_writers = 0;
-    o_.has_redis = o_.verifies = o_.ends_in_outage = false;
+    o_.has_redis = o_.verifies = o_.ends_in_outage = o_.follows_plan = false;
   }
 
   bool has_leases() const { return o_.reads == raft::read_mode::lease; }
@@ -266,6 +267,7 @@ std::string cluster_options::describe() const {
     out << "; moves to a standby whose clock lags " << standby_clock_lag_ms << " ms, cancels " << cancel_interval_ms << " kills " << kill_interval_ms
         << " early switch " << switches_early << " given up " << is_move_given_up;
   if (ends_in_outage) out << "; ends in an outage";
+  if (follows_plan) out << "; leaders and logs follow the plan";
   if (verifies) out << "; replicas are verified";
   if (changes_factor) out << "; the replication factor changes";
   if (is_formed_anew) out << "; formed anew";

@@ -116,6 +116,7 @@ struct cluster_options {
   int replication = 0;         // replicas of a partition, which is what `nodes` are the first members for; 0: one on every node, for ever
   int member_interval_ms = 0;  // somebody joins, leaves, is replaced or loses its disk about so often
   int zone_interval_ms = 0;    // a member is in another zone about so often, and replicas follow
+  bool follows_plan = false;   // leaders and logs follow the plan under faults too, and operators change its settings
   bool changes_factor = false;  // a third of the changes of members set another replication factor
   bool ends_in_outage = false;  // at the very end nodes and links fail for good, and `status` has to say so
   bool verifies = false;  // the operators of modes begin verifications instead

@@ -28,6 +28,7 @@ class world {
   const cluster_options options;
   prng dice;
   bool is_faulty = true;
+  bool follows_plan = options.follows_plan;  // for leaders and logs
   event_trace* trace = nullptr;  // gets every event, if it is set
 
   // Microseconds since the beginning.

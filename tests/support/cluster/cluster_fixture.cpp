@@ -11,8 +11,10 @@
 
 #include "config/node_options.hpp"
 #include "core/base/check.hpp"
+#include "core/replica/leaders/layout.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "core/routing/log_state.hpp"
+#include "core/routing/membership/placement.hpp"
 #include "tests/support/cluster/certificates.hpp"
 #include "tests/support/environment_setting.hpp"
 #include "tests/support/socket.hpp"
@@ -380,20 +382,22 @@ bool cluster::is_to_settle() const {
   return size() > 1 && has_each_node_all && std::all_of(members_.begin(), members_.end(), is_usual);
 }
 
+// Only the plan itself is at rest: leaders may be even, and still on their way.
 bool cluster::is_settled(const cluster_view& seen) const {
   if (!seen.has_leader_everywhere()) return false;
-  const bool is_one_log_due = may_share_log() && !are_leaders_spread_ && size() > 1;
-  for (const auto& partition : seen.partitions) {
-    const bool is_sharing = (partition.term & routing::shared_term_bit) != 0;
-    if (is_sharing != (is_one_log_due && partition.id != 0)) return false;
-  }
-  auto led = seen.led();
-  int least = led[node_name(1)], most = least;
-  for (int node = 2; node <= size(); ++node) {
-    least = std::min(least, led[node_name(node)]);
-    most = std::max(most, led[node_name(node)]);
-  }
-  return are_leaders_spread_ ? most - least <= 1 : most == static_cast<int>(seen.partitions.size());
+  std::vector<std::pair<std::string, std::string>> founders;
+  for (int node = 1; node <= size(); ++node) founders.emplace_back(node_name(node), "");
+  const auto factor = option_value("--replication-factor");
+  auto map = routing::form_cluster(founders, static_cast<std::uint32_t>(seen.partitions.size()), factor.empty() ? 3 : static_cast<std::uint32_t>(std::stoi(factor)));
+  map.level = format_level_max;
+  if (are_leaders_spread_) map.leaders.choice = routing::leader_choice::spread;
+  while (const auto step = routing::next_step(map, routing::active_members(map))) map.placements[step->partition.value].voters = step->replicas;
+  const auto plan = replica::plan_layout(map).value();
+  if (may_share_log()) map.hosts = plan.hosts;
+  return std::ranges::all_of(seen.partitions, [&](const partition_view& partition) {
+    const auto& leader = plan.is_gathered() ? seen.partitions.front().leader : routing::find_member(map, plan.leaders[partition.id])->name;
+    return partition.leader == leader && ((partition.term & routing::shared_term_bit) != 0) == routing::may_share_log(map, partition_id{partition.id});
+  });
 }
 
 std::map<std::uint32_t, std::uint64_t> cluster::settled_terms() {

@@ -1,16 +1,12 @@
-// Leaders of real nodes move to the preferred zone, and away from each other if their partitions are hot.
+// Leaders of real nodes move to the preferred zone.
 #define CAF_SUITE system_leader_placement
-#include <future>
-#include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "caf/test/unit_test.hpp"
-#include "core/routing/hash_slices.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/environment_setting.hpp"
-#include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -34,57 +30,7 @@ bool comes_to_be_led_by(const cluster& nodes, const std::set<std::string>& wante
   });
 }
 
-std::string bucket_in_partition(std::uint32_t partition) {
-  for (int i = 0;; ++i)
-    if (auto name = "b" + std::to_string(i);
-        routing::partition_of_bucket(routing::hash_slices{placed_partitions}, name).value == partition)
-      return name;
-}
-
-void write_burst(client::client& writer, const std::vector<std::uint32_t>& partitions) {
-  std::vector<std::future<void>> answers;
-  for (const auto partition : partitions) {
-    const auto bucket = bucket_in_partition(partition);
-    for (int i = 0; i < 300; ++i) {
-      const auto done = std::make_shared<std::promise<void>>();
-      answers.push_back(done->get_future());
-      writer.submit(set_of(bucket + "/" + std::to_string(i), "v"),
-                    [done](const kv::operation_response&) { done->set_value(); });
-    }
-  }
-  for (const auto& answer : answers) answer.wait();
-}
-
 }  // namespace
-
-CAF_TEST(hot partitions get different leaders and keep them) {
-  const environment_setting soon("KAHUNA_PLACING_PAUSE_MS", "1000");
-  cluster nodes(placing_options());
-  nodes.start_all_and_wait();
-  nodes.spread_leaders();
-  nodes.settled_terms();
-  const auto before = nodes.view(1).value();
-  std::vector<std::uint32_t> hot;
-  for (const auto& partition : before.partitions)
-    if (partition.leader == "n1") hot.push_back(partition.id);
-  CAF_REQUIRE_EQUAL(hot.size(), 3u);
-
-  auto writer = connect_or_fail(nodes.endpoints(), milliseconds(10'000));
-  const auto is_separated = [&] {
-    write_burst(writer, hot);
-    const auto seen = nodes.view(1);
-    if (!seen || !seen->has_leader_everywhere()) return false;
-    std::set<std::string> leaders;
-    for (const auto partition : hot) leaders.insert(seen->partitions.at(partition).leader);
-    auto led = seen->led();
-    return leaders.size() == 3 && led["n1"] == 3 && led["n2"] == 3;
-  };
-  CAF_REQUIRE(eventually(placing_patience, is_separated));
-  const auto terms = nodes.settled_terms();
-  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
-  while (std::chrono::steady_clock::now() < until) write_burst(writer, hot);
-  CAF_CHECK(nodes.settled_terms() == terms);
-}
 
 CAF_TEST(the leader of partition 0 records its own zone) {
   cluster nodes({.nodes = 1, .node_arguments = {"--zone", "east"}});

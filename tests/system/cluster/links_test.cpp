@@ -100,22 +100,25 @@ CAF_TEST(partitions that join the shared log are served while links are cut) {
   if (!network) return;
   // Each node moves 20 partitions a second, so the cut begins among them.
   cluster nodes({.node_arguments = {"--partitions", "96"}, .network = network, .is_moving = true});
+  // No log is shared until node 1 returns without this option.
+  nodes.set_arguments(1, {"--logs", "own"});
   nodes.start_all_and_wait();
   nodes.spread_leaders();
+  nodes.settled_terms();
+  CAF_REQUIRE(nodes.stop(1).has_value());
+  CAF_REQUIRE_EQUAL(nodes.run_cli(2, {"-e", "cluster set leaders gather"}).status, 0);
   std::optional<cluster_view> view;
   const auto count_sharing = [&] {
-    view = nodes.view(1);
+    view = nodes.view(2);
     const auto is_sharing = [](const partition_view& p) { return (p.term & routing::shared_term_bit) != 0; };
     return view && view->has_leader_everywhere() ? std::ranges::count_if(view->partitions, is_sharing) : -1;
   };
-  // Partitions get their own logs back one at a time, a few a second.
-  CAF_REQUIRE(eventually(milliseconds(180'000), [&] { return count_sharing() == 0; }, milliseconds(100)));
-  const auto before = view;
-  const int shared = nodes.node_number(before->partitions.front().leader);
-  int other = shared % nodes.size() + 1;
-  if (auto led = before->led(); led[nodes.node_name(other)] < led[nodes.node_name(other % nodes.size() + 1)]) other = other % nodes.size() + 1;
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return count_sharing() == 0 && !view->led().contains("n1"); }, milliseconds(100)));
+  const int shared = nodes.node_number(view->partitions.front().leader);
+  const int other = shared == 2 ? 3 : 2;
 
-  CAF_REQUIRE_EQUAL(nodes.run_cli(shared, {"-e", "cluster set leaders gather"}).status, 0);
+  nodes.set_arguments(1, {});
+  nodes.start(1);
   CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return count_sharing() > 0; }));
   network->cut(shared, other);
   // Until no further partition can leave its log: its leader has not heard from all voters for an election timeout.

@@ -128,17 +128,12 @@ CAF_TEST(heartbeats go on while a partition blocks the network thread) {
   ::close(sockets[1]);
 }
 
-CAF_TEST(an actor is as busy as its turns on all threads together) {
+CAF_TEST(turns on different threads are measured apart) {
   thread_load load;
-  const auto account = load.open_account();
-  const auto began = std::chrono::steady_clock::now();
-  load.busiest_percent();
   for (int thread = 0; thread < 8; ++thread)
     std::thread([&] {
-      const thread_load::turn measured(account.get(), false, {});
+      const thread_load::turn measured(&load, false, {});
       compute_for(20ms);
     }).join();
-  const auto percent = load.busiest_percent();
-  CAF_CHECK_GREATER_OR_EQUAL(percent, 100 * 160ms / (std::chrono::steady_clock::now() - began));
   CAF_CHECK(load.longest_turn() >= 20ms && load.longest_turn() < 160ms);
 }

@@ -42,6 +42,7 @@ class world {
 
   // Another node leads partition 0, and knows nothing.
   void begin() {
+    is_one_log_wanted_ = false;
     core_ = std::make_unique<membership_core>(node_id{1}, formed_, test_options());
     core_->step(reachable_nodes{up}, now);
     core_->step(system_leadership{true}, now);
@@ -54,6 +55,9 @@ class world {
       core_->step(reachable_nodes{up, speaks, never_met}, now);
       tell_settled();
       for (const auto& told : says) core_->step(told, now);
+      const auto is_held_alike = [&](const placement& held) { return held.voters == stored->placements.front().voters; };
+      if (is_one_log_wanted_ && stored && std::ranges::all_of(stored->placements, is_held_alike))
+        core_->step(log_wish{std::vector<partition_id>(stored->partitions), stored->version}, now);
       core_->step(membership_tick{}, now);
       drain();
     }
@@ -106,12 +110,6 @@ class world {
     drain();
   }
 
-  void load(bool is_one_too_busy) {
-    core_->step(leader_load{is_one_too_busy}, now);
-    drain();
-    pass(milliseconds(50));
-  }
-
   void put_in_zone(node_id node, const std::string& zone) {
     core_->step(zone_told{node, zone}, now);
     drain();
@@ -121,15 +119,13 @@ class world {
   void wish_for_hosts(const std::vector<partition_id>& hosts) {
     for (int round = 0; round < 20; ++round) {
       pass(milliseconds(500));
-      core_->step(log_wish{false, hosts, stored->version}, now);
+      core_->step(log_wish{hosts, stored->version}, now);
       drain();
     }
   }
 
-  void wish_for_one_log() {
-    core_->step(log_wish{true}, now);
-    drain();
-  }
+  // For every version of the map in which all partitions have the same voters, until another core begins.
+  void wish_for_one_log() { is_one_log_wanted_ = true; }
 
   const std::vector<node_id>& group(std::uint32_t p) const { return groups_[p]; }
   const membership_core& core() const { return *core_; }
@@ -224,6 +220,7 @@ class world {
   partition_map formed_;
   std::vector<std::vector<node_id>> groups_;
   std::unique_ptr<membership_core> core_;
+  bool is_one_log_wanted_ = false;
   std::map<node_id, std::uint64_t> settled_by_;  // as it was told
   std::vector<command_answer> answers_;
   std::uint64_t token_ = 0;
@@ -876,8 +873,6 @@ CAF_TEST(where leaders are placed is in the map) {
   w.pass(milliseconds(500));
   CAF_CHECK_EQUAL(w.refusal(set_leaders{leader_choice::spread}), "");
   CAF_CHECK((w.stored->leaders == leader_setting{leader_choice::spread, false}));
-  w.load(true);
-  CAF_CHECK((w.stored->leaders == leader_setting{leader_choice::spread, true}));
 }
 
 CAF_TEST(only the zone of a member can be preferred for leaders) {
@@ -998,6 +993,17 @@ CAF_TEST(neither a guest nor a host changes its voters) {
   }
   w.wish_for_hosts({});
   CAF_CHECK(w.stored->hosts.empty());
+}
+
+CAF_TEST(one log becomes several and one again) {
+  world w(3, 4);
+  for (const auto node : w.up) w.speaks[node] = format_level_of_hosts;
+  const std::vector<partition_id> one(4), two{partition_id{0}, partition_id{0}, partition_id{2}, partition_id{2}};
+  for (const auto& hosts : {one, two, one}) {
+    w.wish_for_hosts(hosts);
+    CAF_CHECK_EQUAL(w.stored->sharing, hosts == one ? 3u : 0u);
+    CAF_CHECK(hosts == one ? w.stored->hosts.empty() : w.stored->hosts == two);
+  }
 }
 
 CAF_TEST(only the logs of a member that fails to catch up lose their guests) {

@@ -1,4 +1,4 @@
-#include "core/replica/leaders/leader_plan.hpp"
+#include "core/replica/leaders/layout.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -99,12 +99,32 @@ class planner {
   std::map<node_id, std::size_t> led_;
 };
 
+bool is_to_gather(const routing::partition_map& map, std::size_t members) {
+  using routing::leader_choice;
+  // Only older nodes set this flag, and they spread the leaders while it is set.
+  const bool is_too_busy = map.leaders.is_one_too_busy && map.level < layout::level_min;
+  const auto choice = map.leaders.choice;
+  return map.level >= routing::leader_setting::level_min && members <= map.replication_factor &&
+         (choice == leader_choice::gather || (choice == leader_choice::automatic && !is_too_busy));
+}
+
 }  // namespace
 
-std::vector<node_id> plan_leaders(const routing::partition_map& map) {
-  const bool is_settled = std::ranges::all_of(map.placements, &routing::placement::is_settled);
-  if (!is_settled || routing::next_step(map, routing::active_members(map))) return {};
-  return planner(map).plan();
+std::optional<layout> plan_layout(const routing::partition_map& map) {
+  const auto active = routing::active_members(map);
+  if (!std::ranges::all_of(map.placements, &routing::placement::is_settled) || routing::next_step(map, active))
+    return std::nullopt;
+  layout plan;
+  if (active.size() < 2 || !is_to_gather(map, active.size())) plan.leaders = planner(map).plan();
+  std::map<std::pair<node_id, std::vector<node_id>>, partition_id> first_with;
+  for (partition_id p{0}; p.value < map.partitions; ++p) {
+    const auto leader = plan.is_gathered() ? no_node : plan.leaders[p.value];
+    plan.hosts.push_back(first_with.try_emplace({leader, map.placements[p.value].voters}, p).first->second);
+  }
+  // An older leader of partition 0 would take these logs apart again.
+  const bool is_too_early = !plan.is_gathered() && active.size() <= map.replication_factor && map.level < layout::level_min;
+  if (first_with.size() == map.partitions || active.size() < 2 || is_too_early) plan.hosts.clear();
+  return plan;
 }
 
 }  // namespace kahuna::replica
