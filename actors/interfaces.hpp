@@ -226,7 +226,7 @@ struct log_batch_synced {};
 
 // gateway → raft_peer: messages from replicas on other nodes.
 struct peer_input {
-  std::vector<raft::peer_message> messages;
+  std::vector<raft::receive> messages;
 };
 
 // raft_peer → link: messages to the replica at the other end.

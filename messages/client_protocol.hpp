@@ -103,7 +103,7 @@ struct hello {
   node_id node;                   // for a node
   std::uint64_t incarnation = 0;  // for a node: drawn when its data directory was made
   std::uint64_t client_id = 0;    // for a client: random, the first half of its request identities; never 0
-  std::uint32_t election_timeout_ms = 0;  // for a node: must be the same everywhere, because leases depend on it
+  std::uint32_t election_timeout_ms = 0;  // for a node: the replicas that follow it are bound for so long
   bool is_probe = false;          // for a node: only asks whether it would be accepted, and is not remembered
   std::string zone{};             // for a node: its location as configured, at most zone_bytes_max; for a client: relay_mark or empty
 

@@ -241,6 +241,9 @@ result<raft::initial_state> raft_log_store::load(partition_id partition, log_ind
   found.applied_index = applied_index;
   if (auto failure = read_record(*store_, partition, 'H', "hard state", found.state)) return *failure;
   if (auto failure = read_record(*store_, partition, 'D', "dropped log's end", found.dropped)) return *failure;
+  std::uint64_t timeout_us = 0;
+  if (auto failure = read_record(*store_, partition, 'T', "leader's election timeout", timeout_us)) return *failure;
+  found.leader_timeout = std::chrono::microseconds(timeout_us);
   raft::log_start start;
   if (auto failure = read_record(*store_, partition, 'S', "log's start", start)) return *failure;
   found.start = start.at;
@@ -323,6 +326,10 @@ void raft_log_store::add(partition_id partition, const raft::log_write& write) {
   if (write.state) {
     const auto key = key_of(partition.value, 'H');
     batch_->put(family::main, key, sealed(key, *write.state));
+  }
+  if (write.state && write.leader_timeout != duration{}) {
+    const auto key = key_of(partition.value, 'T');
+    batch_->put(family::main, key, sealed(key, static_cast<std::uint64_t>(write.leader_timeout / std::chrono::microseconds(1))));
   }
   if (write.start) {
     const auto key = key_of(partition.value, 'S');

@@ -10,6 +10,7 @@
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/post.hpp"
 #include "core/base/refusals.hpp"
+#include "core/routing/membership/placement.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/frame_table.hpp"
 
@@ -116,6 +117,11 @@ void accept_node(gateway_pointer self, gateway_connection& connection) {
   else
     say_welcome(self, connection, std::get<std::uint16_t>(verdict));
   post(self, state.cluster, zone_heard{connection.node, connection.hello.zone});
+  if (connection.hello.election_timeout_ms != state.settings.election_timeout_ms)
+    state.settings.events->write(severity::warn, "election timeouts differ",
+                                 {{"node", routing::names_of(state.settings.map, {connection.node})},
+                                  {"there_ms", std::to_string(connection.hello.election_timeout_ms)},
+                                  {"here_ms", std::to_string(state.settings.election_timeout_ms)}});
 }
 
 // Compares the node's report on the members, at least on itself, with what is known here, and returns a refusal if they differ.
@@ -277,7 +283,7 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::p
   auto& state = self->state;
   on_told(self, connection, body.now);
   if (!state.settings.acquaintances->takes_part()) return std::nullopt;
-  state.outbox->to_raft_peers(connection.node, body.envelopes);
+  state.outbox->to_raft_peers(connection, body.envelopes);
   return std::nullopt;
 }
 

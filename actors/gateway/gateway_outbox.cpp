@@ -51,10 +51,12 @@ void gateway_outbox::to_manager(const partition_asker& manager, kv::partition_re
   want_drain();
 }
 
-void gateway_outbox::to_raft_peers(node_id from, std::vector<messages::peer_envelope>& envelopes) {
+void gateway_outbox::to_raft_peers(const gateway_connection& from, std::vector<messages::peer_envelope>& envelopes) {
+  const std::chrono::milliseconds timeout(from.hello.election_timeout_ms);
   const auto& peers = self_->state.routes.wiring().raft_peers;
   for (auto& envelope : envelopes)
-    if (peers.contains(envelope.partition)) to_raft_peers_[envelope.partition].push_back({from, std::move(envelope.body)});
+    if (peers.contains(envelope.partition))
+      to_raft_peers_[envelope.partition].push_back({{from.node, std::move(envelope.body)}, timeout});
   want_drain();
 }
 

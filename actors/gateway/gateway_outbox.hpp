@@ -35,7 +35,7 @@ class gateway_outbox {
   void drop_waiting(partition_id partition, std::uint64_t token);
   void to_manager(const partition_asker& manager, kv::partition_reply reply);
   // Drops messages to replicas that are not here.
-  void to_raft_peers(node_id from, std::vector<messages::peer_envelope>& envelopes);
+  void to_raft_peers(const gateway_connection& from, std::vector<messages::peer_envelope>& envelopes);
   void forward(node_id to, messages::forwarded_request request);
   void return_to(node_id asking, messages::forwarded_reply reply);
   void to_client(gateway_connection& connection, std::uint64_t sequence, std::uint32_t attempt,
@@ -58,7 +58,7 @@ class gateway_outbox {
   const std::shared_ptr<memory_budget> mailed_ = std::make_shared<shared_memory_budget>(0, 1);
   std::map<partition_id, std::vector<kv::partition_request>> to_partitions_;
   std::map<partition_id, std::vector<std::uint64_t>> dropped_;  // tokens
-  std::map<partition_id, std::vector<raft::peer_message>> to_raft_peers_;
+  std::map<partition_id, std::vector<raft::receive>> to_raft_peers_;
   std::map<node_id, std::vector<messages::forwarded_request>> to_forward_;
   std::map<node_id, std::vector<messages::forwarded_reply>> to_return_;
   std::map<partition_asker, std::vector<kv::partition_reply>> to_managers_;

@@ -30,12 +30,13 @@ void step(self_pointer self, raft::raft_input input) {
   look_at_exit(self);
 }
 
-void receive(self_pointer self, raft::peer_message message) {
+void receive(self_pointer self, raft::receive received) {
   auto& state = self->state;
+  const auto& message = received.message;
   const auto is_to_take_over = [&](const raft::replica_states& all) { return state.exit.is_to_take_over(message, all); };
   if (replica::log_exit::is_late_campaign(*state.core, message) && state.settings.replica_states->read(is_to_take_over))
     step(self, raft::take_over{});
-  step(self, raft::receive{std::move(message)});
+  step(self, std::move(received));
 }
 
 // The one place that persists, sends and tells the partition; in which order and why is said in core/replica/outputs.hpp.

@@ -13,6 +13,7 @@ namespace kahuna::raft {
 raft_core::raft_core(node_id self, configuration founders, raft_options options, const initial_state& found,
                      const log_reader& log, prng dice, instant now)
     : self_(self), options_(options), dice_(dice), now_(now), state_(found.state),
+      leader_timeout_(KAHUNA_PLANTED("raft.leader_timeout_forgotten") ? duration{} : found.leader_timeout),
       log_(log, found),
       configurations_(found.start.index, found.start.index == log_index{} ? std::move(founders) : found.members), dropped_(found.dropped), commit_index_(found.applied_index), handed_index_(found.applied_index),
       applied_index_(found.applied_index), flushed_index_(found.applied_index), role_(follower_state{}), leader_heard_at_(now), vote_blackout_until_(now), ticked_at_(now) {
@@ -53,7 +54,7 @@ void raft_core::step(raft_input input, instant now) {
                  [&](const receive& received) {
                    // Also from whom this replica's configuration does not name: it may be older than the sender's [Ongaro14 §4.1].
                    // Answers count by the configuration that is in force when they are counted.
-                   if (received.message.peer != self_ && received.message.peer != no_node) take_message(received.message);
+                   if (received.message.peer != self_ && received.message.peer != no_node) take_message(received);
                  },
                  [&](propose& proposals) { take_proposals(proposals); },
                  [&](const persisted& done) { take_persisted(done.write_number); },
@@ -88,7 +89,8 @@ void raft_core::take_tick() {
     on_election_tick();
 }
 
-void raft_core::take_message(const peer_message& message) {
+void raft_core::take_message(const receive& received) {
+  const auto& message = received.message;
   std::visit(
       [&](const auto& body) {
         using body_type = std::decay_t<decltype(body)>;
@@ -97,11 +99,11 @@ void raft_core::take_message(const peer_message& message) {
         else if constexpr (std::is_same_v<body_type, vote_response>)
           take_vote_response(message.peer, body);
         else if constexpr (std::is_same_v<body_type, append_request>)
-          take_append_request(message.peer, body);
+          take_append_request(message.peer, body, received.election_timeout);
         else if constexpr (std::is_same_v<body_type, append_response>)
           take_append_response(message.peer, body);
         else if constexpr (std::is_same_v<body_type, install_snapshot_request>)
-          take_snapshot_request(message.peer, body);
+          take_snapshot_request(message.peer, body, received.election_timeout);
         else if constexpr (std::is_same_v<body_type, timeout_now>)
           take_timeout_now(message.peer, body);
         else
@@ -207,6 +209,7 @@ ready raft_core::take_ready() {
     log_write write;
     write.number = ++last_write_number_;
     if (is_state_unwritten_) write.state = state_;
+    write.leader_timeout = leader_timeout_;
     auto unwritten = log_.take_unwritten();
     if (unwritten.start) write.start = log_start{*unwritten.start, configurations_.at(unwritten.start->index).members};
     write.truncate_from = unwritten.truncate_from;

@@ -193,7 +193,7 @@ class raft_core {
 
   // --- raft_core.cpp
   void take_tick();
-  void take_message(const peer_message& message);
+  void take_message(const receive& received);
   void take_proposals(propose& input);
   void take_persisted(std::uint64_t write_number);
   void take_applied(log_index upto);
@@ -238,6 +238,9 @@ class raft_core {
   void take_vote_request(node_id peer, const vote_request& request);
   void take_vote_response(node_id peer, const vote_response& response);
   bool is_bound_to_leader() const;
+  // A leader times its lease by its own election timeout, so a follower waits for the longer of the two.
+  duration follower_timeout() const { return std::max(options_.election_timeout, leader_timeout_); }
+  void set_leader_timeout(duration timeout);
   bool is_released_by(const vote_request& request);
   struct turn {
     std::uint64_t number = 0;
@@ -268,9 +271,9 @@ class raft_core {
   void seek_relief();
 
   // --- raft_replication.cpp
-  void take_append_request(node_id peer, const append_request& request);
+  void take_append_request(node_id peer, const append_request& request, duration leader_timeout);
   void take_append_response(node_id peer, const append_response& response);
-  bool take_leader(node_id peer, term_id term);
+  bool take_leader(node_id peer, term_id term, duration timeout);
   void take_known_committed(log_position at);
   bool append_all(const append_request& request);
   void advance_commit();
@@ -301,7 +304,7 @@ class raft_core {
   void send_window_again(node_id peer, snapshot_sending& sending);
   void take_snapshot_response(node_id peer, const install_snapshot_response& response);
   void on_snapshot_tick(node_id peer, progress& follower);
-  void take_snapshot_request(node_id peer, const install_snapshot_request& request);
+  void take_snapshot_request(node_id peer, const install_snapshot_request& request, duration leader_timeout);
   void take_snapshot_stored(const snapshot_stored& input);
   void take_snapshot_installed(const snapshot_installed& input);
   void begin_anew(const snapshot_installed& input);
@@ -322,6 +325,7 @@ class raft_core {
   instant now_;
 
   hard_state state_;
+  duration leader_timeout_;  // as in initial_state
   raft_log log_;
   configuration_history configurations_;
   const log_position dropped_;  // by a replica that this node had before

@@ -28,7 +28,7 @@ raft_core::turn raft_core::turn_of(node_id follower) const {
 
 // Between one and two timeouts from now. Replicas that take turns use the first half of their parts of that time.
 void raft_core::restart_election_timer() {
-  const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
+  const auto timeout = static_cast<std::uint64_t>(follower_timeout().count());
   const auto [number, count] = turn_of(self_);
   const auto earliest = timeout + timeout * number / count;
   election_deadline_ = now_ + duration(dice_.between(earliest, earliest + (count == 1 ? timeout : timeout / count / 2)));
@@ -65,6 +65,7 @@ void raft_core::become_leader() {
   leading.no_op_index = log_.last_index() + 1;
   leading.lease_until = now_;
   role_ = std::move(leading);
+  set_leader_timeout(std::min(leader_timeout_, options_.election_timeout));
   keep_followers();
   // An entry of its own term is what lets a leader commit those of older terms [Ongaro14 §3.6.2], and know what is
   // committed [Ongaro14 §6.4].
@@ -79,7 +80,7 @@ void raft_core::become_leader() {
 void raft_core::remind_silent_leader() {
   if (leader() == no_node) return;
   const auto silence = now_ - leader_heard_at_;
-  if (silence > options_.remind_after() && silence < options_.election_timeout) acknowledge_state(leader(), {});
+  if (silence > options_.remind_after() && silence < follower_timeout()) acknowledge_state(leader(), {});
 }
 
 void raft_core::on_election_tick() {
@@ -100,7 +101,7 @@ void raft_core::take_connection_lost(node_id peer) {
   if (peer == no_node || leader() != peer || !may_campaign()) return;
   // They did not all hear of it at the same moment.
   const auto slack = options_.election_timeout / 15;
-  const auto early = leader_heard_at_ + options_.election_timeout + slack + static_cast<duration::rep>(turn_of(self_).number) * (2 * slack);
+  const auto early = leader_heard_at_ + follower_timeout() + slack + static_cast<duration::rep>(turn_of(self_).number) * (2 * slack);
   if (early < election_deadline_) KAHUNA_SOMETIMES("raft.campaign_put_forward");
   election_deadline_ = std::min(election_deadline_, early);
   campaign_reason_ = "the connection to the former leader broke";
@@ -112,7 +113,7 @@ void raft_core::take_turn_of(node_id refused) {
   if (role() != role_kind::follower || leader() == no_node || refused == leader()) return;
   if (turn_of(self_).number != turn_of(refused).number + 1) return;
   KAHUNA_SOMETIMES("raft.turn_passed_on");
-  election_deadline_ = std::min(election_deadline_, leader_heard_at_ + options_.election_timeout);
+  election_deadline_ = std::min(election_deadline_, leader_heard_at_ + follower_timeout());
 }
 
 // A pre-vote asks whether a campaign would succeed, and changes nobody's term: a replica that was cut off does not
@@ -163,7 +164,12 @@ void raft_core::count_vote(node_id voter) {
 bool raft_core::is_bound_to_leader() const {
   if (role() == role_kind::leader) return true;
   if (now_ < vote_blackout_until_) return true;
-  return now_ - leader_heard_at_ < options_.election_timeout;
+  return now_ - leader_heard_at_ < follower_timeout();
+}
+
+// Answers wait until the timeout is on disk, because it still binds this replica after a restart with a shorter one of its own.
+void raft_core::set_leader_timeout(duration timeout) {
+  if (std::exchange(leader_timeout_, timeout) != timeout) is_state_unwritten_ = true;
 }
 
 // A candidate of a later epoch proves that no lease of this one counts any more, though a leader that is cut off from it may go on with

@@ -21,6 +21,7 @@ struct tick {};
 // A peer's message. It may be late, doubled, reordered, or from a node that is no peer: none of that may hurt.
 struct receive {
   peer_message message;
+  duration election_timeout{};  // the sender's; 0: it is not longer than this replica's
 };
 
 // Appends payloads as one entry each, if this replica still leads in `term`; otherwise they are dropped whole, which
@@ -150,6 +151,7 @@ using raft_input = std::variant<tick, receive, propose, persisted, applied, flus
 struct log_write {
   std::uint64_t number = 0;
   std::optional<hard_state> state;
+  duration leader_timeout{};  // is written with `state`; see initial_state
   // Set where the log's start moves: entries up to here are not needed any more. It may be past the log's last entry, or name an
   // entry that differs on disk, after a snapshot was installed; then `truncate_from` is set too, and the whole log is discarded. What
   // is kept after the start, and the entries below, continue it.

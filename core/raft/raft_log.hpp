@@ -44,6 +44,7 @@ struct initial_state {
   bool is_log_obsolete = false;
   configuration members;  // as of `start`, where that is not 0
   log_position dropped;   // where the log ended of a replica that this node had before and dropped; {}: there was none
+  duration leader_timeout{};  // the election timeout of the last leader that it has answered; 0: none was recorded
 };
 
 class raft_log {

@@ -35,23 +35,24 @@ std::size_t bytes_of(const std::vector<log_entry>& entries) {
 // --- the follower's side ------------------------------------------------------------------------------------------
 
 // A sign of life of the leader of this term, of which this may be the first. False: it is of none.
-bool raft_core::take_leader(node_id peer, term_id term) {
+bool raft_core::take_leader(node_id peer, term_id term, duration timeout) {
   if (term < state_.term) return false;
   // Two leaders of one term can't be; a message that says so is not a leader's.
   if (term == state_.term && (role() == role_kind::leader || (leader() != no_node && leader() != peer))) return false;
   if (term > state_.term || leader() != peer) become_follower(term, peer);
   leader_heard_at_ = now_;
+  if (!KAHUNA_PLANTED("raft.bound_by_its_own_timeout")) set_leader_timeout(timeout);
   restart_election_timer();
   return true;
 }
 
-void raft_core::take_append_request(node_id peer, const append_request& request) {
+void raft_core::take_append_request(node_id peer, const append_request& request, duration leader_timeout) {
   if (!is_well_formed(request)) return;
   // It tells an old leader of the newer term. That may lead again in that term, in which rounds are counted anew: answering a round of the old term
   // would extend its lease by one that nobody has heard. So this answers none (docs/internals/raft.md, "Leases and reads").
   if (request.term < state_.term)
     return send_when_durable(peer, append_response{state_.term, 0, false, {}, request.prev_log_index, {}, {}}, {});
-  if (!take_leader(peer, request.term)) return;
+  if (!take_leader(peer, request.term, leader_timeout)) return;
   auto& following = std::get<follower_state>(role_);
   following.round = std::max(following.round, request.round);
   heard_commit_index_ = std::max(heard_commit_index_, request.commit_index);

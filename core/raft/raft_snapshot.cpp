@@ -188,9 +188,9 @@ void raft_core::on_snapshot_tick(node_id peer, progress& follower) {
 
 // --- the follower's side ------------------------------------------------------------------------------------------
 
-void raft_core::take_snapshot_request(node_id peer, const install_snapshot_request& request) {
+void raft_core::take_snapshot_request(node_id peer, const install_snapshot_request& request, duration leader_timeout) {
   if (request.at.index == log_index{} || request.at.term == term_id{} || request.at.term > request.term || !request.members.is_valid()) return;
-  if (!take_leader(peer, request.term)) return;
+  if (!take_leader(peer, request.term, leader_timeout)) return;
   const auto at = request.at;
   heard_commit_index_ = std::max(heard_commit_index_, at.index);
   // All of it is here already.
@@ -246,7 +246,7 @@ void raft_core::take_snapshot_installed(const snapshot_installed& input) {
     // The partition was carried by another log, and comes back to this one (core/replica/logs/epoch.hpp). The voters come one by one,
     // and this one has heard of no leader of the later term, so nothing binds it.
     become_follower(at.term, no_node);
-    leader_heard_at_ = now_ - options_.election_timeout;
+    leader_heard_at_ = now_ - follower_timeout();
     vote_blackout_until_ = now_;
     begin_anew(input);
   }

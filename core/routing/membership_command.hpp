@@ -45,7 +45,7 @@ struct replace_member {
 struct join_cluster {
   std::string name;
   std::uint16_t port = 0;                 // that it listens on
-  std::uint32_t election_timeout_ms = 0;  // the same on all nodes, because leases depend on it
+  std::uint32_t election_timeout_ms = 0;  // is compared, so that a forgotten option is noticed
   bool is_rejoin = false;                 // a former member without its data joins under a new number
   node_id known_as{};  // the name's number in the newest map that the node saw; no_node: from an older release
 

@@ -50,10 +50,11 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
   if (received.node == no_node)
     return final_refusal(errc::permission_denied, "node " + std::to_string(received.node.value) + " is no other member of this cluster");
   if (received.zone.size() > zone_bytes_max) return final_refusal(errc::invalid_argument, "a zone's name is longer than 64 bytes");
-  if (received.election_timeout_ms != node.election_timeout_ms)
+  // Older programs are bound only for their own timeout, and do not record it (docs/internals/raft.md).
+  if (received.election_timeout_ms != node.election_timeout_ms && node.map.level < 8)
     return final_refusal(errc::permission_denied, "--election-timeout is " + std::to_string(node.election_timeout_ms) + " here and " +
                                                       std::to_string(received.election_timeout_ms) +
-                                                      " there; leases need it to be the same on every node");
+                                                      " there; give all nodes the same value until the cluster is formed and upgraded");
   if (received.incarnation == 0) return final_refusal(errc::invalid_argument, "a node's incarnation is missing from its hello");
   return version;
 }

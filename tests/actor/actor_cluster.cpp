@@ -291,7 +291,7 @@ void actor_cluster::arrive(int to, partition_id partition, kv::partition_request
 
 void actor_cluster::carry(node_id from, node_id to, const peer_output& output) {
   peer_input input;
-  for (const auto& body : output.bodies) input.messages.push_back({from, body});
+  for (const auto& body : output.bodies) input.messages.push_back({{from, body}});
   net.send(static_cast<int>(from.value) - 1, static_cast<int>(to.value) - 1, network::copies::maybe_two,
            [this, to, from, partition = output.partition, now = at(from).clock->told_to_nodes(), input = std::move(input)] {
              auto& n = at(to);

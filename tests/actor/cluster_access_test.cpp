@@ -108,7 +108,7 @@ struct fixture : test_coordinator_fixture<> {
           [=, this](const peer_output& output) {
             if (is_cut()) return;
             peer_input input;
-            for (const auto& body : output.bodies) input.messages.push_back({from, body});
+            for (const auto& body : output.bodies) input.messages.push_back({{from, body}});
             post(self, nodes[to].raft_peers.at(output.partition.value), std::move(input));
           },
           [=, this](const messages::access_news& news) {

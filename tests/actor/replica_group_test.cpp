@@ -37,7 +37,7 @@ link_handle::behavior_type wire(link_handle::pointer self, node_id from, node_id
       [=](const peer_output& output) {
         if (net->unreachable.contains(from) || net->unreachable.contains(to) || net->deaf.contains({to, output.partition})) return;
         peer_input input;
-        for (const auto& body : output.bodies) input.messages.push_back({from, body});
+        for (const auto& body : output.bodies) input.messages.push_back({{from, body}});
         const auto there = net->raft_peers.find(to);
         if (there == net->raft_peers.end() || there->second.empty()) return;
         const auto& peer = there->second.at(output.partition.value);

@@ -44,3 +44,11 @@ CAF_TEST(every planted bug is caught) {
       return std::string();  // whatever is wrong is a failed check
     });
 }
+
+CAF_TEST(a lease that outlasts the timeout of a follower is caught) {
+  for (const auto* bug : {"raft.bound_by_its_own_timeout", "raft.leader_timeout_forgotten"})
+    expect_caught(bug, 500, [](std::uint64_t seed) {
+      raft_simulation(raft_simulation_options::with_timeouts_drawn_from(seed)).run(std::chrono::seconds(8));
+      return std::string();
+    });
+}

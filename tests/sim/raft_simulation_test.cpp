@@ -58,6 +58,17 @@ CAF_TEST(nothing acknowledged is lost and no read is stale under faults) {
   CAF_CHECK(terms > 2 * (last - first + 1) || only != nullptr);
 }
 
+CAF_TEST(leases are safe while the replicas have different timeouts) {
+  std::size_t lease_checks = 0;
+  for (std::uint64_t seed = 1; seed <= number_of("KAHUNA_SIM_SEEDS", 200); ++seed) {
+    raft_simulation simulation(raft_simulation_options::with_timeouts_drawn_from(seed));
+    simulation.run(std::chrono::seconds(8));
+    lease_checks += simulation.lease_checks();
+    simulation.heal_and_check_progress(std::chrono::seconds(30));
+  }
+  CAF_CHECK(lease_checks > 0);
+}
+
 CAF_TEST(a group of two that one leaves again and again goes on) {
   std::size_t changes = 0;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {

@@ -21,7 +21,7 @@ term_id simulated_disk::term_at(log_index index) const {
 }
 
 raft::initial_state simulated_disk::found() const {
-  raft::initial_state found{state, start, last_index(), applied_index, 0, false, members, dropped};
+  raft::initial_state found{state, start, last_index(), applied_index, 0, false, members, dropped, leader_timeout};
   if (snapshot.at.index > start.index && term_at(snapshot.at.index) != snapshot.at.term) {
     found.start = snapshot.at;
     found.members = snapshot.members;
@@ -36,6 +36,7 @@ raft::initial_state simulated_disk::found() const {
 
 void simulated_disk::write(const raft::log_write& write) {
   if (write.state) state = *write.state;
+  if (write.state && write.leader_timeout != duration{}) leader_timeout = write.leader_timeout;
   if (write.truncate_from)
     while (!entries.empty() && entries.back().index >= *write.truncate_from) entries.pop_back();
   if (write.start) {
@@ -55,6 +56,7 @@ void simulated_disk::write(const raft::log_write& write) {
 void simulated_disk::drop() {
   simulated_disk left;
   left.state = state;
+  left.leader_timeout = leader_timeout;
   const auto end = entries.empty() ? start : raft::log_position{last_index(), entries.back().term};
   left.dropped = end.is_up_to_date_with(dropped) ? end : dropped;
   *this = std::move(left);

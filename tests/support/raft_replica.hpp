@@ -27,6 +27,7 @@ class simulated_disk final : public raft::log_reader {
   log_index last_index() const { return start.index + entries.size(); }
 
   raft::hard_state state;
+  duration leader_timeout{};
   raft::log_position start;
   std::deque<raft::log_entry> entries;  // entries[i] has index start.index + 1 + i
   log_index applied_index;              // as of the data's last flush
@@ -44,6 +45,8 @@ class raft_replica {
   raft::raft_core& core() { return *core_; }
   const raft::raft_core& core() const { return *core_; }
   simulated_disk& disk() { return disk_; }
+  // A change takes effect at the next start.
+  raft::raft_options& options() { return options_; }
   node_id id() const { return self_; }
 
   void start(instant now);

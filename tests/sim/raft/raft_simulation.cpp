@@ -22,6 +22,14 @@ std::vector<std::string> pieces_of(log_index index, std::uint64_t state) {
   return pieces;
 }
 
+// As node/node_settings.cpp has them.
+void set_timeout(raft::raft_options& options, duration timeout) {
+  options.election_timeout = timeout;
+  options.heartbeat_interval = timeout / 6;
+  options.lease_drift_bound = timeout / 5;
+  options.held_up_min = timeout / 2;
+}
+
 }  // namespace
 
 std::string raft_simulation_options::describe() const {
@@ -30,7 +38,7 @@ std::string raft_simulation_options::describe() const {
       << " loss " << loss_percent << " duplicate " << duplicate_percent << " delay " << delay_ms_max << " disk " << disk_ms_max
       << " crash " << crash_interval_ms << " cut " << cut_interval_ms << " pause " << pause_interval_ms << " drift "
       << drift_percent << " flush " << flush_interval_ms << " transfer " << transfer_interval_ms << " hang " << hang_interval_ms << " change "
-      << change_interval_ms;
+      << change_interval_ms << (do_timeouts_differ ? " timeouts differ" : "");
   return out.str();
 }
 
@@ -67,12 +75,19 @@ raft_simulation_options raft_simulation_options::pair_drawn_from(std::uint64_t s
   return options;
 }
 
+raft_simulation_options raft_simulation_options::with_timeouts_drawn_from(std::uint64_t seed) {
+  auto options = drawn_from(seed);
+  options.reads = raft::read_mode::lease;
+  options.cut_interval_ms = 4000;
+  options.crash_interval_ms *= 5;
+  options.do_timeouts_differ = true;
+  return options;
+}
+
 raft_simulation::raft_simulation(raft_simulation_options options) : options_(options), dice_(options.seed) {
   raft::raft_options raft;
   raft.reads = options.reads;
-  // As node/node_settings.cpp has them.
-  raft.lease_drift_bound = raft.election_timeout / 5;
-  raft.held_up_min = raft.election_timeout / 2;
+  set_timeout(raft, raft.election_timeout);
   // Small bounds, so that they are met.
   raft.append_bytes_max = 400;
   raft.inflight_appends_max = 4;
@@ -110,6 +125,8 @@ void raft_simulation::start(std::size_t i) {
   m.views.clear();
   m.staged.clear();
   m.configuration = {};
+  // All begin with the long timeout, because replicas with the short one would win every election.
+  if (options_.do_timeouts_differ) set_timeout(m.replica->options(), duration(now_ == 0 || dice_.chance(1, 5) ? 1500 * ms : 300 * ms));
   m.replica->start(clock_of(m));
   delivery tick;
   tick.kind = delivery::what::tick;
@@ -173,7 +190,7 @@ void raft_simulation::handle(const delivery& d) {
   }
   switch (d.kind) {
     case delivery::what::message:
-      m.replica->step(raft::receive{*d.message}, clock_of(m));
+      m.replica->step(*d.message, clock_of(m));
       break;
     case delivery::what::disk:
       if (now_ < m.hangs_until) return schedule(d, 5 * ms);  // it may answer sooner than was drawn
@@ -247,7 +264,7 @@ void raft_simulation::drain(std::size_t i) {
         if (is_faulty_ && dice_.chance(static_cast<std::uint64_t>(options_.loss_percent), 100)) continue;
         delivery d;
         d.replica = to;
-        d.message = std::make_shared<const raft::peer_message>(raft::peer_message{m.replica->id(), message.body});
+        d.message = std::make_shared<const raft::receive>(raft::receive{{m.replica->id(), message.body}, m.replica->options().election_timeout});
         schedule(std::move(d), static_cast<std::int64_t>(dice_.between(50, static_cast<std::uint64_t>(options_.delay_ms_max) * ms)));
       }
     }
@@ -404,6 +421,10 @@ void raft_simulation::inject_faults() {
       if (other == alone || dice_.chance(1, 4)) continue;
       if (direction != 0) cuts_.insert({alone, other});
       if (direction != 1) cuts_.insert({other, alone});
+      // It may come back with a shorter timeout while the other one still has its lease.
+      if (!options_.do_timeouts_differ || !members_[other].replica->is_up() || dice_.chance(1, 5)) continue;
+      crash(other);
+      members_[other].restarts_at = now_;
     }
     cuts_heal_at_ = now_ + static_cast<std::int64_t>(dice_.between(100, 2000)) * ms;
   }

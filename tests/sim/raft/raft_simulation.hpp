@@ -33,12 +33,15 @@ struct raft_simulation_options {
   int change_interval_ms = 0;  // a leader is asked for other members about so often
   int hang_interval_ms = 0;    // a disk answers nothing for up to some seconds, about so often
   int flush_interval_ms = 0;   // the data is flushed about so often, and the log shortened up to there; 0: never
+  bool do_timeouts_differ = false;  // each start of a replica has its own election timeout and heartbeat interval
 
   std::string describe() const;
   // Some runs have one kind of fault, some all.
   static raft_simulation_options drawn_from(std::uint64_t seed);
   // Two, of which one leaves and comes back all the time.
   static raft_simulation_options pair_drawn_from(std::uint64_t seed);
+  // The replicas hold leases, and restart often with other timeouts.
+  static raft_simulation_options with_timeouts_drawn_from(std::uint64_t seed);
 };
 
 class raft_simulation {
@@ -73,7 +76,7 @@ class raft_simulation {
     enum class what : std::uint8_t { message, disk, tick, piece, flushed, prepared } kind = what::message;
     std::size_t replica = 0;
     std::uint64_t life = 0;  // of a disk or a tick: the start that it belongs to
-    std::shared_ptr<const raft::peer_message> message;
+    std::shared_ptr<const raft::receive> message;
     std::shared_ptr<const raft::snapshot_piece> piece;
     term_id term;  // of a handover
     std::uint64_t number = 0;

@@ -122,20 +122,19 @@ CAF_TEST(a foreign node at the address of a new member does not stop any node) {
   check_all_serve(others);
 }
 
-CAF_TEST(a member that is started with other options ends and the others continue) {
+CAF_TEST(a founder with another timeout ends while the cluster is being formed) {
   cluster nodes;
-  nodes.start_all_and_wait();
-  CAF_REQUIRE(nodes.stop(3).has_value());
+  nodes.start(1);
+  CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return nodes.log(1).find(" started ") != std::string::npos; }));
   nodes.set_arguments(3, {"--election-timeout", "500"});
   nodes.start(3);
   const auto ended = nodes.wait_for_end(3, milliseconds(30'000));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 2);
   CAF_CHECK(nodes.log(3).find("--election-timeout is 300 here and 500 there") != std::string::npos);
-  CAF_CHECK(nodes.is_running(1) && nodes.is_running(2));
+  CAF_CHECK(nodes.is_running(1));
   nodes.set_arguments(3, {});
-  nodes.start(3);
-  CAF_CHECK(nodes.wait_ready(milliseconds(15'000)));
+  nodes.start_all_and_wait();
 }
 
 // Older nodes accepted addresses that cannot be dialed.

@@ -42,6 +42,51 @@ CAF_TEST(rolling restarts under load fail no request and lose no write) {
   CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
 }
 
+CAF_TEST(the timeouts are raised and lowered by rolling restarts under load) {
+  cluster nodes({.node_arguments = {"--read-mode", "lease", "--partitions", "4"}});
+  nodes.start_all_and_wait();
+  register_load load(nodes.endpoints());
+  load.start();
+  using words = std::vector<std::string>;
+  for (const auto& timeouts : {words{"--election-timeout", "2s", "--heartbeat-interval", "500ms"}, words{}})
+    for (int node = 1; node <= nodes.size(); ++node) {
+      CAF_REQUIRE(nodes.stop(node).has_value());
+      nodes.set_arguments(node, timeouts);
+      nodes.start_all_and_wait();
+      CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(node, milliseconds(20'000)).value_or(""), "");
+      CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
+    }
+  CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
+  CAF_CHECK(nodes.log(2).find("election timeouts differ node=n1 there_ms=2000 here_ms=300") != std::string::npos);
+}
+
+CAF_TEST(followers with a shorter timeout elect nobody during the lease of their leader) {
+  for (const bool do_restart : {false, true}) {
+    cluster nodes({.node_arguments = {"--read-mode", "lease", "--partitions", "1"}});
+    nodes.start_all_and_wait();
+    CAF_REQUIRE(nodes.stop(1).has_value());
+    nodes.set_arguments(1, {"--election-timeout", "5s"});
+    nodes.start_all_and_wait();
+    const auto order = [&](int node, const std::string& command) { return nodes.run_cli(node, {"-e", command}).status == 0; };
+    CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return order(1, "cluster transfer-leader 0 n1"); }));
+    CAF_REQUIRE(order(1, "set colour red"));
+    const auto paused = steady_clock::now();
+    nodes.pause(1);
+    if (do_restart)
+      for (const int node : {2, 3}) {
+        nodes.kill(node);
+        nodes.start(node);
+      }
+    CAF_REQUIRE(eventually(milliseconds(60'000), [&] {
+      const auto seen = nodes.view(2);
+      return seen && (seen->partitions[0].leader == "n2" || seen->partitions[0].leader == "n3");
+    }));
+    // The lease lasts four fifths of the leader's timeout.
+    CAF_CHECK_GREATER(elapsed_ms(paused, steady_clock::now()), 4000);
+    nodes.resume(1);
+  }
+}
+
 CAF_TEST(an operator moves a leadership) {
   cluster nodes({.node_arguments = own_logs});
   nodes.start_all_and_wait();

@@ -72,6 +72,16 @@ CAF_TEST(another member of this cluster is let in) {
   CAF_CHECK(is_refused_for_good(said));
 }
 
+CAF_TEST(election timeouts may differ from level 8 on) {
+  auto said = node_hello();
+  said.election_timeout_ms = 1000;
+  map.level = 7;
+  map.noted_level = 8;
+  CAF_CHECK(is_refused_for_good(said));
+  map.level = 8;
+  CAF_CHECK(is_accepted(said));
+}
+
 CAF_TEST(who is newer than the map is let in and who was removed is not) {
   auto said = node_hello();
   said.node = node_id{3};

@@ -99,6 +99,17 @@ CAF_TEST(what was committed is found and what was only added is not) {
   CAF_CHECK((found->state == raft::hard_state{term_id{2}, node_id{1}}));
 }
 
+CAF_TEST(the timeout of the last leader outlives the replica) {
+  CAF_CHECK(log->load(p, {})->leader_timeout == duration{});
+  raft::log_write followed;
+  followed.state = raft::hard_state{term_id{2}, no_node};
+  followed.leader_timeout = std::chrono::seconds(3);
+  log->add(p, followed);
+  CAF_REQUIRE(!log->record_replica(p, false));
+  reopen();
+  CAF_CHECK(log->load(p, {})->leader_timeout == std::chrono::seconds(3));
+}
+
 CAF_TEST(a truncation goes with what replaces it and leaves other partitions alone) {
   write(raft::hard_state{term_id{3}, no_node}, {entry(1, 1), entry(1, 2), entry(1, 3)});
   raft::log_write other;
