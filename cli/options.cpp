@@ -72,7 +72,7 @@ po::options_description describe_one_shot() {
   add("scan-by-prefix", text("PREFIX"), "list the keys that start with PREFIX");
   add("cluster", "show members, leaders and lag");
   add("status", "show whether the cluster is healthy");
-  add("describe-partition", text("N"), "show the state of each replica of partition N");
+  add("describe-partition", text("N"), "show the state of each replica of partition N, in the verbose form");
   add("value", text("VALUE"), "the value for --set; - reads it from standard input");
   add("expires", text("TIME"), "the expiry for --set or --extend, such as 60s or 5m; a plain number means milliseconds, and 0 means never");
   add("nx", "set the key only if it is absent");
@@ -456,7 +456,7 @@ class reader {
       const auto partition = number("describe-partition");
       if (partition < 0 || partition > std::numeric_limits<std::uint32_t>::max())
         throw usage_failure("--describe-partition must be the number of a partition");
-      chosen.one_shot = operator_command{"describe partition", inspection::partition, static_cast<std::uint32_t>(partition)};
+      chosen.one_shot = operator_command{.op_name = "describe partition", .what = inspection::partition, .partition = static_cast<std::uint32_t>(partition), .is_verbose = true};
       return;
     }
 

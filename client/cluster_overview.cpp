@@ -150,6 +150,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     }
     for (const auto node : replicas) {
       replica_overview replica{name_of(map, node), std::nullopt, node.value};
+      if (const auto* member = routing::find_member(map, node)) replica.zone = member->zone;
       if (const auto* report = report_of(all, node, id)) {
         if (report->backups.saved_until > overview.backups.saved_until) overview.backups = report->backups;
         replica.state = replica_state{report->role, report->term.value, report->commit_index.value, report->applied_index.value,
@@ -191,6 +192,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     if (condition.is_ready || condition.troubles.empty() || condition.start == 0) alive.insert(node);
   }
   overview.failures_survived = routing::failures_survived(map, alive);
+  overview.vital_zones = routing::vital_zones(map, alive);
   return overview;
 }
 

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -51,6 +52,7 @@ struct replica_overview {
   std::string node;                    // its name
   std::optional<replica_state> state;  // none: the node did not say
   std::uint32_t number = 0;            // of the node
+  std::string zone{};                  // of the node
 };
 
 struct partition_overview {
@@ -83,6 +85,7 @@ struct cluster_overview {
   std::uint64_t standby_lag_ms = 0;
   std::string identity{};  // see routing::identity_of()
   routing::planned_move move{};
+  std::set<std::string> vital_zones{};  // if one of these fails, some partition has no majority
 };
 
 // The first of `replies` is said to have answered; of a node that is there twice the first counts; numbers that the map does

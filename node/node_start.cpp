@@ -98,7 +98,8 @@ std::optional<start_failure> running_node::implementation::start() {
                  {"cores", std::to_string(cores)},
                  {"partition_threads", std::to_string(partition_threads)},
                  {"connection_threads", std::to_string(connection_threads)},
-                 {"memory", memory.total != 0 ? format_bytes(memory.total) : "unlimited"}});
+                 {"memory", memory.total != 0 ? format_bytes(memory.total) : "unlimited"},
+                 {"zone", options.zone.empty() ? "none" : options.zone}});
   return std::nullopt;
 }
 

@@ -52,7 +52,7 @@ outcome inspected(const operator_command& command, client::cluster_overview over
   if (command.partition >= overview.partitions.size())
     return error{errc::invalid_argument, "there is no partition " + std::to_string(command.partition) + "; the last one is " +
                                              std::to_string(overview.partitions.size() - 1)};
-  return partition_answer{std::move(overview.partitions[command.partition])};
+  return partition_answer{std::move(overview.partitions[command.partition]), command.is_verbose};
 }
 
 // When a key expires, as an answer about its being there tells.
@@ -97,14 +97,15 @@ change_answer changed(const operator_command& command, const client::cluster_ove
     return answer;
   }
   const auto& coming = command.what == inspection::replace ? command.by : command.node;
-  std::string alive;
+  std::string alive, zone;
   for (const auto& member : overview.members) {
     if (member.is_alive && alive.empty()) alive = member.address;
+    if (command.what == inspection::replace && member.name == command.node && !member.zone.empty()) zone = member.zone;
     if (command.what != inspection::remove && member.name == coming && member.state == routing::member_state::joining)
       answer.what = change_answer::state::waits_for_node;
   }
   if (answer.what == change_answer::state::waits_for_node)
-    answer.start_command = start_command(coming, command.address, alive, certs);
+    answer.start_command = start_command(coming, command.address, alive, certs, zone);
   if (command.what == inspection::add) answer.note = note_on_addition(overview);
   if (command.what == inspection::remove) answer.note = note_on_few_replicas(overview);
   return answer;

@@ -28,6 +28,7 @@ value row_of(const member& m, teller by) {
   if (!m.troubles.empty()) row["troubles"] = m.troubles;
   if (m.certificate_until_ms != 0) row["certificate_until"] = m.certificate_until_ms;
   if (!m.version.empty()) row["version"] = m.version;
+  if (!m.zone.empty()) row["zone"] = m.zone;
   return row;
 }
 

@@ -24,6 +24,7 @@ struct member {
   std::vector<std::string> troubles{};     // sentences
   std::uint64_t certificate_until_ms = 0;  // Unix time; left out if 0
   std::string version{};                   // of its program; left out if unknown
+  std::string zone{};                      // left out if it has none
 };
 
 struct replica {

@@ -34,6 +34,7 @@ std::optional<std::string> known_name_of(const routing::partition_map& map, node
 json::member told_member(const routing::member& member, const actors::node_status& status) {
   const bool is_alive = std::find(status.alive.begin(), status.alive.end(), member.id) != status.alive.end();
   json::member told{member.name, member.address, is_alive, member.id.value, member.state};
+  told.zone = member.zone;
   for (const auto& condition : status.conditions) {
     if (condition.node != member.id) continue;
     if (!condition.troubles.empty()) told.troubles = condition.troubles;

@@ -155,6 +155,9 @@ void read_replicas(std::vector<MetricFamily>& out, const routing::partition_map&
       family.add(std::find(status.alive.begin(), status.alive.end(), member.id) != status.alive.end() ? 1 : 0,
                  {label("node", member.name)});
   }
+  family_builder zones(out, "kahuna_peer_zone", "Always 1, for each member that has a zone.", MetricType::Gauge);
+  for (const auto& member : map.members)
+    if (!member.zone.empty() && routing::find_member(map, member.name) == &member) zones.add(1, {label("node", member.name), label("zone", member.zone)});
 }
 
 void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& status) {

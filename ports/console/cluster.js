@@ -31,16 +31,26 @@ function chart(isStale) {
 function partitionView(partition, members, question) {
   const lag = Object.entries(partition.lag ?? {}).filter(([, entries]) => entries === null || entries > 0);
   const behind = lag.map(([node, entries]) => `${node} by ${entries ?? 'an unknown number of'} entries`);
+  // A partition in a shared log is shown with that log's term, as in the shell.
+  const term = partition.term % 2 ** 40 % (['shared', 'returning'].includes(partition.log) ? 1e6 : Infinity);
   const candidates = members.filter(member => member.alive && member.id !== partition.leader);
   return m('.sheet', [
     m('p', [m('strong', `Partition ${partition.id}`),
-      `, led by ${partition.leader ?? 'no node'} in term ${partition.term % 2 ** 40}, on ${partition.replicas.join(', ')}`]),
+      `, led by ${partition.leader ?? 'no node'} in term ${term}, on ${partition.replicas.join(', ')}`]),
     m('p', lag.length === 0 ? 'All replicas are up to date.' : `Behind: ${behind.join(', ')}.`),
     state.mayChange && m('.row', ['Transfer leadership to', candidates.map(member => m('button', {
       onclick: () => question.ask(`Partition ${partition.id} will lose its ephemeral keys when ${member.id} leads it.`,
         () => run(['cluster transfer-leader', partition.id, member.id], { timeout: 30_000 }), { button: 'Hand over' }),
     }, member.id))]),
   ]);
+}
+
+/** @param {object} status @returns {object | false} */
+function zonesView({ zones, nodes_without_zone: without }) {
+  if (!zones) return false;
+  if (without) return m('p.warn', `These nodes have no zone: ${without.join(', ')}. Start each node with --zone.`);
+  const vital = Object.keys(zones).filter(zone => !zones[zone].may_fail);
+  return vital.length === 0 ? m('p', 'Any one zone may fail.') : m('p.warn', `These zones must not fail: ${vital.join(', ')}.`);
 }
 
 /** @param {object} status @param {boolean} isStale @returns {object} */
@@ -51,6 +61,7 @@ function verdictView(status, isStale) {
     isStale ? m('.verdict', ['The present state is unknown. At ', moment(health.load.readAt), ` the cluster was ${status.health}.`])
       : m(`.verdict.${look}`, status.verdict),
     (status.troubles ?? []).map(trouble => m('p.warn', typeof trouble === 'string' ? trouble : JSON.stringify(trouble))),
+    !isStale && zonesView(status),
     chart(isStale),
     m('p.faint', [
       backup ? ['The last backup was made ', moment(new Date(backup)), `, ${span(Date.now() - backup)} ago. `] : '',
@@ -70,6 +81,7 @@ function memberRow(member, members, question, isStale) {
       (member.troubles ?? []).map(trouble => m('div.warn', trouble)),
     ]),
     m('td.mono', member.address),
+    members.some(one => one.zone) && m('td', member.zone ?? ''),
     m('td', member.leads ?? ''),
     m('td', member.holds ?? ''),
     m('td', member.version ?? ''),
@@ -98,7 +110,7 @@ export const Cluster = {
       own.question.view(),
       m('h2', 'Nodes'),
       m('.sheet', [
-        table(['node', 'state', 'address', 'leads', 'holds', 'version', ''],
+        table(['node', 'state', 'address', ...members.some(member => member.zone) ? ['zone'] : [], 'leads', 'holds', 'version', ''],
           members.map(member => memberRow(member, members, own.question, isStale))),
         state.mayChange && m('form.row', submits(add), [
           m('input', { placeholder: 'n4', required: true, 'aria-label': 'name of a new node', ...bound(own, 'name') }),

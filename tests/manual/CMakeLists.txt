@@ -30,7 +30,7 @@ add_test(NAME manual
 set_tests_properties(manual PROPERTIES LABELS long TIMEOUT 900 COST 120 PROCESSORS 2)
 
 # Recipes of docs/operate. Each script names its interpreter, because only Debian's finds python3-yaml.
-foreach(name addresses backup_trial compose kubernetes operators)
+foreach(name addresses backup_trial compose kubernetes operators zones)
   add_custom_target(manual_${name})
   add_dependencies(manual_${name} kahuna-node kahuna-cli)
   add_test(NAME manual_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${PROJECT_BINARY_DIR}/bin)

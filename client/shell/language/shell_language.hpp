@@ -50,6 +50,7 @@ struct operator_command {
   std::uint32_t replication_factor = 0;  // of set; 0: it is not to change
   bool is_anyway = false;  // of promote: without the follower
   std::optional<std::string> leader_zone{};  // of set; "": no zone is to be preferred
+  bool is_verbose = false;                   // of inspection::partition
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <utility>
 
 #include "core/base/text/units.hpp"
@@ -160,6 +161,35 @@ std::string replicas_of(const client::cluster_overview& overview) {
   return text + "; " + may_fail(overview.failures_survived, !down_members(overview).empty());
 }
 
+// The names of the members of each zone, with those that have none under "". The result is empty if no member has a zone. A
+// member's zone is not known before it has joined, and does not matter once it leaves.
+std::map<std::string, std::vector<std::string>> zones_of(const client::cluster_overview& overview) {
+  std::map<std::string, std::vector<std::string>> zones;
+  for (const auto& member : overview.members)
+    if (!member.zone.empty() || member.state == routing::member_state::active) zones[member.zone].push_back(member.name);
+  if (zones.size() == 1) zones.erase("");
+  return zones;
+}
+
+// "a (n1, n2), b (n3), c (n4); a must not fail".
+cell describe_zones(const client::cluster_overview& overview) {
+  std::vector<std::string> parts;
+  std::string warning;
+  for (const auto& [zone, names] : zones_of(overview)) {
+    if (zone.empty())
+      warning = "; " + joined(names) + (names.size() == 1 ? " has" : " have") + " no zone, so start each node with --zone";
+    else
+      parts.push_back(zone + " (" + joined(names) + ")");
+  }
+  const std::vector<std::string> vital(overview.vital_zones.begin(), overview.vital_zones.end());
+  // A node without a zone may be in any of them, so nothing is promised then.
+  if (warning.empty() && vital.empty()) return {escape_text(joined(parts)) + "; any one zone may fail"};
+  if (!vital.empty()) warning = (vital.size() == parts.size() ? "; no zone may fail" : "; " + joined(vital) + " must not fail") + warning;
+  return {escape_text(joined(parts) + warning), tone::warning};
+}
+
+cell zone_cell(const std::string& zone) { return {zone.empty() ? "-" : escape_text(zone)}; }
+
 // The replicas' lags in the order of their names: "0 3 ?".
 std::string lags(const client::partition_overview& partition) {
   std::string text;
@@ -191,12 +221,17 @@ cell state_cell(const client::member_overview& member) {
 // For people: the high bits of a term or an index count the partition's moves between logs (core/raft/epoch.hpp).
 std::uint64_t within_epoch(std::uint64_t number) { return number % routing::shared_term_bit; }
 
+// A partition in a shared log is shown with that log's term (replica::term_in_epoch).
+std::string shown_term(std::uint64_t term) {
+  return decimal((term & routing::shared_term_bit) != 0 ? within_epoch(term) % 1'000'000 : within_epoch(term));
+}
+
 cell leader_cell(const client::partition_overview& partition) {
   return partition.leader ? cell{*partition.leader} : cell{"none", tone::bad};
 }
 
 json::member told_member(const client::member_overview& member) {
-  return {member.name, member.address, member.is_alive, member.number, member.state, member.partitions_led, member.replicas, {}, member.certificate_until_ms, member.version};
+  return {member.name, member.address, member.is_alive, member.number, member.state, member.partitions_led, member.replicas, {}, member.certificate_until_ms, member.version, member.zone};
 }
 
 json::partition told_partition(const client::partition_overview& partition) {
@@ -267,8 +302,12 @@ std::optional<admission> admission_of(const client::cluster_overview& overview) 
 
 std::string cluster_tables(const client::cluster_overview& overview, bool is_coloured) {
   std::vector<std::vector<cell>> members{heading({"node", "address", "state", "leads", "holds", "version"})};
-  for (const auto& member : overview.members)
+  const bool has_zones = !zones_of(overview).empty();
+  if (has_zones) members.back().push_back({"zone", tone::heading});
+  for (const auto& member : overview.members) {
     members.push_back({{shown_name(overview, member.name, member.number)}, {member.address}, state_cell(member), {decimal(member.partitions_led)}, {decimal(member.replicas)}, {member.version.empty() ? "?" : member.version}});
+    if (has_zones) members.back().push_back(zone_cell(member.zone));
+  }
   std::vector<std::vector<cell>> partitions{heading({"partition", "leader", "term", "committed", "replicas", "lag"})};
   for (const auto& partition : overview.partitions) {
     const auto* leading = partition.leading();
@@ -277,7 +316,7 @@ std::string cluster_tables(const client::cluster_overview& overview, bool is_col
       replicas += (replicas.empty() ? "" : " ") + shown_name(overview, replica.node, replica.number);
     partitions.push_back({{decimal(partition.id)},
                           leader_cell(partition),
-                          {decimal(within_epoch(partition.term))},
+                          {shown_term(partition.term)},
                           {leading ? decimal(within_epoch(leading->commit_index)) : "?"},
                           {std::move(replicas)},
                           {lags(partition)}});
@@ -298,6 +337,7 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
                                        {decimal(overview.partitions.size()) + ", " + decimal(leaderless) + " without a leader",
                                         leaderless == 0 ? tone::plain : tone::bad}}};
   if (overview.replication_factor != 0) rows.push_back({{"replicas", tone::faint}, {replicas_of(overview)}});
+  if (!zones_of(overview).empty()) rows.push_back({{"zones", tone::faint}, describe_zones(overview)});
   if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity}});
   if (const auto* first = first_to_expire(overview))
     rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});
@@ -334,22 +374,26 @@ std::string settings_table(const routing::history_setting& history, const routin
   return table(rows, is_coloured);
 }
 
-std::string partition_table(const client::partition_overview& partition, bool is_coloured) {
+std::string partition_table(const client::partition_overview& partition, bool is_verbose, bool is_coloured) {
   std::vector<std::vector<cell>> rows{heading({"replica", "role", "term", "committed", "applied", "lag"})};
+  const bool has_zones = std::ranges::any_of(partition.replicas, [](const auto& replica) { return !replica.zone.empty(); });
+  if (has_zones) rows.back().push_back({"zone", tone::heading});
   std::string descriptions;
   for (const auto& replica : partition.replicas) {
-    if (!replica.state) {
+    if (const auto& state = replica.state) {
+      rows.push_back({{replica.node},
+                      {std::string(client::role_name(state->role))},
+                      {shown_term(state->term)},
+                      {decimal(within_epoch(state->commit_index))},
+                      {decimal(within_epoch(state->applied_index))},
+                      {state->lag ? decimal(*state->lag) : "?"}});
+      if (is_verbose) descriptions += toned(replica.node, tone::heading, is_coloured) + ": " + escape_text(state->description) + "\n";
+    } else {
       rows.push_back({{replica.node}, {"does not answer", tone::bad}});
-      continue;
     }
-    const auto& state = *replica.state;
-    rows.push_back({{replica.node},
-                    {std::string(client::role_name(state.role))},
-                    {decimal(state.term)},
-                    {decimal(state.commit_index)},
-                    {decimal(state.applied_index)},
-                    {state.lag ? decimal(*state.lag) : "?"}});
-    descriptions += toned(replica.node, tone::heading, is_coloured) + ": " + escape_text(state.description) + "\n";
+    if (!has_zones) continue;
+    rows.back().resize(rows.front().size());
+    rows.back().back() = zone_cell(replica.zone);
   }
   return table(rows, is_coloured) + descriptions;
 }
@@ -372,6 +416,13 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   if (overview.replication_factor != 0) {
     object["replication_factor"] = overview.replication_factor;
     object["nodes_that_may_fail"] = overview.failures_survived;
+  }
+  const auto zones = zones_of(overview);
+  for (const auto& [zone, names] : zones) {
+    if (zone.empty())
+      object["nodes_without_zone"] = names;
+    else
+      object["zones"][zone] = {{"nodes", names}, {"may_fail", !overview.vital_zones.contains(zone) && !zones.contains("")}};
   }
   object["format_level"] = overview.level;
   for (const auto& [state, count] : logs_of(overview)) object["logs"][std::string(routing::word_of(state))] = count;
@@ -419,6 +470,7 @@ void put_partition(json::value& object, const client::partition_overview& partit
       row["lag"] = json::or_null(replica.state->lag);
       row["description"] = replica.state->description;
     }
+    if (!replica.zone.empty()) row["zone"] = replica.zone;
     replicas.push_back(std::move(row));
   }
   object["replicas"] = std::move(replicas);
@@ -429,15 +481,15 @@ std::string note_on_addition(const client::cluster_overview& overview) {
   const std::size_t factor = overview.replication_factor;
   if (factor == 0 || members <= factor) return {};
   const auto survived = (factor - 1) / 2;
-  std::string text;
-  if (members == factor + 1 && overview.partitions.size() > 1 && overview.leaders.choice != routing::leader_choice::spread)
-    text = "with more nodes than replicas, the partitions cannot share one log, so transactions over several buckets cost more; "
-           "keep the keys of a transaction in one bucket to avoid that; ";
-  text += "each partition keeps " + counted(factor, "replica") + ", so " + (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
-  const auto next = 2 * survived + 3;
-  if (next > routing::replication_factor_max) return text;
-  return text + "; so that " + decimal(survived + 1) + " may fail, " + (members < next ? "grow to " + decimal(next) + " nodes and " : "") +
-         "run: cluster set replication-factor " + decimal(next);
+  auto text = "the data is spread, which adds capacity; each partition keeps " + counted(factor, "replica") + ", so " +
+              (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
+  const bool ends_shared_log = overview.partitions.size() > 1 && overview.leaders.choice != routing::leader_choice::spread;
+  if (ends_shared_log) text += ", and transactions over several buckets cost more";
+  // An even number of replicas survives no more failures than one less does.
+  const auto everywhere = members | 1;
+  if (everywhere > routing::replication_factor_max) return text;
+  return text + "; or let every node hold everything, so that " + decimal(everywhere / 2) + " of " + decimal(everywhere) + " nodes may fail" +
+         (ends_shared_log ? " and transactions stay cheap" : "") + ": before you start the node, run: cluster set replication-factor " + decimal(everywhere);
 }
 
 std::string note_on_few_replicas(const client::cluster_overview& overview) {
@@ -452,10 +504,11 @@ std::string note_on_few_replicas(const client::cluster_overview& overview) {
 }
 
 std::string start_command(const std::string& name, const std::string& address, const std::string& member,
-                          const std::string& certs) {
+                          const std::string& certs, const std::string& zone) {
   const bool is_here = address.starts_with("127.") || address.starts_with("localhost:") || address.starts_with("[::1]");
   auto command = "kahuna-node --node-id " + name + " --listen " + address + " --join " + member;
   command += is_here ? " --data-dir kahuna-data-" + name : " --data-dir /var/lib/kahuna";
+  if (!zone.empty()) command += " --zone " + escape_text(zone);
   if (certs.empty()) return command;
   return command + " --certs " +
          (is_here ? (std::filesystem::path(certs + "/.").parent_path().parent_path() / name).string() : "/etc/kahuna/certs");

@@ -130,7 +130,7 @@ struct console_writer {
   }
   std::string operator()(const partition_answer& p) const {
     const auto& partition = p.partition;
-    return partition_table(partition, style.is_coloured) +
+    return partition_table(partition, p.is_verbose, style.is_coloured) +
            closing("partition " + std::to_string(partition.id) + (partition.leader ? " led by " + *partition.leader : " without a leader"),
                    partition.leader ? tone::plain : tone::bad);
   }

@@ -51,6 +51,7 @@ struct status_answer {
 };
 struct partition_answer {
   client::partition_overview partition;
+  bool is_verbose = false;
 };
 
 struct begun_answer {

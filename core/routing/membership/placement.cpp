@@ -165,6 +165,16 @@ std::optional<placement_step> even_out(const view& now) {
   return std::nullopt;
 }
 
+// Returns the fewest voters that any partition has alive beyond its majority. The result is negative if one has no majority.
+std::ptrdiff_t spare_voters(const partition_map& map, const std::set<node_id>& alive) {
+  auto least = std::ssize(map.members);
+  for (const auto& held : map.placements)
+    // While its voters change, a group needs a majority of both the old and the new ones.
+    for (const auto* voters : {&held.voters, &held.assigned()})
+      least = std::min(least, std::ranges::count_if(*voters, [&](node_id node) { return alive.contains(node); }) - std::ssize(*voters) / 2 - 1);
+  return least;
+}
+
 }  // namespace
 
 std::set<node_id> active_members(const partition_map& map) {
@@ -197,14 +207,17 @@ std::optional<placement_step> next_step(const partition_map& map, const std::set
 }
 
 std::size_t failures_survived(const partition_map& map, const std::set<node_id>& alive) {
-  std::size_t least = map.members.size();
-  for (const auto& held : map.placements)
-    // While its voters change, a group needs a majority of both the old and the new ones.
-    for (const auto* voters : {&held.voters, &held.assigned()}) {
-      const auto running = static_cast<std::size_t>(std::ranges::count_if(*voters, [&](node_id node) { return alive.contains(node); }));
-      least = std::min(least, running - std::min(running, voters->size() / 2 + 1));
-    }
-  return least;
+  return static_cast<std::size_t>(std::max<std::ptrdiff_t>(spare_voters(map, alive), 0));
+}
+
+std::set<std::string> vital_zones(const partition_map& map, const std::set<node_id>& alive) {
+  std::map<std::string, std::set<node_id>> left;
+  for (const auto& m : map.members)
+    if (!m.zone.empty()) left.try_emplace(m.zone, alive).first->second.erase(m.id);
+  std::set<std::string> vital;
+  for (const auto& [zone, nodes] : left)
+    if (spare_voters(map, nodes) < 0) vital.insert(zone);
+  return vital;
 }
 
 std::size_t steps_left(const partition_map& map) {

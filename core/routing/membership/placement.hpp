@@ -38,6 +38,9 @@ std::size_t steps_left(const partition_map& map);
 // Returns how many of the `alive` members may fail, whichever they are, before some partition has no majority.
 std::size_t failures_survived(const partition_map& map, const std::set<node_id>& alive);
 
+// Returns the zones without whose members the `alive` ones are no majority of some partition.
+std::set<std::string> vital_zones(const partition_map& map, const std::set<node_id>& alive);
+
 // Members that hold replicas, or could.
 std::set<node_id> active_members(const partition_map& map);
 

@@ -114,7 +114,7 @@ CAF_TEST(status says how many nodes may fail) {
   CAF_CHECK(shows(overview, "2 of each partition; 1 more node may fail"));
 }
 
-CAF_TEST(an addition says when it does not let more nodes fail) {
+CAF_TEST(an addition beyond the replicas offers both ways to grow) {
   const auto note = [](std::size_t members, std::uint32_t factor) {
     client::cluster_overview overview;
     overview.members.resize(members);
@@ -123,13 +123,16 @@ CAF_TEST(an addition says when it does not let more nodes fail) {
   };
   CAF_CHECK_EQUAL(note(3, 3), "");
   CAF_CHECK_EQUAL(note(5, 5), "");
-  CAF_CHECK_EQUAL(note(3, 1), "each partition keeps 1 replica, so still no node may fail; so that 1 may fail, run: cluster set replication-factor 3");
-  CAF_CHECK_EQUAL(note(4, 3), "each partition keeps 3 replicas, so still only 1 node may fail; so that 2 may fail, grow to 5 nodes and run: "
-                              "cluster set replication-factor 5");
-  CAF_CHECK_EQUAL(note(10, 9), "each partition keeps 9 replicas, so still only 4 nodes may fail");
+  CAF_CHECK_EQUAL(note(4, 5), "");
+  CAF_CHECK_EQUAL(note(3, 1), "the data is spread, which adds capacity; each partition keeps 1 replica, so still no node may fail; or let every node "
+                              "hold everything, so that 1 of 3 nodes may fail: before you start the node, run: cluster set replication-factor 3");
+  CAF_CHECK_EQUAL(note(4, 3), "the data is spread, which adds capacity; each partition keeps 3 replicas, so still only 1 node may fail; or let every node "
+                              "hold everything, so that 2 of 5 nodes may fail: before you start the node, run: cluster set replication-factor 5");
+  CAF_CHECK_EQUAL(note(5, 3), note(4, 3));
+  CAF_CHECK_EQUAL(note(10, 9), "the data is spread, which adds capacity; each partition keeps 9 replicas, so still only 4 nodes may fail");
 }
 
-CAF_TEST(an addition says when it ends the shared log) {
+CAF_TEST(an addition says when transactions cost more) {
   const auto says_so = [](std::size_t members, std::size_t partitions, routing::leader_choice choice = {}) {
     client::cluster_overview overview;
     overview.members.resize(members);
@@ -140,7 +143,7 @@ CAF_TEST(an addition says when it ends the shared log) {
   };
   CAF_CHECK(says_so(4, 16));
   CAF_CHECK(!says_so(3, 16));
-  CAF_CHECK(!says_so(5, 16));
+  CAF_CHECK(says_so(5, 16));
   CAF_CHECK(!says_so(4, 1));
   CAF_CHECK(!says_so(4, 16, routing::leader_choice::spread));
 }
@@ -249,12 +252,63 @@ CAF_TEST(status says how many partitions share a log) {
 
 CAF_TEST(a partition is described) {
   const auto overview = two_nodes(true, false);
-  CAF_CHECK_EQUAL(formatted(partition_answer{overview.partitions[0]}),
+  CAF_CHECK_EQUAL(formatted(partition_answer{overview.partitions[0], true}),
                   "replica  role             term  committed  applied  lag\n"
                   "n1       leader           4     1200       1200     0\n"
                   "n2       does not answer\n"
                   "n1: node 1 leader\n"
                   "partition 0 led by n1 12ms\n");
+}
+
+CAF_TEST(a partition in a shared log has the same term in both tables) {
+  auto overview = two_nodes(false, false);
+  auto& partition = overview.partitions[0];
+  constexpr auto epoch = 3 * routing::shared_term_bit;
+  partition.term = epoch + 1'000'004;
+  for (auto& replica : partition.replicas) {
+    replica.state->term = partition.term;
+    replica.state->commit_index += epoch;
+    replica.state->applied_index += epoch;
+  }
+  CAF_CHECK_EQUAL(cluster_tables(overview, false), cluster_tables(two_nodes(false, false), false));
+  CAF_CHECK_EQUAL(partition_table(partition, false, false),
+                  "replica  role      term  committed  applied  lag\n"
+                  "n1       leader    4     1200       1200     0\n"
+                  "n2       follower  4     1190       1180     20\n");
+}
+
+CAF_TEST(zones are the last column) {
+  auto overview = two_nodes(true, false);
+  overview.members[1].zone = overview.partitions[0].replicas[1].zone = "b";
+  CAF_CHECK(cluster_tables(overview, false).starts_with("node  address         state  leads  holds  version  zone\n"
+                                                        "n1    127.0.0.1:4870  alive  1      2      ?        -\n"
+                                                        "n2    10.0.0.2:4870   down   0      2      ?        b\n"));
+  CAF_CHECK_EQUAL(partition_table(overview.partitions[0], false, false),
+                  "replica  role             term  committed  applied  lag  zone\n"
+                  "n1       leader           4     1200       1200     0    -\n"
+                  "n2       does not answer                                 b\n");
+  const output_style as_json{output_format::json, list_footer::shown};
+  const auto members = nlohmann::json::parse(formatted(cluster_answer{overview}, as_json))["members"];
+  CAF_CHECK(!members[0].contains("zone") && members[1].value("zone", "") == "b");
+  CAF_CHECK(formatted(partition_answer{overview.partitions[0]}, as_json).find(R"("answered":false,"zone":"b")") != std::string::npos);
+}
+
+CAF_TEST(status says whether a zone may fail) {
+  auto overview = two_nodes(false, false);
+  const auto shows = [&](const std::string& line, const std::string& fields) {
+    return status_lines(overview, false).find("\nzones        " + line + '\n') != std::string::npos &&
+           formatted(status_answer{overview}, {output_format::json, list_footer::shown}).find(fields) != std::string::npos;
+  };
+  overview.members[0].zone = "a";
+  CAF_CHECK(shows("a (n1); n2 has no zone, so start each node with --zone",
+                  R"("nodes_without_zone":["n2"],"zones":{"a":{"nodes":["n1"],"may_fail":false}})"));
+  overview.members[1].state = routing::member_state::joining;
+  CAF_CHECK(shows("a (n1); any one zone may fail", R"("zones":{"a":{"nodes":["n1"],"may_fail":true}})"));
+  overview.members[1].zone = "b";
+  overview.vital_zones = {"b"};
+  CAF_CHECK(shows("a (n1), b (n2); b must not fail", R"("may_fail":true},"b":{"nodes":["n2"],"may_fail":false})"));
+  overview.vital_zones = {"a", "b"};
+  CAF_CHECK(shows("a (n1), b (n2); no zone may fail", R"("may_fail":false},"b")"));
 }
 
 CAF_TEST(json has the fields of the http port and more) {

@@ -77,6 +77,7 @@ CAF_TEST(operators commands) {
   CAF_CHECK(described.what == inspection::partition);
   CAF_CHECK_EQUAL(described.partition, 4294967295u);
   CAF_CHECK_EQUAL(described.op_name, "describe partition");
+  CAF_CHECK(!described.is_verbose && asked("describe partition 3 verbose").is_verbose);
 }
 
 CAF_TEST(commands of the shell) {
@@ -138,7 +139,7 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("describe partition x", 20, "expected the number of a partition, found x");
   check_wrong("describe partition -1", 20, "number -1 is out of range; it must be 0 to 4294967295");
   check_wrong("describe partition 4294967296", 20, "number 4294967296 is out of range; it must be 0 to 4294967295");
-  check_wrong("describe partition 1 2", 22, "expected end of line, found 2");
+  check_wrong("describe partition 1 2", 22, "expected verbose or end of line, found 2");
   check_wrong("help nonsense", 6, "there is no command nonsense; help lists all");
   check_wrong("help \x1b[2J", 6, "there is no command \\x1b[2j; help lists all");
   check_wrong("clusters", 1, "unknown command clusters; did you mean cluster?");

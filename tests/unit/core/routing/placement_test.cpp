@@ -127,6 +127,23 @@ CAF_TEST(replicas of a partition are in different zones where there are enough) 
   }
 }
 
+CAF_TEST(a zone is vital if some partition has no majority without it) {
+  using names = std::set<std::string>;
+  auto map = of(5, 4, 5);
+  auto alive = active_members(map);
+  CAF_CHECK(vital_zones(map, alive).empty());
+  for (std::size_t i = 0; i < 5; ++i) map.members[i].zone = std::string(1, "aabbc"[i]);
+  CAF_CHECK(vital_zones(map, alive).empty());
+  // The old voters of a change need a majority, and so do the new ones.
+  map.placements[3].target = {node_id{1}, node_id{2}, node_id{3}};
+  CAF_CHECK(vital_zones(map, alive) == names{"a"});
+  map.placements[3].target.clear();
+  alive.erase(node_id{1});
+  CAF_CHECK(vital_zones(map, alive) == names{"b"});
+  alive.erase(node_id{2});
+  CAF_CHECK((vital_zones(map, alive) == names{"b", "c"}));
+}
+
 CAF_TEST(zones of one size are even too) {
   auto map = of(6, 24, 3);
   for (std::size_t i = 0; i < 6; ++i) map.members[i].zone = i % 2 == 0 ? "a" : i < 3 ? "b" : "c";
