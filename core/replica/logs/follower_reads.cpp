@@ -22,9 +22,10 @@ void follower_reads::note_question(std::uint64_t token, instant now) {
   asked_ = {std::exchange(unasked_, {}), now};
 }
 
-bool follower_reads::take_answer(std::uint64_t token, const kv::read_point* point) {
+bool follower_reads::take_answer(std::uint64_t token, const kv::read_point* point, instant now) {
   if (token != question_) return false;
   question_ = 0;
+  are_answers_late_ = point == nullptr || asked_.is_late(now);
   if (KAHUNA_PLANTED("follower.shares_an_earlier_question")) move_reads(unasked_, asked_.reads);
   if (point != nullptr && !first_proposals_) first_proposals_.emplace(point->log_term, point->proposals);
   if (point == nullptr || std::pair(point->log_term, point->applied_proposals) < first_proposals_) {
@@ -44,9 +45,13 @@ bool follower_reads::is_due(log_index applied) const {
   return !answered_.empty() && (answered_.front().index <= applied || KAHUNA_PLANTED("follower.reads_before_it_has_applied"));
 }
 
-std::vector<kv::partition_request> follower_reads::take_due(log_index applied) {
+std::vector<kv::partition_request> follower_reads::take_due(log_index applied, instant now) {
   std::vector<kv::partition_request> due;
-  for (; is_due(applied); answered_.pop_front()) move_reads(answered_.front().reads, due);
+  for (; is_due(applied); answered_.pop_front()) {
+    // A point that was applied already says nothing about the follower's speed.
+    if (answered_.front().has_waited) are_entries_late_ = answered_.front().is_late(now);
+    move_reads(answered_.front().reads, due);
+  }
   return due;
 }
 
@@ -57,8 +62,12 @@ void follower_reads::refuse_all() {
 }
 
 std::vector<kv::partition_request> follower_reads::take_refused(instant now) {
-  const auto& oldest = answered_.empty() ? asked_ : answered_.front();
-  if ((question_ != 0 || !answered_.empty()) && now - oldest.asked_at > timeout) refuse_all();
+  are_answers_late_ |= question_ != 0 && asked_.is_late(now);
+  if (!answered_.empty()) {
+    answered_.front().has_waited = true;
+    are_entries_late_ |= answered_.front().is_late(now);
+  }
+  if (are_answers_late_ || is_lagging()) refuse_all();
   return std::exchange(refused_, {});
 }
 

@@ -5,12 +5,6 @@
 
 namespace kahuna::replica {
 
-namespace {
-
-constexpr std::uint32_t question_budget_ms = 1'000;
-
-}  // namespace
-
 bool log_driver::take_for_follower(partition_id partition, kv::partition_request& request, timestamp stamp, instant now) {
   if (request.is_for_follower) {
     auto& c = carried_.at(partition);
@@ -34,7 +28,7 @@ void log_driver::on_read_indexes(const std::vector<kv::partition_reply>& answers
   for (const auto& answer : answers) {
     const auto* point = std::get_if<kv::read_point>(std::get_if<kv::participant_response>(&answer.response));
     for (auto& [partition, c] : carried_)
-      if (c.reads.take_answer(answer.origin, point) && point != nullptr && point->applied > c.core->applied_index())
+      if (c.reads.take_answer(answer.origin, point, now) && point != nullptr && point->applied > c.core->applied_index())
         pending_.inputs.emplace_back(raft::known_committed{{point->log_applied, point->log_term}});
   }
   serve_due_reads(now);
@@ -45,7 +39,7 @@ void log_driver::serve_due_reads(instant now) {
   for (auto& [partition, c] : carried_) {
     if (!c.reads.is_due(last_added(c))) continue;
     step_added(now);
-    auto due = c.reads.take_due(c.core->applied_index());
+    auto due = c.reads.take_due(c.core->applied_index(), now);
     evaluate_in_turn(partition, due, nullptr, {}, now);
   }
 }
@@ -54,12 +48,13 @@ void log_driver::ask_for_read_points(instant now) {
   serve_due_reads(now);
   for (auto& [partition, c] : carried_) {
     if (c.reads.is_idle()) continue;
+    if (c.reads.wants_question()) {
+      c.reads.note_question(++last_question_, now);
+      const kv::read_point_request question{settings_.self, settings_.log, settings_.raft_state().term};
+      pending_.questions.push_back(
+          {last_question_, kv::participant_request{partition, {}, {}, {}, 0, question}, follower_reads::timeout.count()});
+    }
     refuse_reads(c.reads.take_refused(now));
-    if (!c.reads.wants_question()) continue;
-    c.reads.note_question(++last_question_, now);
-    const kv::read_point_request question{settings_.self, settings_.log, settings_.raft_state().term};
-    pending_.questions.push_back(
-        {last_question_, kv::participant_request{partition, {}, {}, {}, 0, question}, question_budget_ms});
   }
 }
 

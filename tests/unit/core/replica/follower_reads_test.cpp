@@ -10,6 +10,8 @@ using namespace kahuna;
 
 namespace {
 
+constexpr auto too_long = replica::follower_reads::timeout + std::chrono::milliseconds(1);
+
 struct fixture {
   void add(std::uint64_t origin) {
     kv::partition_request read;
@@ -23,12 +25,12 @@ struct fixture {
   }
   bool answer(std::uint64_t index, std::uint64_t applied_proposals = 0, std::uint64_t proposals = 0) {
     const kv::read_point point{log_index{index}, timestamp{100 + index}, applied_proposals, proposals, term_id{1}};
-    return reads.take_answer(token, &point);
+    return reads.take_answer(token, &point, now);
   }
   // Each read as ORIGIN@INDEX.
   std::string due(std::uint64_t applied) {
     std::string text;
-    for (const auto& read : reads.take_due(log_index{applied})) {
+    for (const auto& read : reads.take_due(log_index{applied}, now)) {
       CAF_CHECK(read.read_stamp == timestamp{100 + read.read_index.value});
       text += std::to_string(read.origin) + '@' + std::to_string(read.read_index.value) + ' ';
     }
@@ -47,6 +49,13 @@ struct fixture {
     CAF_CHECK_EQUAL(refused(), "1 ");
     add(2);
     CAF_CHECK_EQUAL(refused(), "2 ");
+  }
+  // Entry 5 is applied late.
+  void fall_behind() {
+    ask(1);
+    answer(5);
+    wait_in_vain();
+    CAF_CHECK_EQUAL(due(5), "");
   }
 
   replica::follower_reads reads;
@@ -82,30 +91,68 @@ CAF_TEST(reads are refused until the leader has applied the proposals of its fir
   CAF_CHECK_EQUAL(due(7), "3@7 ");
 }
 
-CAF_TEST(reads are refused at once while an answer is overdue) {
+CAF_TEST(no read waits for an answer until one has come in time) {
   ask(1);
   wait_in_vain();
   answer(5);
   CAF_CHECK_EQUAL(due(5), "");
   ask(3);
+  CAF_CHECK_EQUAL(refused(), "3 ");
+  now += too_long;
+  answer(5);
+  CAF_CHECK_EQUAL(due(5), "");
+  ask(4);
+  CAF_CHECK_EQUAL(refused(), "4 ");
+  answer(5);
+  CAF_CHECK_EQUAL(due(5), "");
+  ask(5);
   CAF_CHECK_EQUAL(refused(), "");
 }
 
-CAF_TEST(reads are refused at once while an entry is overdue) {
-  ask(1);
-  answer(5);
-  wait_in_vain();
-  CAF_CHECK_EQUAL(due(5), "");
+CAF_TEST(no read waits for an entry until one has come in time) {
+  fall_behind();
+  for (const std::uint64_t index : {6u, 7u}) {
+    ask(3);
+    answer(index);
+    CAF_CHECK_EQUAL(refused(), "3 ");
+    now += index == 6 ? too_long : replica::follower_reads::timeout;
+    CAF_CHECK_EQUAL(due(index), "");
+  }
+  ask(4);
+  answer(8);
+  CAF_CHECK_EQUAL(refused(), "");
+  CAF_CHECK_EQUAL(due(8), "4@8 ");
+}
+
+CAF_TEST(a slow follower answers reads between writes and still counts as slow) {
+  fall_behind();
   ask(3);
   CAF_CHECK_EQUAL(refused(), "");
+  answer(5);
+  CAF_CHECK_EQUAL(due(5), "3@5 ");
+  ask(4);
+  answer(6);
+  CAF_CHECK_EQUAL(refused(), "4 ");
 }
 
-CAF_TEST(a failed question refuses only its own reads) {
+CAF_TEST(a slow follower asks nothing while it awaits an entry) {
+  fall_behind();
+  ask(3);
+  answer(6);
+  add(4);
+  CAF_CHECK(!reads.wants_question());
+  CAF_CHECK_EQUAL(refused(), "3 4 ");
+}
+
+CAF_TEST(no read waits for the question after a failed one) {
   ask(1);
-  add(2);
-  CAF_CHECK(reads.take_answer(token, nullptr));
+  CAF_CHECK(reads.take_answer(token, nullptr, now));
   CAF_CHECK_EQUAL(refused(), "1 ");
-  CAF_CHECK(reads.wants_question());
+  ask(2);
+  CAF_CHECK_EQUAL(refused(), "2 ");
+  answer(5);
+  ask(3);
+  CAF_CHECK_EQUAL(refused(), "");
 }
 
 CAF_TEST(the answers of a former leader count for nothing) {
