@@ -16,7 +16,6 @@
 #include "core/routing/log_state.hpp"
 #include "core/routing/membership/placement.hpp"
 #include "tests/support/cluster/certificates.hpp"
-#include "tests/support/environment_setting.hpp"
 #include "tests/support/socket.hpp"
 #include "tests/support/callers/wire_client.hpp"
 
@@ -35,13 +34,12 @@ std::string partition_threads_of(int node) {
 
 }  // namespace
 
-bool has_test_hooks_or_skip() {
+std::optional<environment_setting> test_hooks_or_skip() {
 #ifdef KAHUNA_FAULT_POINTS
-  ::unsetenv("KAHUNA_BIN");
-  return true;
+  return std::optional<environment_setting>(std::in_place, "KAHUNA_BIN", std::nullopt);
 #else
   std::puts("  -> skipped: this case needs the test hooks of a debug build");
-  return false;
+  return std::nullopt;
 #endif
 }
 

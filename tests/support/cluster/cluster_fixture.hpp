@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tests/support/cluster/network_lab.hpp"
+#include "tests/support/environment_setting.hpp"
 #include "tests/support/process.hpp"
 
 namespace kahuna::testing {
@@ -19,9 +20,9 @@ class certificates;
 std::string programs_folder();
 std::string node_program();
 std::string cli_program();
-// Makes this build's programs those under test from now on, and returns whether they have fault points and planted defects. If they do not,
-// it reports a skipped case.
-bool has_test_hooks_or_skip();
+// While the result exists, this build's programs are those under test. If they have no fault points and planted defects, the
+// result is empty, and the case is reported as skipped.
+[[nodiscard]] std::optional<environment_setting> test_hooks_or_skip();
 
 struct cluster_options {
   int nodes = 3;

@@ -181,7 +181,8 @@ CAF_TEST(undo restores keys without touching newer ones) {
 }
 
 CAF_TEST(a backup says when the history no longer reaches the last one) {
-  if (!has_test_hooks_or_skip()) return;
+  const auto hooks = test_hooks_or_skip();
+  if (!hooks) return;
   const environment_setting held("KAHUNA_HISTORY_HELD_MS", "1000");
   const temporary_directory folder;
   const auto archive = folder.path().string();

@@ -151,7 +151,7 @@ CAF_TEST(every write that a survivor had is saved when the others are destroyed 
   CAF_MESSAGE(saved.error);
   CAF_CHECK_EQUAL(count_lost(load, file), 0);
   // The end of the log counts: without it the last writes are missing.
-  if (has_test_hooks_or_skip()) {
+  if (const auto hooks = test_hooks_or_skip()) {
     const auto without_tail = (nodes.directory() / "without-tail.rescue").string();
     rescue(nodes, 3, without_tail, "KAHUNA_PLANTED_BUG=rescue.tail_left_out ");
     CAF_CHECK_GREATER(count_lost(load, without_tail), 0);

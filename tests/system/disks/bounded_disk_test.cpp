@@ -47,7 +47,8 @@ CAF_TEST(log and data stay bounded while the same keys are overwritten without e
   std::string noise(value_bytes + keys, '\0');
   for (auto& byte : noise) byte = static_cast<char>(dice.below(256));
   // After a change of the leader history stays for three minutes, which at this pace are GiBs.
-  if (!has_test_hooks_or_skip()) return;
+  const auto hooks = test_hooks_or_skip();
+  if (!hooks) return;
   const environment_setting briefly("KAHUNA_HISTORY_HELD_MS", "10000");
   cluster nodes({3, {"--history-max-revisions", "2"}});
   nodes.start_all_and_wait();

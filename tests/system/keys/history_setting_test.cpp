@@ -79,7 +79,8 @@ class overwritten_cluster : public cluster {
 
 CAF_TEST(a setting of the cluster overrides the options of its nodes) {
   // Otherwise new leaders would keep everything for three minutes.
-  if (!has_test_hooks_or_skip()) return;
+  const auto hooks = test_hooks_or_skip();
+  if (!hooks) return;
   const environment_setting briefly("KAHUNA_HISTORY_HELD_MS", "1000");
   // Two clusters share the wait of 15 s. This one is restarted, and changes leaders.
   overwritten_cluster restarted;

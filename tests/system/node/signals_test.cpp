@@ -47,7 +47,8 @@ CAF_TEST(a failed internal check ends a node with status 3) {
   const auto ended = nodes.wait_for_end(1, timeout);
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 3);
-  if (!has_test_hooks_or_skip()) return;
+  const auto hooks = test_hooks_or_skip();
+  if (!hooks) return;
   // Our own failed check, on a thread of CAF's.
   {
     const environment_setting failing("KAHUNA_FAULT_POINT", "check:transaction.votes_asked");

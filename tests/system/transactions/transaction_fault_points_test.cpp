@@ -98,13 +98,15 @@ void die_at(const std::string& point, bool is_coordinator) {
 }  // namespace
 
 CAF_TEST(the coordinators node dies at each step of a commit) {
-  if (!has_test_hooks_or_skip()) return;
+  const auto hooks = test_hooks_or_skip();
+  if (!hooks) return;
   for (const auto* point : {"votes_asked", "promised", "commit_received", "commit_proposed", "commit_applied", "decided", "all_told"})
     die_at("transaction." + std::string(point), true);
 }
 
 CAF_TEST(a participants node dies at each step of a commit) {
-  if (!has_test_hooks_or_skip()) return;
+  const auto hooks = test_hooks_or_skip();
+  if (!hooks) return;
   for (const auto* point : {"promise_proposed", "promise_applied", "resolution_proposed", "resolution_applied"})
     die_at("transaction." + std::string(point), false);
 }
