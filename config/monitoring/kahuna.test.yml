@@ -184,7 +184,6 @@ tests:
       - { eval_time: 4m, expr: *firing, exp_samples: [] }
       - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaDataDamaged", severity="critical"}', value: 1 }] }
       - { eval_time: 11m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaDataReplaced", severity="warning"}', value: 1 }] }
-      - { eval_time: 1455m, expr: *firing, exp_samples: [] }
 
   - name: "a verification finds that one replica differs"
     interval: 10s
@@ -284,7 +283,6 @@ tests:
     promql_expr_test:
       - { eval_time: 60m, expr: *firing, exp_samples: [] }
       - { eval_time: 63m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaBackupOld", severity="warning"}', value: 1 }] }
-      - { eval_time: 4325m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaBackupOld", severity="warning"}', value: 2 }] }
 
   - name: "a cluster gets its first backup after 70 minutes, and a standby needs none"
     interval: 1m

@@ -24,6 +24,7 @@ with tempfile.NamedTemporaryFile("w", suffix=".yml") as rules:
     records = [{"record": f"panel:{number}", "expr": query} for number, query in enumerate(queries)]
     json.dump({"groups": [{"name": "dashboard", "rules": records}]}, rules)
     rules.flush()
-    for arguments in (["check", "rules", "kahuna.rules.yml"], ["test", "rules", "kahuna.test.yml"], ["check", "rules", rules.name]):
+    tests = ["kahuna.test.yml", "../../tests/package/days.test.yml"]
+    for arguments in (["check", "rules", "kahuna.rules.yml"], ["test", "rules", *tests], ["check", "rules", rules.name]):
         if subprocess.run([promtool, *arguments], cwd=folder).returncode != 0:
             sys.exit(f"promtool {' '.join(arguments)} failed")
