@@ -20,11 +20,13 @@ class Round(NamedTuple):
     busiest_cores: float
     quota_cores: float
     errors: int
+    is_contended: bool = False  # its requests wait for each other, so the nodes may have time left that it cannot use
 
     @property
     def capacity(self) -> float:
-        """Operations for each second of CPU time of the busiest node."""
-        return self.per_second / self.busiest_cores if self.busiest_cores else 0
+        """Operations for each second of CPU time of the busiest node. A contended load is charged the node's whole quota."""
+        cores = max(self.busiest_cores, self.quota_cores) if self.is_contended else self.busiest_cores
+        return self.per_second / cores if cores else 0
 
     @property
     def flaw(self) -> str:
@@ -33,7 +35,7 @@ class Round(NamedTuple):
             return "errors"
         if not self.per_second:
             return "no answers"
-        return "below quota" if self.busiest_cores < SATURATED * self.quota_cores else ""
+        return "below quota" if self.busiest_cores < SATURATED * self.quota_cores and not self.is_contended else ""
 
 
 def ratios(mine: Sequence[Round], theirs: Sequence[Round]) -> list[float]:

@@ -37,6 +37,10 @@ class Figures(unittest.TestCase):
         for flawed in FAILED, IDLE, SILENT:
             self.assertEqual(ratio_cell([flawed, *rounds(7, 4)], [*rounds(9), flawed, *rounds(2)]), "2.00 (2.00 … 2.00) [1 of 3 rounds]")
 
+    def test_a_contended_load_counts_below_the_quota_and_is_charged_all_of_it(self) -> None:
+        waiting = Round(100, 0.01, 0.05, 0, is_contended=True)
+        self.assertEqual(ratio_cell([waiting, waiting._replace(errors=1)], rounds(200, 200)), "0.50 (0.50 … 0.50) [1 of 2 rounds]")
+
     def test_the_table_has_the_ratios_to_both_builds(self) -> None:
         self.assertIn("| sets | 3,000 | 7,000 | 1,500 | 2.50 (2.00 … 3.00) | 2.00 (2.00 … 2.00) | 5.00 (4.00 … 6.00) |",
                       figures(rounds(300, 400)).report())
@@ -57,8 +61,8 @@ class Figures(unittest.TestCase):
 
 class Options(unittest.TestCase):
     def test_clusters(self) -> None:
-        self.assertEqual([shape.title for shape in scale_out.shapes("1,3s,12")], ["1 node", "3 spread nodes", "12 nodes"])
-        for text in "", "0", "3,3", "3ss", "3,":
+        self.assertEqual([shape.title for shape in scale_out.shapes("1,5x5,12")], ["1 node", "5 nodes with 5 replicas", "12 nodes"])
+        for text in "", "0", "3,3", "3x", "3x5", "3,":
             self.assertRaises(argparse.ArgumentTypeError, scale_out.shapes, text)
 
     def test_an_unknown_load_is_named(self) -> None:
