@@ -8,20 +8,25 @@ endif()
 set(in_python ${CMAKE_COMMAND} -E env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} PYTHONDONTWRITEBYTECODE=1 ${Python3_EXECUTABLE})
 
 # client_test(NAME LABEL TIMEOUT PROCESSORS COMMAND…): a test, and the target of that name, which builds the programs for it. Tests of the
-# default run get slow elections, so that a busy machine changes no leader.
+# default run get slow elections, so that a busy machine changes no leader. A test whose name ends with _five_nodes runs on five nodes.
 function(client_test name label timeout processors)
   add_custom_target(${name})
   add_dependencies(${name} kahuna-node kahuna-cli)
   add_test(NAME ${name} COMMAND ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST 300 PROCESSORS ${processors})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST 300 PROCESSORS ${processors}
+    ENVIRONMENT KAHUNA_BIN_WITH_HOOKS=$<$<CONFIG:Debug>:${PROJECT_BINARY_DIR}/bin>)
   if(label STREQUAL "system")
-    set_tests_properties(${name} PROPERTIES ENVIRONMENT TEST_ELECTION_TIMEOUT_MS=3000)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TEST_ELECTION_TIMEOUT_MS=3000)
+  endif()
+  if(name MATCHES "_five_nodes$")
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT KAHUNA_TEST_NODES=5)
   endif()
 endfunction()
 
 client_test(client_temporary system 120 1 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/temporary_test.py ${PROJECT_BINARY_DIR}/bin)
-client_test(client_recipes long 600 4
-  ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
+foreach(name client_recipes client_recipes_five_nodes)
+  client_test(${name} long 600 4 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
+endforeach()
 
 add_subdirectory(python)
 add_subdirectory(conformance)

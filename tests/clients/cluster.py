@@ -11,8 +11,13 @@ import socket
 import subprocess
 import tempfile
 import time
+import unittest
 import urllib.request
+from pathlib import Path
+from unittest import mock
 
+# It overrides the number of nodes that a test would start. Each partition has at most three replicas.
+TEST_NODES = int(os.environ.get("KAHUNA_TEST_NODES", "0"))
 
 claims: list[socket.socket] = []  # the ports of this program, by the names that free_port() in tests/support/process.cpp uses
 
@@ -48,8 +53,18 @@ def programs_or(built: str) -> str:
     return os.path.abspath(os.environ.get("KAHUNA_BIN") or built)
 
 
+def use_test_hooks_or_skip(case: unittest.TestCase) -> None:
+    """Until the case ends, this build's programs are those under test. The case is skipped if they have no planted defects."""
+    folder = os.environ.get("KAHUNA_BIN_WITH_HOOKS", str(Path(__file__).resolve().parents[2] / "build/dev/bin"))
+    if not folder:
+        case.skipTest("this case needs the test hooks of a debug build")
+    setting = mock.patch.dict(os.environ, KAHUNA_BIN=folder)
+    setting.start()
+    case.addCleanup(setting.stop)
+
+
 class Cluster:
-    def __init__(self, programs: str, nodes: int = 3) -> None:
+    def __init__(self, programs: str, nodes: int = TEST_NODES or 3) -> None:
         """More than three nodes are in three zones, and their leaders stay spread."""
         self._node = os.path.join(programs, "kahuna-node")
         self._folder = tempfile.mkdtemp(prefix="kahuna-clients-")

@@ -96,7 +96,9 @@ class Recipes(unittest.TestCase):
         self.assertGreaterEqual(min(calls), max(calls) / 4)
 
     def test_each_job_is_completed_once_while_workers_and_the_leader_are_killed(self):
-        jobs, dice, first = 10_000 if IS_FULL else 1500, random.Random(1), time.time_ns() // 1000
+        # On more than three nodes, the queue's keys are in several logs, and each job takes much longer.
+        jobs = 10_000 if IS_FULL else 300 if len(self.nodes.addresses) > 3 else 1500
+        dice, first = random.Random(1), time.time_ns() // 1000
         numbers = dice.sample(range(jobs), jobs)
 
         def put(number):

@@ -133,7 +133,8 @@ class Cluster:
                  relay: Optional[Callable[[int], int]] = None) -> None:
         """Each node has `memory` as its budget, and a quarter more as its cap. With `cores`, it is told that the machine has so many.
 
-        `relay` gets the port of each node, and returns the port at which the others are to reach it.
+        `relay` gets the port of each node, and returns the port at which the others are to reach it. More than three nodes are in
+        three zones.
         """
         self.folder = Path(tempfile.mkdtemp(prefix="kahuna-limits-"))
         self.is_secured = is_secured
@@ -156,6 +157,7 @@ class Cluster:
                 command = [program("kahuna-node"), "--node-id", name, "--data-dir", name, "--initial-cluster", members,
                            "--listen", f"127.0.0.1:{port}", "--http", f"127.0.0.1:{http_port}", "--memory", f"{memory // MIB}MiB",
                            *(["--redis", f"127.0.0.1:{redis_port}"] if has_redis else []),
+                           *(["--zone", f"z{len(self.nodes) % 3}"] if count > 3 else []),
                            *(["--advertise", advertised[name]] if relay else []),
                            *(["--certs", f"certs/{name}"] if is_secured else []), *options]
                 self.nodes.append(Node(name, port, http_port, self.folder, command, memory // 4 * 5, open_files, environment, redis_port))

@@ -23,11 +23,11 @@ target_include_directories(manual_programs SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/
 add_dependencies(manual_programs public_headers)
 set_target_properties(manual_programs PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
-add_custom_target(manual)
-add_dependencies(manual manual_programs kahuna-node kahuna-cli)
-add_test(NAME manual
-  COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --bin ${PROJECT_BINARY_DIR}/bin --cpp $<TARGET_FILE:manual_programs>)
-set_tests_properties(manual PROPERTIES LABELS long TIMEOUT 900 COST 120 PROCESSORS 2)
+foreach(name manual manual_five_nodes)
+  client_test(${name} long 900 2
+    ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --bin ${PROJECT_BINARY_DIR}/bin --cpp $<TARGET_FILE:manual_programs>)
+  add_dependencies(${name} manual_programs)
+endforeach()
 
 # Recipes of docs/operate. Each script names its interpreter, because only Debian's finds python3-yaml.
 foreach(name addresses backup_trial compose kubernetes operators zones)

@@ -19,7 +19,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "clients"))
 
-from cluster import free_ports_in_a_row  # noqa: E402
+from cluster import TEST_NODES, free_ports_in_a_row  # noqa: E402
 from markdown import Block, read_page  # noqa: E402
 from outputs import Outputs  # noqa: E402
 from pages import tested_pages  # noqa: E402
@@ -98,7 +98,7 @@ class Reader:
         self._environment["PATH"] = f"{self._options.bin}:{os.environ['PATH']}"
         self._environment["PYTHONPATH"] = str(self._options.source / "client/python")
         terminal = self._terminal("1")
-        terminal.type("scripts/run")
+        terminal.type(f"scripts/run --nodes {TEST_NODES}" if TEST_NODES else "scripts/run")
         output = terminal.read_to_prompt()
         if terminal.prompt != "kahuna> ":
             raise Failure("\n".join(["scripts/run has failed:", *output]))
@@ -107,6 +107,9 @@ class Reader:
         blocks = read_page(path).blocks
         if blocks and "own-cluster" not in blocks[0].directives:
             self._prepare_as_in_quick_start()
+        elif blocks and TEST_NODES:
+            print("  the page is left out: it chooses its own nodes")
+            return
         while blocks:
             block = blocks.pop(0)
             try:

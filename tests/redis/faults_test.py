@@ -17,6 +17,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Iterator
 
 from servers import Node, leader_of, start_cluster, wait_for
+from cluster import use_test_hooks_or_skip
 from links import Links
 from workloads import Attempt, Bank, Client, Counters, Locks, Registers, check, check_counter, library_at
 
@@ -27,6 +28,8 @@ class WithLinks(unittest.TestCase):
     planted_bug = ""
 
     def setUp(self) -> None:
+        if self.planted_bug:
+            use_test_hooks_or_skip(self)
         self.links = self.enterContext(contextlib.closing(Links()))
         self.cluster = self.enterContext(start_cluster(3, relay=self.links.relay, planted_bug=self.planted_bug))
 
@@ -70,8 +73,6 @@ class Unknown(WithLinks):
 
 
 class Planted(WithLinks):
-    """Only debug builds have planted bugs."""
-
     planted_bug = "redis.error_for_unknown_outcome"
 
     def test_an_error_for_a_lost_answer_is_caught(self) -> None:

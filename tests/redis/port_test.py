@@ -15,7 +15,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor, wait
 
-from servers import PATIENCE_SECONDS, SOURCE, Cluster, RealServer, debians_server, start_cluster, wait_for
+from servers import PATIENCE_SECONDS, SOURCE, Cluster, RealServer, debians_server, start_cluster, terms_at_rest, terms_of, wait_for
 from nodes import KIB, MIB, program
 from resp import NULL, NULL_ARRAY, OK, PONG, QUEUED, Connection, Error, encode
 from wire import connect, http_request
@@ -381,7 +381,7 @@ class Options(WithCluster):
             self.assertRegex(ended.stderr, "--temporary|other machines would reach --redis")
 
 
-class ThreeNodes(WithCluster):
+class SeveralNodes(WithCluster):
     settings = {"count": 3}
 
     # Each repeats something expensive until it has used all of its steps, so no legal script runs longer.
@@ -423,9 +423,6 @@ class ThreeNodes(WithCluster):
         self.assertEqual(sorted(itertools.chain(*pages)), keys)
 
     def test_the_longest_scripts_change_no_leader(self) -> None:
-        def terms() -> list[float]:
-            return [node.metric("kahuna_raft_term") for node in self.cluster.nodes]
-
         def call(number: int) -> None:
             client, began = self.connect(number % 3), time.monotonic()
             client.send([["EVAL", self.LOOPS[number % len(self.LOOPS)], 1, f"{self.key}:{number}"], ["QUIT"]])
@@ -436,14 +433,14 @@ class ThreeNodes(WithCluster):
             else:
                 self.assertGreater(time.monotonic() - began, 4.9)
 
-        before = terms()
+        before = terms_at_rest(self.cluster)
         with ThreadPoolExecutor(16) as pool:
             calls = [pool.submit(call, number) for number in range(16)]
             while wait(calls, 0.05).not_done:
                 self.assertIsInstance(self.client.ask("INCR", self.key), int)
         for done in calls:
             done.result()
-        self.assertEqual(terms(), before)
+        self.assertEqual(terms_of(self.cluster), before)
 
 
 if __name__ == "__main__":

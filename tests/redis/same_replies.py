@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Sequence
 
 from servers import RealServer, debians_server, start_cluster
+from cluster import TEST_NODES
 from commands import Command, Generator, Round, command
 from resp import OK, QUEUED, Connection, Error, Typed
 
@@ -136,7 +137,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seeds", type=int, default=8, help=f"how many, each with {COMMANDS_OF_A_SEED} commands (8)")
     parser.add_argument("--first", type=int, default=1, help="the first seed (1)")
-    parser.add_argument("--nodes", type=int, default=1, help="the size of the cluster (1)")
+    parser.add_argument("--nodes", type=int, default=TEST_NODES or 1, help="the size of the cluster (1, or KAHUNA_TEST_NODES)")
     parser.add_argument("--server", type=Path, default=debians_server(), help="the real server's program (Debian's)")
     parser.add_argument("--instead", type=Path, help="a second real server's program, which takes the place of Kahuna")
     parser.add_argument("--trace", type=int, default=10, help="how many commands are shown before a mismatch (10)")

@@ -7,25 +7,43 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 from typing import Optional, Sequence
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "limits"))
 
 from nodes import PATIENCE_SECONDS, SOURCE, Cluster, Node, end_with_parent, wait_for  # noqa: E402
-from cluster import is_settled  # noqa: E402
+from cluster import TEST_NODES, is_settled  # noqa: E402
 from resp import Connection  # noqa: E402
 
 
 def start_cluster(count: int = 1, options: Sequence[str] = (), **settings) -> Cluster:
-    cluster = Cluster(count, ["--partitions", "4", *options], has_redis=True, **settings)
+    """KAHUNA_TEST_NODES overrides `count`. More than three nodes get enough partitions to share logs, and are used while leaders move."""
+    count = TEST_NODES or count
+    cluster = Cluster(count, ["--partitions", "16" if count > 3 else "4", *options], has_redis=True, **settings)
     try:
-        if count > 1:
+        if 1 < count <= 3:
             wait_for("the leaders to gather", lambda: all(is_settled(f"http://127.0.0.1:{node.http_port}") for node in cluster.nodes))
     except BaseException:
         cluster.end()
         raise
     return cluster
+
+
+def terms_at_rest(cluster: Cluster) -> list[float]:
+    """Returns the result of terms_of() once no leader is about to move."""
+    def stay() -> Optional[list[float]]:
+        before = terms_of(cluster)
+        # Spread leaders move in steps, with pauses of five seconds. start_cluster() has waited for those that gather.
+        time.sleep(7 if len(cluster.nodes) > 3 else 0)
+        return before if terms_of(cluster) == before else None
+
+    return wait_for("the leaders to come to rest", stay)
+
+
+def terms_of(cluster: Cluster) -> list[float]:
+    return [node.metric("kahuna_raft_term") for node in cluster.nodes]
 
 
 def leader_of(cluster: Cluster) -> Node:

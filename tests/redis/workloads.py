@@ -37,6 +37,7 @@ class Attempt:
     ended: int
     outcome: str  # applied, refused or unknown
     reply: object
+    command: Sequence = ()
 
     def record(self, **fields: object) -> dict:
         return {"began": self.began, "ended": self.ended, "outcome": self.outcome, **fields}
@@ -54,7 +55,7 @@ class Client:
         began, attempts = time.monotonic_ns(), []
 
         def note(outcome: str, reply: object) -> None:
-            attempts.append(Attempt(self.node, began, time.monotonic_ns(), outcome, reply))
+            attempts.append(Attempt(self.node, began, time.monotonic_ns(), outcome, reply, commands[len(attempts)]))
 
         try:
             self._connection = self._connection or Connection(self.node.redis_port)

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
 import time
 from typing import Mapping
 
-from cluster import Cluster
+from cluster import TEST_NODES, Cluster
 from http_messages import BROKEN, Json, Message, exchange
 
-NODES = int(os.environ.get("KAHUNA_TEST_NODES", "3"))
+NODES = TEST_NODES or 3
 PATIENCE = 60.0  # for what must happen soon, on a busy machine
 CALM = 2.5  # between a node's return and the next kill
 

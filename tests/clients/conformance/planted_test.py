@@ -8,6 +8,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from cluster import use_test_hooks_or_skip
+
 BIN = Path(sys.argv[2])
 RUNNER = Path(__file__).with_name("run.py")
 
@@ -82,11 +84,11 @@ class PlantedTest(unittest.TestCase):
         self.assertEqual(self.check([dict(type="other")])[0], 2)
 
     def assert_found(self, bug, words):
+        use_test_hooks_or_skip(self)
         with tempfile.TemporaryDirectory() as folder:
             ran = subprocess.run(
                 [sys.executable, RUNNER, "--bin", BIN, "--drivers", "http", "--seeds", "1..2", "--keep", folder],
-                # Programs of another build may have no planted bugs.
-                env={**os.environ, "KAHUNA_PLANTED_BUG": bug, "KAHUNA_BIN": str(BIN)},
+                env={**os.environ, "KAHUNA_PLANTED_BUG": bug},
                 stdout=subprocess.PIPE,
                 text=True,
             )

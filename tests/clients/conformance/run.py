@@ -205,7 +205,7 @@ def read_options() -> argparse.Namespace:
 def main() -> int:
     options = read_options()
     options.keep = options.keep or Path(tempfile.gettempdir(), f"kahuna-conformance-{os.getpid()}-{int(time.time())}")
-    cluster = Cluster(options.bin, NODES)
+    cluster = Cluster(options.bin)
     try:
         with tempfile.TemporaryDirectory(prefix="kahuna-pycache-") as options.cache:
             failed = asyncio.run(run_all(options, cluster))
