@@ -400,7 +400,7 @@ void cluster_simulation::settle(std::int64_t patience) {
   const int buckets = append_client::buckets * (world_.options.has_redis ? 2 : 1);
   for (int b = 0; b < buckets && world_.options.append_clients > 0; ++b)
     for (int k = 0; k < append_client::keys_per_bucket; ++k) {
-      const auto key = (b < append_client::buckets ? "" : "redis0:") + append_client::key_name(b % append_client::buckets, k);
+      const auto key = (b < append_client::buckets ? "" : "redis3:") + append_client::key_name(b % append_client::buckets, k);
       const auto response = ask_for_sure(kv::get_request{.key = key}, 5'000 * ms);
       const auto* got = std::get_if<kv::get_response>(&response);
       if (got == nullptr) throw violation("liveness: key " + key + " can't be read");

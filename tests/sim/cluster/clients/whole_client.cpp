@@ -25,8 +25,9 @@ void whole_client::begin_work() {
   auto bucket = w.dice.below(append_client::buckets);
   for (auto count = w.dice.between(1, 3); count > 0; --count) {
     if (!is_one_bucket) bucket = w.dice.below(append_client::buckets);
+    // The two buckets of database 3 are in different partitions, unlike those of database 0.
     const auto key =
-        (w.options.has_redis ? "redis0:" : "") +
+        (w.options.has_redis ? "redis3:" : "") +
         append_client::key_name(static_cast<int>(bucket), static_cast<int>(w.dice.below(append_client::keys_per_bucket)));
     if (std::ranges::find(keys_, key) == keys_.end()) keys_.push_back(key);
   }
@@ -116,9 +117,9 @@ kv::redis_step whole_client::draw_commands() {
   if (board_.w.dice.chance(1, 10)) append += "for i = 1, 15000 do end ";
   append += "return redis.call('SET', KEYS[1], list and list .. ' ' .. ARGV[1] or ARGV[1])";
   kv::redis_step step{.is_pipeline = board_.w.dice.chance(1, 2)};
-  for (const auto& key : keys_) step.commands.push_back({0, {"GET", name_of(key)}});
+  for (const auto& key : keys_) step.commands.push_back({3, {"GET", name_of(key)}});
   for (const auto& [key, values] : work_.appends)
-    step.commands.push_back({0, {"EVAL", append, "1", name_of(key), std::to_string(values.front())}});
+    step.commands.push_back({3, {"EVAL", append, "1", name_of(key), std::to_string(values.front())}});
   step.keys = redis::keys_of(step);
   return step;
 }
