@@ -60,7 +60,8 @@ CAF_TEST(an old promise is a trouble that names its anchor) {
   reply.replicas[0].promise_age_ms = 4'999;
   CAF_CHECK(merge_views(one_partition(), {reply}).members[0].troubles.empty());
   reply.replicas[0].promise_age_ms = 12'000;
-  CAF_CHECK_EQUAL(merge_views(one_partition(), {reply}).members[0].troubles.at(0),
+  const auto overview = merge_views(one_partition(), {reply});
+  CAF_CHECK_EQUAL(overview.members[0].troubles.at(0),
                   "a transaction has blocked keys of partition 0 for 12 s, and only partition 7 can decide it; see that a "
                   "majority of its replicas runs");
 }
