@@ -1,7 +1,8 @@
 // respload - closed-loop load over Redis's protocol. Clients that share a connection form a pipeline.
 // build: g++ -O2 -std=c++17 -o respload respload.cc
 // ops: put get load (sequential keys, with --total N) ; --wait 1: each SET is followed by WAIT 1 0
-//      mget (of 16 keys) multi (of two SETs) pipeline (of 16 SETs) counter (a pipeline of a shared INCR and a SET) scan (a first batch)
+//      mget (of 16 keys) multi (of two SETs) pipeline (of 16 SETs)
+//      counter (a pipeline of a shared INCR and a SET) scan (a first batch)
 // --spread 1: the keys have no common bucket, so they are in all of Kahuna's partitions
 #include "loadlib.h"
 using namespace ll;
@@ -51,7 +52,8 @@ struct resp_caller : Caller {
     }
     c.fifo.push_back(s.id);
   }
-  // Returns the size of the reply at `p`; 0: it is incomplete. It clears `ok` for an error, a null, an empty array, or the number 0.
+  // Returns the size of the reply at `p`; 0: it is incomplete. It clears `ok` for an error, a null, an empty array, or the
+  // number 0.
   static size_t reply(const char* p, size_t n, bool& ok) {
     const char* end = (const char*)memchr(p, '\n', n);
     if (!end) return 0;

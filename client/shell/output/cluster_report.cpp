@@ -479,9 +479,11 @@ void put_partition(json::value& object, const client::partition_overview& partit
 std::string note_on_addition(const client::cluster_overview& overview) {
   const auto members = staying_members(overview);
   const std::size_t factor = overview.replication_factor;
-  if (factor == 0 || members <= factor) return {};
+  const auto is_joining = [](const auto& member) { return member.state == routing::member_state::joining; };
+  std::string zone = zones_of(overview).empty() || std::ranges::none_of(overview.members, is_joining) ? "" : "the members have zones, so start the node with --zone";
+  if (factor == 0 || members <= factor) return zone;
   const auto survived = (factor - 1) / 2;
-  auto text = "the data is spread, which adds capacity; each partition keeps " + counted(factor, "replica") + ", so " +
+  auto text = zone + (zone.empty() ? "" : "; ") + "the data is spread, which adds capacity; each partition keeps " + counted(factor, "replica") + ", so " +
               (survived == 0 ? "still " : "still only ") + may_fail(survived, false);
   const bool ends_shared_log = overview.partitions.size() > 1 && overview.leaders.choice != routing::leader_choice::spread;
   if (ends_shared_log) text += ", and transactions over several buckets cost more";
@@ -489,7 +491,8 @@ std::string note_on_addition(const client::cluster_overview& overview) {
   const auto everywhere = members | 1;
   if (everywhere > routing::replication_factor_max) return text;
   return text + "; or let every node hold everything, so that " + decimal(everywhere / 2) + " of " + decimal(everywhere) + " nodes may fail" +
-         (ends_shared_log ? " and transactions stay cheap" : "") + ": before you start the node, run: cluster set replication-factor " + decimal(everywhere);
+         (ends_shared_log ? " and transactions stay cheap" : "") + ": before you start the node, run: cluster set replication-factor " + decimal(everywhere) +
+         (everywhere > members ? "; then add one more node" : "");
 }
 
 std::string note_on_few_replicas(const client::cluster_overview& overview) {

@@ -127,9 +127,17 @@ CAF_TEST(an addition beyond the replicas offers both ways to grow) {
   CAF_CHECK_EQUAL(note(3, 1), "the data is spread, which adds capacity; each partition keeps 1 replica, so still no node may fail; or let every node "
                               "hold everything, so that 1 of 3 nodes may fail: before you start the node, run: cluster set replication-factor 3");
   CAF_CHECK_EQUAL(note(4, 3), "the data is spread, which adds capacity; each partition keeps 3 replicas, so still only 1 node may fail; or let every node "
-                              "hold everything, so that 2 of 5 nodes may fail: before you start the node, run: cluster set replication-factor 5");
-  CAF_CHECK_EQUAL(note(5, 3), note(4, 3));
+                              "hold everything, so that 2 of 5 nodes may fail: before you start the node, run: cluster set replication-factor 5; then add one more node");
+  CAF_CHECK_EQUAL(note(5, 3) + "; then add one more node", note(4, 3));
   CAF_CHECK_EQUAL(note(10, 9), "the data is spread, which adds capacity; each partition keeps 9 replicas, so still only 4 nodes may fail");
+}
+
+CAF_TEST(an addition to a cluster with zones reminds of the option) {
+  client::cluster_overview overview;
+  overview.members.resize(2);
+  overview.members[0].zone = "a";
+  overview.members[1].state = routing::member_state::joining;
+  CAF_CHECK_EQUAL(note_on_addition(overview), "the members have zones, so start the node with --zone");
 }
 
 CAF_TEST(an addition says when transactions cost more) {
