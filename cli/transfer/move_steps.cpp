@@ -70,6 +70,10 @@ class cluster_mover {
     // These need the rights of an administrator, and change nothing.
     required(means_.change_move({}));
     required(take_standby_step(standby_, {kv::standby_step::withdraw_promotion}));
+    // A cancellation that has failed may have left partitions closed. They answer this command only once it has closed them
+    // too.
+    const auto modes = required(set_mode(first_, {}));
+    if (std::ranges::count(modes, kv::partition_mode::closed, &kv::mode_response::mode) != 0) return;
     refuse_lasting_holders();
     copy_persistent_keys();
   }

@@ -29,6 +29,12 @@ result<std::unique_ptr<key_state>> state_at(std::int64_t revision, const kv::par
   return std::unique_ptr<key_state>(new stored_state(store, **stamp));
 }
 
+// A watch that is ahead of this replica may have come from a newer leader, so the answer needs a confirmed leadership.
+void tell_progress(host& to, std::uint64_t origin, const kv::etcd_watch_request& asked, kv::etcd_response told, instant now) {
+  if (asked.from > told.revision + 1) return to.answer_when_certain(0, origin, kv::operation_response(std::move(told)), now);
+  to.reply_now(origin, std::move(told));
+}
+
 }  // namespace
 
 // The keys as a write or a read finds them.
@@ -477,17 +483,18 @@ result<std::string> state_machine::answer_range(const kv::etcd_read_request& ask
 
 // --- watches ------------------------------------------------------------------------------------------------------
 
-void state_machine::replace_earlier(std::uint64_t client, std::uint64_t watch) {
+void state_machine::replace_earlier(std::uint64_t client, std::uint64_t watch, instant now) {
   const auto origin = watches_.waiting_for(client, watch);
   if (!origin) return;
   const auto earlier = watches_.take(*origin);
-  if (!earlier->changes) return host_.reply_now(*origin, response({}, std::min(applied_revision_, earlier->from - 1)));
+  if (!earlier->changes)
+    return tell_progress(host_, *origin, earlier->asked, response({}, std::min(applied_revision_, earlier->from - 1)), now);
   const auto nothing = kv::answer_of_replaced(*earlier->changes);
   host_.reply_now(*origin, nothing ? kv::operation_response(*nothing) : kv::operation_response(nothing.error()));
 }
 
 void state_machine::evaluate(const kv::partition_request& request, const kv::etcd_watch_request& asked, instant now) {
-  replace_earlier(request.client, asked.watch);
+  replace_earlier(request.client, asked.watch, now);
   if (asked.from == 0) return host_.answer_when_certain(0, request.origin, response({}, applied_revision_), now);
   // A request that waits continues a watch, which a compaction need not end while its events are still stored.
   const bool is_continued = asked.wait_ms != 0 && std::max<std::int64_t>(asked.from, 2) > applied_compacted_.oldest_whole() &&
@@ -499,7 +506,8 @@ void state_machine::evaluate(const kv::partition_request& request, const kv::etc
   }
   if (asked.from <= applied_revision_ && answer_events(request.origin, asked, std::max<std::int64_t>(asked.from, 2))) return;
   const bool is_satisfied = asked.until != 0 && asked.until <= applied_revision_;
-  if (asked.wait_ms == 0 || is_satisfied) return host_.reply_now(request.origin, response({}, applied_revision_));
+  if (asked.wait_ms == 0 || is_satisfied)
+    return tell_progress(host_, request.origin, asked, response({}, applied_revision_), now);
   await_events(
       request,
       {.origin = request.origin, .client = request.client, .asked = asked, .from = std::max(asked.from, applied_revision_ + 1)},
@@ -568,7 +576,7 @@ void state_machine::end_waits(instant now) {
     if (over->changes)
       host_.reply_now(origin, kv::changes_response{.upto = std::max(over->changes->after, store_.applied_stamp())});
     else
-      host_.reply_now(origin, response({}, applied_revision_));
+      tell_progress(host_, origin, over->asked, response({}, applied_revision_), now);
   }
 }
 

@@ -138,7 +138,7 @@ class state_machine {
   void evaluate(const kv::partition_request& request, const kv::etcd_read_request& asked, instant now);
   void evaluate(const kv::partition_request& request, const kv::etcd_watch_request& asked, instant now);
   // Answers the earlier request of a watch, since the client awaits a newer one.
-  void replace_earlier(std::uint64_t client, std::uint64_t watch);
+  void replace_earlier(std::uint64_t client, std::uint64_t watch, instant now);
   void await_events(const kv::partition_request& request, waiting_watches::wait wait, std::uint32_t wait_ms, instant now);
   // Sends the events from this revision on. Returns false if there are none.
   bool tell(const waiting_watches::wait& asked, std::int64_t from);

@@ -57,7 +57,7 @@ class stamp_reader {
 }  // namespace
 
 void state_machine::evaluate(const kv::partition_request& request, const kv::changes_request& asked, instant now) {
-  replace_earlier(request.client, asked.watch);
+  replace_earlier(request.client, asked.watch, now);
   if (auto early = host_.why_not_yet(std::max(asked.after, asked.until)))
     return host_.reply_now(request.origin, std::move(*early));
   kv::changes_response told;

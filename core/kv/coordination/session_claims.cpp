@@ -190,9 +190,7 @@ void session_manager::evaluate(const partition_request& request, const claim_req
     return host_.reply_now(request.origin, error{errc::invalid_argument,
                                                  "a lock with an expiry needs a session of its own; draw a new number for it"});
 
-  // Caps the time of a client with a fast clock.
   waiting_claim claim{request.origin, asked, now + std::chrono::milliseconds(asked.wait_ms)};
-  claim.asked.asked_at = std::min(asked.asked_at == timestamp{} ? host_.last_stamp() : asked.asked_at, host_.last_stamp());
   claim.is_asked_again = is_to_be_asked_again(request, asked, host_.last_stamp());
   if (asked.expires_ms != 0) claim.asked.expires_ms += clock_lag_ms(request.issued_at, host_.last_stamp());
   const auto queue = queues_.find(asked.key);

@@ -58,6 +58,9 @@ void partition_core::take_request(partition_request request, instant now) {
     return reply_now(request.origin, answer ? std::move(*answer) : not_leader_of(id_));
   }
   if (auto refusal = why_not_admitted(request)) return reply_now(request.origin, std::move(*refusal));
+  // A client with a fast clock gains nothing. This comes before any wait, after which several claims would get the same time.
+  if (auto* claim = std::get_if<claim_request>(&request.op))
+    claim->asked_at = claim->asked_at == timestamp{} ? clock_.last() : std::min(claim->asked_at, clock_.last());
   if (!is_serving()) return wait_until_serving(std::move(request));
   stamp_ = clock_.last();
   evaluate(std::move(request), now);

@@ -560,6 +560,19 @@ CAF_TEST(a claim whose wait is over keeps its place for the next request) {
   CAF_CHECK_EQUAL(core->look().waiting_claims, 0u);
 }
 
+CAF_TEST(claims with fast clocks keep their order while they wait for the partition) {
+  const auto first = token(done(claim("l", session(1, {}, 60'000), 1)));
+  follow(2);
+  lead(3);
+  const auto older = ask(waiting(claim("l", session(3), 1), 20'000, wall + 5'000));
+  wall += 10;
+  const auto younger = ask(waiting(claim("l", session(2), 1), 20'000, wall + 5'000));
+  commit();
+  done(release("l", first));
+  CAF_CHECK_EQUAL(said(older), "locked");
+  CAF_CHECK_EQUAL(said(younger), "none");
+}
+
 CAF_TEST(a second attempt keeps the place of the first one if the clock of its client is ahead) {
   const auto first = token(done(claim("l", session(1, {}, 60'000), 1)));
   ask_twice(waiting(claim("l", session(2), 1), longest_claim_wait_ms(0)), wall);
