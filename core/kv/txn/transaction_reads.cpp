@@ -73,13 +73,13 @@ transaction_manager_core::transaction* transaction_manager_core::find_holder(con
   return found != transactions_.end() && term == term_ ? &found->second : nullptr;
 }
 
-// Each partition has a line, so locks are taken out of order, and say so (order_of). Without batches, locks ahead are one line
-// instead, in the order of names. False: there are too many keys, and the step was answered.
+// Each partition has a line, so locks are taken out of order, and say so (order_of). Locks ahead that are not reserved are one
+// line instead, in the order of names. False: there are too many keys, and the step was answered.
 bool transaction_manager_core::line_up(transaction& t) {
   const bool is_locking = t.header.locking == locking_mode::pessimistic || t.is_promising;
   const auto wanted = t.whole ? t.whole->wanted() : wanted_by(t.step);
   const bool is_ahead =
-      is_locking && !t.may_batch && (std::holds_alternative<lock_step>(t.step) || (t.whole && wanted.size() <= locks_max));
+      is_locking && !t.is_reserving && (std::holds_alternative<lock_step>(t.step) || (t.whole && wanted.size() <= locks_max));
   std::vector<participant_read> reads;
   std::size_t more = 0;
   std::size_t more_named_bytes = 0;
@@ -134,7 +134,7 @@ void transaction_manager_core::ask_next(transaction& t, std::size_t line) {
     waiting.pop_front();
     order = std::min(order, order_of(t, {read.space, read.key}));
     if (read.lock != lock_demand::none) t.touched.insert(partition);
-  } while (t.may_batch && !waiting.empty());
+  } while (t.may_batch && !waiting.empty() && routing::partition_of_key(options_.slices, waiting.front().key) == partition);
   for (auto& read : reads) read.order = order;
   t.order = t.lines.size() == 1 ? order : std::min(t.order, order);
 

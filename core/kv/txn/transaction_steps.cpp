@@ -137,9 +137,7 @@ void transaction_manager_core::begin_step(transaction& t, partition_request& req
   t.clock_lag_ms = request.clock_lag_ms;
   t.commands_max = request.commands_max;
   t.may_batch = request.level >= format_level_of_queued_reservations;
-  // A transaction that has seen nothing yet can release its keys without its client's knowledge.
-  const bool is_fresh = t.keys.empty() && t.buckets.empty() && t.touched.empty();
-  t.is_reserving = t.may_batch && is_fresh && (request.is_whole || std::holds_alternative<lock_step>(t.step));
+  t.is_reserving = t.may_batch && request.is_whole && t.keys.empty() && t.buckets.empty() && t.touched.empty();
   t.is_promising = t.is_reserving && request.may_promise;
   if (!request.is_whole || begin_whole(t)) read_keys(t);
 }

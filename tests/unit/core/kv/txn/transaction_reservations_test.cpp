@@ -163,18 +163,27 @@ CAF_TEST(the reads that did not fit into an answer are asked for again) {
   CAF_CHECK_EQUAL(unanswered<participant_prepare>().size() + unanswered<participant_commit>().size(), 1u);
 }
 
-CAF_TEST(locks ahead are one confirmed request for each partition) {
-  lock_step step;
-  for (std::size_t i = 0; i < locks_max; ++i) step.locks.push_back({.key = std::to_string(i)});
-  const auto locked = begin(step, false);
+CAF_TEST(an interactive step is one confirmed request for each partition) {
+  several_step step;
+  for (std::size_t i = 0; i < 100; ++i) step.operations.emplace_back(get_request{.key = std::to_string(i)});
+  const auto read = begin(step, false);
   const auto all = reserving(reserve_mode::confirmed);
   CAF_CHECK_EQUAL(all.size(), 4u);
   for (const auto& request : all)
     answer_next<participant_reserve>(vote_with(std::get<participant_reserve>(request.body).reads.size(), "1"));
+  CAF_CHECK_EQUAL(outcome(read), "done");
+}
+
+CAF_TEST(locks ahead keep the order of names and are not reserved) {
+  const auto locked = begin(lock_step{{{.key = key_of(0)}, {.key = key_of(1)}, {.key = key_of(2)}}}, false);
+  std::string last;
+  for (int i = 0; i < 3; ++i) {
+    CAF_CHECK_EQUAL(unanswered<participant_read>().size(), 1u);
+    const auto request = answer_next<participant_read>(participant_response(read_answer{holding("50"), wall_ms}));
+    const auto& read = std::get<participant_read>(request.body);
+    CAF_CHECK(request.id == header.id && read.order != wait_order::out_of_order && std::exchange(last, read.key) < read.key);
+  }
   CAF_CHECK_EQUAL(outcome(locked), "done");
-  // Its client has the answer, so the keys are not released any more.
-  hear_of(all[0].id, {true, true, wait_order::out_of_order, false});
-  CAF_CHECK_EQUAL(asked_at<participant_resolve>(), "");
 }
 
 CAF_TEST(older nodes are asked for one key after the other) {
