@@ -365,6 +365,9 @@ struct node_condition {
   std::uint32_t busy_percent = 0;          // of a core, used by its busiest thread; 0 from format level 8
   bool may_share_logs = false;             // its setting --logs
   routing::leader_report led{};
+  std::vector<routing::history_usage> history{};  // summed over its replicas, by rising prefix
+  std::uint64_t helpful_bytes = 0;                // a short disk gains nothing from less freed space than this
+  bool is_nearly_full = false;                    // its disk is nearer to `full` than to `enough`
 
   friend bool operator==(const node_condition&, const node_condition&) = default;
 
@@ -374,6 +377,7 @@ struct node_condition {
     if (class_version >= 1) archive& openness& certificate_until_ms;
     if (class_version >= 2) archive& program_version& http_address& start& is_ready& busy_percent& may_share_logs;
     if (class_version >= 3) archive& led;
+    if (class_version >= 4) archive& history& helpful_bytes& is_nearly_full;
   }
 };
 
@@ -415,7 +419,7 @@ BOOST_CLASS_VERSION(kahuna::messages::client_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::replica_report, 3)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 1)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 3)
-BOOST_CLASS_VERSION(kahuna::messages::node_condition, 3)
+BOOST_CLASS_VERSION(kahuna::messages::node_condition, 4)
 BOOST_CLASS_VERSION(kahuna::routing::join_cluster, 1)
 
 namespace kahuna::messages {
@@ -430,7 +434,7 @@ inline constexpr std::array<growth, 2> growths_of<cluster_request>{{{1, 0}, {6, 
 template <>
 inline constexpr std::array<growth, 4> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}, {6, 3}}};
 template <>
-inline constexpr std::array<growth, 4> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}, {7, 3}}};
+inline constexpr std::array<growth, 5> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}, {7, 3}, {8, 4}}};
 template <>
 inline constexpr std::array<growth, 6> growths_of<routing::membership_command>{{{1, 4}, {2, 5}, {3, 6}, {5, 8}, {6, 9}, {7, 11}}};
 template <>

@@ -16,6 +16,7 @@
 #include "core/api/operation_row.hpp"
 #include "core/base/fields.hpp"
 #include "core/base/ids.hpp"
+#include "core/base/key_range.hpp"
 #include "core/base/shared_bytes.hpp"
 #include "core/routing/hash_slices.hpp"
 
@@ -55,12 +56,17 @@ constexpr std::uint64_t enum_maximum(watched_kind) { return static_cast<std::uin
 inline constexpr std::uint32_t changes_wait_ms_max = 50'000;
 inline constexpr std::size_t changes_rows_max = 2'000;  // in an answer, unless a single commit has more
 
+inline constexpr format_level format_level_of_exceptions = 8;
+
 // Returns the changes of a range with stamps above `after`, in order; waits for the first one.
 struct changes_request {
   using response_type = changes_response;
   static constexpr operation_row row{.name = "watch", .level = format_level_of_coordination};
 
-  format_level level() const { return with_extensions ? format_level_of_backups : row.level; }
+  format_level level() const {
+    if (!except.empty()) return format_level_of_exceptions;
+    return with_extensions ? format_level_of_backups : row.level;
+  }
 
   watched_kind kind = watched_kind::key;
   std::string name{};  // an empty prefix is every key; a bucket's is as in get_by_bucket_request
@@ -76,6 +82,8 @@ struct changes_request {
   bool latest = false;         // only the last of several changes of a key in one answer
   // Also extensions (key_change::is_extension). Of a persistent key's extensions, only the last one.
   bool with_extensions = false;
+  // For a prefix of persistent keys: neither the changes nor the history of these keys count. The ranges rise, and do not overlap.
+  std::vector<key_range> except{};
 
   friend bool operator==(const changes_request&, const changes_request&) = default;
 
@@ -83,6 +91,7 @@ struct changes_request {
   void serialize(Archive& archive, unsigned class_version) {
     archive & kind & name & space & partition & after & term & wait_ms & until & watch & with_state & with_previous & latest;
     if (class_version >= 1) archive & with_extensions;
+    if (class_version >= 2) archive & except;
   }
 };
 

@@ -276,6 +276,7 @@ struct get_by_bucket_request {
   timestamp as_of{};  // the keys that were live then; 0 = now. The same for all pages
   std::string before{};      // only keys less than this; empty = to the end
   bool is_reversed = false;  // the greatest key first
+  bool omits_values = false;  // only their sizes are wanted; nodes below level 8 send the values
 
   format_level level() const { return !before.empty() || is_reversed ? format_level_of_ranges : format_level_first; }
 
@@ -285,6 +286,7 @@ struct get_by_bucket_request {
   void serialize(Archive& archive, unsigned class_version) {
     archive & bucket & space & after & limit & view & as_of;
     if (class_version >= 2) archive & before & is_reversed;
+    if (class_version >= 3) archive & omits_values;
   }
 };
 
@@ -300,8 +302,9 @@ struct scan_by_prefix_request {
   std::uint32_t limit = 0;
   read_view view{};
   std::uint32_t page_bytes = 0;  // not 0: asks for a smaller page than page_bytes_max; nodes below level 6 ignore it
-  std::string before{};          // both as in get_by_bucket_request
+  std::string before{};          // these three as in get_by_bucket_request
   bool is_reversed = false;
+  bool omits_values = false;
 
   format_level level() const { return !before.empty() || is_reversed ? format_level_of_ranges : format_level_first; }
 
@@ -312,6 +315,7 @@ struct scan_by_prefix_request {
     archive & prefix & space & partition & after & limit & view;
     if (class_version >= 1) archive & page_bytes;
     if (class_version >= 2) archive & before & is_reversed;
+    if (class_version >= 3) archive & omits_values;
   }
 };
 
@@ -322,6 +326,9 @@ struct listed_key {
   std::uint64_t expires_at_ms = 0;
   timestamp modified{};
   bool is_of_session = false;  // it is deleted with a session. Nodes of format level 4 leave this out
+  std::uint32_t omitted_bytes = 0;  // the size of the value, if the list leaves that out
+
+  std::size_t value_bytes() const { return value.size() + omitted_bytes; }
 
   friend bool operator==(const listed_key&, const listed_key&) = default;
 
@@ -329,6 +336,7 @@ struct listed_key {
   void serialize(Archive& archive, unsigned class_version) {
     archive& key& value& revision& expires_at_ms& modified;
     if (class_version >= 1) archive& is_of_session;
+    if (class_version >= 2) archive& omitted_bytes;
   }
 };
 

@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/fields.hpp"
+
 namespace kahuna {
 
 struct key_range {
@@ -13,7 +15,7 @@ struct key_range {
   bool contains(std::string_view key) const { return key >= from && (to.empty() || key < to); }
   bool is_one_key() const { return to.size() == from.size() + 1 && to.back() == '\0' && to.starts_with(from); }
 
-  friend bool operator==(const key_range&, const key_range&) = default;
+  KAHUNA_FIELDS(key_range, from, to)
 };
 
 key_range range_of_key(std::string key);

@@ -65,11 +65,18 @@ struct move_member {
   KAHUNA_FIELDS(move_member, name, address)
 };
 
-// Missing fields are left unchanged.
+// Missing limits are left unchanged. Each rule is added, or replaces the one with its prefix.
 struct set_history {
   history_setting history;
+  std::vector<std::string> removed{};  // the prefixes of rules
 
-  KAHUNA_FIELDS(set_history, history)
+  friend bool operator==(const set_history&, const set_history&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & history;
+    if (class_version >= 1) archive & removed;
+  }
 };
 
 struct set_leaders {

@@ -17,6 +17,9 @@
 namespace kahuna::raft {
 struct configuration;
 }
+namespace kahuna::routing {
+struct set_history;
+}
 namespace kahuna::access {
 struct user;
 }
@@ -30,19 +33,21 @@ struct write_result;
 BOOST_CLASS_VERSION(kahuna::raft::configuration, 1)
 BOOST_CLASS_VERSION(kahuna::routing::member, 1)
 BOOST_CLASS_VERSION(kahuna::routing::leader_setting, 1)
+BOOST_CLASS_VERSION(kahuna::routing::history_setting, 1)
+BOOST_CLASS_VERSION(kahuna::routing::set_history, 1)
 BOOST_CLASS_VERSION(kahuna::routing::partition_map, 5)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::add_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_response, 1)
-BOOST_CLASS_VERSION(kahuna::kv::changes_request, 1)
+BOOST_CLASS_VERSION(kahuna::kv::changes_request, 2)
 BOOST_CLASS_VERSION(kahuna::kv::changes_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::key_change, 1)
 BOOST_CLASS_VERSION(kahuna::kv::delete_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::extend_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::write_result, 2)
-BOOST_CLASS_VERSION(kahuna::kv::write_batch, 2)
+BOOST_CLASS_VERSION(kahuna::kv::write_batch, 3)
 BOOST_CLASS_VERSION(kahuna::kv::version, 1)
-BOOST_CLASS_VERSION(kahuna::kv::listed_key, 1)
+BOOST_CLASS_VERSION(kahuna::kv::listed_key, 2)
 BOOST_CLASS_VERSION(kahuna::kv::observed_key, 1)
 BOOST_CLASS_VERSION(kahuna::kv::intended_write, 1)
 BOOST_CLASS_VERSION(kahuna::kv::vote, 3)
@@ -54,8 +59,8 @@ BOOST_CLASS_VERSION(kahuna::kv::participant_resolve, 1)
 BOOST_CLASS_VERSION(kahuna::kv::prepared_transaction, 1)
 BOOST_CLASS_VERSION(kahuna::kv::transaction_record, 1)
 BOOST_CLASS_VERSION(kahuna::kv::commit_response, 1)
-BOOST_CLASS_VERSION(kahuna::kv::get_by_bucket_request, 2)
-BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 2)
+BOOST_CLASS_VERSION(kahuna::kv::get_by_bucket_request, 3)
+BOOST_CLASS_VERSION(kahuna::kv::scan_by_prefix_request, 3)
 BOOST_CLASS_VERSION(kahuna::kv::script_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::participant_read, 1)
 BOOST_CLASS_VERSION(kahuna::kv::read_answer, 1)
@@ -70,6 +75,11 @@ template <>
 inline constexpr std::array<growth, 5> growths_of<routing::partition_map>{{{1, 1}, {2, 2}, {3, 3}, {5, 4}, {7, 5}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<routing::leader_setting>{{{5, 0}, {7, 1}}};
+// Rules for the history of prefixes.
+template <>
+inline constexpr std::array<growth, 2> growths_of<routing::history_setting>{{{1, 0}, {8, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<routing::set_history>{{{1, 0}, {8, 1}}};
 
 // Conditions on delete and extend. Who sends a request asks kv::level_of() first.
 template <>
@@ -93,9 +103,9 @@ template <>
 inline constexpr std::array<growth, 2> growths_of<kv::write_request>{{{1, 3}, {3, 4}}};
 template <>
 inline constexpr std::array<growth, 5> growths_of<kv::transaction_step>{{{1, 11}, {3, 12}, {4, 13}, {6, 16}, {7, 17}}};
-// Sessions and locks; the time in which a partition has not served.
+// Sessions and locks; the time in which a partition has not served; the history of prefixes.
 template <>
-inline constexpr std::array<growth, 3> growths_of<kv::write_batch>{{{1, 0}, {4, 1}, {7, 2}}};
+inline constexpr std::array<growth, 4> growths_of<kv::write_batch>{{{1, 0}, {4, 1}, {7, 2}, {8, 3}}};
 // Locks that a transaction requires, by their tokens.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::observed_key>{{{1, 0}, {5, 1}}};
@@ -127,7 +137,7 @@ inline constexpr std::array<growth, 2> growths_of<kv::intended_write>{{{1, 0}, {
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::version>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::listed_key>{{{1, 0}, {5, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::listed_key>{{{1, 0}, {5, 1}, {8, 2}}};
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::get_response>{{{1, 0}, {5, 1}}};
 template <>
@@ -136,15 +146,16 @@ inline constexpr std::array<growth, 2> growths_of<kv::key_change>{{{4, 0}, {5, 1
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::set_request>{{{1, 0}, {5, 1}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::changes_request>{{{4, 0}, {5, 1}}};
+inline constexpr std::array<growth, 3> growths_of<kv::changes_request>{{{4, 0}, {5, 1}, {8, 2}}};
 // How long changes are held back.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::changes_response>{{{4, 0}, {6, 1}}};
-// The size of a page; the end and the order of a list. Version 1 of a bucket's list is left out (core/api/request_digest.cpp).
+// The size of a page; the end and the order of a list; names alone.
+// Version 1 of a bucket's list is left out (core/api/request_digest.cpp).
 template <>
-inline constexpr std::array<growth, 3> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}, {7, 2}}};
+inline constexpr std::array<growth, 4> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}, {7, 2}, {8, 3}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<kv::get_by_bucket_request>{{{1, 0}, {7, 2}}};
+inline constexpr std::array<growth, 3> growths_of<kv::get_by_bucket_request>{{{1, 0}, {7, 2}, {8, 3}}};
 // Remarks on scripts.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::script_response>{{{6, 0}, {7, 1}}};

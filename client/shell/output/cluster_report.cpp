@@ -43,7 +43,7 @@ std::string_view word_of(routing::leader_choice choice) {
 // What is kept by the cluster's settings, and since when everything is there; "" where there is nothing to say.
 std::string history_of(const client::cluster_overview& overview) {
   std::vector<std::string> parts;
-  const auto& [revisions_max, age_ms_max] = overview.history;
+  const auto& [revisions_max, age_ms_max, rules] = overview.history;
   if (age_ms_max) parts.push_back(*age_ms_max == 0 ? "kept for ever" : "kept for " + time_of(*age_ms_max));
   if (revisions_max) parts.push_back(*revisions_max == 0 ? "all revisions" : "at most " + decimal(*revisions_max) + (*revisions_max == 1 ? " revision" : " revisions") + " of a key");
   if (overview.history_since_ms != 0) parts.push_back("since " + date_of(overview.history_since_ms));

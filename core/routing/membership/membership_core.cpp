@@ -530,6 +530,12 @@ result<evaluated> membership_core::evaluate(const set_history& command) const {
   auto later = *map_;
   if (command.history.revisions_max) later.history.revisions_max = command.history.revisions_max;
   if (command.history.age_ms_max) later.history.age_ms_max = command.history.age_ms_max;
+  auto& rules = later.history.rules;
+  for (const auto& prefix : command.removed) std::erase_if(rules, [&](const history_rule& one) { return one.prefix == prefix; });
+  for (const auto& rule : command.history.rules) {
+    std::erase_if(rules, [&](const history_rule& one) { return one.prefix == rule.prefix; });
+    rules.insert(std::ranges::lower_bound(rules, rule.prefix, {}, &history_rule::prefix), rule);
+  }
   return evaluated(std::move(later), no_node);
 }
 

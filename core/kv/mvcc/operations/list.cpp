@@ -13,7 +13,8 @@ using step = version_reader::step;
 // Collects a page; knows when it is full and whether anything live comes after it.
 class page_builder {
  public:
-  page_builder(const read_view& view, std::uint32_t limit, std::size_t bytes_max) : limit_(limit), bytes_max_(bytes_max) { page_.response.view = view; }
+  page_builder(const read_view& view, std::uint32_t limit, std::size_t bytes_max, bool omits_values)
+      : limit_(limit), bytes_max_(bytes_max), omits_values_(omits_values) { page_.response.view = view; }
 
   step offer(std::string_view key, const version* newest) {
     if (newest == nullptr) return pass(key, nullptr);
@@ -23,13 +24,14 @@ class page_builder {
       if (!v.is_tombstone) page_.expired_ms = std::max(page_.expired_ms, v.expires_at_ms);
       return pass(key, newest);
     }
-    if (is_full(key.size() + v.value.size())) {
+    const auto omitted = static_cast<std::uint32_t>(omits_values_ ? v.value.size() : 0);
+    if (is_full(key.size() + v.value.size() - omitted)) {
       response.has_more = true;
       response.continue_after = response.items.back().key;
       return {version_reader::walk::stop, {}};
     }
-    bytes_ += key.size() + v.value.size();
-    response.items.push_back({std::string(key), v.value, v.revision, v.expires_at_ms, v.modified, v.is_of_session});
+    bytes_ += key.size() + v.value.size() - omitted;
+    response.items.push_back({std::string(key), omits_values_ ? shared_bytes() : v.value, v.revision, v.expires_at_ms, v.modified, v.is_of_session, omitted});
     return pass(key, newest);
   }
 
@@ -56,6 +58,7 @@ class page_builder {
 
   std::uint32_t limit_;
   std::size_t bytes_max_;
+  bool omits_values_;
   std::size_t bytes_ = 0;
   std::size_t examined_ = 0;
   std::size_t examined_bytes_ = 0;
@@ -64,7 +67,7 @@ class page_builder {
 
 template <class List, class Offer>
 result<list_page> walk(const version_reader& keys, const List& request, std::size_t bytes_max, const read_view& view, Offer offer) {
-  page_builder page(view, request.limit, bytes_max);
+  page_builder page(view, request.limit, bytes_max, request.omits_values);
   std::string cut;
   const key_walk asked{keys_between(prefix_of(request), request.after, request.before), view.visible, request.is_reversed, view.judged_ms, &cut};
   if (auto damage = keys.walk_range(asked, [&](std::string_view key, const version* newest) { return offer(page, key, newest); })) return *damage;
