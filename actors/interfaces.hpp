@@ -319,6 +319,12 @@ struct room_changed {
   friend bool operator==(const room_changed&, const room_changed&) = default;
 };
 
+// partition → cluster: what a replica stores under each rule of history, whenever that has changed.
+struct history_measured {
+  partition_id partition;
+  std::vector<routing::history_usage> usage;
+};
+
 // link → cluster: why another node is not reached, whenever that changes.
 struct peer_unreached {
   node_id peer;
@@ -640,7 +646,7 @@ class cluster_message : public std::variant<
     access_asked,                   // answers access_answered, once it is followed, if this node leads partition 0
     pace_seen,                      // has its replicas hand over, and take nothing, while the disk hangs
     peer_seen, zone_heard, disk_changed, compact_everything, everything_compacted, system_answer, group_reported, access_taken,
-    replicas_changed, hosting_settled, hand_over_all, node_tick, stop> {
+    replicas_changed, hosting_settled, history_measured, hand_over_all, node_tick, stop> {
   KAHUNA_VARIANT(cluster_message)
 };
 

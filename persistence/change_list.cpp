@@ -1,7 +1,6 @@
 #include "persistence/change_list.hpp"
 
 #include <algorithm>
-#include <array>
 #include <limits>
 #include <memory>
 #include <string_view>
@@ -9,26 +8,25 @@
 #include <utility>
 
 #include "core/base/check.hpp"
-#include "core/base/protobuf.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "persistence/change_rows.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {
 
 namespace {
 
-constexpr char block_kind = 'B';
-constexpr char row_kind = 'R';
+using change_rows::block_kind;
+using change_rows::row_kind;
+using change_rows::row_suffix_bytes;
+
 constexpr char start_kind = 'S';
 constexpr char looked_upto_kind = 'V';
 constexpr char older_upto_kind = 'O';
 
 constexpr std::size_t block_bytes_max = 8 << 10;
-// Old entries are erased once the bound has risen by this much, at most this many of each kind per entry.
-constexpr std::uint64_t collected_step_ms = 1'000;
-constexpr std::size_t erased_max = 500;
 
 // Rows of expiries and extensions are checked when the applied stamp is this much later. By then nearly all transactions that
 // may change them are decided. Backups have read them, too: the row of an extension is stale once the key is extended again,
@@ -39,23 +37,7 @@ constexpr std::size_t looked_at_for_each = 2;
 // Extended keys remembered, in 64 KiB.
 constexpr std::size_t extended_max = 4'096;
 
-constexpr std::size_t row_suffix_bytes = 2;  // NUL, kind
-
 constexpr std::string_view partition_map_key = "__kahuna:partition_map";
-
-//   block := row*
-//   row   := stamp, minus that of the row before it in the block    revision × 2, plus 1 for a deletion
-//            length of the key    key                              all numbers as varints
-constexpr std::size_t varint_bytes_max = 10;
-
-// Returns the end of the number.
-char* put_varint(char* out, std::uint64_t n) {
-  for (; n >= 0x80; n >>= 7) *out++ = static_cast<char>(n | 0x80);
-  *out++ = static_cast<char>(n);
-  return out;
-}
-
-constexpr auto take_varint = protobuf::field_reader::take_varint;
 
 // The cluster's own records are not listed; nodes learn of them by messages. etcd's key space has a log of its own.
 bool is_listed(std::string_view key) {
@@ -110,17 +92,7 @@ class change_list::block_reader {
     return !rest_.empty();
   }
 
-  bool take_row() {
-    std::uint64_t later = 0, revision = 0, size = 0;
-    if (!take_varint(rest_, later) || !take_varint(rest_, revision) || !take_varint(rest_, size) || size > rest_.size())
-      return fail("a block ends within a row");
-    row_.stamp = row_.stamp + later;
-    row_.what = (revision & 1) != 0 ? kv::change_row::kind::deleted : kv::change_row::kind::set;
-    row_.revision = static_cast<std::int64_t>(revision) >> 1;
-    row_.key = rest_.substr(0, size);
-    rest_.remove_prefix(size);
-    return true;
-  }
+  bool take_row() { return change_rows::take(rest_, row_) || fail("a block ends within a row"); }
 
   bool fail(const std::string& what) {
     damage_ = damaged_list(what);
@@ -199,10 +171,9 @@ std::optional<error> change_list::open(std::string prefix, timestamp applied) {
   prefix_ = std::move(prefix);
   begins_after_.reset();
   block_.clear();
-  collected_below_ms_ = 0;
-  is_collecting_ = false;
-  blocks_kept_from_.clear();
-  rows_kept_from_.clear();
+  erased_.assign(1, {});
+  is_erased_noted_ = true;
+  erasing_.reset();
   looked_upto_.clear();
   noted_looked_upto_.clear();
   to_look_at_ = 0;
@@ -224,6 +195,9 @@ std::optional<error> change_list::open(std::string prefix, timestamp applied) {
   if (auto damage = read(looked_upto_kind, looked)) return damage;
   if (looked) looked_upto_ = noted_looked_upto_ = std::move(*looked);
   if (auto damage = read(older_upto_kind, has_older_upto_)) return damage;
+  std::optional<kv::history_scopes> erased;
+  if (auto damage = read(change_rows::erased_kind, erased)) return damage;
+  if (erased && !erased->empty()) erased_ = std::move(*erased);
 
   const auto batch = store_.make_batch();
   bool is_found = false;
@@ -261,7 +235,7 @@ void change_list::note_older_upto(std::optional<std::string> key) {
 void change_list::add_older(const kv::mutation& written) {
   const auto expiry = expiry_of(written.version);
   // Its time is already collected: the row would never be erased.
-  if (expiry > std::max(*begins_after_, timestamp_at(collected_below_ms_)) && is_listed(written.key))
+  if (expiry > *begins_after_ && is_kept(expiry, written.key) && is_listed(written.key))
     put_row(kv::change_row::kind::expires, expiry, written.key, written.version.revision);
 }
 
@@ -272,7 +246,10 @@ void change_list::append(const std::vector<kv::mutation>& mutations, timestamp b
   for (const auto& mutation : mutations) {
     if (!is_listed(mutation.key)) continue;
     const auto& version = mutation.version;
-    if (const auto expiry = expiry_of(version); expiry != timestamp{}) put_expiry(expiry, mutation.key, version.revision);
+    // A row from before the list's beginning would never be erased.
+    if (const auto expiry = expiry_of(version);
+        expiry != timestamp{} && (expiry > version.created || is_kept(expiry, mutation.key)))
+      put_expiry(expiry, mutation.key, version.revision);
     // Watches hear nothing of an extension; backups do.
     if (version.modified != version.created) {
       // The key's former expiry is later than this.
@@ -294,12 +271,8 @@ void change_list::append(const std::vector<kv::mutation>& mutations, timestamp b
   if (!is_in_order) std::stable_sort(ordered_.begin(), ordered_.end(), comes_before);
   for (const auto* mutation : ordered_) {
     const auto& version = mutation->version;
-    std::array<char, 3 * varint_bytes_max> numbers;
-    auto* end = put_varint(numbers.data(), version.created.value - (block_.empty() ? 0 : last_.value));
-    end = put_varint(end, static_cast<std::uint64_t>(version.revision) << 1 | (version.is_tombstone ? 1 : 0));
-    end = put_varint(end, mutation->key.size());
-    block_.append(numbers.data(), end).append(mutation->key);
-    last_ = version.created;
+    change_rows::append(block_, last_,
+                        {version.created, version.is_tombstone ? kind::deleted : kind::set, mutation->key, version.revision});
   }
   if (block_.size() >= block_bytes_max) close_block();
 }
@@ -336,6 +309,10 @@ void change_list::put_expiry(timestamp stamp, const std::string& key, std::int64
 // The position belongs to a checkpoint: the log repeats later writes, with rows that are stale by then.
 void change_list::checkpoint() {
   close_block();
+  if (!std::exchange(is_erased_noted_, true)) {
+    const auto key = prefix_ + change_rows::erased_kind;
+    unwritten_.put(family::change, key, encode_record(key, erased_));
+  }
   if (looked_upto_ == noted_looked_upto_) return;
   auto key = prefix_ + looked_upto_kind;
   auto record = encode_record(key, looked_upto_);
@@ -351,39 +328,12 @@ void change_list::close_block() {
   block_.clear();
 }
 
-// Erases single keys: ranges slow down all RocksDB cursors until they are written out, and blocks are few.
-void change_list::collect_below(std::uint64_t below_ms) {
-  if (!has_begun()) return;
-  if (below_ms >= collected_below_ms_ + collected_step_ms) {
-    collected_below_ms_ = below_ms;
-    is_collecting_ = true;
-  }
-  if (!is_collecting_) return;
-  const bool is_done_with_blocks = erase_old(block_kind, blocks_kept_from_);
-  const bool is_done_with_rows = erase_old(row_kind, rows_kept_from_);
-  is_collecting_ = !is_done_with_blocks || !is_done_with_rows;
-}
-
-bool change_list::erase_old(char kind, std::string& kept_from) {
-  const auto end = key_of(kind, timestamp_at(collected_below_ms_));
-  std::vector<std::string> gone;
-  if (kept_from.empty()) kept_from = prefix_ + kind;
-  const auto cursor = unwritten_.cursor(family::change, {kept_from, end}, reading::once, stepping::with_gaps);
-  cursor->seek(kept_from);
-  for (std::size_t steps = 0; cursor->is_valid() && steps < erased_max; cursor->next(), ++steps)
-    if (!cursor->is_at_gap()) gone.emplace_back(cursor->key());
-  // Damage is reported by the next reader.
-  const bool is_done = !cursor->is_valid();
-  kept_from = is_done ? end : std::string(cursor->key());
-  for (const auto& key : gone) unwritten_.erase(family::change, key);
-  return is_done;
-}
-
 void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
   if (looked_upto_.empty()) return;
   const auto end = timestamp_at(unix_ms(applied) - std::min(unix_ms(applied), settled_ms));
   const auto end_key = key_of(row_kind, end);
-  const auto from = std::max(prefix_ + looked_upto_, rows_kept_from_);
+  const auto erased_ms = std::ranges::min(erased_, {}, &kv::history_scope::unlisted_below_ms).unlisted_below_ms;
+  const auto from = std::max(prefix_ + looked_upto_, key_of(row_kind, timestamp_at(erased_ms)));
   std::size_t left = std::max(std::exchange(to_look_at_, 0), looked_at_min);
   if (from >= end_key) return;
 

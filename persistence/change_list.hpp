@@ -6,6 +6,7 @@
 //            partition:be32 'R' stamp:be64 key 0x00 kind:u8    → revision: changes out of order, expiries, and extensions
 //            partition:be32 'S'                                → the stamp after which the list begins
 //            partition:be32 'V'                                → the key, without the partition, up to which rows were checked
+//            partition:be32 'E'                                → the scopes whose old rows are erased, if there are scopes
 //            partition:be32 'O'                                → the user's key up to which older versions' expiries are
 //                                                                listed; missing if all are
 //
@@ -66,8 +67,10 @@ class change_list {
   void append(const std::vector<kv::mutation>& mutations, timestamp before, timestamp upto, bool with_extensions = true);
   // To be called before each checkpoint.
   void checkpoint();
-  // Changes before this Unix time are no longer requested. Frees their space little by little.
-  void collect_below(std::uint64_t below_ms);
+  // No row before this Unix time is requested any more, and none before the `unlisted_below_ms` of its key's scope.
+  void keep_from(std::uint64_t from_ms, const kv::history_scopes& scopes);
+  // Erases a piece of those rows. A block keeps the rows that are still needed.
+  void erase_old();
 
   // A row whose time has passed. `later`: stop here for now.
   enum class verdict : std::uint8_t { stays, is_void, later };
@@ -94,6 +97,15 @@ class change_list {
     timestamp stamp;      // 0: never
   };
 
+  // One walk over the rows of a span of time.
+  struct erasing {
+    std::uint64_t from_ms = 0;
+    std::uint64_t to_ms = 0;
+    kv::history_scopes goal{};  // `kept_` at its beginning
+    key_range blocks{};         // the stored keys that are left
+    key_range rows{};
+  };
+
   void close_block();
   std::string key_of(char kind, timestamp stamp) const;
   std::string key_of_row(kv::change_row::kind what, timestamp stamp, const std::string& key) const;
@@ -101,8 +113,14 @@ class change_list {
   void put_expiry(timestamp stamp, const std::string& key, std::int64_t revision);
   // Erases the row of the key's former expiry, if remembered.
   void note_extended(const kv::mutation& extended);
-  // Erases old records of a kind from `kept_from` on, and moves it. Returns false if there are more.
-  bool erase_old(char kind, std::string& kept_from);
+
+  // --- change_list_erasing.cpp
+  bool is_kept(timestamp stamp, std::string_view key) const;
+  void begin_erasing();
+  // These go on from their keys in `erasing_`, and return false if there is more to do.
+  bool erase_old_blocks();
+  bool erase_old_rows();
+  void end_erasing();
 
   ordered_store& store_;
   write_behind& unwritten_;
@@ -112,10 +130,12 @@ class change_list {
   std::string block_;                         // rows in no record yet
   timestamp last_;                            // stamp of the last one
   std::vector<const kv::mutation*> ordered_;  // used only by append()
-  std::uint64_t collected_below_ms_ = 0;      // blocks and rows are erased up to here
-  bool is_collecting_ = false;                // some are left to erase
-  std::string blocks_kept_from_;              // keys; empty: unknown
-  std::string rows_kept_from_;
+  // Of these scopes only the prefixes and `unlisted_below_ms` count. Neither list is empty.
+  kv::history_scopes kept_ = kv::history_scopes(1);
+  kv::history_scopes erased_ = kv::history_scopes(1);  // how far the rows of each are erased
+  bool is_erased_noted_ = true;
+  bool is_erasing_due_ = false;
+  std::optional<erasing> erasing_;
   // Key without the prefix: stale rows before it are erased. Empty: no key was extended yet.
   std::string looked_upto_;
   std::string noted_looked_upto_;       // the stored value

@@ -126,7 +126,7 @@ class data_store::view final : public kv::snapshot_view {
       }
       if (auto damage = cursor.damage()) return damaged(partition_, {}, damage->message);
     }
-    out.records.push_back({static_cast<std::uint8_t>(applied_state_number), {}, messages::encode(applied_, level_->get())});
+    out.records.push_back({static_cast<std::uint8_t>(applied_state_number), {}, messages::encode(applied_, applied_.level(level_->get()))});
     return piece{messages::encode(out, level_->get()), true};
   }
 
@@ -191,12 +191,13 @@ std::optional<error> data_store::install_staged(const raft::log_start& start) {
   applied_.is_in_second_place = !old_place;
   applied_.snapshot = start;
   const auto batch = store_->make_batch();
-  batch->put(family::meta, meta_key(), sealed(meta_key(), applied_));
+  batch->put(family::meta, meta_key(), meta_record());
   if (const auto failure = store_->write(*batch, sync::no)) fatal_(*failure);
   erase_place(old_place);
   absent_.clear();
   // Where the snapshot has no list of changes, it begins here.
   if (const auto damage = changes_.open(prefix(), applied_.stamp)) fatal_(*damage);
+  changes_.keep_from(applied_.collected_below_ms, applied_.scopes);
   return std::nullopt;
 }
 

@@ -46,6 +46,7 @@ result<std::unique_ptr<data_store>> data_store::open(std::shared_ptr<ordered_sto
   if (!opened->is_empty_place(other_place)) opened->erase_place(other_place);
   if (const auto damage = opened->changes_.open(opened->prefix(), opened->applied_.stamp))
     return error{damage->code, "partition " + std::to_string(partition.value) + ": " + damage->message};
+  opened->changes_.keep_from(opened->applied_.collected_below_ms, opened->applied_.scopes);
   return opened;
 }
 
@@ -94,10 +95,21 @@ void data_store::apply(const kv::applied_effects& effects) {
   applied_.index = effects.index;
   applied_.stamp = effects.stamp;
   absent_.note_applied(effects.stamp);
-  applied_.collected_below_ms = effects.collected_below_ms;
-  changes_.collect_below(applied_.collected_below_ms);
+  if (effects.scopes != nullptr) applied_.scopes = *effects.scopes;
+  if (std::exchange(applied_.collected_below_ms, effects.collected_below_ms) != effects.collected_below_ms || effects.scopes != nullptr)
+    changes_.keep_from(applied_.collected_below_ms, applied_.scopes);
+  changes_.erase_old();
   if (changes_.is_void_due()) erase_void_expiries();
   unwritten_.keep_pace();
+}
+
+void data_store::erase_old_changes() {
+  changes_.erase_old();
+  unwritten_.keep_pace();
+}
+
+std::uint64_t data_store::file_bytes_of(const key_range& keys) const {
+  return store_->file_bytes_of({{prefix() + keys.from, keys.to.empty() ? range_of_prefix(prefix()).to : prefix() + keys.to}});
 }
 
 void data_store::store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) {
@@ -232,14 +244,14 @@ void data_store::checkpoint(const kv::window_changes& windows) {
     unwritten_.put(family::window, key, std::move(record));
   }
   for (const auto client : windows.forgotten) unwritten_.erase(family::window, window_key(client));
-  unwritten_.put(family::meta, meta_key(), sealed(meta_key(), applied_));
+  unwritten_.put(family::meta, meta_key(), meta_record());
 }
 
 void data_store::continue_after(const raft::log_start& start) {
   KAHUNA_CHECK(start.at.index > applied_.index && unwritten_.bytes() == 0, start.at.index, applied_.index, unwritten_.bytes());
   applied_.index = start.at.index;
   applied_.snapshot = start;
-  unwritten_.put(family::meta, meta_key(), sealed(meta_key(), applied_));
+  unwritten_.put(family::meta, meta_key(), meta_record());
   write_out();
 }
 

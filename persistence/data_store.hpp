@@ -69,6 +69,24 @@ constexpr write_behind_limits write_behind_of(std::size_t partitions) {
   return limits;
 }
 
+struct applied_state {
+  log_index index;
+  timestamp stamp;
+  std::uint64_t collected_below_ms = 0;
+  bool is_in_second_place = false;  // which of the two places counts
+  raft::log_start snapshot;
+  kv::history_scopes scopes{};
+
+  // Scopes in the log prove that the cluster has their level, though this node may not have heard of that yet.
+  format_level level(format_level known) const { return scopes.empty() ? known : std::max(known, kv::format_level_of_scopes); }
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & index & stamp & collected_below_ms & is_in_second_place & snapshot;
+    if (class_version >= 1) archive & scopes;
+  }
+};
+
 class data_store final : public kv::partition_store {
  public:
   // `fatal` is called where a write fails. Error: data_corrupted, where what says how far it was applied is damaged.
@@ -102,6 +120,8 @@ class data_store final : public kv::partition_store {
   timestamp cluster_since() const override { return timestamp_at(level_->formed_at_ms()); }
   std::optional<error> list_older_expiries() override;
   bool has_all_expiries() override;
+  bool lists_all_expiries() const override { return changes_.has_begun() && !changes_.has_older_upto(); }
+  void erase_old_changes() override;
   void apply(const kv::applied_effects& effects) override;
   void store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) override;
   void checkpoint(const kv::window_changes& windows) override;
@@ -116,6 +136,8 @@ class data_store final : public kv::partition_store {
   log_index applied_index() const override { return applied_.index; }
   timestamp applied_stamp() const override { return applied_.stamp; }
   std::uint64_t collected_below_ms() const override { return applied_.collected_below_ms; }
+  const kv::history_scopes& scopes() const override { return applied_.scopes; }
+  std::uint64_t file_bytes_of(const key_range& keys) const override;
   format_level level() const override { return level_->get(); }
   std::optional<error> walk_windows(const std::function<void(kv::client_window)>& visit) const override;
   result<std::optional<kv::client_window>> load_window(std::uint64_t client) const override;
@@ -123,15 +145,6 @@ class data_store final : public kv::partition_store {
   result<kv::stored_sessions> load_sessions() const override;
 
  private:
-  struct applied_state {
-    log_index index;
-    timestamp stamp;
-    std::uint64_t collected_below_ms = 0;
-    bool is_in_second_place = false;  // which of the two places counts
-    raft::log_start snapshot;
-
-    KAHUNA_FIELDS(applied_state, index, stamp, collected_below_ms, is_in_second_place, snapshot)
-  };
   class view;
   class walker;
 
@@ -145,6 +158,7 @@ class data_store final : public kv::partition_store {
   }
 
   std::string meta_key() const;
+  std::string meta_record() const { return encode_record(meta_key(), applied_, applied_.level(level_->get())); }
   std::string prefix() const { return prefix_of(applied_.is_in_second_place); }
   std::string prefix_of(bool is_in_second_place) const;
   void erase_place(bool is_second);
@@ -195,3 +209,8 @@ class data_store final : public kv::partition_store {
 };
 
 }  // namespace kahuna::persistence
+
+BOOST_CLASS_VERSION(kahuna::persistence::applied_state, 1)
+
+template <>
+inline constexpr std::array<kahuna::messages::growth, 2> kahuna::messages::growths_of<kahuna::persistence::applied_state>{{{1, 0}, {8, 1}}};

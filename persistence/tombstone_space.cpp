@@ -31,8 +31,9 @@ void tombstone_space::note(key_range range, std::uint64_t bytes, instant now) {
 
 bool tombstone_space::is_due(const part& p, const measure& bytes_of, merging what, instant now) {
   const bool has_waited = what == merging::at_once || now - p.last >= rest || now - p.first >= timeout;
-  if (p.bytes < bytes_min || !has_waited) return false;
-  return p.bytes * (what == merging::where_due ? share : share_when_pressed) >=
+  // A short disk cannot wait for the end of a removal that may never end.
+  if (p.bytes < bytes_min || (!has_waited && what == merging::where_due)) return false;
+  return p.bytes * (what == merging::where_due || !has_waited ? share : share_when_pressed) >=
          bytes_of(range_of_prefix(p.range.from.substr(0, prefix_bytes)));
 }
 

@@ -194,6 +194,7 @@ cluster_handle::behavior_type cluster_actor(self_pointer self, cluster_settings 
         self->state.disk->tell_partitions();
         self->state.condition->tell();
       },
+      [=](history_measured& news) { self->state.disk->on_measured(news); },
       [=](const compact_everything&) { self->state.disk->compact_all_files(); },
       [=](const everything_compacted& report) { self->state.disk->on_compacted(report); },
       [=](system_answer& answer) { self->state.members->on_system_answer(answer); },

@@ -6,17 +6,15 @@
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/disk/disk_monitor.hpp"
 #include "actors/post.hpp"
+#include "core/base/text/units.hpp"
+#include "core/routing/history_pressure.hpp"
 
 namespace kahuna::actors {
 
 namespace {
 
-std::map<node_id, routing::disk_room> rooms_of(const cluster_state& state) {
-  std::map<node_id, routing::disk_room> rooms;
-  for (const auto& [node, condition] : state.peers.conditions()) rooms[node] = condition.disk_room;
-  if (state.settings.disk != nullptr) rooms[state.settings.self] = state.settings.disk->last().room;
-  return rooms;
-}
+// While short disks keep taking history, the log says so this often.
+constexpr std::chrono::minutes loss_logged_every{1};
 
 // An open node that only this machine reaches tells nothing.
 void put_security(const cluster_settings& settings, messages::node_condition& condition) {
@@ -37,13 +35,25 @@ void cluster_disk::tell_partitions() {
   const auto& state = self_->state;
   if (state.settings.disk == nullptr) return;
   const auto disk = state.settings.disk->last();
-  const auto rooms = rooms_of(state);
+  std::map<node_id, routing::disk_room> rooms;
+  std::map<node_id, routing::disk_shortage> shortages;
+  const auto note = [&](node_id node, const messages::node_condition& told) {
+    rooms[node] = told.disk_room;
+    if (told.disk_room == routing::disk_room::enough) return;
+    shortages[node] = {told.helpful_bytes, told.is_nearly_full || told.disk_room >= routing::disk_room::full, told.history};
+  };
+  for (const auto& [node, condition] : state.peers.conditions()) note(node, condition);
+  messages::node_condition own{state.settings.self, {}};
+  put(own);
+  note(own.node, own);
   const bool takes_snapshots = disk.marks.takes_snapshots(disk.space.free_bytes);
   std::set<node_id> away;
   for (const auto& m : state.members->map().members)
     if (m.id != state.settings.self && !state.peers.connected().contains(m.id)) away.insert(m.id);
   for (const auto& [id, partition] : state.members->wiring().partitions) {
-    const room_changed news{routing::room_of(state.members->map().placements.at(id.value), rooms, away), takes_snapshots};
+    const auto& held = state.members->map().placements.at(id.value);
+    room_changed news{routing::room_of(held, rooms, away), takes_snapshots};
+    routing::press_history(news.room, held, shortages, state.members->map().history);
     auto& told = told_rooms_[id];
     if (told == std::pair(partition, news)) continue;
     told = {partition, news};
@@ -54,11 +64,35 @@ void cluster_disk::tell_partitions() {
 void cluster_disk::put(messages::node_condition& condition) const {
   const auto& settings = self_->state.settings;
   put_security(settings, condition);
+  condition.history = usage_sum_;
   if (settings.disk == nullptr) return;
   const auto disk = settings.disk->last();
   condition.disk_room = disk.room;
   condition.free_bytes = disk.space.free_bytes;
   condition.merged = merged_;
+  if (disk.room == routing::disk_room::enough) return;
+  const auto shortage = routing::shortage_of(disk.space.free_bytes, disk.marks, disk.room);
+  condition.helpful_bytes = shortage.helpful_bytes;
+  condition.is_nearly_full = shortage.is_nearly_full;
+}
+
+void cluster_disk::sum_usage() {
+  const auto& state = self_->state;
+  std::erase_if(usage_, [&](const auto& entry) { return !state.members->wiring().partitions.contains(entry.first); });
+  usage_sum_.clear();
+  for (const auto& [partition, usage] : usage_) routing::add_usage(usage_sum_, usage);
+  const auto now = std::chrono::steady_clock::now();
+  for (const auto& rule : usage_sum_) {
+    auto& logged = logged_losses_[rule.prefix];
+    if (rule.given_up_ms <= logged.given_up_ms || now < logged.quiet_until) continue;
+    logged = {rule.given_up_ms, now + loss_logged_every};
+    state.settings.events->write(
+        severity::warn, "history given up",
+        {{"prefix", rule.prefix},
+         {"at", format_utc(rule.given_up_ms, "%FT%TZ")},
+         {"complete_since", format_utc(rule.since_ms, "%FT%TZ")},
+         {"reason", "the disks were short; enlarge them, or shorten a rule with \"cluster set history\""}});
+  }
 }
 
 void cluster_disk::compact_all_files() {
@@ -72,6 +106,7 @@ void cluster_disk::on_compacted(const everything_compacted& report) {
 }
 
 void cluster_disk::look() {
+  sum_usage();
   auto* disk = self_->state.settings.disk;
   if (disk == nullptr) return;
   disk->look();

@@ -237,11 +237,22 @@ class cluster_disk {
   void put(messages::node_condition& condition) const;
   void compact_all_files();
   void on_compacted(const everything_compacted& report);
+  void on_measured(history_measured& news) { usage_[news.partition] = std::move(news.usage); }
 
  private:
+  struct logged_loss {
+    std::uint64_t given_up_ms = 0;
+    std::chrono::steady_clock::time_point quiet_until{};
+  };
+
+  void sum_usage();
+
   const cluster_pointer self_;
   messages::merge_report merged_;
   std::map<partition_id, std::pair<partition_handle, room_changed>> told_rooms_;
+  std::map<partition_id, std::vector<routing::history_usage>> usage_;
+  std::vector<routing::history_usage> usage_sum_;
+  std::map<std::string, logged_loss> logged_losses_;  // by prefix
 };
 
 // The readiness of this node, and what it waits for.

@@ -57,6 +57,7 @@ inline constexpr std::uint32_t changes_wait_ms_max = 50'000;
 inline constexpr std::size_t changes_rows_max = 2'000;  // in an answer, unless a single commit has more
 
 inline constexpr format_level format_level_of_exceptions = 8;
+inline constexpr std::size_t excepted_ranges_max = 256;
 
 // Returns the changes of a range with stamps above `after`, in order; waits for the first one.
 struct changes_request {
@@ -82,7 +83,8 @@ struct changes_request {
   bool latest = false;         // only the last of several changes of a key in one answer
   // Also extensions (key_change::is_extension). Of a persistent key's extensions, only the last one.
   bool with_extensions = false;
-  // For a prefix of persistent keys: neither the changes nor the history of these keys count. The ranges rise, and do not overlap.
+  // For a prefix of persistent keys: neither the changes nor the history of these keys count. The ranges rise, and do not
+  // overlap.
   std::vector<key_range> except{};
 
   friend bool operator==(const changes_request&, const changes_request&) = default;

@@ -148,6 +148,10 @@ struct validator {
     if (r.kind == watched_kind::lock && r.space == durability::etcd) return invalid("locks of etcd's clients are keys; watch them by their prefix");
     if (r.wait_ms > changes_wait_ms_max)
       return invalid("a wait of " + std::to_string(r.wait_ms) + " ms is out of range; it must be 0 to " + std::to_string(changes_wait_ms_max));
+    if (!r.except.empty() && (r.kind != watched_kind::prefix || r.space != durability::persistent))
+      return invalid("only a watch of a prefix of persistent keys can leave out ranges");
+    if (r.except.size() > excepted_ranges_max || !std::ranges::is_sorted(r.except, {}, &key_range::from))
+      return invalid("a watch can leave out up to " + std::to_string(excepted_ranges_max) + " ranges, in rising order");
     if (r.kind == watched_kind::prefix && r.name.empty()) return std::nullopt;
     constexpr std::string_view kinds[] = {"key", "bucket", "prefix", "lock"};
     return validate_name(r.name, kinds[static_cast<std::size_t>(r.kind)]);

@@ -19,7 +19,7 @@ class host : public kv::participant_host {
     log_index applied_index;
     kv::proposal_number applied_proposals = 0;  // of this term
     kv::partition_mode mode{};
-    routing::disk_room tightest_disk{};
+    routing::disk_room majority_disk{};
     std::size_t value_bytes_max = 0;
     std::size_t slice_keys = 0;  // see partition_options
     bool is_busy = false;        // nothing else may be evaluated now

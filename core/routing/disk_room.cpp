@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/test_hooks/planted_bug.hpp"
+
 namespace kahuna::routing {
 
 namespace {
@@ -70,7 +72,7 @@ disk_room disk_gauge::look(std::uint64_t free_bytes, const disk_marks& marks, bo
     room_ = disk_room::out;
   else if (is_below(marks.reserve, marks.resume, disk_room::full))
     room_ = disk_room::full;
-  else if (is_below(marks.tight, marks.tight + marks.tight / 8, disk_room::tight))
+  else if (is_below(marks.tight, marks.enough_again(), disk_room::tight))
     room_ = disk_room::tight;
   else
     room_ = disk_room::enough;
@@ -79,11 +81,18 @@ disk_room disk_gauge::look(std::uint64_t free_bytes, const disk_marks& marks, bo
 
 partition_room room_of(const placement& held, const std::map<node_id, disk_room>& rooms, const std::set<node_id>& away) {
   partition_room out;
-  for (const auto node : held.voters) out.tightest = lacking(out.tightest, rooms, node);
-  for (const auto node : held.target) out.tightest = lacking(out.tightest, rooms, node);
-  out.takes_data =
-      out.tightest < disk_room::full || (has_majority_with_room(held.voters, rooms, away) &&
-                                         (held.target.empty() || has_majority_with_room(held.target, rooms, away)));
+  auto tightest = disk_room::enough;
+  for (const auto* voters : {&held.voters, &held.target}) {
+    if (voters->empty()) continue;
+    std::vector<disk_room> sorted;
+    for (const auto node : *voters) sorted.push_back(lacking({}, rooms, node));
+    std::sort(sorted.begin(), sorted.end());
+    tightest = std::max(tightest, sorted.back());
+    out.majority = std::max(out.majority,
+                            sorted[KAHUNA_PLANTED("history.given_up_for_a_minority") ? sorted.size() - 1 : sorted.size() / 2]);
+  }
+  out.takes_data = tightest < disk_room::full || (has_majority_with_room(held.voters, rooms, away) &&
+                                                  (held.target.empty() || has_majority_with_room(held.target, rooms, away)));
   return out;
 }
 

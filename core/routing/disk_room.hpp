@@ -3,7 +3,7 @@
 // A node that waits until a write fails is lost, and its neighbours too, because their disks fill up alike. So some space is
 // always kept:
 //
-//   enough │ tight: old history is collected early │ full: no data is added │
+//   enough │ tight: history may be given up │ full: no data is added │
 //   out: the node ends while it still can
 //
 // The stores' sizes derive from the same figures, so that their last writes fit.
@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "core/base/ids.hpp"
@@ -33,6 +34,9 @@ struct disk_marks {
   std::uint64_t resume = 0;   // a full disk accepts data again from here on
   std::uint64_t out = 0;      // below: out
   std::uint64_t spare = 0;    // size of a file to delete if a start finds no room
+
+  // A tight disk has enough room again from here on.
+  std::uint64_t enough_again() const { return tight + tight / 8; }
 
   // A merge begins only if so much stays free for the log and for flushes.
   std::uint64_t left_by_merges() const { return out / 2; }
@@ -72,7 +76,9 @@ class disk_gauge {
 
 struct partition_room {
   bool takes_data = true;                  // a majority has room for more
-  disk_room tightest = disk_room::enough;  // of all its disks; decides how early old history is removed
+  disk_room majority = disk_room::enough;  // at least half of its disks have no more room than this
+  std::vector<std::string> pressed{};      // the prefixes of the rules whose history gives way (history_pressure.hpp)
+  bool is_urgent = false;                  // a disk that this helps is nearly full
 
   friend bool operator==(const partition_room&, const partition_room&) = default;
 };

@@ -37,7 +37,7 @@ class ephemeral_feed final : public watch_feed {
   // Every later write gets a greater stamp.
   timestamp newest() const override { return host_.last_stamp(); }
   timestamp resolved(const changes_request& range) const override;
-  timestamp kept_after() const override { return changes_.kept_after(); }
+  timestamp kept_after(const changes_request& /*range*/) const override { return changes_.kept_after(); }
   result<changes_response> page(const changes_request& range, timestamp after, timestamp upto) const override {
     return changes_.page(range, after, upto, limits_);
   }

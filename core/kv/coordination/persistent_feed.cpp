@@ -21,6 +21,11 @@ constexpr duration wait_max_where_collected = std::chrono::seconds(10);
 // With more rows ahead of the applied stamp, an idle partition closes a stamp, so that later sweeps do not read them again.
 constexpr std::size_t rows_ahead_max = 1'000;
 
+bool has_lost_history(const partition_store& store) {
+  return store.collected_below_ms() != 0 ||
+         std::ranges::any_of(store.scopes(), [](const history_scope& scope) { return scope.collected_below_ms != 0; });
+}
+
 bool reads_within(const prepared_transaction& promise, const changes_request& range) {
   const auto is_in_range = [&](const std::string& key) { return is_watched(range, key); };
   const auto meets_range = [&](const std::string& name) {
@@ -53,7 +58,7 @@ void persistent_feed::end(const error& why) {
 watch_feed::early_answer persistent_feed::judge(const changes_request& asked) {
   if (waits_.is_empty()) {
     expiries_noted_ = store_.applied_stamp();
-    is_collected_ = store_.collected_below_ms() != 0;
+    is_collected_ = has_lost_history(store_);
   }
   if (auto refusal = refuse_future(asked)) return *refusal;
   // The next file of changes begins where this one ends.
@@ -97,7 +102,7 @@ timestamp persistent_feed::resolved(const changes_request& range) const {
 timestamp persistent_feed::position(timestamp at_least) {
   const auto applied = store_.applied_stamp();
   if (at_least != timestamp{}) return applied >= at_least ? applied : close(at_least);
-  const auto age_max = store_.collected_below_ms() != 0 ? position_age_ms_max_where_collected : position_age_ms_max;
+  const auto age_max = has_lost_history(store_) ? position_age_ms_max_where_collected : position_age_ms_max;
   const bool is_fresh = applied != timestamp{} && unix_ms(host_.last_stamp()) <= unix_ms(applied) + age_max;
   return is_fresh ? applied : close(applied + 1);
 }
@@ -111,9 +116,7 @@ timestamp persistent_feed::close(timestamp stamp) {
   return closing_ = host_.last_stamp();
 }
 
-duration persistent_feed::wait_max() const {
-  return store_.collected_below_ms() != 0 ? wait_max_where_collected : duration::max();
-}
+duration persistent_feed::wait_max() const { return has_lost_history(store_) ? wait_max_where_collected : duration::max(); }
 
 // --- answers ------------------------------------------------------------------------------------------------------
 
@@ -195,7 +198,7 @@ void persistent_feed::sweep(std::uint64_t now_ms, instant now) {
   if (waits_.is_empty()) return;
   if (is_expiry_ahead(now_ms)) close(timestamp_at(now_ms));
   // Positions of requests from before the first collection would be too old for the next leader.
-  if (!is_collected_ && store_.collected_below_ms() != 0) {
+  if (!is_collected_ && has_lost_history(store_)) {
     is_collected_ = true;
     waits_.end_by(now);
   }

@@ -32,7 +32,7 @@ class persistent_feed final : public watch_feed {
   early_answer judge(const changes_request& asked) override;
   timestamp newest() const override { return store_.applied_stamp(); }
   timestamp resolved(const changes_request& range) const override;
-  timestamp kept_after() const override { return changes_kept_after(store_); }
+  timestamp kept_after(const changes_request& range) const override { return changes_kept_after(store_, range); }
   result<changes_response> page(const changes_request& range, timestamp after, timestamp upto) const override {
     return kv::evaluate(range, store_, after, upto, limits_);
   }

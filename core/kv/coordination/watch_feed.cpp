@@ -76,7 +76,7 @@ void watch_feed::evaluate(const partition_request& request, instant now) {
 bool watch_feed::is_known_quiet(const changes_request& asked) const {
   const auto* others = waits_.find(asked);
   return asked.wait_ms != 0 && asked.until == timestamp{} && !asked.with_extensions && others != nullptr &&
-         asked.after >= others->quiet_from && asked.after >= others->last_change && asked.after >= kept_after();
+         asked.after >= others->quiet_from && asked.after >= others->last_change && asked.after >= kept_after(asked);
 }
 
 std::optional<error> watch_feed::refuse_future(const changes_request& asked) const {
@@ -123,9 +123,7 @@ void watch_feed::answer_reached(const watch_table::wait& of, timestamp reached, 
 void watch_feed::tell(watch_table::range& range, instant now) {
   struct computed {
     timestamp after;
-    bool with_previous;
-    bool latest;
-    bool with_extensions;
+    const changes_request* asked;
     result<changes_response> page;
   };
   std::vector<computed> pages;
@@ -139,13 +137,12 @@ void watch_feed::tell(watch_table::range& range, instant now) {
     const auto after = std::max(asked.after, changed_from - 1);
     if (after >= reached) continue;
     auto same = std::find_if(pages.begin(), pages.end(), [&](const computed& c) {
-      return c.after == after && c.with_previous == asked.with_previous && c.latest == asked.latest &&
-             c.with_extensions == asked.with_extensions;
+      return c.after == after && c.asked->with_previous == asked.with_previous && c.asked->latest == asked.latest &&
+             c.asked->with_extensions == asked.with_extensions && c.asked->except == asked.except;
     });
     if (same == pages.end()) {
       auto refusal = host_.why_no_more_answers();
-      same = pages.insert(same, computed{after, asked.with_previous, asked.latest, asked.with_extensions,
-                                         refusal ? std::move(*refusal) : page(asked, after, reached)});
+      same = pages.insert(same, computed{after, &asked, refusal ? std::move(*refusal) : page(asked, after, reached)});
     }
     if (!same->page || is_to_be_told(*same->page)) answers.emplace_back(origin, same->page);
   }

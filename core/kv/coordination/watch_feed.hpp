@@ -52,8 +52,8 @@ class watch_feed {
   virtual timestamp newest() const = 0;
   // All changes of the range up to here are known.
   virtual timestamp resolved(const changes_request& range) const = 0;
-  // Later changes are kept.
-  virtual timestamp kept_after() const = 0;
+  // Later changes of the range are kept.
+  virtual timestamp kept_after(const changes_request& range) const = 0;
   virtual result<changes_response> page(const changes_request& range, timestamp after, timestamp upto) const = 0;
   // Returns a stamp recent enough for a position, and not below `at_least`. If it is above newest(), it will soon be reached.
   virtual timestamp position(timestamp at_least = {}) = 0;

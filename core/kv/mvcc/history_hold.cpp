@@ -27,12 +27,21 @@ std::uint64_t history_hold::held_from_ms(bool is_disk_tight) {
   return *std::min_element(held_.begin(), held_.end());
 }
 
-void history_hold::note_removing(std::uint64_t below_ms) { removing_below_ms_ = std::max(removing_below_ms_, below_ms); }
+void history_hold::note_removing(const write_batch& batch) {
+  removing_below_ms_ = std::max(removing_below_ms_, batch.collected_below_ms);
+  if (!batch.scopes.empty()) removing_ = batch.scopes;
+}
+
+std::uint64_t history_hold::readable_from_ms(const partition_store& store, const read_keys& keys) const {
+  return std::max(
+      {store.collected_below_ms(), removing_below_ms_, complete_from_ms(removing_.empty() ? store.scopes() : removing_, keys)});
+}
 
 void history_hold::clear() {
   held_.fill(nothing);
   all_held_until_ = {};
   removing_below_ms_ = 0;
+  removing_.clear();
 }
 
 // A part is reused, and so forgotten, `held_for` after its end.

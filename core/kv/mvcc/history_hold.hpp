@@ -4,10 +4,10 @@
 // within `held_for`; each request extends this. So versions superseded after the oldest of these moments stay. A reader that
 // dies has nothing to release.
 //
-// A new leader does not know earlier readers, so it keeps all history for `held_for`. It does not if a disk is tight: then
+// A new leader does not know earlier readers, so it keeps all history for `held_for`. It does not if most disks are tight: then
 // every cluster that overwrites keys quickly would pay for it, and most have no such reader.
 //
-// The memory is constant. The disk holds what is written in that time; when it is full, history_sweep ignores readers.
+// The memory is constant. The disk holds what is written in that time; when it is nearly full, history_sweep ignores readers.
 #pragma once
 
 #include <array>
@@ -15,6 +15,7 @@
 #include <limits>
 
 #include "core/base/time.hpp"
+#include "core/kv/mvcc/partition_store.hpp"
 
 namespace kahuna::kv {
 
@@ -36,9 +37,10 @@ class history_hold {
   // Versions superseded from this Unix time on must stay. `nothing`: none.
   std::uint64_t held_from_ms(bool is_disk_tight = false);
 
-  // Versions superseded before this Unix time are about to be removed, and can no longer be read.
-  void note_removing(std::uint64_t below_ms);
-  std::uint64_t removing_below_ms() const { return removing_below_ms_; }
+  // The versions that this batch removes can no longer be read, although it is not applied yet.
+  void note_removing(const write_batch& batch);
+  // Returns the Unix time from which the whole history of these keys can be read.
+  std::uint64_t readable_from_ms(const partition_store& store, const read_keys& keys) const;
 
   void clear();
 
@@ -54,6 +56,7 @@ class history_hold {
   std::int64_t at_ = 0;                      // number of the present part of time
   std::array<std::uint64_t, parts> held_{};  // the oldest moment requested in each part of time
   std::uint64_t removing_below_ms_ = 0;
+  history_scopes removing_;
 };
 
 }  // namespace kahuna::kv

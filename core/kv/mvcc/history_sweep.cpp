@@ -1,212 +1,269 @@
 #include "core/kv/mvcc/history_sweep.hpp"
 
 #include <algorithm>
-#include <limits>
+#include <array>
 #include <utility>
 
-#include "core/routing/hash_slices.hpp"
+#include "core/base/test_hooks/planted_bug.hpp"
+#include "core/base/test_hooks/sometimes.hpp"
 
 namespace kahuna::kv {
 
 namespace {
 
-// etcd's key space is swept by its own rules (core/etcd/state_machine.hpp).
-version_position after_etcd() {
-  std::string past(routing::etcd_prefix);
-  ++past.back();
-  return {std::move(past), std::numeric_limits<std::int64_t>::max(), true};
+constexpr std::array pass_kinds{pass_kind::forget, pass_kind::replace, pass_kind::count};
+
+// A pass waits until a sixteenth of the age limit is due, within these bounds, so that few writes need few entries.
+constexpr std::uint64_t stretch_ms_min = 2'000;
+constexpr std::uint64_t stretch_ms_max = 60'000;
+// Disk comes back a while after something was removed. No more is taken before, unless that was less than an eighth of the history.
+constexpr std::uint64_t halving_rest_ms = 30'000;
+constexpr std::uint64_t urgent_halving_rest_ms = 5'000;
+
+// Returns the Unix time before which a change has at least this age.
+std::uint64_t below_age(std::uint64_t now_ms, std::uint64_t age_ms) {
+  age_ms = std::max(age_ms, history_sweep::grace_ms);
+  return now_ms < age_ms ? 0 : now_ms - age_ms + 1;
 }
 
 }  // namespace
 
 void history_sweep::reset() {
-  position_.reset();
-  current_.reset();
-  is_written_ = true;
-  next_round_ms_ = next_due_ms_ = 0;
-  oldest_kept_ms_ = 0;
-  oldest_held_ms_ = history_hold::nothing;
-  has_removed_ = false;
+  pass_.reset();
+  scopes_.clear();
+  plans_.clear();
+  left_.clear();
+  unstored_rows_ = 0;
+  is_behind_ = false;
 }
 
-void history_sweep::limit(const history_limits& limits) {
-  if (limits == limits_) return;
-  limits_ = limits;
-  reset();
+void history_sweep::limit(const routing::history_setting& said) {
+  if (said == said_) return;
+  said_ = said;
+  pass_.reset();
+  plans_.clear();
 }
 
-void history_sweep::press(routing::disk_room tightest) {
-  if (tightest == tightest_) return;
-  tightest_ = tightest;
-  if (!is_pressed()) pressed_age_ms_ = 0;
-  if (tightest_ >= routing::disk_room::full) pressed_age_ms_ = pressed_age_ms_min;
-  reset();
-}
+// --- scopes -------------------------------------------------------------------------------------------------------
 
-std::uint64_t history_sweep::age_ms_max() const {
-  if (pressed_age_ms_ == 0 || limits_.age_ms_max == 0) return std::max(pressed_age_ms_, limits_.age_ms_max);
-  return std::min(pressed_age_ms_, limits_.age_ms_max);
-}
-
-// The first round under pressure only learns how old history is.
-void history_sweep::end_round(std::uint64_t now_ms) {
-  position_.reset();
-  next_round_ms_ = now_ms + (is_pressed() && has_removed_ ? pressed_rest_ms : rest_ms);
-  ++rounds_;
-  if (is_pressed() && pressed_age_ms_ != pressed_age_ms_min && oldest_kept_ms_ != 0) {
-    const auto oldest_ms = now_ms - std::min(now_ms, oldest_kept_ms_);
-    pressed_age_ms_ = std::max(oldest_ms / 2, pressed_age_ms_min);
-    is_written_ = true;
+// A new scope takes over the state of its keys from the scope that had them.
+void history_sweep::lay_out_scopes() {
+  if (scopes_.empty()) scopes_ = store_.scopes();
+  if (scopes_.empty()) scopes_.emplace_back();
+  for (const auto& rule : said_.rules) {
+    auto made = scopes_[scope_of(scopes_, rule.prefix)];
+    if (made.prefix == rule.prefix) continue;
+    if (KAHUNA_PLANTED("history.new_rule_forgets_losses")) made.collected_below_ms = made.unlisted_below_ms = 0;
+    made.prefix = rule.prefix;
+    scopes_.insert(std::ranges::lower_bound(scopes_, made.prefix, {}, &history_scope::prefix), std::move(made));
   }
-  oldest_kept_ms_ = 0;
-  has_removed_ = false;
+  for (auto& scope : scopes_) {
+    auto& made = plans_.emplace_back(scope_plan{.limits = limits_by(said_, own_), .rule = {}});
+    if (const auto rule = routing::longest_match(said_.rules, scope.prefix); rule != said_.rules.end()) {
+      made.limits = {rule->revisions_max, rule->age_ms_max};
+      made.rule = rule->prefix;
+    }
+    if (std::exchange(scope.revisions_max, made.limits.revisions_max) != made.limits.revisions_max)
+      scope.forgotten_below_ms = scope.replaced_below_ms = scope.counted_below_ms = 0;
+  }
 }
 
-result<history_sweep::found> history_sweep::step_over(const partition_store& store, std::uint64_t now_ms,
-                                                      const std::function<bool(std::string_view)>& is_in_use) {
-  found out;
-  if (!limits_.has_any() && !is_pressed()) return out;
-  if (!position_) {
-    const bool is_something_due = next_due_ms_ != 0 && next_due_ms_ <= now_ms;
-    const bool is_something_released = oldest_held_ms_ != history_hold::nothing && !is_held(oldest_held_ms_, now_ms);
-    if (now_ms < next_round_ms_ || !(is_written_ || is_something_due || is_something_released)) return out;
-    is_written_ = false;
-    next_due_ms_ = 0;
-    oldest_held_ms_ = history_hold::nothing;
+// A scope without a rule is needless once the scope around it says all that it says.
+void history_sweep::drop_needless_scopes() {
+  for (auto place = scopes_.size() - 1; place > 0; --place) {
+    const auto& inner = scopes_[place];
+    if (plans_[place].rule == inner.prefix) continue;
+    const auto& outer = scopes_[scope_of(scopes_, std::string_view(inner.prefix).substr(0, inner.prefix.size() - 1))];
+    const bool is_swept = std::ranges::all_of(pass_kinds, [&](pass_kind kind) { return inner.*cursor_of(kind) >= outer.*cursor_of(kind); });
+    const bool has_lost_more = inner.collected_below_ms > outer.collected_below_ms || inner.unlisted_below_ms > outer.unlisted_below_ms;
+    if ((!is_swept || has_lost_more) && !KAHUNA_PLANTED("history.losses_go_with_the_rule")) continue;
+    scopes_.erase(scopes_.begin() + static_cast<std::ptrdiff_t>(place));
+    plans_.erase(plans_.begin() + static_cast<std::ptrdiff_t>(place));
   }
-  // A key that the last step did not reach the end of may have been written since.
-  if (current_ && current_->newest) {
-    const auto newest = store.latest(current_->key);
-    if (!newest) return newest.error();
-    if (is_in_use(current_->key) || !*newest || (*newest)->modified != current_->modified) current_->is_whole = false;
-  }
+}
 
-  std::size_t looked_at = 0;
-  std::size_t bytes = 0;
-  std::size_t removals_counted = 0;
-  std::size_t removal_bytes = 0;
-  bool is_cut = false;
-  const auto visit = [&](std::string_view key, const version& v) {
-    if (key.starts_with(routing::etcd_prefix)) {
-      end_key(out);
-      position_ = after_etcd();
-      is_cut = true;
+// --- what is due --------------------------------------------------------------------------------------------------
+
+std::optional<error> history_sweep::follow_pressure(std::size_t scope, const bounds& within) {
+  auto& own = plans_[scope];
+  if (std::ranges::find(room_.pressed, own.rule) == room_.pressed.end()) {
+    own.pressed_age_ms = 0;
+    return std::nullopt;
+  }
+  auto age_ms = own.pressed_age_ms;
+  if (age_ms == 0) {
+    auto oldest_ms = std::max(scopes_[scope].replaced_below_ms, own.listed_from_ms);
+    const auto damage = store_.walk_changes(timestamp_at(oldest_ms), store_.applied_stamp(), [&](const change_row& row) {
+      oldest_ms = unix_ms(row.stamp);
       return false;
+    });
+    if (damage) return damage;
+    age_ms = within.now_ms - std::min(within.now_ms, oldest_ms);
+    if (own.limits.age_ms_max != 0) age_ms = std::min(age_ms, own.limits.age_ms_max);
+  } else {
+    // The last halving must have had its effect. Readers and promises may have prevented that.
+    const auto wanted_ms = below_age(own.halved_at_ms, age_ms);
+    const auto kind = due_below_ms(scope, pass_kind::replace) != 0 ? pass_kind::replace : pass_kind::forget;
+    if (scopes_[scope].replaced_below_ms < wanted_ms && (is_due(scope, kind) || due_below_ms(scope, kind) < wanted_ms))
+      return std::nullopt;
+    std::uint64_t history_bytes = 0;
+    if (within.usage != nullptr)
+      if (const auto found = std::ranges::find(*within.usage, own.rule, &routing::history_usage::prefix); found != within.usage->end())
+        history_bytes = found->history_bytes;
+    const auto rest_ms = room_.is_urgent ? urgent_halving_rest_ms : halving_rest_ms;
+    if (8 * own.removed_bytes > history_bytes && within.now_ms < own.halved_at_ms + rest_ms) return std::nullopt;
+  }
+  own.pressed_age_ms = std::max(age_ms / 2, grace_ms);
+  own.halved_at_ms = within.now_ms;
+  own.removed_bytes = 0;
+  return std::nullopt;
+}
+
+void history_sweep::plan(std::size_t scope, const bounds& within) {
+  auto& own = plans_[scope];
+  const auto now_ms = within.now_ms;
+  const auto age_ms = own.limits.age_ms_max;
+  auto forget_ms = age_ms == 0 ? 0 : below_age(now_ms, age_ms);
+  std::uint64_t replace_ms = 0;
+  auto allowed_ms = within.held_from_ms;
+  if (own.pressed_age_ms != 0) {
+    replace_ms = below_age(now_ms, own.pressed_age_ms);
+    const bool is_short_lived = age_ms != 0 && age_ms <= hour_ms;
+    forget_ms = std::max(forget_ms, is_short_lived ? replace_ms : std::min(replace_ms, below_age(now_ms, hour_ms)));
+    allowed_ms = room_.is_urgent ? history_hold::nothing : std::max(allowed_ms, std::min(replace_ms, below_age(now_ms, hour_ms)));
+  }
+  // The rows of a promised write will get a stamp that is not below the promise's.
+  if (within.transactions != nullptr)
+    for (const auto& [id, promise] : within.transactions->prepared()) {
+      const auto is_here = [&](const intended_write& write) { return scope_of(scopes_, write.key) == scope; };
+      if (unix_ms(promise.prepared) < std::min(allowed_ms, below_age(now_ms, 0)) && std::ranges::any_of(promise.writes, is_here))
+        allowed_ms = unix_ms(promise.prepared);
     }
-    for (; removals_counted < out.removals.size(); ++removals_counted) removal_bytes += out.removals[removals_counted].key.size();
-    if (looked_at == versions_per_step_max || bytes >= bytes_per_step_max || removal_bytes >= removal_bytes_per_step_max) {
-      // The key that was looked at last ends here, where this is another one.
-      if (current_->key != key) end_key(out);
-      is_cut = true;
-      return false;
+  const auto set = [&](pass_kind kind, std::uint64_t below_ms) { own.due_below_ms[static_cast<std::size_t>(kind)] = std::min(below_ms, allowed_ms); };
+  set(pass_kind::forget, forget_ms);
+  set(pass_kind::replace, replace_ms > forget_ms ? replace_ms : 0);
+  set(pass_kind::count, own.limits.revisions_max == 0 ? 0 : below_age(now_ms, 0));
+}
+
+// A cursor before the beginning of the list moves only by a walk over all keys. Each such walk must at least halve the distance.
+bool history_sweep::is_due(std::size_t scope, pass_kind kind) const {
+  const auto& own = plans_[scope];
+  const auto cursor_ms = scopes_[scope].*cursor_of(kind);
+  const auto age_ms = kind == pass_kind::count ? 0 : own.pressed_age_ms != 0 ? own.pressed_age_ms : own.limits.age_ms_max;
+  auto stretch_ms = std::clamp(age_ms / 16, stretch_ms_min, stretch_ms_max);
+  if (cursor_ms < own.listed_from_ms) stretch_ms = std::max(stretch_ms, (own.listed_from_ms - cursor_ms) / 2);
+  return due_below_ms(scope, kind) >= cursor_ms + (cursor_ms == 0 ? 1 : stretch_ms);
+}
+
+// --- passes -------------------------------------------------------------------------------------------------------
+
+// The scopes take turns. All whose cursors lie in the span of the pass share it.
+result<bool> history_sweep::begin_pass() {
+  const auto turns = scopes_.size() * pass_kinds.size();
+  for (std::size_t tried = 0; tried < turns; ++tried) {
+    const auto turn = turn_++ % turns;
+    const auto first = turn / pass_kinds.size();
+    const auto kind = pass_kinds[turn % pass_kinds.size()];
+    if (!is_due(first, kind)) continue;
+    const auto from_ms = scopes_[first].*cursor_of(kind);
+    const bool is_listed = from_ms >= plans_[first].listed_from_ms;
+    std::vector<std::uint64_t> ends_ms(scopes_.size());
+    for (std::size_t scope = 0; scope < scopes_.size(); ++scope)
+      if (scope == first || (is_listed && scopes_[scope].*cursor_of(kind) >= std::max(from_ms, plans_[scope].listed_from_ms)))
+        ends_ms[scope] = due_below_ms(scope, kind);
+    auto& pass = pass_.emplace(kind, scopes_, std::move(ends_ms));
+    if (is_listed) {
+      const auto rows = pass.follow_list(store_, from_ms, due_below_ms(first, kind));
+      if (!rows) return rows.error();
+      unstored_rows_ += *rows;
+    } else {
+      pass.walk_keys(ranges_of(scopes_, first));
     }
-    ++looked_at;
-    bytes += key.size() + v.value.size();
-    if (!current_ || current_->key != key) {
-      end_key(out);
-      begin_key(key, v, now_ms, is_in_use(key));
-    }
-    look_at(v, now_ms, out);
-    position_ = version_position{std::string(key), v.revision, v.is_tombstone};
+    if (kind != pass_kind::count)
+      std::erase_if(left_, [&](const std::string& key) {
+        if (pass.end_ms(scope_of(scopes_, key)) == 0) return false;
+        pass.retry(key);
+        return true;
+      });
     return true;
-  };
-  std::optional<version_position> gap;
-  if (auto damage = store.walk_versions(position_, visit, &gap)) return *damage;
-  if (gap) {
-    if (current_ && current_->key != gap->key) end_key(out);
-    position_ = gap->key.starts_with(routing::etcd_prefix) ? after_etcd() : std::move(*gap);
-    is_cut = true;
   }
-  if (!is_cut) end_key(out);
-  has_removed_ |= !out.removals.empty();
-  if (!is_cut) end_round(now_ms);
-  return out;
+  return false;
 }
 
-void history_sweep::begin_key(std::string_view key, const version& newest, std::uint64_t now_ms, bool is_in_use) {
-  key_state state;
-  state.key = key;
-  state.is_in_use = is_in_use;
-  state.is_whole = true;
-  state.modified = newest.modified;
-  if (newest.is_tombstone)
-    state.absent_ms = unix_ms(newest.created);
-  else if (newest.expires_at_ms != 0)
-    state.absent_ms = newest.expires_at_ms;
-  if (state.absent_ms != 0 && age_ms_max() != 0) {
-    const auto due_ms = state.absent_ms + std::max(age_ms_max(), grace_ms);
-    const bool is_due = due_ms <= now_ms;
-    state.is_forgotten = is_due && !is_held(state.absent_ms, now_ms);
-    if (!is_due) becomes_due(due_ms);
-    if (is_due && !state.is_forgotten) note_held(state.absent_ms);
+void history_sweep::end_pass() {
+  for (std::size_t place = 0; place < scopes_.size(); ++place) {
+    auto& scope = scopes_[place];
+    auto& cursor_ms = scope.*cursor_of(pass_->kind());
+    cursor_ms = std::max(cursor_ms, pass_->end_ms(place));
+    scope.replaced_below_ms = std::max(scope.replaced_below_ms, scope.forgotten_below_ms);
   }
-  if (state.absent_ms != 0 && !state.is_forgotten) note_kept(state.absent_ms);
-  current_ = std::move(state);
+  pass_.reset();
 }
 
-void history_sweep::look_at(const version& v, std::uint64_t now_ms, found& out) {
-  auto& key = *current_;
-  const bool is_newest = key.newer_created == timestamp{};
-  const auto superseded_ms = unix_ms(key.newer_created);
-  key.newer_created = v.created;
-  removal this_version{key.key, v.revision, v.is_tombstone};
-  if (is_newest) {
-    // Only the whole of a key takes the newest along; what is in use is not the newest any more.
-    if (key.is_forgotten && !key.is_in_use) key.newest = std::move(this_version);
-    key.values_kept += !v.is_tombstone;
-    return;
+result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
+  is_behind_ = false;
+  // This node has not heard yet of the level that the rules need.
+  if (store_.level() < format_level_of_scopes && (!said_.rules.empty() || !store_.scopes().empty())) return std::optional<write_batch>();
+  if (plans_.empty()) lay_out_scopes();
+  if (!pass_) drop_needless_scopes();
+  const auto since = store_.changes_since();
+  const auto listed_from_ms = !store_.lists_all_expiries() ? within.now_ms : since == timestamp{} ? 0 : unix_ms(since - 1) + 1;
+  for (std::size_t scope = 0; scope < scopes_.size(); ++scope) {
+    plans_[scope].listed_from_ms = std::max(listed_from_ms, scopes_[scope].unlisted_below_ms);
+    if (auto damage = follow_pressure(scope, within)) return *damage;
+    plan(scope, within);
+    if (pass_) pass_->end_by(scope, due_below_ms(scope, pass_->kind()));
   }
-  if (key.is_in_use) return;
+  if (pass_ && !pass_->has_span()) pass_.reset();
 
-  bool is_removed = key.is_forgotten;
-  if (!is_removed) {
-    const bool is_too_many = limits_.revisions_max != 0 && key.values_kept >= limits_.revisions_max;
-    std::uint64_t due_ms = 0;
-    if (is_too_many) due_ms = superseded_ms + grace_ms;
-    if (!is_too_many && age_ms_max() != 0) due_ms = superseded_ms + std::max(age_ms_max(), grace_ms);
-    if (tightest_ >= routing::disk_room::full && key.absent_ms != 0)
-      due_ms = due_ms != 0 ? std::min(due_ms, key.absent_ms + grace_ms) : key.absent_ms + grace_ms;
-    const bool is_due = due_ms != 0 && due_ms <= now_ms;
-    is_removed = is_due && !is_held(superseded_ms, now_ms);
-    if (due_ms != 0 && !is_due) becomes_due(due_ms);
-    if (is_due && !is_removed) note_held(superseded_ms);
+  // A second pass would find again what the first one has found.
+  removed_history found;
+  const auto rows_before = unstored_rows_;
+  while (found.removals.empty() && !found.is_full() && unstored_rows_ < rows_before + history_pass::rows_max) {
+    if (!pass_) {
+      const auto has_begun = begin_pass();
+      if (!has_begun) return has_begun.error();
+      if (!*has_begun) break;
+    }
+    if (auto damage = pass_->step(store_, within.is_in_use, found, left_)) return *damage;
+    if (pass_->is_done()) end_pass();
   }
-  if (!is_removed) {
-    key.values_kept += !v.is_tombstone;
-    note_kept(superseded_ms);
-    return;
-  }
-  out.removals.push_back(std::move(this_version));
-  out.collected_below_ms = std::max(out.collected_below_ms, superseded_ms + 1);
+  is_behind_ = found.is_full() || !found.removals.empty();
+  unstored_rows_ += found.versions;
+  const bool is_worth_storing = !pass_ && unstored_rows_ >= history_pass::rows_max && store_.level() >= format_level_of_scopes;
+  if (found.removals.empty() && !is_worth_storing) return std::optional<write_batch>();
+  return std::optional(batch_of(std::move(found), within.now_ms));
 }
 
-void history_sweep::end_key(found& out) {
-  if (!current_) return;
-  auto& key = *current_;
-  if (key.newest && key.is_whole) {
-    out.removals.push_back(std::move(*key.newest));
-    out.collected_below_ms = std::max(out.collected_below_ms, key.absent_ms + 1);
+write_batch history_sweep::batch_of(removed_history found, std::uint64_t now_ms) {
+  write_batch batch;
+  batch.removals = std::move(found.removals);
+  batch.mutations = std::move(found.tombstones);
+  for (const auto& [place, removed] : found.by_scope) {
+    auto& scope = scopes_[place];
+    auto& own = plans_[place];
+    scope.collected_below_ms = std::max(scope.collected_below_ms, removed.below_ms);
+    own.removed_bytes += removed.bytes;
+    const bool is_within_rule = own.limits.age_ms_max == 0 || removed.below_ms > below_age(now_ms, own.limits.age_ms_max);
+    if (own.pressed_age_ms == 0 || !is_within_rule || found.kind == pass_kind::count) continue;
+    KAHUNA_SOMETIMES("history.given_up");
+    scope.given_up_ms = now_ms;
   }
-  // Left for the next round, which must come.
-  if (key.is_in_use || (key.is_forgotten && !key.is_whole)) is_written_ = true;
-  current_.reset();
-}
-
-// Whether a reader may need a version that was superseded then. Where the disk is short, only as far as it allows.
-bool history_sweep::is_held(std::uint64_t superseded_ms, std::uint64_t now_ms) const {
-  if (tightest_ >= routing::disk_room::full) return false;
-  const auto allowed_from_ms = pressed_age_ms_ != 0 ? now_ms - std::min(now_ms, pressed_age_ms_) : 0;
-  return superseded_ms >= std::max(held_from_ms_, allowed_from_ms);
-}
-
-void history_sweep::note_held(std::uint64_t superseded_ms) { oldest_held_ms_ = std::min(oldest_held_ms_, superseded_ms); }
-
-void history_sweep::note_kept(std::uint64_t since_ms) {
-  if (oldest_kept_ms_ == 0 || since_ms < oldest_kept_ms_) oldest_kept_ms_ = since_ms;
-}
-
-void history_sweep::becomes_due(std::uint64_t at_ms) {
-  if (next_due_ms_ == 0 || at_ms < next_due_ms_) next_due_ms_ = at_ms;
+  for (std::size_t place = 0; place < scopes_.size(); ++place) {
+    auto& scope = scopes_[place];
+    const auto& own = plans_[place];
+    // The rows that a cursor has yet to read stay.
+    auto below_ms = scope.collected_below_ms;
+    if (own.limits.age_ms_max != 0 || own.pressed_age_ms != 0) below_ms = std::min(below_ms, scope.forgotten_below_ms);
+    if (own.limits.revisions_max != 0) below_ms = std::min(below_ms, scope.counted_below_ms);
+    scope.unlisted_below_ms = std::max(scope.unlisted_below_ms, below_ms);
+  }
+  unstored_rows_ = 0;
+  if (store_.level() >= format_level_of_scopes)
+    batch.scopes = scopes_;
+  else
+    batch.collected_below_ms = scopes_.front().collected_below_ms;
+  return batch;
 }
 
 }  // namespace kahuna::kv

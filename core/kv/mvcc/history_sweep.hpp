@@ -1,29 +1,25 @@
-// Which stored versions of a partition's keys need not be kept any longer; found a piece at a time.
+// Decides which history of a partition is due for removal, and has it found a piece at a time (history_pass.hpp).
 //
 // Owned by the partition core of the leader, which proposes what is found: replicas remove by the log, so that they stay
-// the same. Walks round and round over all versions, at a bounded number each step, and rests where there is nothing to
-// find before something is written or grows old.
-//
-// A version may go when
-//   - the key has had at least `revisions_max` newer ones, or it was superseded `age_ms_max` ago;
+// the same. Each scope (history_scopes.hpp) goes by the limits of its rule. A version may go when
+//   - the key's revision has risen by `revisions_max`, or the version was superseded `age_ms_max` ago;
 //   - and, of a key that has been absent for `age_ms_max`, all of them: the key is forgotten whole, and set again it
 //     starts at r0. (Without an age limit an absent key's last versions stay, and its count of revisions.)
-// and never sooner than `grace_ms` after it was superseded, nor while a reader may need it (history_hold.hpp).
+// and never sooner than `grace_ms` after that change, nor while a reader may need it (history_hold.hpp).
 //
-// Where a disk of those who hold the partition gets tight, history gives way whatever the limits and readers say, the oldest first: what was
-// superseded longest ago, then, round by round, half of that age, down to an hour. Where one is full it is an hour at once, readers hold nothing
-// any more, and what a deleted or expired key has had goes after `grace_ms`, but for its newest version, by which its revisions go on.
-//
-// The newest version of a key goes last, and only together with all others that are left: what it hides (a tombstone
-// hides a value) must not come to light again.
+// Short disks may *press* a scope (core/routing/history_pressure.hpp). Its history then gives way whatever its rule says: first the
+// older half, then half of the rest, down to `grace_ms`. Readers keep their last hour until a disk is nearly full. An absent key
+// keeps its count of revisions for an hour, unless its rule keeps no more than that.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "core/kv/mvcc/history_hold.hpp"
+#include "core/kv/mvcc/history_pass.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/routing/disk_room.hpp"
 #include "core/routing/history_setting.hpp"
@@ -33,8 +29,6 @@ namespace kahuna::kv {
 struct history_limits {
   std::uint64_t revisions_max = 0;  // 0: no limit
   std::uint64_t age_ms_max = 0;     // 0: no limit
-
-  bool has_any() const { return revisions_max != 0 || age_ms_max != 0; }
 
   friend bool operator==(const history_limits&, const history_limits&) = default;
 };
@@ -47,84 +41,65 @@ inline history_limits limits_by(const routing::history_setting& said, const hist
 class history_sweep {
  public:
   static constexpr std::uint64_t grace_ms = 15'000;
-  static constexpr std::uint64_t rest_ms = 2'000;  // between two rounds at least
-  static constexpr std::uint64_t pressed_age_ms_min = 3'600'000;
-  // Disk comes back a while after something was collected: no more is taken before.
-  static constexpr std::uint64_t pressed_rest_ms = 30'000;
-  // A step looks at so many versions, so many bytes of them, and finds so many bytes of names to remove; the last one of
-  // each may be larger.
-  static constexpr std::size_t versions_per_step_max = 2'000;
-  static constexpr std::size_t bytes_per_step_max = 1 << 20;
-  static constexpr std::size_t removal_bytes_per_step_max = 256 << 10;
+  static constexpr std::uint64_t hour_ms = 3'600'000;
 
-  explicit history_sweep(history_limits limits) : limits_(limits) {}
+  // `own`: the node's limits for the keys without a rule. `store` must outlive this.
+  history_sweep(const partition_store& store, history_limits own) : store_(store), own_(own) {}
 
-  struct found {
-    std::vector<removal> removals;
-    std::uint64_t collected_below_ms = 0;  // read views from before this Unix time may miss something then
+  // What a step has to respect.
+  struct bounds {
+    std::uint64_t now_ms = 0;
+    std::uint64_t held_from_ms = history_hold::nothing;  // readers need what was superseded at or after this Unix time
+    const replicated_transactions* transactions = nullptr;
+    history_pass::key_predicate is_in_use = nullptr;
+    const std::vector<routing::history_usage>* usage = nullptr;
   };
+  // Fills in the removals, the mutations and what they do to the scopes. nullopt: there is nothing to propose. Requires that the
+  // last batch was applied. Error: data_corrupted.
+  result<std::optional<write_batch>> step(const bounds& within);
 
-  // The next piece. `is_in_use` says whether a key is being changed by proposals under way: it is left for the next round.
-  // Errors: data_corrupted.
-  template <class Predicate>
-  result<found> step(const partition_store& store, std::uint64_t now_ms, Predicate is_in_use) {
-    return step_over(store, now_ms, std::function<bool(std::string_view)>(is_in_use));
-  }
-
-  // From the start, with everything to be looked at.
-  void reset();
   // From now on these count.
-  void limit(const history_limits& limits);
-  // How much room the tightest disk has on which the partition is stored.
-  void press(routing::disk_room tightest);
-  // Readers need what was superseded at or after this Unix time. To be told before each step.
-  void hold(std::uint64_t from_ms) { held_from_ms_ = from_ms; }
-  // Something was written since the last step.
-  void note_written() { is_written_ = true; }
+  void limit(const routing::history_setting& said);
+  void press(const routing::partition_room& room) { room_ = room; }
+  // The leadership has ended.
+  void reset();
 
-  std::uint64_t rounds() const { return rounds_; }
+  // Whether the disks are waiting for the next step.
+  bool is_in_a_hurry() const { return is_behind_ && !room_.pressed.empty(); }
 
  private:
-  // The key that is being walked over.
-  struct key_state {
-    std::string key;
-    bool is_in_use = false;
-    bool is_whole = false;      // it is unchanged since its newest version was seen
-    timestamp modified;         // of that version
-    bool is_forgotten = false;  // all of it may go
-    std::uint64_t absent_ms = 0;
-    std::uint64_t values_kept = 0;
-    timestamp newer_created;        // of the version before this one
-    std::optional<removal> newest;  // to be removed after all others
+  struct scope_plan {
+    history_limits limits;
+    std::string rule;                  // the prefix of the rule that applies
+    std::uint64_t pressed_age_ms = 0;  // 0: it is not pressed
+    std::uint64_t halved_at_ms = 0;
+    std::uint64_t removed_bytes = 0;  // since then
+    std::uint64_t listed_from_ms = 0;  // the list has its rows from here on
+    std::uint64_t due_below_ms[3] = {};  // by pass_kind; 0: nothing is due
   };
 
-  result<found> step_over(const partition_store& store, std::uint64_t now_ms,
-                          const std::function<bool(std::string_view)>& is_in_use);
-  void begin_key(std::string_view key, const version& newest, std::uint64_t now_ms, bool is_in_use);
-  void look_at(const version& v, std::uint64_t now_ms, found& out);
-  void end_key(found& out);
-  void becomes_due(std::uint64_t at_ms);
-  bool is_held(std::uint64_t superseded_ms, std::uint64_t now_ms) const;
-  void note_held(std::uint64_t superseded_ms);
-  void note_kept(std::uint64_t since_ms);
-  bool is_pressed() const { return tightest_ != routing::disk_room::enough; }
-  // What was superseded so long ago goes; 0: nothing by its age.
-  std::uint64_t age_ms_max() const;
-  void end_round(std::uint64_t now_ms);
+  void lay_out_scopes();
+  void drop_needless_scopes();
+  std::optional<error> follow_pressure(std::size_t scope, const bounds& within);
+  void plan(std::size_t scope, const bounds& within);
+  std::uint64_t due_below_ms(std::size_t scope, pass_kind kind) const { return plans_[scope].due_below_ms[static_cast<std::size_t>(kind)]; }
+  bool is_due(std::size_t scope, pass_kind kind) const;
+  // Returns false if no pass is due.
+  result<bool> begin_pass();
+  void end_pass();
+  write_batch batch_of(removed_history found, std::uint64_t now_ms);
 
-  history_limits limits_;
-  routing::disk_room tightest_ = routing::disk_room::enough;
-  std::uint64_t pressed_age_ms_ = 0;  // 0: not known yet how old history is
-  std::uint64_t oldest_kept_ms_ = 0;  // since when the oldest history is that, of what this round has kept; 0: there is none
-  bool has_removed_ = false;          // in this round
-  std::optional<version_position> position_;  // nothing: a round begins
-  std::optional<key_state> current_;
-  std::uint64_t held_from_ms_ = history_hold::nothing;
-  std::uint64_t oldest_held_ms_ = history_hold::nothing;  // of what would go if readers did not need it: when it was superseded
-  bool is_written_ = true;
-  std::uint64_t next_round_ms_ = 0;
-  std::uint64_t next_due_ms_ = 0;  // 0: nothing seen that will be due
-  std::uint64_t rounds_ = 0;
+  const partition_store& store_;
+  history_limits own_;
+  routing::history_setting said_;
+  routing::partition_room room_;
+  history_scopes scopes_;          // as the next batch will store them; empty: not laid out yet
+  std::vector<scope_plan> plans_;  // by scope
+  std::optional<history_pass> pass_;
+  std::set<std::string> left_;     // absent keys that were in use
+  std::size_t turn_ = 0;           // the scope and kind that may begin the next pass
+  std::size_t unstored_rows_ = 0;  // that a new leader would read again
+  bool is_behind_ = false;
 };
 
 }  // namespace kahuna::kv

@@ -20,6 +20,8 @@ read_outcome evaluate_list(key_space& keys, const Request& request, std::uint64_
   const auto prefix = prefix_of(request);
   const auto view = keys.open_view(prefix, request.view, now_ms);
   if (!view) return {view.error()};
+  if (request.view.visible != timestamp{})
+    if (auto lost = keys.why_view_is_lost(keys_read_by(request), *view)) return {std::move(*lost)};
   auto page = kv::evaluate(request, keys.versions(), *view);
   if (!page) return {page.error()};
   const auto& response = page->response;
@@ -30,6 +32,14 @@ read_outcome evaluate_list(key_space& keys, const Request& request, std::uint64_
 }
 
 }  // namespace
+
+read_keys keys_read_by(const get_by_bucket_request& request) {
+  return {keys_between(prefix_of(request), request.after, request.before), request.bucket.size() + 1};
+}
+
+read_keys keys_read_by(const scan_by_prefix_request& request) {
+  return {keys_between(request.prefix, request.after, request.before)};
+}
 
 read_outcome evaluate_read(key_space& keys, const get_request& request, std::uint64_t now_ms) {
   if (!request.at_revision) return evaluate_newest(keys, request, now_ms);

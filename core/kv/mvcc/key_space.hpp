@@ -49,6 +49,10 @@ class key_space {
   virtual proposal_number last_change_within(std::string_view prefix) const = 0;
   // Returns the view for a list's next page; chooses one for the first page. Errors: view_lost, unavailable.
   virtual result<read_view> open_view(std::string_view prefix, const read_view& asked, std::uint64_t now_ms) = 0;
+  // Whether history that a later page needs is gone. Error: view_lost.
+  virtual std::optional<error> why_view_is_lost(const read_keys& /*keys*/, const read_view& /*view*/) const {
+    return std::nullopt;
+  }
   // Keeps the view for the pages after this key. Error: overloaded, if there are too many.
   virtual std::optional<error> keep_view(std::string_view prefix, std::string_view after, const read_view& view,
                                          std::uint64_t now_ms) = 0;
@@ -65,6 +69,10 @@ read_outcome evaluate_read(key_space& keys, const get_request& request, std::uin
 read_outcome evaluate_read(key_space& keys, const exists_request& request, std::uint64_t now_ms);
 read_outcome evaluate_read(key_space& keys, const get_by_bucket_request& request, std::uint64_t now_ms);
 read_outcome evaluate_read(key_space& keys, const scan_by_prefix_request& request, std::uint64_t now_ms);
+
+// Returns the keys that a list has yet to read.
+read_keys keys_read_by(const get_by_bucket_request& request);
+read_keys keys_read_by(const scan_by_prefix_request& request);
 
 // Whether a list needs a further page. One that its own limit has cut is complete.
 inline bool needs_next_page(const list_response& page, std::uint32_t limit) {

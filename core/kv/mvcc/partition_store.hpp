@@ -39,6 +39,7 @@ struct applied_effects {
   const transaction_changes* transactions = nullptr;  // nullptr: none
   const session_changes* sessions = nullptr;          // nullptr: none
   bool are_versions_stored = false;                   // the removals and mutations, by store_versions()
+  const history_scopes* scopes = nullptr;             // nullptr: they stay
 };
 
 // One row of the list of changes, which has them in the order of their stamps. What a row says may be void by now: that is for its
@@ -104,7 +105,7 @@ class partition_store : public version_reader {
   // order of their keys. The key is good until visit returns.
   using change_visitor = std::function<bool(const change_row& row)>;
   virtual std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit) const = 0;
-  // The list has every change with a stamp above this one.
+  // The list has every change with a stamp above this one, except those that a scope has let go.
   virtual timestamp changes_since() const = 0;
   // What is older is of a former cluster; 0: not known.
   virtual timestamp cluster_since() const = 0;
@@ -113,6 +114,10 @@ class partition_store : public version_reader {
   virtual std::optional<error> list_older_expiries() = 0;
   // Whether the list has all expiries that come after changes_since().
   virtual bool has_all_expiries() = 0;
+  // The same, but a list that has not begun stays so.
+  virtual bool lists_all_expiries() const = 0;
+  // Erases a piece of the rows that are no longer needed. Each applied entry does so too.
+  virtual void erase_old_changes() = 0;
 
   // Not yet durable when it returns: the log is. A restart finds the last checkpoint that was written out, maybe with
   // effects of later entries or parts of them, and applies the log again from there: applying an entry twice does what applying it once does,
@@ -146,7 +151,10 @@ class partition_store : public version_reader {
   // As of the last apply(); when opened, as of the checkpoint that was found.
   virtual log_index applied_index() const = 0;
   virtual timestamp applied_stamp() const = 0;
-  virtual std::uint64_t collected_below_ms() const = 0;
+  virtual std::uint64_t collected_below_ms() const = 0;  // of all keys; a scope may have lost more
+  virtual const history_scopes& scopes() const = 0;
+  // Returns about how much the versions of these keys take in the files, including removed ones that await a compaction.
+  virtual std::uint64_t file_bytes_of(const key_range& keys) const = 0;
   // At which the cluster writes its log and its data.
   virtual format_level level() const = 0;
   // The request window as of the last checkpoint(): all clients, and one. nullopt: the client is not known.

@@ -73,10 +73,12 @@ result<read_view> persistent_space::open_view(std::string_view prefix, const rea
   if (asked.visible == timestamp{}) return read_view{store_.applied_stamp(), judged_ms};
   if (asked.visible > store_.applied_stamp())
     return error{errc::unavailable, "this replica has not applied what the list's first page saw; retry"};
-  const read_view view{asked.visible, std::min(asked.judged_ms, judged_ms)};
-  if (needed_from_ms(view) < std::max(store_.collected_below_ms(), held_.removing_below_ms()))
-    return error{errc::view_lost, "versions that the list needs were collected while it was read; begin it again"};
-  return view;
+  return read_view{asked.visible, std::min(asked.judged_ms, judged_ms)};
+}
+
+std::optional<error> persistent_space::why_view_is_lost(const read_keys& keys, const read_view& view) const {
+  if (needed_from_ms(view) >= held_.readable_from_ms(store_, keys)) return std::nullopt;
+  return error{errc::view_lost, "versions that the list needs were collected while it was read; begin it again"};
 }
 
 std::optional<error> persistent_space::keep_view(std::string_view, std::string_view, const read_view& view, std::uint64_t) {

@@ -15,6 +15,7 @@
 #include "core/api/version.hpp"
 #include "core/base/fields.hpp"
 #include "core/base/format_level.hpp"
+#include "core/kv/mvcc/history_scopes.hpp"
 
 namespace kahuna::kv {
 
@@ -155,11 +156,12 @@ struct write_batch {
   std::vector<mutation> mutations;
   std::vector<window_update> windows;
   std::vector<removal> removals;
-  // Unix time: a read view from before it may miss what removals took away; 0: nothing was taken by this batch.
+  // Unix time: a read view of any key from before it may miss what removals took away; 0: this batch says no such thing.
   std::uint64_t collected_below_ms = 0;
   transaction_changes transactions;
   std::optional<session_changes> sessions{};
   std::uint64_t unserved_ms = 0;  // the request window remembers its clients so much longer (served_time.hpp)
+  history_scopes scopes{};        // replace those of the partition; empty: they stay
 
   friend bool operator==(const write_batch&, const write_batch&) = default;
 
@@ -168,6 +170,7 @@ struct write_batch {
     archive& stamp& mutations& windows& removals& collected_below_ms& transactions;
     if (class_version >= 1) archive& sessions;
     if (class_version >= 2) archive& unserved_ms;
+    if (class_version >= 3) archive& scopes;
   }
 };
 

@@ -24,7 +24,7 @@ partition_core::partition_core(partition_id id, partition_options options, parti
     : id_(id), options_(options), store_(store), decode_(std::move(decode)), applied_index_(store.applied_index()),
       held_(options.history_held_for), persistent_(store, options.cache_bytes_max, held_), kept_(options_, store), ephemeral_(id, clock_, options.ephemeral_budget), participant_(*this, transactions_),
       session_manager_(*this, participant_, sessions_, options.slice_keys), feed_(*this, store, transactions_, ephemeral_, participant_, held_), modes_(store),
-      history_(options.history), memory_(options) {
+      history_(store, options.history), census_(store), memory_(options) {
   etcd_ = std::make_unique<etcd::state_machine>(static_cast<etcd::host&>(*this), store, persistent_);
   clock_.observe(store.applied_stamp());
   if (auto damage = kept_.load()) fail(std::move(*damage));
@@ -52,11 +52,7 @@ void partition_core::step(partition_input input, instant now) {
                    take_committed(entries, now);
                    resume(now);  // the no-op may have been among them
                  },
-                 [&](const kv::sweep& due) {
-                   history_.limit(limits_by(due.history, options_.history));
-                   etcd_->limit_history(limits_by(due.history, options_.history).age_ms_max);
-                   sweep(due.stamp, now);
-                 },
+                 [&](const kv::sweep& due) { take_sweep(due, now); },
                  [&](const raft::role_change& change) { take_role(change, now); },
                  [&](const raft::lease_grant& lease) {
                    if (!is_handing_over_) answers_.set_lease(lease);
@@ -172,7 +168,7 @@ void partition_core::take_handover(const raft::handover& change) {
 void partition_core::take_room(const routing::partition_room& room) {
   if (!room.takes_data) KAHUNA_SOMETIMES("partition.refuses_data");
   room_ = room;
-  history_.press(room.tightest);
+  history_.press(room);
 }
 
 // What was proposed may still be committed by the next leader, which this one cannot know. The client finds out by repeating
@@ -281,12 +277,13 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
   const auto versions_stored = std::exchange(ahead_, {}).versions_stored;
   const bool is_stored = versions_stored != 0 && versions_stored == batch.removals.size() + batch.mutations.size();
   store_.apply({index, stamp, &batch.mutations, &batch.removals, collected_below_ms,
-                batch.transactions.is_empty() ? nullptr : &batch.transactions, batch.sessions ? &*batch.sessions : nullptr, is_stored});
+                batch.transactions.is_empty() ? nullptr : &batch.transactions, batch.sessions ? &*batch.sessions : nullptr, is_stored,
+                batch.scopes.empty() ? nullptr : &batch.scopes});
   kept_.on_entry_stored();
   // So many versions would only push others out of the cache.
   persistent_.on_applied(batch, is_leader() && !is_stored);
   versions_collected_ += batch.removals.size();
-  if (!batch.mutations.empty()) history_.note_written();
+  if (!batch.mutations.empty() || !batch.removals.empty()) census_.note_changed();
   applied_index_ = index;
   clock_.observe(stamp);
   kept_.on_serving(clock_.last());
@@ -307,6 +304,16 @@ void partition_core::fail(error damage) {
 }
 
 // --- in the background --------------------------------------------------------------------------------------------
+
+void partition_core::take_sweep(const kv::sweep& due, instant now) {
+  history_.limit(due.history);
+  etcd_->limit_history(limits_by(due.history, options_.history).age_ms_max);
+  if (!fault_ && !is_storing_ahead()) {
+    store_.erase_old_changes();
+    if (auto damage = census_.step(due.history.rules, unix_ms(due.stamp), is_disk_tight())) fail(std::move(*damage));
+  }
+  sweep(due.stamp, now);
+}
 
 void partition_core::sweep(timestamp stamp, instant now) {
   if (!fault_ && !is_storing_ahead())
@@ -332,22 +339,28 @@ void partition_core::sweep(timestamp stamp, instant now) {
 }
 
 void partition_core::sweep_history() {
-  // One piece at a time: the last one must be applied first, or its versions would be found again.
-  if (sweep_under_way_ > proposals_.applied()) return;
-  history_.hold(std::min(held_.held_from_ms(is_disk_tight()), unix_ms(feed_.oldest_position())));
-  auto found = history_.step(store_, unix_ms(clock_.last()), [&](std::string_view key) {
-    return persistent_.is_under_way(std::string(key)) || participant_.is_promised(durability::persistent, key);
-  });
-  if (!found) return fail(found.error());
-  if (found->removals.empty()) return;
-  // Gets an entry of its own: the bounds of a step fit one entry, but not with anything else in it.
-  close_batch();
-  auto& batch = open_batch();
-  batch.removals = std::move(found->removals);
-  batch.collected_below_ms = found->collected_below_ms;
-  held_.note_removing(found->collected_below_ms);
-  close_batch();
-  sweep_under_way_ = proposals_.last();
+  const auto now_ms = unix_ms(clock_.last());
+  // The last piece must be applied first, or its versions would be found again. The rows of a proposal that has waited long
+  // would come to lie behind the cursors.
+  const bool is_stuck = proposals_.has_closed() && unix_ms(proposals_.first()->stamp) + history_sweep::grace_ms / 2 < now_ms;
+  if (sweep_under_way_ <= proposals_.applied() && !is_stuck) {
+    const auto is_in_use = [&](std::string_view key) {
+      return persistent_.is_under_way(std::string(key)) || participant_.is_promised(durability::persistent, key);
+    };
+    const auto held_from_ms = std::min(held_.held_from_ms(is_disk_tight()), unix_ms(feed_.oldest_position()));
+    auto found = history_.step({now_ms, held_from_ms, &transactions_, is_in_use, &census_.usage()});
+    if (!found) return fail(found.error());
+    if (!*found) return;
+    // Gets an entry of its own: the bounds of a step fit one entry, but not with anything else in it.
+    close_batch();
+    auto& batch = open_batch();
+    (*found)->stamp = batch.stamp;
+    batch = std::move(**found);
+    held_.note_removing(batch);
+    close_batch();
+    sweep_under_way_ = proposals_.last();
+  }
+  long_.is_sweep_missed |= history_.is_in_a_hurry();
 }
 
 void partition_core::forget(const gone_requesters& gone) {
@@ -409,7 +422,7 @@ partition_core::figures partition_core::look() const {
   f.sessions = sessions_.alive();
   f.sessions_lost = session_manager_.ended_by_silence();
   f.waiting_claims = session_manager_.waiting_claims();
-  f.collected_below_ms = store_.collected_below_ms();
+  f.collected_below_ms = std::max(store_.collected_below_ms(), store_.scopes().empty() ? 0 : store_.scopes().front().collected_below_ms);
   f.etcd_revision = has_begun_serving_ ? etcd_->revision() : 0;
   f.etcd_leases = etcd_->leases();
   modes_.report(f, has_begun_serving_, clock_.last());

@@ -39,6 +39,7 @@
 #include "core/base/clocks/hlc.hpp"
 #include "core/etcd/host.hpp"
 #include "core/kv/mvcc/ephemeral_space.hpp"
+#include "core/kv/mvcc/history_census.hpp"
 #include "core/kv/mvcc/history_sweep.hpp"
 #include "core/api/validation.hpp"
 #include "core/kv/coordination/change_feed.hpp"
@@ -148,6 +149,8 @@ class partition_core final : private etcd::host {
 
   using figures = partition_figures;
   figures look() const;
+  // Returns the bytes and the losses under each rule of history, if they have changed since the last call.
+  const std::vector<routing::history_usage>* take_usage() { return census_.take_news() ? &census_.usage() : nullptr; }
 
   void check_invariants() const;
   std::string describe() const;
@@ -171,7 +174,7 @@ class partition_core final : private etcd::host {
   bool is_leader() const { return role_.role == raft::role_kind::leader; }
   bool may_evaluate() const { return is_in_charge() && !is_storing_ahead(); }
   bool is_busy() const { return long_.is_unfinished || long_.paused_for > proposals_.applied(); }
-  bool is_disk_tight() const { return room_.tightest != routing::disk_room::enough; }
+  bool is_disk_tight() const { return room_.majority != routing::disk_room::enough; }
   bool is_own(const raft::log_entry& entry) const { return is_leader() && entry.term == role_.term; }
   request_memory::elsewhere held_elsewhere() const { return {proposals_.bytes(), participant_.waiting_requests(), participant_.waiting_bytes()}; }
   std::size_t pending_requests() const { return memory_.requests() + participant_.waiting_requests(); }
@@ -188,6 +191,7 @@ class partition_core final : private etcd::host {
   void evaluate_first_waiting(instant now);
   void take_slice(timestamp stamp, instant now);
   void sweep(timestamp stamp, instant now);
+  void take_sweep(const kv::sweep& due, instant now);
   void sweep_history();
   void forget(const gone_requesters& gone);
 
@@ -325,6 +329,7 @@ class partition_core final : private etcd::host {
   mode_keeper modes_;
   routing::partition_room room_;
   history_sweep history_;
+  history_census census_;
   proposal_number sweep_under_way_ = 0;  // what the last sweep found, until it is applied
   std::uint64_t versions_collected_ = 0;
   std::uint64_t follower_reads_ = 0;

@@ -30,7 +30,7 @@ struct partition_figures {
   std::size_t sessions = 0;
   std::uint64_t sessions_lost = 0;  // that ended by silence
   std::size_t waiting_claims = 0;
-  // Unix time: moments before it can't be read any more; 0: all can.
+  // Unix time: keys without a rule of history can't be read as of earlier moments any more; 0: they can.
   std::uint64_t collected_below_ms = 0;
   partition_mode mode = partition_mode::open;
   backup_times backups{};

@@ -42,7 +42,7 @@ void partition_core::evaluate_mode(const partition_request& request, instant now
   write(key, std::move(record), false);
   if (asked.forgets_history) {
     entry.batch->collected_below_ms = std::max(entry.batch->collected_below_ms, unix_ms(stamp));
-    held_.note_removing(unix_ms(stamp));
+    held_.note_removing(*entry.batch);
   }
   // Other requests that wait are evaluated again when their turn comes, and meet the new mode then. These are not.
   if (has_guest(next.mode) && !has_guest(modes_.current().mode)) {

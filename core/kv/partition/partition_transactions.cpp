@@ -142,7 +142,7 @@ etcd::host::replica_view partition_core::view() const {
           applied_index_,
           proposals_.applied(),
           modes_.current().mode,
-          room_.tightest,
+          room_.majority,
           options_.bounds.value_bytes_max,
           options_.slice_keys,
           is_busy(),
@@ -184,7 +184,9 @@ std::optional<error> partition_core::why_not_yet(timestamp moment) const {
 // is read.
 void partition_core::evaluate_as_of(partition_request request, timestamp moment, instant now) {
   if (auto early = why_not_yet(moment)) return reply_now(request.origin, std::move(*early));
-  const auto kept_from_ms = std::max(store_.collected_below_ms(), held_.removing_below_ms());
+  const auto* bucket = std::get_if<get_by_bucket_request>(&request.op);
+  const auto kept_from_ms = held_.readable_from_ms(
+      store_, bucket != nullptr ? keys_read_by(*bucket) : read_keys{range_of_key(prefix_of_keys(request.op))});
   if (unix_ms(moment) < kept_from_ms)
     return reply_now(request.origin, error{errc::invalid_argument,
                                            "the history of that moment has been collected; the oldest that can be "

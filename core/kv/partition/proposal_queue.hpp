@@ -23,6 +23,7 @@ class proposal_queue {
  public:
   bool is_empty() const { return last() == applied_; }
   bool is_open() const { return open_ != nullptr; }
+  bool has_closed() const { return !closed_.empty(); }
   proposal_number applied() const { return applied_; }
   proposal_number last() const { return applied_ + closed_.size() + (is_open() ? 1 : 0); }
   std::size_t bytes() const { return closed_bytes_ + open_bytes_; }

@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/clients/client_network.hpp"
 #include "tests/sim/cluster/clients/expiry_client.hpp"
 #include "tests/sim/cluster/clients/whole_client.hpp"
+#include "tests/sim/cluster/history_rules.hpp"
 #include "tests/sim/cluster/rescue_check.hpp"
 
 namespace kahuna::testing {
@@ -118,8 +119,10 @@ void cluster_simulation::inject_faults() {
   world_.every(options.full_interval_ms, [this] {
     const auto length = world_.draw(100, 800) * ms;
     for (auto& n : board_.nodes)
-      if (world_.dice.chance(2, 3)) n->fill_disk(length);
+      if (world_.options.fills_one_disk ? n == board_.nodes.front() : world_.dice.chance(2, 3)) n->fill_disk(length);
   });
+  if (options.rule_interval_ms != 0) world_.history_rules = draw_history_rules(world_.dice);
+  world_.every(options.rule_interval_ms, [this] { world_.history_rules = draw_history_rules(world_.dice); });
   world_.every(options.slow_interval_ms, [this] {
     const auto from = static_cast<int>(world_.dice.below(board_.nodes.size()));
     const auto to = static_cast<int>(world_.dice.below(board_.nodes.size()));

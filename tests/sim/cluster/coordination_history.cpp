@@ -15,6 +15,7 @@
 #include "core/kv/mvcc/mode_record.hpp"
 #include "core/routing/hash_slices.hpp"
 #include "messages/codec/portable_archive.hpp"
+#include "tests/sim/cluster/history_rules.hpp"
 
 namespace kahuna::testing {
 
@@ -73,6 +74,7 @@ coordination_history::coordination_history(const cluster_options& options, coord
       first_number_(first != nullptr ? partitions_ : 0) {
   // New replicas may copy their state from one without a list of changes.
   if (options.has_members()) watches.allow_short_lists();
+  if (options.rule_interval_ms != 0) removals.protect(std::string(protected_prefix));
 }
 
 void coordination_history::take_proposed(partition_id partition, const raft::log_entry& entry, node_id by, std::int64_t now) {
@@ -92,6 +94,11 @@ void coordination_history::take_committed(partition_id partition, const raft::lo
 
 void coordination_history::take_batch(partition_id partition, const kv::write_batch& batch, const proposal& proposed,
                                       std::int64_t now) {
+  removals.take_batch(partition, batch);
+  if (batch.collected_below_ms != 0) watches.take_collected(partition, batch.collected_below_ms);
+  for (const auto& scope : batch.scopes) watches.take_collected(partition, scope.collected_below_ms);
+  // The tombstones of the sweep stand for expiries, which the checkers know of.
+  if (!batch.scopes.empty() || (batch.collected_below_ms != 0 && !batch.removals.empty() && !has_standby_)) return;
   if (has_backups_) backups.take_written(batch);
   session_entry about_sessions{partition, proposed.by, proposed.at, now, {}, {}};
   for (const auto& written : batch.mutations) {
@@ -110,7 +117,6 @@ void coordination_history::take_batch(partition_id partition, const kv::write_ba
     std::from_chars(text.data(), text.data() + text.size(), token);
     claims.take_fenced_write(written.key.substr(1), timestamp{token});
   }
-  if (batch.collected_below_ms != 0) watches.take_collected(partition, batch.collected_below_ms);
   if (batch.sessions)
     for (const auto& part : batch.sessions->parts) {
       const bool is_alive = part.ended == timestamp{};
@@ -229,7 +235,8 @@ std::string coordination_history::check(const copy_checker::left_keys& kept) {
   if (has_standby_) return claims.check();
   for (const auto& [origin, asked] : asked_ephemeral_) copies.take_unsure(asked.of, key_of_write(asked.op), asked.stamp);
   copies.take_left_keys(kept);
-  auto wrong = watches.check();
+  auto wrong = removals.check();
+  if (wrong.empty()) wrong = watches.check();
   if (wrong.empty()) wrong = copies.check();
   if (wrong.empty()) wrong = sessions.check(true);
   if (wrong.empty()) wrong = backups.check();

@@ -20,6 +20,7 @@
 #include "core/raft/raft_types.hpp"
 #include "tests/checkers/backup_checker.hpp"
 #include "tests/checkers/copy_checker.hpp"
+#include "tests/checkers/history_checker.hpp"
 #include "tests/checkers/lock_checker.hpp"
 #include "tests/checkers/session_checker.hpp"
 #include "tests/checkers/watch_checker.hpp"
@@ -55,6 +56,7 @@ class coordination_history {
   // Returns how many partitions admit every client, by their committed entries.
   std::size_t open_partitions() const { return partitions_ - closed_.size(); }
 
+  history_checker removals;
   watch_checker watches;
   session_checker sessions;
   lock_checker& claims;

@@ -5,6 +5,7 @@
 
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/api/operation_routing.hpp"
+#include "core/routing/history_pressure.hpp"
 #include "core/routing/membership/placement.hpp"
 
 namespace kahuna::testing {
@@ -206,7 +207,25 @@ void node::tell_rooms() {
     if (!other->is_up()) away.insert(other->id());
   }
   const auto& placements = known_map()->placements;
-  for (auto* r : replicas()) r->take_room(routing::room_of(placements.at(r->id().value), rooms, away), !is_disk_full_);
+  // Where history may be collected at all, that of every rule is needed to help.
+  routing::disk_shortage shortage{.helpful_bytes = board_.w.history_rules.rules.size() + 1, .is_nearly_full = true};
+  if (board_.w.options.revisions_max != 0) shortage.history.push_back({.disk_bytes = 1});
+  for (const auto& rule : board_.w.history_rules.rules) shortage.history.push_back({.prefix = rule.prefix, .disk_bytes = 1});
+  std::map<node_id, routing::disk_shortage> shortages;
+  for (const auto& [node, room] : rooms)
+    if (room != routing::disk_room::enough) shortages[node] = shortage;
+  const auto is_half_short = [&](const std::vector<node_id>& voters) {
+    return !voters.empty() && 2 * std::ranges::count_if(voters, [&](node_id node) { return shortages.contains(node); }) >= std::ssize(voters);
+  };
+  for (auto* r : replicas()) {
+    const auto& held = placements.at(r->id().value);
+    auto room = routing::room_of(held, rooms, away);
+    routing::press_history(room, held, shortages, board_.w.history_rules);
+    // A log tells all partitions that it carries.
+    if (is_half_short(held.voters) || is_half_short(held.target))
+      for (std::uint32_t partition = 0; partition < placements.size(); ++partition) board_.coordination.removals.take_short_disks(partition_id{partition});
+    r->take_room(room, !is_disk_full_);
+  }
 }
 
 void node::tick() {

@@ -159,6 +159,8 @@ class option_drawer {
     if (o_.revisions_max == 0) return;
     // Nothing is collected sooner than 15 s after it was superseded.
     o_.faults_ms = 22'000;
+    o_.rule_interval_ms = choose_.sometimes("rules", {2, 3}, 500, 3'000);
+    o_.fills_one_disk = choose_.has("one_full_disk", 1, 3);
     // The other runs see what is collected without readers.
     if (o_.revisions_max > 1 && o_.full_interval_ms == 0) o_.moment_readers = 2;
   }
@@ -190,7 +192,7 @@ class option_drawer {
     o_.count_clients = choose_.number("counts", 1, 3);
     o_.faults_ms = 10'000;
     o_.register_clients = o_.expiry_clients = o_.watch_clients = o_.session_clients = o_.lock_programs = o_.ephemeral_programs = 0;
-    o_.revisions_max = o_.moment_readers = o_.mode_clients = o_.backup_clients = o_.etcd_writers = 0;
+    o_.rule_interval_ms = o_.revisions_max = o_.moment_readers = o_.mode_clients = o_.backup_clients = o_.etcd_writers = 0;
     o_.has_redis = o_.verifies = o_.ends_in_outage = o_.follows_plan = false;
   }
 
@@ -259,7 +261,7 @@ std::string cluster_options::describe() const {
     out << "; strikes after moves " << move_strike_percent << "% lagging disks " << lag_interval_ms << " log kept " << log_bytes_max
         << " bytes, nodes disagree on logs " << disagrees_on_logs << " members only replaced " << only_replaces;
   if (has_coordination())
-    out << "; watches " << watch_clients << " sessions " << session_clients << " claims " << claim_clients << " counts " << count_clients << " programs that watch locks " << lock_programs << " and ephemeral keys " << ephemeral_programs << " revisions kept " << revisions_max << " readers of a moment " << moment_readers << " operators of modes " << mode_clients << " backups " << backup_clients << " faults for "
+    out << "; watches " << watch_clients << " sessions " << session_clients << " claims " << claim_clients << " counts " << count_clients << " programs that watch locks " << lock_programs << " and ephemeral keys " << ephemeral_programs << " revisions kept " << revisions_max << " rules " << rule_interval_ms << (fills_one_disk ? " one full disk" : "") << " readers of a moment " << moment_readers << " operators of modes " << mode_clients << " backups " << backup_clients << " faults for "
         << faults_ms << " ms";
   if (etcd_writers != 0)
     out << "; etcd's clients: " << etcd_writers << " write, " << etcd_lease_holders << " hold leases, " << etcd_watchers << " watch";

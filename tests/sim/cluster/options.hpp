@@ -73,6 +73,8 @@ struct cluster_options {
   int count_clients = 0;          // add to counters
   int lock_programs = 0;          // watch who holds a lock
   int ephemeral_programs = 0;     // watch ephemeral keys; for each there is one who writes some
+  int rule_interval_ms = 0;       // the rules of history change about so often
+  bool fills_one_disk = false;    // only the first node's disk gets full
   int revisions_max = 0;          // that are kept of a key; 0: all
   int moment_readers = 0;         // read as of a moment for a long time
   int mode_clients = 0;           // make partitions read-only for a while

@@ -471,7 +471,7 @@ void replica::tick() {
     honour(driver_->go_on_storing(host_.steady_now()));
     moves_->tick(host_.steady_now());
     deliver_moves();
-    const kv::sweep due{host_.stamp()};
+    const kv::sweep due{host_.stamp(), world_.history_rules};
     for (const auto carried : driver_->partitions()) driver_->find(carried)->step(due, host_.steady_now());
     if (world_.options.verifies)
       for (const auto carried : driver_->partitions()) host_.watch().verified(carried, driver_->find(carried)->look().digest, host_.id());

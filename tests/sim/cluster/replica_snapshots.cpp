@@ -122,6 +122,7 @@ std::uint64_t replica::state_digest() {
   for (const auto& part : sessions->parts) put(messages::encode(part));
   for (const auto& hold : sessions->holds) put(messages::encode(hold));
   put(std::to_string(store_->applied_stamp().value) + ' ' + std::to_string(store_->collected_below_ms()));
+  for (const auto& scope : store_->scopes()) put(scope.prefix + ' ' + std::to_string(scope.collected_below_ms));
   return hash;
 }
 

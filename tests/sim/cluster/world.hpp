@@ -9,6 +9,7 @@
 
 #include "core/base/prng.hpp"
 #include "core/routing/hash_slices.hpp"
+#include "core/routing/history_setting.hpp"
 #include "tests/sim/cluster/event_trace.hpp"
 #include "tests/sim/cluster/options.hpp"
 
@@ -29,6 +30,7 @@ class world {
   prng dice;
   bool is_faulty = true;
   bool follows_plan = options.follows_plan;  // for leaders and logs
+  routing::history_setting history_rules;
   event_trace* trace = nullptr;  // gets every event, if it is set
 
   // Microseconds since the beginning.

@@ -29,6 +29,15 @@ result<key_change> change_of_lock(std::string_view name, const std::optional<ver
   return change;
 }
 
+std::vector<read_keys> keys_watched_by(const changes_request& range) {
+  if (range.kind == watched_kind::bucket) return {{range_of_prefix(range.name + '/'), range.name.size() + 1}};
+  if (range.kind != watched_kind::prefix)
+    return {{range_of_key(range.kind == watched_kind::lock ? lock_key(range.name) : range.name)}};
+  std::vector<read_keys> parts;
+  for (auto& part : without(range_of_prefix(range.name), range.except)) parts.push_back({std::move(part)});
+  return parts;
+}
+
 // Collects a range's changes by stamp, while they fit.
 class changes_builder {
  public:
@@ -49,6 +58,7 @@ class changes_builder {
     ++examined_;
     if (row.what == change_row::kind::extended && !request_.with_extensions) return true;
     if (!is_watched(request_, row.key)) return true;
+    if (std::ranges::any_of(request_.except, [&](const key_range& range) { return range.contains(row.key); })) return true;
     auto change = judge(row);
     if (!change) {
       damage_ = change.error();
@@ -251,8 +261,11 @@ bool is_of_former_cluster(const partition_store& store, timestamp position, time
 }
 
 // A view at this moment is complete, and so are the changes after it.
-timestamp changes_kept_after(const partition_store& store) {
+timestamp changes_kept_after(const partition_store& store, const changes_request& range) {
   auto collected_below_ms = store.collected_below_ms();
+  if (!store.scopes().empty())
+    for (const auto& keys : keys_watched_by(range))
+      collected_below_ms = std::max(collected_below_ms, complete_from_ms(store.scopes(), keys));
   if (KAHUNA_PLANTED("watch.collected_off_by_one")) collected_below_ms -= std::min<std::uint64_t>(collected_below_ms, 1'000);
   return std::max(store.changes_since(), timestamp_at(collected_below_ms));
 }
@@ -298,7 +311,7 @@ result<changes_response> evaluate(const changes_request& request, const partitio
                                   const changes_limits& limits) {
   changes_response nothing;
   nothing.upto = std::max(after, upto);
-  if (const auto kept_after = changes_kept_after(store); after < kept_after) {
+  if (const auto kept_after = changes_kept_after(store, request); after < kept_after) {
     KAHUNA_SOMETIMES("watch.history_collected");
     nothing.oldest = kept_after;
     return nothing;

@@ -36,8 +36,8 @@ bool is_watched(const changes_request& range, std::string_view key);
 // `now`: by the partition's clock.
 bool is_of_former_cluster(const partition_store& store, timestamp position, timestamp now);
 
-// All changes after this stamp are kept.
-timestamp changes_kept_after(const partition_store& store);
+// All changes of the range after this stamp are kept.
+timestamp changes_kept_after(const partition_store& store, const changes_request& range);
 
 // Returns the changes with after < stamp <= upto. No new change of the range may get a stamp up to `upto`. Ignores the
 // request's times. Error: data_corrupted.

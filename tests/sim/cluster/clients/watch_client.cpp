@@ -69,7 +69,9 @@ void watch_client::begin_work() {
 
 void watch_client::write() {
   auto& w = board_.w;
-  const auto number = std::to_string(w.dice.below(3));
+  // Keys that are written only at first grow old enough to be forgotten.
+  const bool is_early = w.options.rule_interval_ms != 0 && w.now() < 4'000'000;
+  const auto number = std::to_string(w.dice.below(is_early ? 6 : 3));
   const auto key = (w.dice.chance(1, 4) ? "w/lower/k" : "w/k") + number;
   const auto length_ms = w.draw(1, 1'500);
   const auto kind = w.dice.below(10);

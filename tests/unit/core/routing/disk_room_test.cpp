@@ -71,8 +71,8 @@ CAF_TEST(a disk is not out for space that a merge will return) {
 CAF_TEST(a partition takes data as long as a majority has room) {
   const placement held{{n1, n2, n3}, {}};
   CAF_CHECK((room_of(held, {}) == partition_room{true, disk_room::enough}));
-  CAF_CHECK((room_of(held, {{n1, disk_room::full}}) == partition_room{true, disk_room::full}));
-  CAF_CHECK((room_of(held, {{n1, disk_room::full}, {n2, disk_room::out}}) == partition_room{false, disk_room::out}));
+  CAF_CHECK((room_of(held, {{n1, disk_room::full}}) == partition_room{true, disk_room::enough}));
+  CAF_CHECK((room_of(held, {{n1, disk_room::full}, {n2, disk_room::out}}) == partition_room{false, disk_room::full}));
   CAF_CHECK((room_of(held, {{n1, disk_room::tight}, {n2, disk_room::tight}, {n4, disk_room::full}}) ==
              partition_room{true, disk_room::tight}));
   // Nodes that are away commit nothing, but this matters only with a full disk.

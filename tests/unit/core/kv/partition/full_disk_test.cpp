@@ -136,6 +136,9 @@ CAF_TEST(on a nearly full disk the oldest history is deleted first) {
   CAF_CHECK_EQUAL(left(), "a11 a10 a9 a8 a7 a6 a5 a4 a3 a2 a1 a0 ");
   step(routing::partition_room{true, disk_room::tight});
   pass(5'000);
+  CAF_CHECK_EQUAL(left(), "a11 a10 a9 a8 a7 a6 a5 a4 a3 a2 a1 a0 ");
+  step(routing::partition_room{true, disk_room::tight, {""}});
+  pass(5'000);
   // Half by age; the rest waits to see whether that suffices.
   const auto after_first = left();
   CAF_CHECK(after_first.size() < 36 && after_first.starts_with("a11 a10 a9 a8 a7 "));
@@ -146,32 +149,32 @@ CAF_TEST(on a nearly full disk the oldest history is deleted first) {
   CAF_CHECK_EQUAL(answer(ask(get("a"))), "11 r11");
 }
 
-CAF_TEST(on a nearly full disk the last hour of history is kept) {
+CAF_TEST(on a nearly full disk a deleted key keeps its revision for an hour) {
   done(set("a", "1"));
   done(set("a", "2"));
   done(set("b", "1"));
   done(removing("b"));
-  step(routing::partition_room{true, disk_room::tight});
+  step(routing::partition_room{true, disk_room::tight, {""}});
   pass(hour - 60'000, 10'000);
-  CAF_CHECK_EQUAL(left(), "a1 a0 b0x b0 ");
+  CAF_CHECK_EQUAL(left(), "a1 b0x ");
   pass(200'000);
   CAF_CHECK_EQUAL(left(), "a1 ");
 }
 
-CAF_TEST(on a full disk old values of deleted keys are removed at once and revisions continue) {
-  done(set("a", "1"));
-  done(set("a", "2"));
+CAF_TEST(on a full disk the values of deleted and expired keys are removed at once and revisions continue) {
+  done(expiring("a", "1", 100));
   for (int i = 0; i < 3; ++i) done(set("b", "1"));
-  step(routing::partition_room{false, disk_room::full});
+  step(routing::partition_room{false, disk_room::full, {""}, true});
   done(removing("b"));
   pass(10'000);
-  CAF_CHECK_EQUAL(left(), "a1 a0 b2x b2 b1 b0 ");
+  CAF_CHECK_EQUAL(left(), "a0 b2x b2 b1 b0 ");
   pass(10'000);
-  CAF_CHECK_EQUAL(left(), "a1 a0 b2x ");
+  CAF_CHECK_EQUAL(left(), "a0x b2x ");
   step(routing::partition_room{true, disk_room::enough});
+  CAF_CHECK_EQUAL(done(set("a", "2")), "set r1");
   CAF_CHECK_EQUAL(done(set("b", "2")), "set r3");
   pass(2 * hour, 60'000);
-  CAF_CHECK_EQUAL(left(), "a1 a0 b3 b2x ");
+  CAF_CHECK_EQUAL(left(), "a1 a0x b3 b2x ");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -767,6 +767,28 @@ CAF_TEST(what the cluster keeps of history counts before the own options) {
   CAF_CHECK_EQUAL(first_kept_by({0, 1}), 9);
 }
 
+CAF_TEST(a short rule refuses only reads of its own keys) {
+  lead(1);
+  commit();
+  for (const auto* key : {"config/k", "session/k"}) ask(set(key, "old"));
+  commit();
+  const auto moment = core->last_stamp();
+  for (const auto* key : {"config/k", "session/k"}) ask(set(key, "new"));
+  commit();
+  step(kv::sweep{timestamp_at(wall += 1'000'000), {.rules = {{"session/", 0, 60'000}}}});
+  CAF_REQUIRE_EQUAL(uncommitted.size(), 1u);
+  const auto is_listed = [&](std::string prefix, std::string before = "") {
+    const auto asked = ask(scan_by_prefix_request{.prefix = std::move(prefix), .view = {moment, unix_ms(moment)}, .before = std::move(before)});
+    return std::holds_alternative<list_response>(replies.at(asked));
+  };
+  for (int applied = 0; applied < 2; ++applied) {
+    CAF_CHECK_EQUAL(answer(ask(get_request{.key = "session/k", .as_of = moment})), "invalid_argument");
+    CAF_CHECK_EQUAL(answer(ask(get_request{.key = "config/k", .as_of = moment})), "old r0");
+    CAF_CHECK(is_listed("config/") && is_listed("", "session/") && !is_listed("") && !is_listed("session/"));
+    commit();
+  }
+}
+
 CAF_TEST(what is on its way out is not found again) {
   partition_options keeps_one;
   keeps_one.history.revisions_max = 1;

@@ -1,0 +1,150 @@
+#include "core/kv/mvcc/history_census.hpp"
+
+#include <algorithm>
+
+#include "core/routing/partition_map.hpp"
+
+namespace kahuna::kv {
+
+namespace {
+
+constexpr std::size_t census_step_records = 2'000;
+constexpr std::size_t sample_records = 1'000;
+constexpr std::size_t sample_bytes = 256 << 10;
+// Reading so many bytes counts as one more record.
+constexpr std::size_t bytes_of_a_record = 512;
+// A version has about so many bytes in the store beside its key and value.
+constexpr std::size_t version_overhead_bytes = 56;
+
+constexpr std::uint64_t census_rest_ms_min = 2'000;
+constexpr std::uint64_t rest_us_for_a_record = 10'000;
+constexpr std::uint64_t urgent_rest_us_for_a_record = 250;
+
+}  // namespace
+
+bool history_census::has_rules(const std::vector<routing::history_rule>& rules) const {
+  return rules_.size() == rules.size() + 1 && std::equal(rules.begin(), rules.end(), rules_.begin() + 1,
+                                                         [](const auto& a, const auto& b) { return a.prefix == b.prefix; });
+}
+
+void history_census::begin() {
+  parts_.clear();
+  counted_.clear();
+  const std::vector own_keys{range_of_prefix(std::string(routing::reserved_prefix))};
+  for (std::size_t rule = 0; rule < rules_.size(); ++rule) {
+    counted_.push_back({.prefix = rules_[rule].prefix});
+    for (auto& range : ranges_of(rules_, rule))
+      for (auto& rest : without(std::move(range), own_keys)) parts_.push_back({.rule = rule, .range = std::move(rest)});
+  }
+  work_ = 0;
+  next_expiry_ms_ = std::numeric_limits<std::uint64_t>::max();
+  is_changed_ = false;
+}
+
+std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms,
+                                          bool is_urgent) {
+  if (!has_rules(rules)) {
+    rules_.assign(1, {});
+    for (const auto& rule : rules) rules_.push_back({.prefix = rule.prefix});
+    begin();
+  } else if (parts_.empty() && (is_changed_ || next_expiry_ms_ <= now_ms)) {
+    const auto rest_ms = work_ * (is_urgent ? urgent_rest_us_for_a_record : rest_us_for_a_record) / 1'000;
+    if (now_ms >= ended_ms_ + std::max(rest_ms, census_rest_ms_min) || now_ms < ended_ms_) begin();
+  }
+  std::size_t work = 0;
+  while (!parts_.empty() && work < census_step_records) {
+    const auto is_counted = count_live(parts_.back(), now_ms, work);
+    if (!is_counted) return is_counted.error();
+    if (!*is_counted) break;
+    if (auto damage = add_history(parts_.back(), work)) return damage;
+    parts_.pop_back();
+    if (!parts_.empty()) continue;
+    usage_ = std::move(counted_);
+    ended_ms_ = now_ms;
+    has_news_ = true;
+  }
+  work_ += work;
+  note_losses();
+  return std::nullopt;
+}
+
+result<bool> history_census::count_live(part& counted, std::uint64_t now_ms, std::size_t& work) {
+  std::string last;
+  const auto count = [&](std::string_view key, const version* newest) {
+    const auto value_bytes = newest != nullptr ? newest->value.size() : 0;
+    work += 1 + value_bytes / bytes_of_a_record;
+    if (newest != nullptr && newest->is_live(now_ms)) {
+      counted.live_bytes += key.size() + value_bytes;
+      ++counted.live_keys;
+      if (newest->expires_at_ms != 0) next_expiry_ms_ = std::min(next_expiry_ms_, newest->expires_at_ms);
+    }
+    if (work < census_step_records) return version_reader::step{};
+    last = key;
+    return version_reader::step{version_reader::walk::stop, {}};
+  };
+  const key_range rest{counted.after.empty() ? counted.range.from : counted.after + '\0', counted.range.to};
+  // A seek costs as much as several records.
+  work += 8;
+  if (auto damage =
+          store_.walk_range({.range = rest, .visible = store_.applied_stamp(), .live_at_ms = now_ms, .cut = &last}, count))
+    return *damage;
+  counted.after = std::move(last);
+  return counted.after.empty();
+}
+
+std::optional<error> history_census::add_history(const part& counted, std::size_t& work) {
+  std::uint64_t bytes = 0;
+  std::uint64_t records = 0;
+  std::optional<version_position> cut;
+  const auto sample = [&](std::string_view key, const version& read) {
+    if (!counted.range.contains(key)) return false;
+    bytes += key.size() + read.value.size();
+    if (++records < sample_records && bytes < sample_bytes) return true;
+    cut = version_position{std::string(key), read.revision, read.is_tombstone};
+    return false;
+  };
+  const version_position first{counted.range.from, std::numeric_limits<std::int64_t>::max(), true};
+  if (auto damage = store_.walk_versions(first, sample, &cut)) return damage;
+  work += records + bytes / bytes_of_a_record;
+  const bool is_whole = !cut || !counted.range.contains(cut->key);
+
+  // The bytes in the files for each stored byte. Removed versions that await a compaction would raise it above 1.
+  const auto file_bytes = static_cast<double>(store_.file_bytes_of(counted.range));
+  const auto sampled = static_cast<double>(bytes + records * version_overhead_bytes);
+  const auto in_files =
+      is_whole ? file_bytes : static_cast<double>(store_.file_bytes_of({counted.range.from, cut->key + '\x01'}));
+  const auto packing = in_files > 0 && in_files < sampled ? in_files / sampled : 1.0;
+  const auto live = static_cast<double>(counted.live_bytes + counted.live_keys * version_overhead_bytes);
+  const auto disk_bytes = std::max(file_bytes - live * packing, 0.0);
+
+  auto history_bytes = bytes - std::min(bytes, counted.live_bytes);
+  if (!is_whole && records != 0)
+    history_bytes =
+        std::max(history_bytes, static_cast<std::uint64_t>(disk_bytes / packing * static_cast<double>(bytes) / sampled));
+  auto& sum = counted_[counted.rule];
+  sum.live_bytes += counted.live_bytes;
+  sum.history_bytes += history_bytes;
+  sum.disk_bytes += static_cast<std::uint64_t>(disk_bytes);
+  return std::nullopt;
+}
+
+// The scope of a removed rule counts for the rule around it.
+void history_census::note_losses() {
+  const auto& scopes = store_.scopes();
+  const auto raise = [&](std::uint64_t& known, std::uint64_t found) {
+    has_news_ |= found > known;
+    known = std::max(known, found);
+  };
+  const auto note = [&](routing::history_usage& rule, const history_scope& scope) {
+    raise(rule.since_ms, scope.collected_below_ms);
+    raise(rule.given_up_ms, scope.given_up_ms);
+  };
+  if (usage_.empty()) return;
+  for (auto& rule : usage_) {
+    raise(rule.since_ms, store_.collected_below_ms());
+    if (!scopes.empty()) note(rule, scopes[scope_of(scopes, rule.prefix)]);
+  }
+  for (const auto& scope : scopes) note(*routing::longest_match(usage_, scope.prefix), scope);
+}
+
+}  // namespace kahuna::kv

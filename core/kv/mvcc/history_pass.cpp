@@ -1,0 +1,215 @@
+#include "core/kv/mvcc/history_pass.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/test_hooks/planted_bug.hpp"
+#include "core/base/test_hooks/sometimes.hpp"
+#include "core/kv/mvcc/key_without_history.hpp"
+
+namespace kahuna::kv {
+
+namespace {
+
+constexpr std::uint64_t never_absent = std::numeric_limits<std::uint64_t>::max();
+
+// Returns the Unix time from which a key with this newest version is absent.
+std::uint64_t absent_from_ms(const version& newest) {
+  if (newest.is_tombstone) return unix_ms(newest.created);
+  return newest.expires_at_ms == 0 ? never_absent : std::max(newest.expires_at_ms, unix_ms(newest.created));
+}
+
+// Returns the lowest revision that a limit keeps.
+std::int64_t lowest_kept(std::int64_t newest, std::uint64_t revisions_max) {
+  return static_cast<std::uint64_t>(newest) < revisions_max ? 0 : newest - static_cast<std::int64_t>(revisions_max) + 1;
+}
+
+void count_read(removed_history& out, std::string_view key, const version& read) {
+  ++out.versions;
+  out.read_bytes += key.size() + read.value.size();
+}
+
+}  // namespace
+
+std::uint64_t history_scope::* cursor_of(pass_kind kind) {
+  if (kind == pass_kind::forget) return &history_scope::forgotten_below_ms;
+  return kind == pass_kind::replace ? &history_scope::replaced_below_ms : &history_scope::counted_below_ms;
+}
+
+bool history_pass::has_span() const {
+  for (std::size_t scope = 0; scope < scopes_.size(); ++scope)
+    if (ends_ms_[scope] > scopes_[scope].*cursor_of(kind_)) return true;
+  return false;
+}
+
+// --- the keys to examine ------------------------------------------------------------------------------------------
+
+result<std::size_t> history_pass::follow_list(const partition_store& store, std::uint64_t from_ms, std::uint64_t to_ms) {
+  std::size_t rows = 0;
+  std::uint64_t last_ms = 0;
+  const auto after = from_ms == 0 ? timestamp{} : timestamp_at(from_ms) - 1;
+  const auto damage = store.walk_changes(after, timestamp_at(to_ms) - 1, [&](const change_row& row) {
+    // A cursor cannot stand within a millisecond.
+    if (unix_ms(row.stamp) != last_ms && (rows >= rows_max || tasks_.size() >= keys_max)) {
+      to_ms = unix_ms(row.stamp);
+      return false;
+    }
+    last_ms = unix_ms(row.stamp);
+    ++rows;
+    add_row(row);
+    return true;
+  });
+  if (damage) return *damage;
+  for (auto& end_ms : ends_ms_) end_ms = std::min(end_ms, to_ms);
+  return rows;
+}
+
+// Each set or deletion has replaced one version. So a key's rows name an unbroken part of its history.
+void history_pass::add_row(const change_row& row) {
+  const auto scope = scope_of(scopes_, row.key);
+  const auto& cursors = scopes_[scope];
+  const auto row_ms = unix_ms(row.stamp);
+  if (row.what == change_row::kind::extended || row_ms < cursors.*cursor_of(kind_) || row_ms >= ends_ms_[scope]) return;
+  place written{row.revision, row.what == change_row::kind::deleted};
+  bool has_replaced = row.what != change_row::kind::expires && !is_without_history(row.key);
+  if (kind_ == pass_kind::count) {
+    written.revision = lowest_kept(row.revision, cursors.revisions_max);
+    if (!has_replaced || written.is_tombstone || written.revision == 0) return;
+  } else if (written == place{0, false} || row_ms < cursors.replaced_below_ms) {
+    has_replaced = false;
+  }
+  auto& todo = tasks_[std::string(row.key)];
+  if (!has_replaced) return;
+  if (!todo.after) todo.floor = written;
+  todo.after = written;
+  todo.after_ms = row_ms;
+  if (kind_ != pass_kind::count) return;
+  // The oldest version that stays is read too, since it tells when the next one was replaced.
+  todo.after->is_tombstone = true;
+  todo.kept_from = written.revision;
+}
+
+void history_pass::walk_keys(std::vector<key_range> ranges) {
+  KAHUNA_SOMETIMES("history.keys_walked");
+  ranges_ = std::move(ranges);
+  std::ranges::reverse(ranges_);
+}
+
+std::optional<error> history_pass::add_keys(const partition_store& store, removed_history& out) {
+  std::string last;
+  const auto add = [&](std::string_view key, const version* newest) {
+    if (newest == nullptr) return version_reader::step{};
+    count_read(out, key, *newest);
+    const auto scope = scope_of(scopes_, key);
+    if (newest->revision != 0 || absent_from_ms(*newest) < ends_ms_[scope]) {
+      task todo{.after = place{newest->revision, newest->is_tombstone}, .after_ms = unix_ms(newest->created)};
+      if (kind_ == pass_kind::count) todo.kept_from = lowest_kept(newest->revision, scopes_[scope].revisions_max);
+      if (todo.kept_from != 0) tasks_.insert_or_assign(std::string(key), todo);
+    }
+    if (!out.is_full() && tasks_.size() < keys_max) return version_reader::step{};
+    last = key;
+    return version_reader::step{version_reader::walk::stop, {}};
+  };
+  if (auto damage = store.walk_range({.range = ranges_.back(), .visible = timestamp{~std::uint64_t{0}}, .cut = &last}, add))
+    return damage;
+  if (last.empty()) {
+    ranges_.pop_back();
+    return std::nullopt;
+  }
+  ranges_.back().from = last + '\0';
+  // A walk among erased records takes time without reading versions.
+  if (tasks_.empty()) out.versions = removed_history::versions_max;
+  return std::nullopt;
+}
+
+// --- the versions to remove ---------------------------------------------------------------------------------------
+
+std::optional<error> history_pass::step(const partition_store& store, const key_predicate& is_in_use, removed_history& out,
+                                        std::set<std::string>& left) {
+  out.kind = kind_;
+  while (!is_done() && !out.is_full()) {
+    if (tasks_.empty()) {
+      if (auto damage = add_keys(store, out)) return damage;
+      continue;
+    }
+    const auto first = tasks_.begin();
+    const auto is_over = run(store, first->first, first->second, is_in_use, out, left);
+    if (!is_over) return is_over.error();
+    if (*is_over) tasks_.erase(first);
+  }
+  return std::nullopt;
+}
+
+result<bool> history_pass::run(const partition_store& store, const std::string& key, task& todo, const key_predicate& is_in_use,
+                               removed_history& out, std::set<std::string>& left) const {
+  if (kind_ == pass_kind::count) return remove_older(store, key, todo, out);
+  const auto found = store.latest(key);
+  if (!found) return found.error();
+  if (!*found) return true;
+  const auto& newest = **found;
+  count_read(out, key, newest);
+  const auto scope = scope_of(scopes_, key);
+  const auto absent_ms = absent_from_ms(newest);
+  bool is_absent = absent_ms < ends_ms_[scope] || KAHUNA_PLANTED("history.live_key_forgotten");
+  if (is_absent && is_in_use(key)) {
+    left.insert(key);
+    is_absent = false;
+  }
+
+  if (is_absent && kind_ == pass_kind::forget) {
+    if (todo.absent_by != newest.modified)
+      todo = {.after = place{newest.revision, newest.is_tombstone},
+              .after_ms = unix_ms(newest.created),
+              .absent_by = newest.modified};
+  } else if (const auto revisions_max = scopes_[scope].revisions_max;
+             revisions_max != 0 && todo.after && todo.floor != place{}) {
+    // The passes that count remove what is further back.
+    const auto lowest = lowest_kept(newest.revision, revisions_max);
+    if (*todo.after <= place{lowest, false}) todo.after.reset();
+    todo.floor = std::max(todo.floor, place{lowest, true});
+  }
+  if (!is_absent) todo.absent_by = {};
+  auto is_over = remove_older(store, key, todo, out);
+  if (!is_over || !*is_over || !is_absent) return is_over;
+
+  if (kind_ == pass_kind::replace) {
+    if (newest.is_tombstone) return true;
+    KAHUNA_SOMETIMES("history.expired_value_given_up");
+    const auto stamp = std::max(timestamp_at(absent_ms), newest.created + 1);
+    out.tombstones.push_back({key, {newest.revision, true, stamp, stamp, 0, {}}});
+    out.name_bytes += key.size();
+  }
+  remove(key, newest, absent_ms, out);
+  return true;
+}
+
+result<bool> history_pass::remove_older(const partition_store& store, const std::string& key, task& todo,
+                                        removed_history& out) const {
+  if (!todo.after) return true;
+  const auto end_ms = ends_ms_[scope_of(scopes_, key)];
+  bool is_over = true;
+  const auto look_at = [&](std::string_view, const version& older) {
+    count_read(out, key, older);
+    // A row may be read again after its key was forgotten and set anew. Its revision then says nothing of these versions.
+    if (todo.absent_by == timestamp{} && unix_ms(older.created) > todo.after_ms) return false;
+    const bool is_due = older.revision < todo.kept_from && todo.after_ms < end_ms;
+    if (is_due || todo.absent_by != timestamp{}) remove(key, older, todo.after_ms, out);
+    todo.after = place{older.revision, older.is_tombstone};
+    todo.after_ms = unix_ms(older.created);
+    if (*todo.after < todo.floor && (kind_ != pass_kind::count || !older.is_tombstone)) return false;
+    is_over = !out.is_full();
+    return is_over;
+  };
+  if (auto damage = store.walk_history({key, todo.after->revision, todo.after->is_tombstone}, look_at)) return *damage;
+  return is_over;
+}
+
+void history_pass::remove(const std::string& key, const version& gone, std::uint64_t since_ms, removed_history& out) const {
+  out.removals.push_back({key, gone.revision, gone.is_tombstone});
+  out.name_bytes += key.size();
+  auto& of_scope = out.by_scope[scope_of(scopes_, key)];
+  of_scope.below_ms = std::max(of_scope.below_ms, since_ms + 1);
+  of_scope.bytes += key.size() + gone.value.size();
+}
+
+}  // namespace kahuna::kv

@@ -1,0 +1,33 @@
+// Decides which history a partition gives up for short disks. Pure.
+//
+// History goes only if at least half of the partition's disks are short, because the others keep it available otherwise. It
+// goes only if it is enough to help, and the rule that keeps the least gives way first.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "core/routing/disk_room.hpp"
+#include "core/routing/history_setting.hpp"
+
+namespace kahuna::routing {
+
+// What a node tells of a short disk.
+struct disk_shortage {
+  std::uint64_t helpful_bytes = 0;  // 0: the node runs an older release, and tells no figures
+  bool is_nearly_full = false;
+  std::vector<history_usage> history{};
+};
+
+// Freed space helps if it ends the shortage, or doubles the room that is left before the disk is full. Requires a short disk.
+disk_shortage shortage_of(std::uint64_t free_bytes, const disk_marks& marks, disk_room room);
+
+// Adds one replica's figures to those of its node. Both are by rising prefix.
+void add_usage(std::vector<history_usage>& sum, const std::vector<history_usage>& replica);
+
+// Fills in `pressed` and `is_urgent`. `shortages` has the nodes whose disks are short.
+void press_history(partition_room& room, const placement& held, const std::map<node_id, disk_shortage>& shortages,
+                   const history_setting& setting);
+
+}  // namespace kahuna::routing
