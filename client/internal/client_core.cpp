@@ -46,6 +46,15 @@ bool is_page(const kv::operation& op) {
          (changes != nullptr && changes->until != timestamp{} && changes->wait_ms == 0);
 }
 
+// Whether a later attempt may be judged otherwise than the one that got this answer. The answer to an etcd write does not tell whether
+// it changed anything, and a first attempt that changed nothing is not logged:
+//   1. the first attempt of a deletion finds no key, and its answer is delayed.
+//   2. another client puts the key, and the second attempt deletes it.
+//   3. the first answer arrives, and says that nothing was deleted.
+bool may_be_overruled(const kv::operation& op, const messages::client_reply& reply) {
+  return kv::is_refusal(reply.response) || (reply.attempt == 1 && std::holds_alternative<kv::etcd_write_request>(op));
+}
+
 // Of a write that may have been applied, once nobody judges it any more: nodes refuse a user before they look for what became of it.
 error unknown_before(const error& refusal) { return {errc::timeout, "the write may have been applied before this: " + refusal.message}; }
 
@@ -489,7 +498,7 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
   }
   if (failure == nullptr) {
     // A later attempt may be judged otherwise than this one was: its answer is the one that holds.
-    if (kv::is_refusal(reply.response) && !is_current) return;
+    if (!is_current && may_be_overruled(request.op, reply)) return;
     return answer(reply.sequence, std::move(reply.response));
   }
   if (is_current && request.is_at_follower && (failure->code == errc::not_leader || failure->code == errc::data_corrupted)) {

@@ -43,7 +43,7 @@ struct client_core_fixture {
 
   messages::welcome welcome_of(std::uint32_t node) {
     messages::welcome said;
-    said.version = 1;
+    said.version = level;
     said.node = node_id{node};
     said.incarnation = node;
     said.now = timestamp_at(1'700'000'000'000);
@@ -119,6 +119,7 @@ struct client_core_fixture {
   static error fails(errc code) { return {code, "because"}; }
 
   routing::partition_map map;
+  format_level level = 1;  // of the nodes
   instant now{std::chrono::seconds(1000)};
   std::unique_ptr<client::client_core> core;
   std::vector<std::pair<client::node_slot, std::string>> dialed;

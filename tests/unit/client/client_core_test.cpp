@@ -328,6 +328,21 @@ CAF_TEST(of a refused write only the last attempt counts) {
   CAF_CHECK_EQUAL(answer(t), "answered");
 }
 
+// Found by simulation: the client said that nothing was deleted, and its second attempt deleted a key.
+CAF_TEST(a late answer to the first attempt of an etcd write is ignored and that of a retry counts) {
+  level = format_level_max;
+  open_all();
+  const auto t = submit(kv::etcd_write_request{kv::etcd_method::delete_range, "x"});
+  const auto sent = requests.back();
+  pass(milliseconds(2200));
+  CAF_REQUIRE_EQUAL(requests.size(), 3u);
+  reply_to(sent.slot, sent.request.sequence, 1, kv::etcd_response{.revision = 2});
+  CAF_CHECK_EQUAL(answer(t), "none");
+  reply_to(requests[1].slot, sent.request.sequence, 2, kv::etcd_response{.revision = 9});
+  CAF_REQUIRE_EQUAL(answer(t), "answered");
+  CAF_CHECK_EQUAL(std::get<kv::etcd_response>(answers.at(t)).revision, 9);
+}
+
 CAF_TEST(errors that mean something are answers) {
   open_all();
   for (const auto code : {errc::invalid_argument, errc::data_corrupted, errc::overloaded, errc::permission_denied, errc::internal}) {
