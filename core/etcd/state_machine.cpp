@@ -546,15 +546,15 @@ bool state_machine::answer_events(std::uint64_t origin, const kv::etcd_watch_req
   return true;
 }
 
-void state_machine::continue_after_applied() {
+void state_machine::continue_after_applied(instant now) {
   if (sweep_under_way_ != 0 && sweep_under_way_ <= host_.view().applied_proposals) {
     sweep_under_way_ = 0;
     sweep_history(unix_ms(host_.next_stamp({})));
   }
-  answer_due();
+  answer_due(now);
 }
 
-void state_machine::answer_due() {
+void state_machine::answer_due(instant now) {
   if (watches_.size() == 0) return;
   for (const auto& [origin, first] : watches_.take_due()) {
     auto waiting = watches_.take(origin);
@@ -564,10 +564,8 @@ void state_machine::answer_due() {
     waiting->from = applied_revision_ + 1;
     watches_.add(std::move(*waiting));
   }
-  for (const auto origin : watches_.satisfied_by(applied_revision_)) {
-    watches_.take(origin);
-    host_.reply_now(origin, response({}, applied_revision_));
-  }
+  for (const auto origin : watches_.satisfied_by(applied_revision_))
+    tell_progress(host_, origin, watches_.take(origin)->asked, response({}, applied_revision_), now);
 }
 
 void state_machine::end_waits(instant now) {
@@ -591,7 +589,7 @@ void state_machine::refuse_watches(const error& why) {
 
 void state_machine::sweep(std::uint64_t now_ms, instant now) {
   // Sends events first that were applied during a handover: a wait that ends says that there were none.
-  answer_due();
+  answer_due(now);
   events_.forget();
   end_waits(now);
   end_silent_leases(now);

@@ -62,7 +62,7 @@ class state_machine {
   void finish_batch(kv::write_batch& batch);
   void take_applied(kv::proposal_number proposal);
   // Answers the watches that the applied entries concern, and takes the next step of a sweep.
-  void continue_after_applied();
+  void continue_after_applied(instant now);
   // Compacts history older than this; 0: never.
   void limit_history(std::uint64_t age_ms_max) { history_age_ms_max_ = age_ms_max; }
   // Ends leases and waits, and removes compacted versions; to be called a few times a second.
@@ -220,7 +220,7 @@ class state_machine {
   void move_floor(std::uint64_t now_ms);
   void sweep_history(std::uint64_t now_ms);
 
-  void answer_due();
+  void answer_due(instant now);
   void end_waits(instant now);
 
   host& host_;

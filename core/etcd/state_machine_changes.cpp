@@ -110,6 +110,8 @@ bool state_machine::answer_changes(const waiting_watches::wait& asked, std::int6
     if (!kv::is_watched(*asked.changes, event.kv->key)) continue;
     const auto stamp = stamps.of(event.kv->mod_revision);
     if (!stamp) return refuse(stamp.error());
+    // The position may be ahead of this replica, for example if it has come from a newer leader.
+    if (*stamp <= asked.changes->after) continue;
     if (!of_revision.empty() && of_revision.back().modified != *stamp) finish_revision();
     of_revision.push_back(change_of(event, *stamp));
   }
@@ -119,7 +121,7 @@ bool state_machine::answer_changes(const waiting_watches::wait& asked, std::int6
   told.has_more = page->is_cut;
   const auto upto = page->is_cut ? stamps.of(page->upto) : store_.applied_stamp();
   if (!upto) return refuse(upto.error());
-  told.upto = *upto;
+  told.upto = std::max(*upto, asked.changes->after);
   host_.reply_now(asked.origin, std::move(told));
   return true;
 }

@@ -104,7 +104,7 @@ void partition_core::resume(instant now) {
   wake(now);
   if (!is_serving()) return;
   feed_.answer_due(now);
-  etcd_->continue_after_applied();
+  etcd_->continue_after_applied(now);
   if (long_.is_sweep_missed) sweep(clock_.last(), now);
 }
 

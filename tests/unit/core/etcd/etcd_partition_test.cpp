@@ -321,6 +321,30 @@ CAF_TEST(a watch from a future revision is told the present one) {
   CAF_CHECK_EQUAL(revision(ask(watch(1000, 0))), 2);
 }
 
+// Found by simulation: a deposed leader told a watch of a revision before the one that its successor had told.
+CAF_TEST(a watch that is ahead is told the present revision only by a confirmed leader) {
+  follow(2);
+  lead(3, false);
+  commit();
+  const auto ahead = [&](std::uint64_t number, std::uint32_t wait_ms, std::int64_t until = 0) {
+    auto asked = watch(5, wait_ms);
+    asked.watch = number;
+    asked.until = until;
+    return ask(asked);
+  };
+  const auto at_once = ahead(1, 0);
+  const auto replaced = ahead(2, 10'000);
+  const auto timed_out = ahead(2, 100);
+  const auto satisfied = ahead(3, 10'000, 2);
+  done(put("Z", "1"));
+  pass(milliseconds(400));
+  CAF_CHECK_EQUAL(revision(ask(watch(3, 0))), 2);
+  for (const auto asked : {at_once, replaced, timed_out, satisfied}) CAF_CHECK_EQUAL(said(asked), "none");
+  follow(4);
+  for (const auto asked : {at_once, replaced, timed_out, satisfied})
+    CAF_CHECK(is_answered(asked) && std::holds_alternative<error>(replies.at(asked)));
+}
+
 CAF_TEST(a large revision is told in pages that have all previous values) {
   const std::string value(400'000, 'v');
   for (char key = 'b'; key < 'j'; ++key) done(put(std::string(1, key), value));
@@ -721,6 +745,21 @@ CAF_TEST(a watch by time continues between two revisions of an entry) {
     seen += std::to_string(std::get<changes_response>(replies.at(ask(asked))).changes.size());
   }
   CAF_CHECK_EQUAL(seen, "210");
+}
+
+CAF_TEST(a watch by time is not told a change before its position that is applied later) {
+  done(put("j", "1"));
+  ask(put("k", "before"));
+  const auto position = timestamp_at(wall + 100);
+  const auto waiting = ask(changes_request{.name = "k", .space = durability::etcd, .after = position, .wait_ms = 10'000});
+  commit();
+  CAF_CHECK(!is_answered(waiting));
+  pass(milliseconds(200));
+  done(put("k", "after"));
+  const auto& told = std::get<changes_response>(replies.at(waiting));
+  CAF_REQUIRE_EQUAL(told.changes.size(), 1U);
+  CAF_CHECK_EQUAL(told.changes.front().value.view(), "after");
+  CAF_CHECK(told.upto > position);
 }
 
 // One client that repeats what is not answered, leaders that change at any time, and a model that does everything once.
