@@ -3,6 +3,7 @@
 
 #include "caf/test/unit_test.hpp"
 
+#include "core/base/refusals.hpp"
 #include "core/kv/mvcc/mode_record.hpp"
 
 using namespace kahuna;
@@ -21,7 +22,8 @@ class two_clusters final : public move_means {
   mode_channel modes(move_side side) override {
     mode_channel channel;
     channel.partitions = 1;
-    channel.send = [&record = side == move_side::first ? first : standby](const kv::mode_request& asked) {
+    channel.send = [this, &record = side == move_side::first ? first : standby](const kv::mode_request& asked) {
+      has_closed_ = has_closed_ || asked.mode == kv::partition_mode::closed;
       record = kv::changed_by(record, asked, 1, {});
       std::promise<kv::operation_response> answer;
       answer.set_value(kv::mode_response{.mode = record.mode, .backups = record.backups, .standby = record.standby});
@@ -36,7 +38,12 @@ class two_clusters final : public move_means {
     seen.move = move_;
     return seen;
   }
-  timestamp read_clock(move_side) override { return timestamp_at(++clock_ms_); }
+  timestamp read_clock(move_side side) override {
+    // A closed partition answers only the client that has closed it.
+    if (side == move_side::first && first.mode == kv::partition_mode::closed && !has_closed_)
+      throw move_failure{closed_for_move().message};
+    return timestamp_at(++clock_ms_);
+  }
   result<client::cluster_overview> change_move(const routing::change_move& step) override {
     move_ = step.to;
     return inspect(move_side::first);
@@ -57,6 +64,7 @@ class two_clusters final : public move_means {
   routing::planned_move move_;
   instant now_{};
   std::uint64_t clock_ms_ = 1'000;
+  bool has_closed_ = false;
 };
 
 transfer_report move_within_a_minute(two_clusters& clusters) {
@@ -72,6 +80,13 @@ CAF_TEST(a session that holds nothing does not hold up the move) {
     CAF_CHECK(clusters.first.mode == kv::partition_mode::closed);
     CAF_CHECK(clusters.standby.mode == kv::partition_mode::open);
   }
+}
+
+CAF_TEST(a cluster that a failed cancellation has left closed can move) {
+  two_clusters clusters({.id = 1});
+  clusters.first.mode = kv::partition_mode::closed;
+  CAF_CHECK(move_within_a_minute(clusters).is_complete);
+  CAF_CHECK(clusters.standby.mode == kv::partition_mode::open);
 }
 
 CAF_TEST(the standby stays closed while a session has a key) {
