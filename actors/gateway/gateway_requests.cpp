@@ -7,6 +7,7 @@
 
 #include "actors/gateway/gateway_parts.hpp"
 #include "core/api/request_route.hpp"
+#include "core/base/refusals.hpp"
 #include "messages/codec/known_answers.hpp"
 #include "messages/security/client_number.hpp"
 
@@ -221,7 +222,7 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
 
   // Compared with real time: the read advances the partition's clock to its moment, which must not admit a later one.
   if (const auto moment = kv::moment_read(request.op); moment != timestamp{} && state.settings.clock->is_in_future(moment))
-    return answer(self, token, error{errc::invalid_argument, "the moment to read as of is in the future"});
+    return answer(self, token, moment_in_future());
   // Every member understands the cluster's level, so no part of the request gets lost.
   if (const auto level = state.settings.level->get(); level < format_level_max && kv::level_of(request.op) > level) {
     // A new cluster gets its level from the first leader of partition 0.

@@ -5,6 +5,7 @@
 
 #include "core/base/check.hpp"
 #include "core/api/operation_routing.hpp"
+#include "core/api/request_route.hpp"
 #include "core/api/validation.hpp"
 #include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -53,6 +54,13 @@ bool is_page(const kv::operation& op) {
 //   3. the first answer arrives, and says that nothing was deleted.
 bool may_be_overruled(const kv::operation& op, const messages::client_reply& reply) {
   return kv::is_refusal(reply.response) || (reply.attempt == 1 && std::holds_alternative<kv::etcd_write_request>(op));
+}
+
+// Whether the request names a moment, and none after `reached`.
+bool has_moment_by(const kv::operation& op, timestamp reached) {
+  const auto* changes = std::get_if<kv::changes_request>(&op);
+  const auto moment = std::max(kv::moment_read(op), changes != nullptr ? changes->after : timestamp{});
+  return moment != timestamp{} && moment <= reached;
 }
 
 // Of a write that may have been applied, once nobody judges it any more: nodes refuse a user before they look for what became of it.
@@ -499,7 +507,14 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
   if (failure == nullptr) {
     // A later attempt may be judged otherwise than this one was: its answer is the one that holds.
     if (!is_current && may_be_overruled(request.op, reply)) return;
+    // The frame has the time of the node that has forwarded the request, which may be behind.
+    if (const auto* clock = std::get_if<kv::clock_response>(&reply.response)) observed_ = std::max(observed_, clock->now);
     return answer(reply.sequence, std::move(reply.response));
+  }
+  // A moment that some node has reached is not in the future. The node that says so is behind, and will reach it too.
+  if (is_current && is_in_future(*failure) && has_moment_by(request.op, observed_)) {
+    request.last_error = clocks_differ();
+    return wait(reply.sequence, now);
   }
   if (is_current && request.is_at_follower && (failure->code == errc::not_leader || failure->code == errc::data_corrupted)) {
     replicas_.note_refusal();

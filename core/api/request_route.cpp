@@ -4,6 +4,9 @@
 #include <type_traits>
 #include <variant>
 
+#include "core/api/etcd_state.hpp"
+#include "core/base/protobuf.hpp"
+
 namespace kahuna::kv {
 
 namespace {
@@ -26,7 +29,12 @@ timestamp moment_in(const Operation& op) {
 
 }  // namespace
 
-timestamp moment_read(const operation& op) { return moment_in(op); }
+timestamp moment_read(const operation& op) {
+  const auto* etcd = std::get_if<etcd_read_request>(&op);
+  if (etcd == nullptr || etcd->method != etcd_method::state) return moment_in(op);
+  const auto wanted = protobuf::decode<etcd_state_request>(etcd->message.view());
+  return timestamp{wanted ? wanted->as_of : 0};
+}
 
 error no_way_to(partition_id partition, node_id leader) {
   const auto name = "partition " + std::to_string(partition.value);

@@ -45,6 +45,18 @@ error request_ahead() {
 
 bool is_request_ahead(const error& refusal) { return refusal == request_ahead(); }
 
+error moment_in_future() { return {errc::invalid_argument, "the moment to read as of is in the future"}; }
+
+error position_in_future() {
+  return {errc::invalid_argument, "the watch starts in the future; leave its position out to watch from now on"};
+}
+
+bool is_in_future(const error& refusal) { return refusal == moment_in_future() || refusal == position_in_future(); }
+
+error clocks_differ() {
+  return {errc::unavailable, "the times of the nodes differ by more than half a second; correct the clocks of their machines"};
+}
+
 error closed_for_move() {
   return {errc::unavailable, "this cluster is closed for a move; connect to the cluster that \"status\" names"};
 }

@@ -25,6 +25,14 @@ bool is_no_memory_left(const error& refusal);
 error request_ahead();
 bool is_request_ahead(const error& refusal);
 
+// invalid_argument: the moment of a read, or the position of a watch, is too far ahead of the node's time.
+error moment_in_future();
+error position_in_future();
+bool is_in_future(const error& refusal);
+
+// unavailable: a node's time is too far behind a moment that another node has reached.
+error clocks_differ();
+
 // unavailable: the partition is closed, because the cluster moves to its standby.
 error closed_for_move();
 bool is_closed_for_move(const error& refusal);

@@ -81,7 +81,7 @@ bool watch_feed::is_known_quiet(const changes_request& asked) const {
 
 std::optional<error> watch_feed::refuse_future(const changes_request& asked) const {
   if (unix_ms(std::max(asked.after, asked.until)) <= unix_ms(host_.last_stamp()) + position_ahead_ms_max) return std::nullopt;
-  return error{errc::invalid_argument, "the watch starts in the future; leave its position out to watch from now on"};
+  return position_in_future();
 }
 
 void watch_feed::refuse_all(const error& why) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/etcd/state_machine.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
@@ -177,7 +178,7 @@ bool partition_core::awaits_moment(const partition_request& request, timestamp m
 
 std::optional<error> partition_core::why_not_yet(timestamp moment) const {
   if (unix_ms(moment) <= unix_ms(clock_.last()) + moment_ahead_ms_max) return std::nullopt;
-  return error{errc::invalid_argument, "the moment to read as of is in the future"};
+  return moment_in_future();
 }
 
 // Waits first for an entry with a stamp at or above the moment, then for the outcome of an earlier promise that may write what

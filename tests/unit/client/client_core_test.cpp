@@ -343,6 +343,38 @@ CAF_TEST(a late answer to the first attempt of an etcd write is ignored and that
   CAF_CHECK_EQUAL(std::get<kv::etcd_response>(answers.at(t)).revision, 9);
 }
 
+// Found by simulation: every backup failed while the times of two leaders were more than half a second apart.
+CAF_TEST(a moment that a node has told is awaited at a node whose clock is behind) {
+  level = format_level_max;
+  open_all();
+  const auto reply_last = [&](kv::operation_response response) {
+    reply(requests.back().slot, requests.back().request.sequence, std::move(response));
+  };
+  const auto moment = timestamp_at(1'700'000'002'000);
+  static_cast<void>(submit(kv::read_clock_request{}));
+  reply_last(kv::clock_response{moment});
+
+  const auto read = submit(kv::exists_request{.key = "k", .as_of = moment});
+  reply_last(moment_in_future());
+  pass(milliseconds(200));
+  CAF_CHECK_EQUAL(requests.back().request.attempt, 2u);
+  reply_last(kv::exists_response{});
+  CAF_CHECK_EQUAL(answer(read), "answered");
+
+  const auto too_early = submit(kv::exists_request{.key = "k", .as_of = moment + 1});
+  reply_last(moment_in_future());
+  CAF_CHECK_EQUAL(answer(too_early), "invalid_argument");
+  const auto starts_too_late = submit(kv::changes_request{.name = "k", .after = moment + 1});
+  reply_last(position_in_future());
+  CAF_CHECK_EQUAL(answer(starts_too_late), "invalid_argument");
+
+  const auto watch = submit(kv::changes_request{.name = "k", .after = moment}, milliseconds(500));
+  reply_last(position_in_future());
+  pass(milliseconds(600));
+  CAF_REQUIRE_EQUAL(answer(watch), "unavailable");
+  CAF_CHECK(std::get<error>(answers.at(watch)).message.ends_with(clocks_differ().message));
+}
+
 CAF_TEST(errors that mean something are answers) {
   open_all();
   for (const auto code : {errc::invalid_argument, errc::data_corrupted, errc::overloaded, errc::permission_denied, errc::internal}) {

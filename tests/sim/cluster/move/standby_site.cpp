@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/base/refusals.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "tests/sim/cluster/clients/client_network.hpp"
 
@@ -85,6 +86,9 @@ void standby_site::read_reports() {
     return finish(board_);
   }
   KAHUNA_SOMETIMES("move.repeated");
+  // Wall clocks stay wrong after the faults. The operator corrects them only if the command asks for that.
+  if (!world_.is_faulty && report->summary.find(clocks_differ().message) != std::string::npos)
+    for (const auto& n : first_.nodes) n->set_wall_offset(0);
   next_command_at_ = world_.now() + world_.draw(0, 300'000);
 }
 

@@ -4,7 +4,9 @@
 #include <set>
 #include <vector>
 
+#include "core/api/etcd_state.hpp"
 #include "core/api/request_route.hpp"
+#include "core/base/protobuf.hpp"
 
 using namespace kahuna;
 using namespace kahuna::kv;
@@ -87,6 +89,9 @@ CAF_TEST(the moment that is read is found in operations and in steps of transact
   CAF_CHECK(moment_read(set_request{.key = "k", .value = "v"}) == timestamp{});
   CAF_CHECK(moment_read(changes_request{.name = "k", .until = moment}) == moment);
   CAF_CHECK(moment_read(changes_request{.name = "k", .after = moment}) == timestamp{});
+  const auto state = protobuf::encode(etcd_state_request{.key = "k", .as_of = moment.value});
+  CAF_CHECK(moment_read(etcd_read_request{.method = etcd_method::state, .message = state}) == moment);
+  CAF_CHECK(moment_read(etcd_read_request{.method = etcd_method::range, .message = state}) == timestamp{});
   transaction_request step;
   step.step = get_request{.key = "k", .as_of = moment};
   CAF_CHECK(moment_read(step) == moment);
