@@ -36,6 +36,7 @@
 
 #include "core/base/fields.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
+#include "messages/codec/growth.hpp"
 #include "messages/codec/shared_format_level.hpp"
 #include "persistence/absent_ranges.hpp"
 #include "persistence/change_list.hpp"

@@ -14,7 +14,7 @@ constexpr std::size_t sample_bytes = 256 << 10;
 // Reading so many bytes counts as one more record.
 constexpr std::size_t bytes_of_a_record = 512;
 // A version has about so many bytes in the store beside its key and value.
-constexpr std::size_t version_overhead_bytes = 56;
+constexpr std::size_t stored_overhead_bytes = 56;
 
 constexpr std::uint64_t census_rest_ms_min = 2'000;
 constexpr std::uint64_t rest_us_for_a_record = 10'000;
@@ -110,11 +110,11 @@ std::optional<error> history_census::add_history(const part& counted, std::size_
 
   // The bytes in the files for each stored byte. Removed versions that await a compaction would raise it above 1.
   const auto file_bytes = static_cast<double>(store_.file_bytes_of(counted.range));
-  const auto sampled = static_cast<double>(bytes + records * version_overhead_bytes);
+  const auto sampled = static_cast<double>(bytes + records * stored_overhead_bytes);
   const auto in_files =
       is_whole ? file_bytes : static_cast<double>(store_.file_bytes_of({counted.range.from, cut->key + '\x01'}));
   const auto packing = in_files > 0 && in_files < sampled ? in_files / sampled : 1.0;
-  const auto live = static_cast<double>(counted.live_bytes + counted.live_keys * version_overhead_bytes);
+  const auto live = static_cast<double>(counted.live_bytes + counted.live_keys * stored_overhead_bytes);
   const auto disk_bytes = std::max(file_bytes - live * packing, 0.0);
 
   auto history_bytes = bytes - std::min(bytes, counted.live_bytes);

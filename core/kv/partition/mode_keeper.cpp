@@ -101,7 +101,7 @@ void mode_keeper::on_applied(const write_batch& batch) {
 
 std::optional<error> mode_keeper::go_on_verifying() {
   if (!digested_) return std::nullopt;
-  auto damage = digested_->add_to(digest_, history_sweep::versions_per_step_max, history_sweep::bytes_per_step_max);
+  auto damage = digested_->add_to(digest_, removed_history::versions_max, removed_history::read_bytes_max);
   if (digest_.is_done) stop_verifying();
   return damage;
 }

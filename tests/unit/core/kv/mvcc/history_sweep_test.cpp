@@ -430,8 +430,8 @@ CAF_TEST(what was lost stays known when rules come and go) {
 }
 
 CAF_TEST(history from before the list goes by one walk) {
-  for (const format_level written_at : {1, 3, 4, 7}) {
-    open(written_at);
+  for (const int written_at : {1, 3, 4, 7}) {
+    open(static_cast<format_level>(written_at));
     for (int r = 0; r < 3; ++r) write("a", r, 1000 * (r + 1));
     write("b", 0, 3000, 4000);
     write("c", 0, 3000, 200'000);
@@ -453,8 +453,8 @@ CAF_TEST(history from before the list goes by one walk) {
 }
 
 CAF_TEST(history is removed while older nodes are left) {
-  for (const format_level at : {1, 7}) {
-    open(at);
+  for (const int at : {1, 7}) {
+    open(static_cast<format_level>(at));
     for (int r = 0; r < 3; ++r) write("a", r, 1000 * (r + 1));
     settle({0, 20'000}, 100'000);
     CAF_CHECK_EQUAL(left(), "a2 ");
@@ -491,7 +491,8 @@ CAF_TEST(random histories end as the rules say) {
         restart();
         sweep = std::make_unique<history_sweep>(*store, history_limits{});
       }
-      ms += phase == 8 ? hour : dice.between(10'000, 80'000);
+      const auto pause_ms = phase == 8 ? hour : dice.between(0, 80'000);
+      ms += pause_ms;
       std::string expected;
       std::vector<std::string> needed;
       for (const auto& [key, versions] : histories()) {
@@ -502,8 +503,9 @@ CAF_TEST(random histories end as the rules say) {
       sweep->limit(said);
       settle(*sweep, ms);
       const auto found = left();
-      // After a change of the rules, history from before the list may wait for the next walk.
-      if (!do_rules_change || phase == 8) CAF_REQUIRE_EQUAL(found, expected);
+      // After a change of the rules, history from before the list may wait for the next walk. A version that exceeds both limits
+      // waits for the grace of the write that has outnumbered it.
+      if ((!do_rules_change && pause_ms >= grace) || phase == 8) CAF_CHECK_EQUAL(found, expected);
       for (const auto& name : needed) CAF_REQUIRE((' ' + found).find(' ' + name) != std::string::npos);
     }
   }
