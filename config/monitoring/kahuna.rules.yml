@@ -96,7 +96,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }}: the disk of {{ $labels.instance }} gets tight, old history is collected"
+          summary: "{{ $labels.job }}: the disk of {{ $labels.instance }} gets tight, history may be given up"
           description: "Make room, or keep less history: --history-max-age"
 
       - alert: KahunaDiskHangs

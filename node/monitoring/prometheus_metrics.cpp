@@ -437,7 +437,7 @@ std::string prometheus_metrics::text(const routing::partition_map& map, const pa
         .add(static_cast<double>(reading->disk.space.free_bytes));
     family_builder(families, "kahuna_disk_reserve_bytes", "Below so many free bytes no more data is taken (disk-reserve).", MetricType::Gauge)
         .add(static_cast<double>(reading->disk.marks.reserve));
-    family_builder(families, "kahuna_disk_room", "0 enough, 1 tight: old history is collected, 2 full: no more data is taken, 3 out: the node stops.",
+    family_builder(families, "kahuna_disk_room", "0 enough, 1 tight: history may be given up, 2 full: no more data is taken, 3 out: the node stops.",
                    MetricType::Gauge)
         .add(static_cast<double>(reading->disk.room));
     family_builder(families, "kahuna_ephemeral_bytes", "Memory of all ephemeral keys of this node.", MetricType::Gauge)

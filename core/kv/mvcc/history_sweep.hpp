@@ -5,7 +5,7 @@
 //   - the key's revision has risen by `revisions_max`, or the version was superseded `age_ms_max` ago;
 //   - and, of a key that has been absent for `age_ms_max`, all of them: the key is forgotten whole, and set again it
 //     starts at r0. (Without an age limit an absent key's last versions stay, and its count of revisions.)
-// and never sooner than `grace_ms` after that change, nor while a reader may need it (history_hold.hpp).
+// and never sooner than `grace_ms` after it was superseded, nor while a reader may need it (history_hold.hpp).
 //
 // Short disks may *press* a scope (core/routing/history_pressure.hpp). Its history then gives way whatever its rule says: first the
 // older half, then half of the rest, down to `grace_ms`. Readers keep their last hour until a disk is nearly full. An absent key

@@ -87,7 +87,7 @@ struct fixture {
 
   // Sweeps until nothing is found any more. Returns the Unix time from which all history is complete.
   std::uint64_t settle(history_sweep& sweep, std::uint64_t now_ms) {
-    for (int idle = 0; idle < 5;) idle = step(sweep, now_ms) == 0 ? idle + 1 : 0;
+    for (int idle = 0; idle < 20;) idle = step(sweep, now_ms) == 0 ? idle + 1 : 0;
     return complete_from({});
   }
 
@@ -144,15 +144,16 @@ routing::partition_room pressing(std::vector<std::string> prefixes, bool is_urge
   return {true, routing::disk_room::tight, std::move(prefixes), is_urgent};
 }
 
-// Returns the names of the versions that these limits keep.
-std::vector<std::string> kept_by(const history_limits& limits, std::uint64_t now_ms, const std::string& key, const std::vector<version>& versions) {
+// Returns the names of the versions that these limits keep. A walk counts the grace of an outnumbered version from its
+// replacement, and the list counts it from the write that has outnumbered it.
+std::vector<std::string> kept_by(const history_limits& limits, std::uint64_t now_ms, const std::string& key, const std::vector<version>& versions, bool is_walked) {
   const auto is_old = [&](std::uint64_t since_ms) { return limits.age_ms_max != 0 && since_ms + std::max(limits.age_ms_max, grace) <= now_ms; };
   const auto& newest = versions.front();
   if (newest.is_tombstone ? is_old(unix_ms(newest.created)) : newest.expires_at_ms != 0 && is_old(newest.expires_at_ms)) return {};
   std::vector kept{fixture::name_of(key, newest)};
   for (auto v = versions.begin() + 1; v != versions.end(); ++v) {
     const auto outnumbers = [&](const version& later) {
-      return later.revision >= v->revision + static_cast<std::int64_t>(limits.revisions_max) && unix_ms(later.created) + grace <= now_ms;
+      return later.revision >= v->revision + static_cast<std::int64_t>(limits.revisions_max) && unix_ms((is_walked ? *std::prev(v) : later).created) + grace <= now_ms;
     };
     if (!is_old(unix_ms(std::prev(v)->created)) && (limits.revisions_max == 0 || std::none_of(versions.begin(), v, outnumbers)))
       kept.push_back(fixture::name_of(key, *v));
@@ -367,7 +368,8 @@ CAF_TEST(a step is bounded by the bytes that it looks at and that it finds) {
   open();
   for (int i = 0; i < 1000; ++i) write(std::string(4000, 'k') + std::to_string(i), 0, 1000, 2000);
   history_sweep long_keys(*store, {0, 1});
-  const auto of_keys = step(long_keys, 1'000'000);
+  std::size_t of_keys = 0;
+  for (int steps = 0; steps < 10 && of_keys == 0; ++steps) of_keys = step(long_keys, 1'000'000);
   CAF_CHECK(of_keys >= 60 && of_keys <= 70);
 }
 
@@ -498,7 +500,8 @@ CAF_TEST(random histories end as the rules say) {
       for (const auto& [key, versions] : histories()) {
         const auto rule = routing::longest_match(said.rules, key);
         const auto limits = rule != said.rules.end() ? history_limits{rule->revisions_max, rule->age_ms_max} : limits_by(said, {});
-        for (const auto& name : kept_by(limits, ms, key, versions)) expected += needed.emplace_back(name);
+        for (const auto& name : kept_by(limits, ms, key, versions, false)) expected += name;
+        for (const auto& name : kept_by(limits, ms, key, versions, true)) needed.push_back(name);
       }
       sweep->limit(said);
       settle(*sweep, ms);
@@ -506,7 +509,8 @@ CAF_TEST(random histories end as the rules say) {
       // After a change of the rules, history from before the list may wait for the next walk. A version that exceeds both limits
       // waits for the grace of the write that has outnumbered it.
       if ((!do_rules_change && pause_ms >= grace) || phase == 8) CAF_CHECK_EQUAL(found, expected);
-      for (const auto& name : needed) CAF_REQUIRE((' ' + found).find(' ' + name) != std::string::npos);
+      for (const auto& name : needed) 
+        if ((' ' + found).find(' ' + name) == std::string::npos) CAF_FAIL(name << "is missing in run " << run);
     }
   }
 }

@@ -1,0 +1,49 @@
+// Small disks take more expiring values than they can hold, because the history of the shortest rule gives way. Skipped without
+// the privilege to mount.
+#define CAF_SUITE system_short_history
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "caf/test/unit_test.hpp"
+#include "core/base/prng.hpp"
+#include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/cluster/small_disk.hpp"
+#include "tests/support/loads/register_load.hpp"
+
+using namespace kahuna;
+using namespace kahuna::testing;
+
+CAF_TEST(sessions give way before a write is refused and the configuration keeps its history) {
+  // The disks are tight below 128 MiB and full below 64 MiB. They get 200 MiB in 80 s.
+  constexpr std::size_t small_disk_bytes = 256 << 20;
+  constexpr int sessions = 4'000;
+  cluster nodes;
+  std::vector<std::unique_ptr<small_disk>> disks;
+  for (int node = 1; node <= nodes.size(); ++node)
+    if (!disks.emplace_back(small_disk::mount(nodes.data_directory(node), small_disk_bytes))) return;
+  nodes.start_all_and_wait();
+  auto user = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
+  const routing::set_history rule{{.rules = {{.prefix = "session:", .age_ms_max = 3'600'000}}}};
+  CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return user.change_members(rule).has_value(); }));
+
+  prng dice(5);
+  std::string value(52'000, '\0');
+  for (auto& byte : value) byte = static_cast<char>(dice.below(256));
+  const auto began = steady_clock::now();
+  for (int i = 0; i < sessions; ++i) {
+    if (i % 400 == 0) CAF_REQUIRE(user.set(set_of("config/limit", std::to_string(i))).has_value());
+    const auto written = user.set({.key = "session:" + std::to_string(i), .value = value, .expires_ms = 1'000});
+    if (!written) CAF_FAIL("session " << i << ": " << written.error().message);
+    while (steady_clock::now() < began + milliseconds(20) * i) pause_briefly(milliseconds(5));
+    if (i != sessions * 3 / 4) continue;
+    nodes.kill(nodes.busiest_leader());
+    nodes.start_all_and_wait();
+  }
+
+  for (std::int64_t revision = 0; revision < sessions / 400; ++revision)
+    CAF_CHECK(user.get({.key = "config/limit", .at_revision = revision})->is_found);
+  CAF_CHECK(!user.get({.key = "session:0", .at_revision = 0})->is_found);
+  for (int node = 1; node <= nodes.size(); ++node)
+    CAF_CHECK_NOT_EQUAL(nodes.log(node).find("history given up"), std::string::npos);
+}
