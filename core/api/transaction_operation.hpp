@@ -54,8 +54,8 @@ struct wanted_lock {
   KAHUNA_FIELDS(wanted_lock, space, key, lock)
 };
 
-// Reads keys that the transaction will need, and locks them if it is pessimistic. Transactions that begin with this step never
-// deadlock.
+// Reads keys that the transaction will need, and locks them in the order of their names if it is pessimistic. Transactions that
+// begin with this step therefore never deadlock.
 struct lock_step {
   std::vector<wanted_lock> locks;  // 1 to locks_max
 

@@ -393,7 +393,7 @@ bool participant::is_reservation(const txn::transaction_id& id) const {
   return known != known_transactions_.end() && known->second.is_reservation;
 }
 
-// Adds a waiter to what the holder of a lock is told. Reservations queue behind older reservations without a word.
+// Adds a waiter to what the holder of a lock is told. A reservation that queues behind an older reservation is not reported.
 void participant::note_waiter(transaction_query& what, const txn::transaction_id& holder, const txn::transaction_id& waiter,
                               wait_order order) const {
   const bool is_older = waiter < holder;
@@ -404,7 +404,7 @@ void participant::note_waiter(transaction_query& what, const txn::transaction_id
 }
 
 // Of a wait that has just begun: a circle is to be broken at once. One that is not known is a single operation, which is over in a
-// moment; one that has promised waits for nobody, unless it is a reservation.
+// moment; one that has promised waits for no lock, unless it is a reservation.
 void participant::tell(const txn::transaction_id& id, transaction_query what) {
   const auto known = known_transactions_.find(id);
   if (known != known_transactions_.end() && (known->second.is_reservation || !locks_.is_promised(id)))

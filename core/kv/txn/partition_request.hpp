@@ -29,7 +29,7 @@ struct partition_request : request_identity {
   term_id term;               // of an ephemeral write: of the leadership that it is meant for; no other takes it
   operation op;
   bool is_internal = false;  // the system's own: may touch reserved names
-  instant deadline{};        // whoever asked does not wait any longer then; instant{}: nobody has said
+  instant deadline{};        // the client does not wait any longer then; instant{}: unknown
   std::uint64_t lost_at_ms = 0;  // Unix time at which the user last lost a right: a transaction whose first step came before is aborted
   // Of a whole transaction, set by the partition.
   std::int64_t clock_lag_ms = 0;  // see paused_clock.hpp

@@ -125,7 +125,7 @@ class transaction_manager_core {
     request_identity commit_identity;  // of the client's request for a commit: under it the partition remembers the answer
 
     // Keys that the step needs and that are not there yet. All lines are asked for at the same time. A line has one request under
-    // way, for its next key, or for all of them in a batch.
+    // way, for its next key, or for a batch of its next keys that are in one partition.
     std::vector<std::deque<participant_read>> lines;
     std::size_t missing = 0;  // in all lines, with those that are being asked for
     key_name last_wanted;     // the last of them all, in their order
