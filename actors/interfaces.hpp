@@ -323,6 +323,7 @@ struct room_changed {
 struct history_measured {
   partition_id partition;
   std::vector<routing::history_usage> usage;
+  bool has_seen_shortage = false;  // they were counted after the node's disk became short
 };
 
 // link → cluster: why another node is not reached, whenever that changes.

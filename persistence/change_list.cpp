@@ -356,12 +356,17 @@ void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
   for (const auto& key : gone) unwritten_.erase(family::change, key);
 }
 
-std::optional<error> change_list::walk(timestamp after, timestamp upto,
-                                       const kv::partition_store::change_visitor& visit) const {
+std::optional<error> change_list::walk(timestamp after, timestamp upto, const kv::partition_store::change_visitor& visit,
+                                       std::string_view after_key) const {
   if (!has_begun() || after >= upto) return std::nullopt;
   const auto place_of_row = [](const kv::change_row* row) { return std::tuple(row->stamp, row->key); };
   block_reader in_blocks(*this, after);
-  row_reader alone(*this, {key_of(row_kind, after + 1), range_of_prefix(key_of(row_kind, upto)).to});
+  auto first_row = key_of(row_kind, after + 1);
+  if (!after_key.empty()) {
+    first_row.append(after_key).push_back('\x01');
+    while (in_blocks.row() != nullptr && place_of_row(in_blocks.row()) <= std::tuple(after + 1, after_key)) in_blocks.next();
+  }
+  row_reader alone(*this, {std::move(first_row), range_of_prefix(key_of(row_kind, upto)).to});
   for (;;) {
     if (in_blocks.damage()) return in_blocks.damage();
     if (alone.damage()) return alone.damage();

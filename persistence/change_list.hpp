@@ -81,7 +81,8 @@ class change_list {
   bool is_void_due() const { return to_look_at_ >= looked_at_min; }
 
   // See kv::partition_store.
-  std::optional<error> walk(timestamp after, timestamp upto, const kv::partition_store::change_visitor& visit) const;
+  std::optional<error> walk(timestamp after, timestamp upto, const kv::partition_store::change_visitor& visit,
+                            std::string_view after_key) const;
   // Requires that the list has begun. Later changes are complete, except collected ones.
   timestamp begins_after() const { return *begins_after_; }
 
@@ -116,6 +117,7 @@ class change_list {
 
   // --- change_list_erasing.cpp
   bool is_kept(timestamp stamp, std::string_view key) const;
+  std::uint64_t erased_below_ms(const kv::history_scopes& scopes, std::size_t place) const;
   void begin_erasing();
   // These go on from their keys in `erasing_`, and return false if there is more to do.
   bool erase_old_blocks();

@@ -36,10 +36,19 @@ void change_list::keep_from(std::uint64_t from_ms, const kv::history_scopes& sco
   is_erasing_due_ = true;
 }
 
+// A scope also has the keys of the former scopes within it.
+std::uint64_t change_list::erased_below_ms(const kv::history_scopes& scopes, std::size_t place) const {
+  auto below_ms = erased_[kv::scope_of(erased_, scopes[place].prefix)].unlisted_below_ms;
+  for (const auto& former : erased_)
+    if (kv::scope_of(scopes, former.prefix) == place) below_ms = std::min(below_ms, former.unlisted_below_ms);
+  return below_ms;
+}
+
 // The scope that lags most goes first.
 void change_list::begin_erasing() {
-  for (const auto& scope : kept_) {
-    const auto from_ms = erased_[kv::scope_of(erased_, scope.prefix)].unlisted_below_ms;
+  for (std::size_t place = 0; place < kept_.size(); ++place) {
+    const auto& scope = kept_[place];
+    const auto from_ms = erased_below_ms(kept_, place);
     if (scope.unlisted_below_ms >= from_ms + erased_step_ms && (!erasing_ || from_ms < erasing_->from_ms))
       erasing_ = erasing{.from_ms = from_ms, .to_ms = scope.unlisted_below_ms};
   }
@@ -110,8 +119,9 @@ bool change_list::erase_old_rows() {
 
 // The walk has also served each scope that had come as far as its beginning.
 void change_list::end_erasing() {
-  for (auto& scope : erasing_->goal) {
-    const auto before_ms = erased_[kv::scope_of(erased_, scope.prefix)].unlisted_below_ms;
+  for (std::size_t place = 0; place < erasing_->goal.size(); ++place) {
+    auto& scope = erasing_->goal[place];
+    const auto before_ms = erased_below_ms(erasing_->goal, place);
     const auto reached_ms = before_ms >= erasing_->from_ms ? std::min(scope.unlisted_below_ms, erasing_->to_ms) : 0;
     scope = {.prefix = std::move(scope.prefix), .unlisted_below_ms = std::max(before_ms, reached_ms)};
   }

@@ -114,8 +114,8 @@ class data_store final : public kv::partition_store {
   std::optional<error> walk_versions(const std::optional<kv::version_position>& from, const version_visitor& visit,
                                      std::optional<kv::version_position>* cut = nullptr) const override;
   std::optional<error> walk_history(const kv::version_position& from, const version_visitor& visit) const override;
-  std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit) const override {
-    return changes_.walk(after, upto, visit);
+  std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit, std::string_view after_key = {}) const override {
+    return changes_.walk(after, upto, visit, after_key);
   }
   timestamp changes_since() const override;
   timestamp cluster_since() const override { return timestamp_at(level_->formed_at_ms()); }

@@ -15,6 +15,8 @@ namespace {
 
 // While short disks keep taking history, the log says so this often.
 constexpr std::chrono::minutes loss_logged_every{1};
+// A short disk waits so long for all replicas to count their history again.
+constexpr std::chrono::minutes census_awaited{1};
 
 // An open node that only this machine reaches tells nothing.
 void put_security(const cluster_settings& settings, messages::node_condition& condition) {
@@ -53,6 +55,7 @@ void cluster_disk::tell_partitions() {
   for (const auto& [id, partition] : state.members->wiring().partitions) {
     const auto& held = state.members->map().placements.at(id.value);
     room_changed news{routing::room_of(held, rooms, away), takes_snapshots};
+    news.room.is_short_here = disk.room != routing::disk_room::enough;
     routing::press_history(news.room, held, shortages, state.members->map().history);
     auto& told = told_rooms_[id];
     if (told == std::pair(partition, news)) continue;
@@ -72,7 +75,7 @@ void cluster_disk::put(messages::node_condition& condition) const {
   condition.merged = merged_;
   if (disk.room == routing::disk_room::enough) return;
   const auto shortage = routing::shortage_of(disk.space.free_bytes, disk.marks, disk.room);
-  condition.helpful_bytes = shortage.helpful_bytes;
+  condition.helpful_bytes = is_sum_current_ ? shortage.helpful_bytes : routing::disk_shortage::still_counting;
   condition.is_nearly_full = shortage.is_nearly_full;
 }
 
@@ -80,8 +83,14 @@ void cluster_disk::sum_usage() {
   const auto& state = self_->state;
   std::erase_if(usage_, [&](const auto& entry) { return !state.members->wiring().partitions.contains(entry.first); });
   usage_sum_.clear();
-  for (const auto& [partition, usage] : usage_) routing::add_usage(usage_sum_, usage);
+  std::size_t current = 0;
+  for (const auto& [partition, measured] : usage_) {
+    routing::add_usage(usage_sum_, measured.usage);
+    current += measured.has_seen_shortage ? 1 : 0;
+  }
   const auto now = std::chrono::steady_clock::now();
+  if (state.settings.disk == nullptr || state.settings.disk->last().room == routing::disk_room::enough) had_room_at_ = now;
+  is_sum_current_ = current == state.members->wiring().partitions.size() || now - had_room_at_ >= census_awaited;
   for (const auto& rule : usage_sum_) {
     auto& logged = logged_losses_[rule.prefix];
     if (rule.given_up_ms <= logged.given_up_ms || now < logged.quiet_until) continue;

@@ -237,7 +237,7 @@ class cluster_disk {
   void put(messages::node_condition& condition) const;
   void compact_all_files();
   void on_compacted(const everything_compacted& report);
-  void on_measured(history_measured& news) { usage_[news.partition] = std::move(news.usage); }
+  void on_measured(history_measured& news) { usage_[news.partition] = std::move(news); }
 
  private:
   struct logged_loss {
@@ -250,8 +250,10 @@ class cluster_disk {
   const cluster_pointer self_;
   messages::merge_report merged_;
   std::map<partition_id, std::pair<partition_handle, room_changed>> told_rooms_;
-  std::map<partition_id, std::vector<routing::history_usage>> usage_;
+  std::map<partition_id, history_measured> usage_;
   std::vector<routing::history_usage> usage_sum_;
+  std::chrono::steady_clock::time_point had_room_at_ = std::chrono::steady_clock::now();
+  bool is_sum_current_ = false;                       // for a short disk
   std::map<std::string, logged_loss> logged_losses_;  // by prefix
 };
 

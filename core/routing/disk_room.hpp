@@ -78,7 +78,8 @@ struct partition_room {
   bool takes_data = true;                  // a majority has room for more
   disk_room majority = disk_room::enough;  // at least half of its disks have no more room than this
   std::vector<std::string> pressed{};      // the prefixes of the rules whose history gives way (history_pressure.hpp)
-  bool is_urgent = false;                  // a disk that this helps is nearly full
+  bool is_urgent = false;                  // half of the disks are nearly full
+  bool is_short_here = false;              // this replica's own disk
 
   friend bool operator==(const partition_room&, const partition_room&) = default;
 };

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <string>
 #include <tuple>
+
+#include "core/base/test_hooks/planted_bug.hpp"
 
 namespace kahuna::routing {
 
@@ -66,14 +69,29 @@ void add_usage(std::vector<history_usage>& sum, const std::vector<history_usage>
 void press_history(partition_room& room, const placement& held, const std::map<node_id, disk_shortage>& shortages,
                    const history_setting& setting) {
   if (room.majority == disk_room::enough) return;
-  for (const auto& [node, disk] : shortages) {
-    if (std::ranges::count(held.voters, node) + std::ranges::count(held.target, node) == 0) continue;
-    const auto prefixes = prefixes_to_press(disk, setting);
-    room.is_urgent |= disk.is_nearly_full && !prefixes.empty();
-    room.pressed.insert(room.pressed.end(), prefixes.begin(), prefixes.end());
+  std::set<std::string> pressed;
+  for (const auto* voters : {&held.voters, &held.target}) {
+    std::map<std::string, std::size_t> askers;
+    std::size_t beyond_help = 0;
+    std::size_t nearly_full = 0;
+    for (const auto node : *voters) {
+      const auto disk = shortages.find(node);
+      if (disk == shortages.end() || disk->second.helpful_bytes == disk_shortage::still_counting) continue;
+      const auto prefixes = prefixes_to_press(disk->second, setting);
+      for (const auto& prefix : prefixes) ++askers[prefix];
+      beyond_help += prefixes.empty() ? 1 : 0;
+      nearly_full += disk->second.is_nearly_full ? 1 : 0;
+    }
+    const auto is_half = [&](std::size_t disks) {
+      return 2 * disks >= voters->size() || KAHUNA_PLANTED("history.given_up_for_a_minority");
+    };
+    for (const auto& [prefix, disks] : askers) {
+      if (!is_half(disks + beyond_help)) continue;
+      pressed.insert(prefix);
+      room.is_urgent |= is_half(nearly_full);
+    }
   }
-  std::ranges::sort(room.pressed);
-  room.pressed.erase(std::unique(room.pressed.begin(), room.pressed.end()), room.pressed.end());
+  room.pressed.assign(pressed.begin(), pressed.end());
 }
 
 }  // namespace kahuna::routing

@@ -2,6 +2,7 @@
 //
 // History goes only if at least half of the partition's disks are short, because the others keep it available otherwise. It
 // goes only if it is enough to help, and the rule that keeps the least gives way first.
+// A rule stays if giving up shorter ones would leave only a minority of the disks short.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,9 @@ namespace kahuna::routing {
 
 // What a node tells of a short disk.
 struct disk_shortage {
+  // As `helpful_bytes`: the figures are from before the shortage, so nothing may be concluded from them.
+  static constexpr std::uint64_t still_counting = ~std::uint64_t{0};
+
   std::uint64_t helpful_bytes = 0;  // 0: the node runs an older release, and tells no figures
   bool is_nearly_full = false;
   std::vector<history_usage> history{};

@@ -64,7 +64,8 @@ void watch_feed::evaluate(const partition_request& request, instant now) {
 
   auto& range = waits_.add(std::move(w));
   if (asked.after == timestamp{}) return;
-  range.quiet_from = std::min(range.quiet_from, asked.after);
+  // A request that leaves out some keys has not seen their changes.
+  if (asked.except.empty()) range.quiet_from = std::min(range.quiet_from, asked.after);
   const auto reached = resolved(asked);
   if (reached >= newest()) return;
   // Changes after `reached` must not be reported yet.

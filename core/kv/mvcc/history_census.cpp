@@ -9,8 +9,9 @@ namespace kahuna::kv {
 namespace {
 
 constexpr std::size_t census_step_records = 2'000;
-constexpr std::size_t sample_records = 1'000;
-constexpr std::size_t sample_bytes = 256 << 10;
+constexpr std::size_t urgent_step_records = 8'000;
+constexpr std::size_t sample_records = 500;
+constexpr std::size_t sample_bytes = 128 << 10;
 // Reading so many bytes counts as one more record.
 constexpr std::size_t bytes_of_a_record = 512;
 // A version has about so many bytes in the store beside its key and value.
@@ -29,10 +30,9 @@ bool history_census::has_rules(const std::vector<routing::history_rule>& rules) 
 
 void history_census::begin() {
   parts_.clear();
-  counted_.clear();
+  counted_.assign(rules_.size(), {});
   const std::vector own_keys{range_of_prefix(std::string(routing::reserved_prefix))};
   for (std::size_t rule = 0; rule < rules_.size(); ++rule) {
-    counted_.push_back({.prefix = rules_[rule].prefix});
     for (auto& range : ranges_of(rules_, rule))
       for (auto& rest : without(std::move(range), own_keys)) parts_.push_back({.rule = rule, .range = std::move(rest)});
   }
@@ -42,89 +42,105 @@ void history_census::begin() {
 }
 
 std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms,
-                                          bool is_urgent) {
-  if (!has_rules(rules)) {
+                                          bool is_short) {
+  const bool has_become_short = !std::exchange(is_short_, is_short) && is_short;
+  if (!is_short) has_news_ |= std::exchange(has_seen_shortage_, false);
+  if (has_become_short || !has_rules(rules)) {
     rules_.assign(1, {});
     for (const auto& rule : rules) rules_.push_back({.prefix = rule.prefix});
     begin();
   } else if (parts_.empty() && (is_changed_ || next_expiry_ms_ <= now_ms)) {
-    const auto rest_ms = work_ * (is_urgent ? urgent_rest_us_for_a_record : rest_us_for_a_record) / 1'000;
+    const auto rest_ms = work_ * (is_short ? urgent_rest_us_for_a_record : rest_us_for_a_record) / 1'000;
     if (now_ms >= ended_ms_ + std::max(rest_ms, census_rest_ms_min) || now_ms < ended_ms_) begin();
   }
   std::size_t work = 0;
-  while (!parts_.empty() && work < census_step_records) {
-    const auto is_counted = count_live(parts_.back(), now_ms, work);
-    if (!is_counted) return is_counted.error();
-    if (!*is_counted) break;
-    if (auto damage = add_history(parts_.back(), work)) return damage;
-    parts_.pop_back();
-    if (!parts_.empty()) continue;
-    usage_ = std::move(counted_);
-    ended_ms_ = now_ms;
-    has_news_ = true;
+  while (!parts_.empty() && work < (is_short ? urgent_step_records : census_step_records)) {
+    if (auto damage = count_piece(now_ms, work)) return damage;
+    if (parts_.empty()) finish(now_ms);
   }
   work_ += work;
   note_losses();
   return std::nullopt;
 }
 
-result<bool> history_census::count_live(part& counted, std::uint64_t now_ms, std::size_t& work) {
+void history_census::finish(std::uint64_t now_ms) {
+  const auto whole = [](double bytes) { return static_cast<std::uint64_t>(std::max(bytes, 0.0)); };
+  usage_.clear();
+  for (std::size_t rule = 0; rule < rules_.size(); ++rule) {
+    const auto& sums = counted_[rule];
+    usage_.push_back({rules_[rule].prefix, sums.live_bytes, whole(sums.history_bytes), whole(sums.disk_bytes)});
+  }
+  ended_ms_ = now_ms;
+  has_seen_shortage_ = is_short_;
+  has_news_ = true;
+}
+
+std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size_t& work) {
+  auto piece = parts_.back();
+  std::uint64_t live_bytes = 0;
+  std::uint64_t live_keys = 0;
   std::string last;
+  const auto work_max = work + census_step_records;
   const auto count = [&](std::string_view key, const version* newest) {
     const auto value_bytes = newest != nullptr ? newest->value.size() : 0;
     work += 1 + value_bytes / bytes_of_a_record;
     if (newest != nullptr && newest->is_live(now_ms)) {
-      counted.live_bytes += key.size() + value_bytes;
-      ++counted.live_keys;
+      live_bytes += key.size() + value_bytes;
+      ++live_keys;
       if (newest->expires_at_ms != 0) next_expiry_ms_ = std::min(next_expiry_ms_, newest->expires_at_ms);
     }
-    if (work < census_step_records) return version_reader::step{};
+    if (work < work_max) return version_reader::step{};
     last = key;
     return version_reader::step{version_reader::walk::stop, {}};
   };
-  const key_range rest{counted.after.empty() ? counted.range.from : counted.after + '\0', counted.range.to};
-  // A seek costs as much as several records.
-  work += 8;
-  if (auto damage =
-          store_.walk_range({.range = rest, .visible = store_.applied_stamp(), .live_at_ms = now_ms, .cut = &last}, count))
-    return *damage;
-  counted.after = std::move(last);
-  return counted.after.empty();
+  const key_walk asked{.range = piece.range, .visible = store_.applied_stamp(), .live_at_ms = now_ms, .cut = &last};
+  if (auto damage = store_.walk_range(asked, count)) return damage;
+  if (last.empty()) {
+    // A seek costs as much as several records.
+    work += 8;
+    parts_.pop_back();
+  } else {
+    // The walk may have spent its time on records that it did not show.
+    work = std::max(work, work_max);
+    piece.range.to = parts_.back().range.from = last + '\x01';
+  }
+  return add_history(piece, live_bytes, live_keys, work);
 }
 
-std::optional<error> history_census::add_history(const part& counted, std::size_t& work) {
+std::optional<error> history_census::add_history(const part& piece, std::uint64_t live_bytes, std::uint64_t live_keys,
+                                                 std::size_t& work) {
   std::uint64_t bytes = 0;
   std::uint64_t records = 0;
   std::optional<version_position> cut;
   const auto sample = [&](std::string_view key, const version& read) {
-    if (!counted.range.contains(key)) return false;
+    if (!piece.range.contains(key)) return false;
     bytes += key.size() + read.value.size();
     if (++records < sample_records && bytes < sample_bytes) return true;
     cut = version_position{std::string(key), read.revision, read.is_tombstone};
     return false;
   };
-  const version_position first{counted.range.from, std::numeric_limits<std::int64_t>::max(), true};
+  const version_position first{piece.range.from, std::numeric_limits<std::int64_t>::max(), true};
   if (auto damage = store_.walk_versions(first, sample, &cut)) return damage;
   work += records + bytes / bytes_of_a_record;
-  const bool is_whole = !cut || !counted.range.contains(cut->key);
+  const bool is_whole = !cut || !piece.range.contains(cut->key);
 
   // The bytes in the files for each stored byte. Removed versions that await a compaction would raise it above 1.
-  const auto file_bytes = static_cast<double>(store_.file_bytes_of(counted.range));
+  const auto file_bytes = static_cast<double>(store_.file_bytes_of(piece.range));
   const auto sampled = static_cast<double>(bytes + records * stored_overhead_bytes);
   const auto in_files =
-      is_whole ? file_bytes : static_cast<double>(store_.file_bytes_of({counted.range.from, cut->key + '\x01'}));
+      is_whole ? file_bytes : static_cast<double>(store_.file_bytes_of({piece.range.from, cut->key + '\x01'}));
   const auto packing = in_files > 0 && in_files < sampled ? in_files / sampled : 1.0;
-  const auto live = static_cast<double>(counted.live_bytes + counted.live_keys * stored_overhead_bytes);
-  const auto disk_bytes = std::max(file_bytes - live * packing, 0.0);
+  const auto live = static_cast<double>(live_bytes + live_keys * stored_overhead_bytes);
+  // Live versions that are not in the files yet take nothing from the history of other pieces.
+  const auto disk_bytes = in_files > 0 ? file_bytes - live * packing : std::max(file_bytes - live, 0.0);
 
-  auto history_bytes = bytes - std::min(bytes, counted.live_bytes);
-  if (!is_whole && records != 0)
-    history_bytes =
-        std::max(history_bytes, static_cast<std::uint64_t>(disk_bytes / packing * static_cast<double>(bytes) / sampled));
-  auto& sum = counted_[counted.rule];
-  sum.live_bytes += counted.live_bytes;
-  sum.history_bytes += history_bytes;
-  sum.disk_bytes += static_cast<std::uint64_t>(disk_bytes);
+  auto& sums = counted_[piece.rule];
+  sums.live_bytes += live_bytes;
+  sums.disk_bytes += disk_bytes;
+  const auto seen = static_cast<double>(bytes) - static_cast<double>(live_bytes);
+  sums.history_bytes += is_whole       ? seen
+                        : records == 0 ? 0.0
+                                       : std::max(seen, disk_bytes / packing * static_cast<double>(bytes) / sampled);
   return std::nullopt;
 }
 

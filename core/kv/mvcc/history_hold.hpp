@@ -7,12 +7,17 @@
 // A new leader does not know earlier readers, so it keeps all history for `held_for`. It does not if most disks are tight: then
 // every cluster that overwrites keys quickly would pay for it, and most have no such reader.
 //
-// The memory is constant. The disk holds what is written in that time; when it is nearly full, history_sweep ignores readers.
+// A reader holds nothing in a scope that has already lost its moment. So one moment is kept for each span between the scopes'
+// beginnings.
+//
+// The memory does not grow with the readers. The disk holds what is written in that time; when it is nearly full, history_sweep
+// ignores readers.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <limits>
+#include <map>
 
 #include "core/base/time.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
@@ -34,11 +39,14 @@ class history_hold {
   void hold_all();
   // Whether this leader is so new that it keeps all history.
   bool holds_all(bool is_disk_tight) const { return now_ < all_held_until_ && !is_disk_tight; }
-  // Versions superseded from this Unix time on must stay. `nothing`: none.
-  std::uint64_t held_from_ms(bool is_disk_tight = false);
+  // Versions superseded from this Unix time on must stay, in a scope that has lost what is before `lost_below_ms`. `nothing`:
+  // none.
+  std::uint64_t held_from_ms(bool is_disk_tight = false, std::uint64_t lost_below_ms = 0);
 
   // The versions that this batch removes can no longer be read, although it is not applied yet.
   void note_removing(const write_batch& batch);
+  // To be called when the leadership begins.
+  void note_scopes(const history_scopes& scopes) { removing_ = scopes; }
   // Returns the Unix time from which the whole history of these keys can be read.
   std::uint64_t readable_from_ms(const partition_store& store, const read_keys& keys) const;
 
@@ -53,8 +61,9 @@ class history_hold {
   const duration part_;
   instant now_{};
   instant all_held_until_{};
-  std::int64_t at_ = 0;                      // number of the present part of time
-  std::array<std::uint64_t, parts> held_{};  // the oldest moment requested in each part of time
+  std::int64_t at_ = 0;  // number of the present part of time
+  // For each part of time, the oldest moment requested since each beginning of a scope.
+  std::array<std::map<std::uint64_t, std::uint64_t>, parts> held_{};
   std::uint64_t removing_below_ms_ = 0;
   history_scopes removing_;
 };

@@ -44,24 +44,33 @@ bool history_pass::has_span() const {
 
 // --- the keys to examine ------------------------------------------------------------------------------------------
 
-result<std::size_t> history_pass::follow_list(const partition_store& store, std::uint64_t from_ms, std::uint64_t to_ms) {
-  std::size_t rows = 0;
-  std::uint64_t last_ms = 0;
-  const auto after = from_ms == 0 ? timestamp{} : timestamp_at(from_ms) - 1;
-  const auto damage = store.walk_changes(after, timestamp_at(to_ms) - 1, [&](const change_row& row) {
-    // A cursor cannot stand within a millisecond.
-    if (unix_ms(row.stamp) != last_ms && (rows >= rows_max || tasks_.size() >= keys_max)) {
-      to_ms = unix_ms(row.stamp);
+void history_pass::follow_list(std::uint64_t from_ms, std::uint64_t to_ms) {
+  rows_left_ = row_span{.after = from_ms == 0 ? timestamp{} : timestamp_at(from_ms) - 1, .to_ms = to_ms};
+  for (auto& end_ms : ends_ms_) end_ms = std::min(end_ms, to_ms);
+}
+
+// A cursor cannot stand within a millisecond. So a pass that has enough keys ends with the present millisecond, whose other
+// rows it reads later.
+std::optional<error> history_pass::add_rows(const partition_store& store, removed_history& out) {
+  const auto span = *std::exchange(rows_left_, std::nullopt);
+  timestamp last;
+  std::string last_key;
+  const auto add = [&](const change_row& row) {
+    const bool has_enough = out.is_full() || tasks_.size() >= keys_max;
+    if (has_enough && !last_key.empty() && (row.stamp != last || row.key != last_key)) {
+      const bool is_same_ms = unix_ms(row.stamp) == unix_ms(last);
+      const auto to_ms = unix_ms(row.stamp) + (is_same_ms ? 1 : 0);
+      if (is_same_ms) rows_left_ = row_span{last - 1, last_key, to_ms};
+      for (auto& end_ms : ends_ms_) end_ms = std::min(end_ms, to_ms);
       return false;
     }
-    last_ms = unix_ms(row.stamp);
-    ++rows;
+    last = row.stamp;
+    last_key = row.key;
+    ++out.rows;
     add_row(row);
     return true;
-  });
-  if (damage) return *damage;
-  for (auto& end_ms : ends_ms_) end_ms = std::min(end_ms, to_ms);
-  return rows;
+  };
+  return store.walk_changes(span.after, timestamp_at(span.to_ms) - 1, add, span.after_key);
 }
 
 // Each set or deletion has replaced one version. So a key's rows name an unbroken part of its history.
@@ -101,6 +110,7 @@ std::optional<error> history_pass::add_keys(const partition_store& store, remove
     if (newest == nullptr) return version_reader::step{};
     count_read(out, key, *newest);
     const auto scope = scope_of(scopes_, key);
+    if (absent_from_ms(*newest) >= ends_ms_[scope]) oldest_kept_ms_ = std::min(oldest_kept_ms_, absent_from_ms(*newest));
     if (newest->revision != 0 || absent_from_ms(*newest) < ends_ms_[scope]) {
       task todo{.after = place{newest->revision, newest->is_tombstone}, .after_ms = unix_ms(newest->created)};
       if (kind_ == pass_kind::count) todo.kept_from = lowest_kept(newest->revision, scopes_[scope].revisions_max);
@@ -129,7 +139,7 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
   out.kind = kind_;
   while (!is_done() && !out.is_full()) {
     if (tasks_.empty()) {
-      if (auto damage = add_keys(store, out)) return damage;
+      if (auto damage = rows_left_ ? add_rows(store, out) : add_keys(store, out)) return damage;
       continue;
     }
     const auto first = tasks_.begin();
@@ -141,7 +151,7 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
 }
 
 result<bool> history_pass::run(const partition_store& store, const std::string& key, task& todo, const key_predicate& is_in_use,
-                               removed_history& out, std::set<std::string>& left) const {
+                               removed_history& out, std::set<std::string>& left) {
   if (kind_ == pass_kind::count) return remove_older(store, key, todo, out);
   const auto found = store.latest(key);
   if (!found) return found.error();
@@ -184,7 +194,7 @@ result<bool> history_pass::run(const partition_store& store, const std::string& 
 }
 
 result<bool> history_pass::remove_older(const partition_store& store, const std::string& key, task& todo,
-                                        removed_history& out) const {
+                                        removed_history& out) {
   if (!todo.after) return true;
   const auto end_ms = ends_ms_[scope_of(scopes_, key)];
   bool is_over = true;
@@ -193,7 +203,10 @@ result<bool> history_pass::remove_older(const partition_store& store, const std:
     // A row may be read again after its key was forgotten and set anew. Its revision then says nothing of these versions.
     if (todo.absent_by == timestamp{} && unix_ms(older.created) > todo.after_ms) return false;
     const bool is_due = older.revision < todo.kept_from && todo.after_ms < end_ms;
-    if (is_due || todo.absent_by != timestamp{}) remove(key, older, todo.after_ms, out);
+    if (is_due || todo.absent_by != timestamp{})
+      remove(key, older, todo.after_ms, out);
+    else
+      oldest_kept_ms_ = std::min(oldest_kept_ms_, todo.after_ms);
     todo.after = place{older.revision, older.is_tombstone};
     todo.after_ms = unix_ms(older.created);
     if (*todo.after < todo.floor && (kind_ != pass_kind::count || !older.is_tombstone)) return false;
@@ -201,7 +214,13 @@ result<bool> history_pass::remove_older(const partition_store& store, const std:
     return is_over;
   };
   if (auto damage = store.walk_history({key, todo.after->revision, todo.after->is_tombstone}, look_at)) return *damage;
-  return is_over;
+  if (kind_ != pass_kind::count || *todo.after >= todo.floor || todo.after->is_tombstone || todo.after->revision == 0)
+    return is_over;
+  // A restore may raise a revision by more than one, and so outnumber more versions.
+  const auto further = store.at_revision(key, todo.after->revision - 1);
+  if (!further) return further.error();
+  todo.floor = {};
+  return !further->has_value();
 }
 
 void history_pass::remove(const std::string& key, const version& gone, std::uint64_t since_ms, removed_history& out) const {

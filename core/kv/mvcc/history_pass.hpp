@@ -39,6 +39,7 @@ std::uint64_t history_scope::* cursor_of(pass_kind kind);
 // What one step takes away.
 struct removed_history {
   // The last key may exceed these limits.
+  static constexpr std::size_t rows_max = 10'000;
   static constexpr std::size_t versions_max = 2'000;
   static constexpr std::size_t read_bytes_max = 1 << 20;
   static constexpr std::size_t name_bytes_max = 256 << 10;
@@ -48,21 +49,23 @@ struct removed_history {
     std::uint64_t bytes = 0;
   };
 
-  bool is_full() const { return versions >= versions_max || read_bytes >= read_bytes_max || name_bytes >= name_bytes_max; }
+  bool is_full() const {
+    return rows >= rows_max || versions >= versions_max || read_bytes >= read_bytes_max || name_bytes >= name_bytes_max;
+  }
 
   pass_kind kind = pass_kind::forget;
   std::vector<removal> removals;
   std::vector<mutation> tombstones;
   std::map<std::size_t, of_scope> by_scope;
-  std::size_t versions = 0;  // that were read
+  std::size_t rows = 0;  // that were read
+  std::size_t versions = 0;
   std::size_t read_bytes = 0;
   std::size_t name_bytes = 0;
 };
 
 class history_pass {
  public:
-  // A pass reads about so many rows, or fewer if they name so many keys.
-  static constexpr std::size_t rows_max = 10'000;
+  // So many keys are examined together.
   static constexpr std::size_t keys_max = 1'000;
 
   // Whether a write of the key is under way or promised.
@@ -73,9 +76,8 @@ class history_pass {
   history_pass(pass_kind kind, const history_scopes& scopes, std::vector<std::uint64_t> ends_ms)
       : kind_(kind), scopes_(scopes), ends_ms_(std::move(ends_ms)) {}
 
-  // One of these two begins the pass. The first may lower the ends, and returns the number of rows that it has read. Error:
-  // data_corrupted.
-  result<std::size_t> follow_list(const partition_store& store, std::uint64_t from_ms, std::uint64_t to_ms);
+  // One of these two begins the pass. Following the list may lower the ends.
+  void follow_list(std::uint64_t from_ms, std::uint64_t to_ms);
   void walk_keys(std::vector<key_range> ranges);
   // Adds a key that an earlier pass had to leave.
   void retry(const std::string& key) { tasks_.try_emplace(key); }
@@ -85,10 +87,12 @@ class history_pass {
                             std::set<std::string>& left);
 
   pass_kind kind() const { return kind_; }
-  bool is_done() const { return tasks_.empty() && ranges_.empty(); }
+  bool is_done() const { return tasks_.empty() && ranges_.empty() && !rows_left_; }
   // Whether the pass would still move a cursor.
   bool has_span() const;
   std::uint64_t end_ms(std::size_t scope) const { return ends_ms_[scope]; }
+  // After a walk: the Unix time at which the oldest remaining version ceased, or will cease, to be current.
+  std::uint64_t oldest_kept_ms() const { return oldest_kept_ms_; }
   // A reader has come that needs more of the scope's history.
   void end_by(std::size_t scope, std::uint64_t end_ms) { ends_ms_[scope] = std::min(ends_ms_[scope], end_ms); }
 
@@ -110,12 +114,20 @@ class history_pass {
     timestamp absent_by{};  // not 0: all versions go, since the key's newest one, modified then, is absent
   };
 
+  // The rows that are left to read.
+  struct row_span {
+    timestamp after{};
+    std::string after_key{};  // see partition_store::walk_changes()
+    std::uint64_t to_ms = 0;
+  };
+
+  std::optional<error> add_rows(const partition_store& store, removed_history& out);
   void add_row(const change_row& row);
   std::optional<error> add_keys(const partition_store& store, removed_history& out);
   // Returns whether the task is done.
   result<bool> run(const partition_store& store, const std::string& key, task& todo, const key_predicate& is_in_use,
-                   removed_history& out, std::set<std::string>& left) const;
-  result<bool> remove_older(const partition_store& store, const std::string& key, task& todo, removed_history& out) const;
+                   removed_history& out, std::set<std::string>& left);
+  result<bool> remove_older(const partition_store& store, const std::string& key, task& todo, removed_history& out);
   void remove(const std::string& key, const version& gone, std::uint64_t since_ms, removed_history& out) const;
 
   pass_kind kind_;
@@ -123,6 +135,8 @@ class history_pass {
   std::vector<std::uint64_t> ends_ms_;
   std::map<std::string, task, std::less<>> tasks_;
   std::vector<key_range> ranges_;  // that are left to walk
+  std::optional<row_span> rows_left_;
+  std::uint64_t oldest_kept_ms_ = std::numeric_limits<std::uint64_t>::max();
 };
 
 }  // namespace kahuna::kv

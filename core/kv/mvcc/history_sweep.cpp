@@ -19,6 +19,8 @@ constexpr std::uint64_t stretch_ms_max = 60'000;
 // Disk comes back a while after something was removed. No more is taken before, unless that was less than an eighth of the history.
 constexpr std::uint64_t halving_rest_ms = 30'000;
 constexpr std::uint64_t urgent_halving_rest_ms = 5'000;
+// The rest is longer by the time that a compaction may need for what was removed.
+constexpr std::uint64_t compacted_bytes_in_a_ms = 1'000;
 
 // Returns the Unix time before which a change has at least this age.
 std::uint64_t below_age(std::uint64_t now_ms, std::uint64_t age_ms) {
@@ -29,7 +31,7 @@ std::uint64_t below_age(std::uint64_t now_ms, std::uint64_t age_ms) {
 }  // namespace
 
 void history_sweep::reset() {
-  pass_.reset();
+  for (auto& pass : passes_) pass.reset();
   scopes_.clear();
   plans_.clear();
   left_.clear();
@@ -40,7 +42,7 @@ void history_sweep::reset() {
 void history_sweep::limit(const routing::history_setting& said) {
   if (said == said_) return;
   said_ = said;
-  pass_.reset();
+  for (auto& pass : passes_) pass.reset();
   plans_.clear();
 }
 
@@ -92,31 +94,44 @@ std::optional<error> history_sweep::follow_pressure(std::size_t scope, const bou
   }
   auto age_ms = own.pressed_age_ms;
   if (age_ms == 0) {
-    auto oldest_ms = std::max(scopes_[scope].replaced_below_ms, own.listed_from_ms);
-    const auto damage = store_.walk_changes(timestamp_at(oldest_ms), store_.applied_stamp(), [&](const change_row& row) {
+    auto oldest_ms = std::max(scopes_[scope].replaced_below_ms, unix_ms(store_.cluster_since()));
+    const auto first_row = [&](const change_row& row) {
       oldest_ms = unix_ms(row.stamp);
       return false;
-    });
-    if (damage) return damage;
+    };
+    if (is_listed(scope, pass_kind::replace))
+      if (auto damage = store_.walk_changes(timestamp_at(oldest_ms), store_.applied_stamp(), first_row)) return damage;
     age_ms = within.now_ms - std::min(within.now_ms, oldest_ms);
     if (own.limits.age_ms_max != 0) age_ms = std::min(age_ms, own.limits.age_ms_max);
-  } else {
-    // The last halving must have had its effect. Readers and promises may have prevented that.
-    const auto wanted_ms = below_age(own.halved_at_ms, age_ms);
+    own.removed_bytes = own.given_up_bytes = 0;
+  } else if (!is_halving_due(scope, within)) {
+    return std::nullopt;
+  }
+  // Older nodes tell no figures, so it is not known whether the history helps.
+  const bool is_blind = store_.level() < format_level_of_scopes && !room_.is_urgent;
+  own.pressed_age_ms = std::max(age_ms / 2, is_blind ? hour_ms : grace_ms);
+  own.halved_at_ms = within.now_ms;
+  own.given_up_bytes += std::exchange(own.removed_bytes, 0);
+  own.rests_from_ms = 0;
+  return std::nullopt;
+}
+
+bool history_sweep::is_halving_due(std::size_t scope, const bounds& within) {
+  auto& own = plans_[scope];
+  if (own.rests_from_ms == 0) {
+    // Readers and promises may prevent the last halving.
+    const auto wanted_ms = below_age(own.halved_at_ms, own.pressed_age_ms);
     const auto kind = due_below_ms(scope, pass_kind::replace) != 0 ? pass_kind::replace : pass_kind::forget;
-    if (scopes_[scope].replaced_below_ms < wanted_ms && (is_due(scope, kind) || due_below_ms(scope, kind) < wanted_ms))
-      return std::nullopt;
+    if (scopes_[scope].replaced_below_ms < wanted_ms && (is_due(scope, kind) || due_below_ms(scope, kind) < wanted_ms)) return false;
+    // The census may still count what earlier halvings have removed.
     std::uint64_t history_bytes = 0;
     if (within.usage != nullptr)
       if (const auto found = std::ranges::find(*within.usage, own.rule, &routing::history_usage::prefix); found != within.usage->end())
-        history_bytes = found->history_bytes;
-    const auto rest_ms = room_.is_urgent ? urgent_halving_rest_ms : halving_rest_ms;
-    if (8 * own.removed_bytes > history_bytes && within.now_ms < own.halved_at_ms + rest_ms) return std::nullopt;
+        history_bytes = found->history_bytes - std::min(found->history_bytes, own.given_up_bytes);
+    if (8 * own.removed_bytes <= history_bytes) return true;
+    own.rests_from_ms = within.now_ms + own.removed_bytes / compacted_bytes_in_a_ms;
   }
-  own.pressed_age_ms = std::max(age_ms / 2, grace_ms);
-  own.halved_at_ms = within.now_ms;
-  own.removed_bytes = 0;
-  return std::nullopt;
+  return within.now_ms >= own.rests_from_ms + (room_.is_urgent ? urgent_halving_rest_ms : halving_rest_ms);
 }
 
 void history_sweep::plan(std::size_t scope, const bounds& within) {
@@ -125,7 +140,7 @@ void history_sweep::plan(std::size_t scope, const bounds& within) {
   const auto age_ms = own.limits.age_ms_max;
   auto forget_ms = age_ms == 0 ? 0 : below_age(now_ms, age_ms);
   std::uint64_t replace_ms = 0;
-  auto allowed_ms = within.held_from_ms;
+  auto allowed_ms = within.held_from_ms(scopes_[scope].collected_below_ms);
   if (own.pressed_age_ms != 0) {
     replace_ms = below_age(now_ms, own.pressed_age_ms);
     const bool is_short_lived = age_ms != 0 && age_ms <= hour_ms;
@@ -157,47 +172,59 @@ bool history_sweep::is_due(std::size_t scope, pass_kind kind) const {
 
 // --- passes -------------------------------------------------------------------------------------------------------
 
-// The scopes take turns. All whose cursors lie in the span of the pass share it.
-result<bool> history_sweep::begin_pass() {
+// The scopes take turns. All whose cursors lie in the span of a pass over the list share it.
+void history_sweep::begin_pass(bool is_walk) {
   const auto turns = scopes_.size() * pass_kinds.size();
   for (std::size_t tried = 0; tried < turns; ++tried) {
     const auto turn = turn_++ % turns;
     const auto first = turn / pass_kinds.size();
     const auto kind = pass_kinds[turn % pass_kinds.size()];
-    if (!is_due(first, kind)) continue;
+    if (is_listed(first, kind) == is_walk || !is_due(first, kind)) continue;
     const auto from_ms = scopes_[first].*cursor_of(kind);
-    const bool is_listed = from_ms >= plans_[first].listed_from_ms;
     std::vector<std::uint64_t> ends_ms(scopes_.size());
     for (std::size_t scope = 0; scope < scopes_.size(); ++scope)
-      if (scope == first || (is_listed && scopes_[scope].*cursor_of(kind) >= std::max(from_ms, plans_[scope].listed_from_ms)))
+      if (scope == first || (!is_walk && is_listed(scope, kind) && scopes_[scope].*cursor_of(kind) >= from_ms))
         ends_ms[scope] = due_below_ms(scope, kind);
-    auto& pass = pass_.emplace(kind, scopes_, std::move(ends_ms));
-    if (is_listed) {
-      const auto rows = pass.follow_list(store_, from_ms, due_below_ms(first, kind));
-      if (!rows) return rows.error();
-      unstored_rows_ += *rows;
-    } else {
-      pass.walk_keys(ranges_of(scopes_, first));
-    }
-    if (kind != pass_kind::count)
-      std::erase_if(left_, [&](const std::string& key) {
-        if (pass.end_ms(scope_of(scopes_, key)) == 0) return false;
-        pass.retry(key);
-        return true;
-      });
-    return true;
+    auto& pass = passes_[is_walk].emplace(kind, scopes_, std::move(ends_ms));
+    is_walk ? pass.walk_keys(ranges_of(scopes_, first)) : pass.follow_list(from_ms, due_below_ms(first, kind));
+    if (kind == pass_kind::count) return;
+    std::erase_if(left_, [&](const std::string& key) {
+      if (pass.end_ms(scope_of(scopes_, key)) == 0) return false;
+      pass.retry(key);
+      return true;
+    });
+    return;
   }
-  return false;
 }
 
-void history_sweep::end_pass() {
+void history_sweep::end_pass(bool is_walk) {
+  const auto& pass = *passes_[is_walk];
   for (std::size_t place = 0; place < scopes_.size(); ++place) {
     auto& scope = scopes_[place];
-    auto& cursor_ms = scope.*cursor_of(pass_->kind());
-    cursor_ms = std::max(cursor_ms, pass_->end_ms(place));
+    auto end_ms = pass.end_ms(place);
+    // A walk has seen that nothing more is due before the oldest remaining version. So the next one may be needless.
+    if (is_walk && end_ms != 0 && pass.kind() != pass_kind::count)
+      end_ms = std::max(end_ms, std::min({pass.oldest_kept_ms(), plans_[place].listed_from_ms, below_age(walked_at_ms_, 0)}));
+    auto& cursor_ms = scope.*cursor_of(pass.kind());
+    cursor_ms = std::max(cursor_ms, end_ms);
     scope.replaced_below_ms = std::max(scope.replaced_below_ms, scope.forgotten_below_ms);
   }
-  pass_.reset();
+  passes_[is_walk].reset();
+}
+
+// A second pass would find again what the first one has found.
+std::optional<error> history_sweep::run_passes(bool is_walk, const bounds& within, removed_history& found) {
+  auto& pass = passes_[is_walk];
+  while (found.removals.empty() && !found.is_full()) {
+    if (!pass) {
+      begin_pass(is_walk);
+      if (is_walk) walked_at_ms_ = within.now_ms;
+    }
+    if (!pass) break;
+    if (auto damage = pass->step(store_, within.is_in_use, found, left_)) return damage;
+    if (pass->is_done()) end_pass(is_walk);
+  }
+  return std::nullopt;
 }
 
 result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
@@ -205,32 +232,26 @@ result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
   // This node has not heard yet of the level that the rules need.
   if (store_.level() < format_level_of_scopes && (!said_.rules.empty() || !store_.scopes().empty())) return std::optional<write_batch>();
   if (plans_.empty()) lay_out_scopes();
-  if (!pass_) drop_needless_scopes();
+  if (!passes_[0] && !passes_[1]) drop_needless_scopes();
   const auto since = store_.changes_since();
   const auto listed_from_ms = !store_.lists_all_expiries() ? within.now_ms : since == timestamp{} ? 0 : unix_ms(since - 1) + 1;
   for (std::size_t scope = 0; scope < scopes_.size(); ++scope) {
     plans_[scope].listed_from_ms = std::max(listed_from_ms, scopes_[scope].unlisted_below_ms);
     if (auto damage = follow_pressure(scope, within)) return *damage;
     plan(scope, within);
-    if (pass_) pass_->end_by(scope, due_below_ms(scope, pass_->kind()));
+    for (auto& pass : passes_)
+      if (pass) pass->end_by(scope, due_below_ms(scope, pass->kind()));
   }
-  if (pass_ && !pass_->has_span()) pass_.reset();
+  for (auto& pass : passes_)
+    if (pass && !pass->has_span()) pass.reset();
 
-  // A second pass would find again what the first one has found.
   removed_history found;
-  const auto rows_before = unstored_rows_;
-  while (found.removals.empty() && !found.is_full() && unstored_rows_ < rows_before + history_pass::rows_max) {
-    if (!pass_) {
-      const auto has_begun = begin_pass();
-      if (!has_begun) return has_begun.error();
-      if (!*has_begun) break;
-    }
-    if (auto damage = pass_->step(store_, within.is_in_use, found, left_)) return *damage;
-    if (pass_->is_done()) end_pass();
-  }
-  is_behind_ = found.is_full() || !found.removals.empty();
-  unstored_rows_ += found.versions;
-  const bool is_worth_storing = !pass_ && unstored_rows_ >= history_pass::rows_max && store_.level() >= format_level_of_scopes;
+  is_turn_of_walk_ = !is_turn_of_walk_;
+  for (const bool is_walk : {is_turn_of_walk_, !is_turn_of_walk_})
+    if (auto damage = run_passes(is_walk, within, found)) return *damage;
+  is_behind_ = !found.removals.empty();
+  unstored_rows_ += found.rows + found.versions;
+  const bool is_worth_storing = !passes_[1] && unstored_rows_ >= removed_history::rows_max && store_.level() >= format_level_of_scopes;
   if (found.removals.empty() && !is_worth_storing) return std::optional<write_batch>();
   return std::optional(batch_of(std::move(found), within.now_ms));
 }

@@ -12,7 +12,9 @@
 // keeps its count of revisions for an hour, unless its rule keeps no more than that.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -49,7 +51,8 @@ class history_sweep {
   // What a step has to respect.
   struct bounds {
     std::uint64_t now_ms = 0;
-    std::uint64_t held_from_ms = history_hold::nothing;  // readers need what was superseded at or after this Unix time
+    // See history_hold::held_from_ms().
+    std::function<std::uint64_t(std::uint64_t lost_below_ms)> held_from_ms = nullptr;
     const replicated_transactions* transactions = nullptr;
     history_pass::key_predicate is_in_use = nullptr;
     const std::vector<routing::history_usage>* usage = nullptr;
@@ -73,7 +76,9 @@ class history_sweep {
     std::string rule;                  // the prefix of the rule that applies
     std::uint64_t pressed_age_ms = 0;  // 0: it is not pressed
     std::uint64_t halved_at_ms = 0;
-    std::uint64_t removed_bytes = 0;  // since then
+    std::uint64_t removed_bytes = 0;   // since then
+    std::uint64_t given_up_bytes = 0;  // by earlier halvings
+    std::uint64_t rests_from_ms = 0;   // the last halving has been carried out by then; 0: not yet
     std::uint64_t listed_from_ms = 0;  // the list has its rows from here on
     std::uint64_t due_below_ms[3] = {};  // by pass_kind; 0: nothing is due
   };
@@ -81,12 +86,15 @@ class history_sweep {
   void lay_out_scopes();
   void drop_needless_scopes();
   std::optional<error> follow_pressure(std::size_t scope, const bounds& within);
+  bool is_halving_due(std::size_t scope, const bounds& within);
   void plan(std::size_t scope, const bounds& within);
   std::uint64_t due_below_ms(std::size_t scope, pass_kind kind) const { return plans_[scope].due_below_ms[static_cast<std::size_t>(kind)]; }
+  bool is_listed(std::size_t scope, pass_kind kind) const { return scopes_[scope].*cursor_of(kind) >= plans_[scope].listed_from_ms; }
   bool is_due(std::size_t scope, pass_kind kind) const;
-  // Returns false if no pass is due.
-  result<bool> begin_pass();
-  void end_pass();
+  // Runs the passes of one of the two places until `found` has something. Error: data_corrupted.
+  std::optional<error> run_passes(bool is_walk, const bounds& within, removed_history& found);
+  void begin_pass(bool is_walk);
+  void end_pass(bool is_walk);
   write_batch batch_of(removed_history found, std::uint64_t now_ms);
 
   const partition_store& store_;
@@ -95,7 +103,10 @@ class history_sweep {
   routing::partition_room room_;
   history_scopes scopes_;          // as the next batch will store them; empty: not laid out yet
   std::vector<scope_plan> plans_;  // by scope
-  std::optional<history_pass> pass_;
+  // One pass follows the list, and one walks over keys. They take turns, so that a long walk does not stop other scopes.
+  std::array<std::optional<history_pass>, 2> passes_;
+  bool is_turn_of_walk_ = false;
+  std::uint64_t walked_at_ms_ = 0;  // when the walk began
   std::set<std::string> left_;     // absent keys that were in use
   std::size_t turn_ = 0;           // the scope and kind that may begin the next pass
   std::size_t unstored_rows_ = 0;  // that a new leader would read again

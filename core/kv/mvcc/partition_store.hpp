@@ -102,9 +102,10 @@ class partition_store : public version_reader {
 
   // --- the list of changes, of persistent keys
   // Calls `visit` for every row with after < stamp <= upto, by rising stamps, as long as it returns true. Those of one stamp are in the
-  // order of their keys. The key is good until visit returns.
+  // order of their keys. The key is good until visit returns. Of the stamp `after` + 1, only keys above `after_key` count.
   using change_visitor = std::function<bool(const change_row& row)>;
-  virtual std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit) const = 0;
+  virtual std::optional<error> walk_changes(timestamp after, timestamp upto, const change_visitor& visit,
+                                            std::string_view after_key = {}) const = 0;
   // The list has every change with a stamp above this one, except those that a scope has let go.
   virtual timestamp changes_since() const = 0;
   // What is older is of a former cluster; 0: not known.

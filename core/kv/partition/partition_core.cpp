@@ -310,7 +310,7 @@ void partition_core::take_sweep(const kv::sweep& due, instant now) {
   etcd_->limit_history(limits_by(due.history, options_.history).age_ms_max);
   if (!fault_ && !is_storing_ahead()) {
     store_.erase_old_changes();
-    if (auto damage = census_.step(due.history.rules, unix_ms(due.stamp), is_disk_tight())) fail(std::move(*damage));
+    if (auto damage = census_.step(due.history.rules, unix_ms(due.stamp), room_.is_short_here)) fail(std::move(*damage));
   }
   sweep(due.stamp, now);
 }
@@ -347,7 +347,9 @@ void partition_core::sweep_history() {
     const auto is_in_use = [&](std::string_view key) {
       return persistent_.is_under_way(std::string(key)) || participant_.is_promised(durability::persistent, key);
     };
-    const auto held_from_ms = std::min(held_.held_from_ms(is_disk_tight()), unix_ms(feed_.oldest_position()));
+    const auto held_from_ms = [&](std::uint64_t lost_below_ms) {
+      return std::min(held_.held_from_ms(is_disk_tight(), lost_below_ms), unix_ms(feed_.oldest_position()));
+    };
     auto found = history_.step({now_ms, held_from_ms, &transactions_, is_in_use, &census_.usage()});
     if (!found) return fail(found.error());
     if (!*found) return;

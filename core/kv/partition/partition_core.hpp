@@ -149,8 +149,8 @@ class partition_core final : private etcd::host {
 
   using figures = partition_figures;
   figures look() const;
-  // Returns the bytes and the losses under each rule of history, if they have changed since the last call.
-  const std::vector<routing::history_usage>* take_usage() { return census_.take_news() ? &census_.usage() : nullptr; }
+  // Returns the census if its figures have changed since the last call.
+  const history_census* take_census() { return census_.take_news() ? &census_ : nullptr; }
 
   void check_invariants() const;
   std::string describe() const;

@@ -30,6 +30,7 @@ void partition_core::begin_serving(instant now) {
   has_begun_serving_ = true;
   // The first entry of a group is its first leader's no-op: before that there was no reader.
   if (role_.no_op_index > log_index{1}) held_.hold_all();
+  held_.note_scopes(store_.scopes());
   manager_news::leadership change{role_.term, {}};
   for (const auto& [id, record] : transactions_.records()) change.records.push_back(record);
   ready_.manager.changes.push_back(std::move(change));

@@ -50,6 +50,23 @@ CAF_TEST(the shortest rules give way first and only as many as needed) {
   CAF_CHECK_EQUAL(pressed_by(3, {{"", 60}, {"ever/", 60}}), "[][ever/]");
 }
 
+CAF_TEST(the neediest disk does not decide alone) {
+  const history_setting setting{.rules = {{"a:", 0, an_hour}}};
+  const placement held{{node_id{1}, node_id{2}, node_id{3}}, {}};
+  const auto pressed_for = [&](std::uint64_t first_bytes, std::uint64_t second_bytes) {
+    const std::vector<history_usage> history{{.prefix = "", .disk_bytes = 900}, {.prefix = "a:", .disk_bytes = 100}};
+    partition_room room{.majority = disk_room::tight};
+    press_history(room, held, {{node_id{1}, {first_bytes, true, history}}, {node_id{2}, {second_bytes, false, history}}},
+                  setting);
+    CAF_CHECK(!room.is_urgent);
+    return room.pressed;
+  };
+  using prefixes = std::vector<std::string>;
+  CAF_CHECK(pressed_for(500, 50) == prefixes{"a:"});
+  CAF_CHECK((pressed_for(5'000, 500) == prefixes{"", "a:"}));
+  CAF_CHECK(pressed_for(disk_shortage::still_counting, 50).empty());
+}
+
 CAF_TEST(less helps the nearer a disk is to full) {
   const auto marks = marks_of(1024 * megabytes);  // tight below 512 MiB, full below 256 MiB
   const auto at = [&](std::uint64_t free_mib, disk_room room) { return shortage_of(free_mib * megabytes, marks, room); };

@@ -238,6 +238,23 @@ CAF_TEST(a watch begins after all acknowledged writes and is told of later ones)
   CAF_CHECK_EQUAL(feed->told(), 3u);
 }
 
+CAF_TEST(a waiting watch that leaves out keys hides their changes from no other watch) {
+  const auto before = put("config", "1");
+  put("s:1", "2");
+  apply();
+  changes_request all{.kind = watched_kind::prefix, .after = before, .wait_ms = 5'000};
+  auto some = all;
+  some.except = {range_of_prefix("s:")};
+  const auto waiting = ask_for(some);
+  CAF_CHECK_EQUAL(told(ask_for(all)), "set s:1=2");
+  all.after = store->applied_stamp();
+  const auto also_waiting = ask_for(all);
+  put("s:2", "3");
+  apply();
+  CAF_CHECK_EQUAL(told(also_waiting), "set s:2=3");
+  CAF_CHECK(!is_answered(waiting));
+}
+
 CAF_TEST(a watch with the state is told the state first) {
   put("k", "1");
   apply();

@@ -78,7 +78,7 @@ struct fixture {
 
   // Applies one step, and returns how many versions it removes.
   std::size_t step(history_sweep& sweep, std::uint64_t now_ms) {
-    const auto found = sweep.step({now_ms, held_from_ms, &transactions, [&](std::string_view key) { return in_use.contains(std::string(key)); }});
+    const auto found = sweep.step({now_ms, [&](std::uint64_t) { return held_from_ms; }, &transactions, [&](std::string_view key) { return in_use.contains(std::string(key)); }, &usage});
     CAF_REQUIRE(found.has_value());
     if (*found) apply(**found);
     store->erase_old_changes();
@@ -138,6 +138,7 @@ struct fixture {
   std::uint64_t held_from_ms = history_hold::nothing;
   replicated_transactions transactions;
   std::set<std::string> in_use;
+  std::vector<routing::history_usage> usage;
 };
 
 routing::partition_room pressing(std::vector<std::string> prefixes, bool is_urgent = false) {
@@ -268,6 +269,59 @@ CAF_TEST(history is held for three minutes from when it was last asked for) {
   CAF_CHECK_EQUAL(at(std::chrono::hours(24)), history_hold::nothing);
 }
 
+CAF_TEST(a reader holds nothing in a scope that has lost its moment) {
+  history_hold held;
+  held.note_scopes({{.prefix = ""}, {.prefix = "s:", .collected_below_ms = 600}});
+  held.hold(500);
+  CAF_CHECK_EQUAL(held.held_from_ms(false, 600), history_hold::nothing);
+  held.hold(700);
+  CAF_CHECK_EQUAL(held.held_from_ms(false, 600), 700u);
+  CAF_CHECK_EQUAL(held.held_from_ms(false, 0), 500u);
+}
+
+CAF_TEST(a revision that jumps outnumbers all versions that it passes) {
+  for (int r = 0; r < 10; ++r) write("a", r, 1000 + r);
+  write("a", 17, 2000);
+  settle({10, 0}, 100'000);
+  CAF_CHECK_EQUAL(left(), "a17 a9 a8 ");
+}
+
+CAF_TEST(keys that expire together go in several steps) {
+  for (int i = 0; i < 5'000; ++i) write("k" + std::to_string(i), 0, 1000, 50'000);
+  history_sweep sweep(*store, {0, 1});
+  for (int steps = 0; steps < 20; ++steps) {
+    CAF_REQUIRE_LESS_OR_EQUAL(step(sweep, 1'000'000), removed_history::versions_max);
+  }
+  CAF_CHECK_EQUAL(histories().size(), 0u);
+}
+
+CAF_TEST(a long walk does not stop other scopes) {
+  for (int i = 0; i < 20'000; ++i) write("k" + std::to_string(i), 0, 1000);
+  write_batch restored;
+  restored.collected_below_ms = 2000;
+  apply(restored);
+  history_sweep sweep(*store, {});
+  sweep.limit({.rules = {{"s:", 0, 1}}});
+  settle(sweep, 20'000);
+  write("s:1", 0, 20'000, 21'000);
+  sweep.limit({.age_ms_max = 50'000, .rules = {{"s:", 0, 1}}});
+  for (int steps = 0; steps < 2; ++steps) step(sweep, 100'000);
+  CAF_CHECK(!store->latest("s:1")->has_value());
+  CAF_CHECK_EQUAL(store->scopes().front().forgotten_below_ms, 0u);
+}
+
+CAF_TEST(a restored store is walked only once) {
+  write("a", 5, 100 * hour);
+  write_batch restored;
+  restored.collected_below_ms = 100 * hour + 1;
+  apply(restored);
+  history_sweep sweep(*store, {0, 10 * hour});
+  settle(sweep, 101 * hour);
+  disk->walks = 0;
+  for (auto now_ms = 101 * hour; now_ms < 112 * hour; now_ms += 600'000) step(sweep, now_ms);
+  CAF_CHECK_EQUAL(disk->walks, 0u);
+}
+
 CAF_TEST(the grace holds for keys that are forgotten too) {
   write("a", 0, 1000, 2000);
   const history_limits limits{0, 1};
@@ -316,7 +370,7 @@ CAF_TEST(the work equals what is removed also for a new leader) {
   history_sweep sweep(*store, limits);
   for (auto now_ms = 2 * hour; now_ms < 3 * hour; now_ms += 10'000) step(sweep, now_ms);
   // A new leader repeats what the last one had not stored yet.
-  CAF_CHECK_LESS(disk->seeks, history_pass::rows_max / 2);
+  CAF_CHECK_LESS(disk->seeks, removed_history::rows_max / 2);
   disk->seeks = 0;
   settle(sweep, 4 * hour);
   CAF_CHECK_LESS_OR_EQUAL(disk->seeks, 2u);
@@ -542,6 +596,30 @@ CAF_TEST(a short disk takes expired values and keeps their revisions for an hour
   CAF_CHECK_EQUAL(left(), "");
 }
 
+CAF_TEST(each halving waits for its compaction even if the census is old) {
+  for (int r = 0; r <= 64; ++r) write("a", r, (r + 1) * hour, 0, false, std::string(1'000, 'v'));
+  usage = {{.history_bytes = 64'000}};
+  history_sweep sweep(*store, {});
+  sweep.press(pressing({""}));
+  auto now_ms = 65 * hour + 60'000;
+  for (const unsigned kept : {33u, 17u, 9u, 5u, 3u}) {
+    settle(sweep, now_ms);
+    settle(sweep, now_ms + 29'000);
+    CAF_CHECK_EQUAL(histories().at("a").size(), kept);
+    now_ms += 31'000;
+  }
+}
+
+CAF_TEST(history from before the list is halved like any other) {
+  for (int r = 0; r <= 8; ++r) write("cold", r, (r + 1) * hour);
+  for (int r = 0; r < 20; ++r) write("hot", r, 9 * hour + r);
+  history_sweep sweep(*store, {10, 0});
+  settle(sweep, 9 * hour + 60'000);
+  sweep.press(pressing({""}));
+  settle(sweep, 9 * hour + 60'000);
+  CAF_CHECK_EQUAL(histories().at("cold").size(), 6u);
+}
+
 CAF_TEST(only a nearly full disk asks no reader) {
   for (int r = 0; r < 4; ++r) write("a", r, 1000 * (r + 1));
   history_sweep sweep(*store, {1, 0});
@@ -566,18 +644,23 @@ CAF_TEST(the census counts live and historical bytes under each rule and then re
     for (int i = 0; i < 5; ++i) CAF_REQUIRE(!census.step(rules, now_ms, false));
     return census.take_news();
   };
-  using usage = std::vector<routing::history_usage>;
+  using usages = std::vector<routing::history_usage>;
   CAF_CHECK(count(3000));
-  CAF_CHECK((census.usage() == usage{{"", 100, 200}, {"s:", 5000, 0}}));
+  CAF_CHECK((census.usage() == usages{{"", 100, 200}, {"s:", 5000, 0}}));
   disk->seeks = 0;
   CAF_CHECK(!count(49'999));
   CAF_CHECK_EQUAL(disk->seeks, 0u);
   CAF_CHECK(count(50'000));
-  CAF_CHECK((census.usage() == usage{{"", 100, 200}, {"s:", 4000, 1000}}));
+  CAF_CHECK((census.usage() == usages{{"", 100, 200}, {"s:", 4000, 1000}}));
   settle({}, 2 * hour, rules);
   census.note_changed();
   CAF_CHECK(count(2 * hour));
-  CAF_CHECK((census.usage() == usage{{"", 100, 200}, {"s:", 4000, 0, 0, 50'001}}));
+  CAF_CHECK((census.usage() == usages{{"", 100, 200}, {"s:", 4000, 0, 0, 50'001}}));
+  // A short disk does not wait for the rest.
+  write("c", 3, 2 * hour);
+  CAF_CHECK(!census.has_seen_shortage());
+  CAF_REQUIRE(!census.step(rules, 2 * hour, true));
+  CAF_CHECK(census.has_seen_shortage() && census.usage().front().history_bytes == 300);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
