@@ -49,11 +49,10 @@ result<memory_plan> plan_memory(const node_options& options, std::optional<std::
   // These gain nothing beyond their usual sizes.
   const auto at_most = [](std::size_t& part, std::size_t bytes) { part = std::min(part, bytes); };
   if (!options.is_ephemeral_max_given) at_most(plan.ephemeral_keys, plan.total / 8);
-  at_most(plan.memtable, percent(2));  // up to seven are in use
+  at_most(plan.memtable, percent(2));  // up to nine are in use
   at_most(plan.log_cache, percent(2));
   plan.block_cache = percent(7);
   plan.version_cache = percent(4);
-  plan.absent_ranges = percent(5);
   plan.partitions = percent(7);
   plan.transactions = percent(6);
   plan.native_requests = percent(5);

@@ -15,7 +15,6 @@ struct memory_plan {
   std::size_t total = 0;  // 0: there is no budget
   std::size_t block_cache = 128 << 20;
   std::size_t version_cache = 64 << 20;
-  std::size_t absent_ranges = 32 << 20;
   std::size_t log_cache = 16 << 20;
   std::size_t memtable = 32 << 20;  // one of them
   std::size_t ephemeral_keys = 256 << 20;

@@ -28,7 +28,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   if (!found) return failure_of(persistence::damage_at(options.data_dir + "/log", found.error()));
   opened.store = std::move(*store);
   opened.store->write_at(level);
-  opened.store->remember_in(persistence::absent_ranges(share_of(memory.absent_ranges, partitions)));
+  opened.store->limit_index(persistence::index_limits_of(partitions));
   // The partitions hear of the free space only once a second, in which a snapshot can use up the whole reserve of a small disk.
   opened.store->hold_up_while([this] {
     const auto now = disk->look();

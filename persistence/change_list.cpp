@@ -356,6 +356,13 @@ void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
   for (const auto& key : gone) unwritten_.erase(family::change, key);
 }
 
+std::optional<error> change_list::walk_rows(timestamp from, const std::string& key,
+                                            const kv::partition_store::change_visitor& visit) const {
+  row_reader rows(*this, {key_of(row_kind, from) + key, range_of_prefix(prefix_ + row_kind).to});
+  while (rows.row() != nullptr && visit(*rows.row())) rows.next();
+  return rows.damage();
+}
+
 std::optional<error> change_list::walk(timestamp after, timestamp upto, const kv::partition_store::change_visitor& visit,
                                        std::string_view after_key) const {
   if (!has_begun() || after >= upto) return std::nullopt;

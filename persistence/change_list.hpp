@@ -69,8 +69,9 @@ class change_list {
   void checkpoint();
   // No row before this Unix time is requested any more, and none before the `unlisted_below_ms` of its key's scope.
   void keep_from(std::uint64_t from_ms, const kv::history_scopes& scopes);
-  // Erases a piece of those rows. A block keeps the rows that are still needed.
-  void erase_old();
+  // Erases a piece of those rows. A block keeps the rows that are still needed. Waits instead if it would have to pass
+  // `needed_from_ms`.
+  void erase_old(std::uint64_t needed_from_ms);
 
   // A row whose time has passed. `later`: stop here for now.
   enum class verdict : std::uint8_t { stays, is_void, later };
@@ -83,6 +84,9 @@ class change_list {
   // See kv::partition_store.
   std::optional<error> walk(timestamp after, timestamp upto, const kv::partition_store::change_visitor& visit,
                             std::string_view after_key) const;
+  // Visits the rows outside of blocks, among which are all expiries, from this stamp and key on.
+  std::optional<error> walk_rows(timestamp from, const std::string& key,
+                                 const kv::partition_store::change_visitor& visit) const;
   // Requires that the list has begun. Later changes are complete, except collected ones.
   timestamp begins_after() const { return *begins_after_; }
 

@@ -62,10 +62,10 @@ void change_list::begin_erasing() {
   erasing_->rows = {key_of(change_rows::row_kind, from), key_of(change_rows::row_kind, to)};
 }
 
-void change_list::erase_old() {
+void change_list::erase_old(std::uint64_t needed_from_ms) {
   if (!has_begun() || !is_erasing_due_) return;
   if (!erasing_) begin_erasing();
-  if (!erasing_) return;
+  if (!erasing_ || erasing_->to_ms > needed_from_ms) return;
   const bool is_done_with_blocks = erase_old_blocks();
   if (erase_old_rows() && is_done_with_blocks) end_erasing();
 }

@@ -3,6 +3,9 @@
 // It covers only what the log alone determines. The request window is stored at checkpoints, and the list of changes is cut and
 // cleaned by each replica at its own times, so both are left out. A record's bytes depend on the format level that its node
 // knew when it wrote them, so versions are decoded first, and only the names of transactions count.
+//
+// Each replica builds and cleans its index of present keys at its own pace. So the index is compared with the replica's own
+// versions, and only its faults enter the digest.
 #include <array>
 #include <utility>
 
@@ -18,10 +21,76 @@ namespace {
 
 constexpr std::array digested_families{family::main, family::session, family::transaction};
 
+// Follows the rows of the index along the versions. A *name* is a key with its NUL, as both families have it.
+class index_audit {
+ public:
+  index_audit(const ordered_store& store, const present_index& index, timestamp applied)
+      : name_start_(index.rows_prefix().size()),
+        built_upto_(index.has_begun() ? index.built_upto() : std::string()),
+        applied_ms_(unix_ms(applied)),
+        rows_(store.cursor(family::index, range_of_prefix(index.rows_prefix()), reading::once, stepping::with_gaps)) {
+    rows_->seek(index.rows_prefix());
+  }
+
+  // Whether a gap or a row has to be passed before this name is compared. An empty name comes after all.
+  bool lags(std::string_view name) const {
+    return rows_->is_valid() && (name.empty() || row_name() < name || (rows_->is_at_gap() && row_name() == name));
+  }
+
+  // A row that is passed has no version.
+  std::optional<error> pass(kv::replica_digest& digest) {
+    if (!rows_->is_at_gap()) {
+      if (const auto row = decode_index_row(rows_->key(), rows_->value()); !row) return row.error();
+      add_fault(digest, row_name());
+    }
+    rows_->next();
+    return damage();
+  }
+
+  // To be called for each version. Requires !lags(name).
+  std::optional<error> compare(kv::replica_digest& digest, std::string_view name, const kv::version& version) {
+    if (name == compared_) return std::nullopt;
+    compared_ = name;
+    if (!rows_->is_valid() || row_name() != name) {
+      const bool is_built = !built_upto_ || name.substr(0, name.size() - 1) <= *built_upto_;
+      if (is_built && version.is_live(applied_ms_)) add_fault(digest, name);
+      return damage();
+    }
+    const auto row = decode_index_row(rows_->key(), rows_->value());
+    if (!row) return row.error();
+    if (*row != index_row_of(version)) add_fault(digest, name);
+    rows_->next();
+    return damage();
+  }
+
+  std::optional<error> damage() const { return rows_->is_valid() ? std::nullopt : rows_->damage(); }
+
+ private:
+  std::string_view row_name() const { return rows_->key().substr(name_start_); }
+
+  static void add_fault(kv::replica_digest& digest, std::string_view name) {
+    kv::answer_digest sum(digest.value, 0, routing::stable_hash);
+    sum& routing::stable_hash(name);
+    digest.value = sum.value();
+  }
+
+  const std::size_t name_start_;
+  const std::optional<std::string> built_upto_;
+  const std::uint64_t applied_ms_;
+  const std::unique_ptr<store_cursor> rows_;
+  std::string compared_;  // the name of the last version; a key's newest one comes first
+};
+
+std::string_view name_in(std::string_view stored_version) {
+  const auto rest = stored_version.substr(partition_bytes);
+  return rest.substr(0, rest.find('\0') + 1);
+}
+
 class stored_digest final : public kv::digest_view {
  public:
-  stored_digest(std::shared_ptr<ordered_store> store, partition_id partition, std::string prefix)
-      : store_(std::move(store)), partition_(partition), prefix_(std::move(prefix)) {
+  stored_digest(std::shared_ptr<ordered_store> store, partition_id partition, std::string prefix, const present_index& index,
+                timestamp applied)
+      : store_(std::move(store)), partition_(partition), prefix_(std::move(prefix)), audit_(*store_, index, applied) {
     for (const auto f : digested_families) {
       cursors_.push_back(store_->cursor(f, range_of_prefix(prefix_), reading::once, stepping::with_gaps));
       cursors_.back()->seek(prefix_);
@@ -32,23 +101,32 @@ class stored_digest final : public kv::digest_view {
     std::size_t records = 0, bytes = 0;
     for (; place_ < cursors_.size(); ++place_) {
       auto& cursor = *cursors_[place_];
-      for (; cursor.is_valid(); cursor.next()) {
+      while (cursor.is_valid() || is_audit_behind(cursor)) {
         if (records++ >= records_max || bytes >= bytes_max) return std::nullopt;
-        if (cursor.is_at_gap()) {
-          bytes += gap_bytes;
+        if (is_audit_behind(cursor)) {
+          if (const auto damage = audit_.pass(digest)) return damaged(*damage);
           continue;
         }
-        bytes += cursor.key().size() + cursor.value().size();
-        if (const auto damage = add_record(digest, cursor.key(), cursor.value())) return damaged(*damage);
+        bytes += cursor.is_at_gap() ? gap_bytes : cursor.key().size() + cursor.value().size();
+        if (!cursor.is_at_gap())
+          if (const auto damage = add_record(digest, cursor.key(), cursor.value())) return damaged(*damage);
+        cursor.next();
       }
       if (const auto damage = cursor.damage()) return damaged(*damage);
     }
+    if (const auto damage = audit_.damage()) return damaged(*damage);
     digest.is_done = true;
     return std::nullopt;
   }
 
  private:
-  std::optional<error> add_record(kv::replica_digest& digest, std::string_view key, std::string_view record) const {
+  bool is_audit_behind(const store_cursor& cursor) const {
+    if (digested_families[place_] != family::main) return false;
+    if (!cursor.is_valid()) return !cursor.damage() && audit_.lags({});
+    return !cursor.is_at_gap() && audit_.lags(name_in(cursor.key()));
+  }
+
+  std::optional<error> add_record(kv::replica_digest& digest, std::string_view key, std::string_view record) {
     // The fields of class version 0 are the same at every format level.
     kv::answer_digest sum(digest.value, 0, routing::stable_hash);
     sum & place_ & routing::stable_hash(key.substr(partition_bytes));
@@ -56,12 +134,14 @@ class stored_digest final : public kv::digest_view {
       const auto version = decode_record<kv::version>(key, record);
       if (!version) return version.error();
       sum&* version;
+      digest.value = sum.value();
+      if (auto damage = audit_.compare(digest, name_in(key), *version)) return damage;
     } else {
       const auto body = unseal(key, record);
       if (!body) return body.error();
       if (digested_families[place_] == family::session) sum& routing::stable_hash(*body);
+      digest.value = sum.value();
     }
-    digest.value = sum.value();
     ++digest.records;
     return std::nullopt;
   }
@@ -73,6 +153,7 @@ class stored_digest final : public kv::digest_view {
   const std::shared_ptr<ordered_store> store_;  // outlives the cursors
   const partition_id partition_;
   const std::string prefix_;
+  index_audit audit_;
   std::vector<std::unique_ptr<store_cursor>> cursors_;
   std::size_t place_ = 0;
 };
@@ -81,7 +162,7 @@ class stored_digest final : public kv::digest_view {
 
 std::unique_ptr<kv::digest_view> data_store::open_digest() const {
   KAHUNA_CHECK(unwritten_.bytes() == 0, unwritten_.bytes());
-  return std::make_unique<stored_digest>(store_, partition_, prefix());
+  return std::make_unique<stored_digest>(store_, partition_, prefix(), index_, applied_.stamp);
 }
 
 }  // namespace kahuna::persistence

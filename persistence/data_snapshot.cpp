@@ -92,7 +92,7 @@ bool data_store::is_empty_place(bool is_second) const {
 class data_store::view final : public kv::snapshot_view {
  public:
   // Replicas that have applied the same entries have the same view, but for their lists of changes: where these begin and are cut into records, and
-  // which void rows are not erased yet. What is each one's own is left out.
+  // which void rows are not erased yet. Their indexes differ likewise, and are empty before their format level. What is each one's own is left out.
   explicit view(const data_store& store)
       : store_(store.store_), partition_(store.partition_), level_(store.level_), prefix_(store.prefix()), applied_(store.applied_) {
     applied_.is_in_second_place = false;
@@ -194,10 +194,11 @@ std::optional<error> data_store::install_staged(const raft::log_start& start) {
   batch->put(family::meta, meta_key(), meta_record());
   if (const auto failure = store_->write(*batch, sync::no)) fatal_(*failure);
   erase_place(old_place);
-  absent_.clear();
   // Where the snapshot has no list of changes, it begins here.
   if (const auto damage = changes_.open(prefix(), applied_.stamp)) fatal_(*damage);
   changes_.keep_from(applied_.collected_below_ms, applied_.scopes);
+  // So does the index, and one that the sender had half built goes on from there.
+  if (const auto damage = index_.open(prefix(), applied_.stamp)) fatal_(*damage);
   return std::nullopt;
 }
 

@@ -47,6 +47,8 @@ result<std::unique_ptr<data_store>> data_store::open(std::shared_ptr<ordered_sto
   if (const auto damage = opened->changes_.open(opened->prefix(), opened->applied_.stamp))
     return error{damage->code, "partition " + std::to_string(partition.value) + ": " + damage->message};
   opened->changes_.keep_from(opened->applied_.collected_below_ms, opened->applied_.scopes);
+  if (const auto damage = opened->index_.open(opened->prefix(), opened->applied_.stamp))
+    return error{damage->code, "partition " + std::to_string(partition.value) + ": " + damage->message};
   return opened;
 }
 
@@ -84,6 +86,7 @@ void data_store::apply(const kv::applied_effects& effects) {
   KAHUNA_CHECK(effects.index == applied_.index + 1, effects.index, applied_.index);
   // Where there are sessions the cluster is at their level, also if this node has not heard of it.
   if (!changes_.has_begun() && (level_->get() >= kv::format_level_of_coordination || effects.sessions != nullptr)) begin_list();
+  begin_index_if_due();
   if (!effects.are_versions_stored) {
     if (effects.removals != nullptr) remove(*effects.removals);
     put(*effects.mutations);
@@ -94,17 +97,17 @@ void data_store::apply(const kv::applied_effects& effects) {
     changes_.append(*effects.mutations, applied_.stamp, effects.stamp, level_->get() >= kv::format_level_of_backups);
   applied_.index = effects.index;
   applied_.stamp = effects.stamp;
-  absent_.note_applied(effects.stamp);
   if (effects.scopes != nullptr) applied_.scopes = *effects.scopes;
   if (std::exchange(applied_.collected_below_ms, effects.collected_below_ms) != effects.collected_below_ms || effects.scopes != nullptr)
     changes_.keep_from(applied_.collected_below_ms, applied_.scopes);
-  changes_.erase_old();
+  index_.keep_pace(applied_.stamp, applied_.collected_below_ms);
+  changes_.erase_old(index_.needs_expiries_from_ms());
   if (changes_.is_void_due()) erase_void_expiries();
   unwritten_.keep_pace();
 }
 
 void data_store::erase_old_changes() {
-  changes_.erase_old();
+  changes_.erase_old(index_.needs_expiries_from_ms());
   unwritten_.keep_pace();
 }
 

@@ -13,8 +13,9 @@
 //   change  what changed when (change_list.hpp)
 //   session partition:be32 number:be64 'S'              → session_part
 //           partition:be32 number:be64 'K' key          → timestamp: what hangs on it (kv::session_hold)
+//   index   the present keys (present_index.hpp)
 //
-// The last two are written from the first entry on that is applied while the cluster writes at their format level.
+// The last three are written from the first entry on that is applied while the cluster writes at their format level.
 //
 // Everything that is replicated stands in `replicated_families` under the partition's number, to which a snapshot that was
 // installed adds 2^31, or takes it away again: so a snapshot is written beside the state, and takes its place by one record, the
@@ -38,16 +39,16 @@
 #include "core/kv/mvcc/partition_store.hpp"
 #include "messages/codec/growth.hpp"
 #include "messages/codec/shared_format_level.hpp"
-#include "persistence/absent_ranges.hpp"
 #include "persistence/change_list.hpp"
 #include "persistence/fatal_handler.hpp"
 #include "persistence/ordered_store.hpp"
+#include "persistence/present_index.hpp"
 #include "persistence/record.hpp"
 #include "persistence/write_behind.hpp"
 
 namespace kahuna::persistence {
 
-inline constexpr std::array replicated_families{family::main, family::window, family::transaction, family::change, family::session};
+inline constexpr std::array replicated_families{family::main, family::window, family::transaction, family::change, family::session, family::index};
 // So many were there before format level 4.
 inline constexpr std::size_t first_replicated_families = 3;
 
@@ -103,8 +104,7 @@ class data_store final : public kv::partition_store {
 
   // At the level that the cluster writes at; until then at the newest.
   void write_at(const shared_format_level& level) { level_ = &level; }
-  // Replaces the cache of the absent keys that walks have found.
-  void remember_in(absent_ranges cache) { absent_ = std::move(cache); }
+  void limit_index(const index_limits& limits) { index_.limit(limits); }
   // Holds up the pieces of a snapshot while this returns true. It is asked before each piece.
   void hold_up_while(std::function<bool()> lacks_room) { lacks_room_ = std::move(lacks_room); }
 
@@ -123,6 +123,8 @@ class data_store final : public kv::partition_store {
   bool has_all_expiries() override;
   bool lists_all_expiries() const override { return changes_.has_begun() && !changes_.has_older_upto(); }
   void erase_old_changes() override;
+  std::optional<error> tend_index() override;
+  timestamp next_indexed_expiry() const override { return index_.next_expiry(); }
   void apply(const kv::applied_effects& effects) override;
   void store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) override;
   void checkpoint(const kv::window_changes& windows) override;
@@ -179,6 +181,10 @@ class data_store final : public kv::partition_store {
   static error damaged(partition_id partition, std::string_view key, const std::string& what);
   error damaged(std::string_view key, const std::string& what) const { return damaged(partition_, key, what); }
 
+  // --- data_index.cpp
+  void begin_index_if_due();
+  std::optional<error> build_index();
+
   // --- data_versions.cpp
   // The stored keys of a key's versions.
   key_range versions_of(std::string_view key) const;
@@ -202,7 +208,7 @@ class data_store final : public kv::partition_store {
   std::optional<applied_state> staged_;  // of the snapshot that is being staged, once it came
   write_behind unwritten_;
   change_list changes_;
-  mutable absent_ranges absent_{256 << 10};
+  present_index index_{unwritten_, changes_};
   std::size_t older_bytes_max_;  // read in a piece while older expiries are listed
   key_range erased_;                // that the store does not know of yet
   std::uint64_t erased_bytes_ = 0;  // in its files, about

@@ -26,17 +26,12 @@ constexpr int linear_steps_max = 8;
 constexpr std::size_t linear_bytes_max = 1 << 10;
 // A walk may be cut after it has spent so many steps on history. An absent key counts as much as a seek.
 constexpr int history_steps_max = 2'000 * linear_steps_max;
-// A gap stands for about so many keys.
-constexpr std::uint64_t keys_of_gap = 16;
+// A walk by the index looks up so many values singly, before it tries whether a cursor finds them by steps.
+constexpr std::size_t lookups_min = 16;
 
 void append_version(std::string& key, std::int64_t revision, bool is_tombstone) {
   append_be64(key, ~static_cast<std::uint64_t>(revision));
   key.push_back(is_tombstone ? 0 : 1);
-}
-
-std::optional<absent_ranges::value> value_in(const kv::version& one) {
-  if (one.is_tombstone) return std::nullopt;
-  return {{one.revision, one.expires_at_ms == 0 ? UINT64_MAX : std::max(one.expires_at_ms, unix_ms(one.created) + 1)}};
 }
 
 std::size_t mark_of(std::string_view user_key) { return std::hash<std::string_view>()(user_key); }
@@ -96,13 +91,14 @@ void data_store::put(std::span<const kv::mutation> mutations) {
     append_version(key, mutation.version.revision, mutation.version.is_tombstone);
     auto record = sealed(key, mutation.version);
     unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
-    absent_.note_written(mutation.key, value_in(mutation.version));
   }
+  index_.note_written(mutations);
 }
 
 // The versions of a key that go together are one place on disk.
 void data_store::remove(std::span<const kv::removal> removals) {
   if (removals.empty()) return;
+  index_.note_removed(removals);
   const auto is_replaced = [](const kv::removal& removal) { return kv::is_without_history(removal.key); };
   const auto weight =
       removals.size() <= sampled_removals_max && std::ranges::all_of(removals, is_replaced) ? replacements_a_sample : 1;
@@ -228,36 +224,32 @@ result<data_store::seen_version> data_store::newest_created_by(timestamp visible
 
 // --- walks --------------------------------------------------------------------------------------------------------
 
-// One walk over keys. If only live keys are wanted, it jumps over the ranges that are known to have none, and notes those that
-// it finds.
+// One walk over keys. If only live keys are wanted, it follows the index, unless that is not built yet or the view is too old.
 class data_store::walker {
  public:
   walker(const data_store& store, const kv::key_walk& asked)
-      : store_(store), asked_(asked), prefix_(store.prefix()), keys_{bound_of(asked.range.from), bound_of(asked.range.to)} {}
+      : store_(store), asked_(asked), prefix_(store.prefix()), keys_{bound_of(asked.range.from), bound_of(asked.range.to)} {
+    if (asked.live_at_ms && !is_one_key() && store.index_.covers(asked.visible, *asked.live_at_ms))
+      indexed_.emplace(store.index_, keys_, asked);
+  }
 
   std::optional<error> run(const visitor& visit) {
-    for (;;) {
-      const auto seen = read_next();
+    while (keys_.to.empty() || keys_.from < keys_.to) {
+      const auto seen = indexed_ ? read_indexed() : read_next();
       if (!seen) return seen.error();
       if (!*seen) break;
       const auto& [version, has_newer] = **seen;
       const auto next = version || has_newer ? visit(key(), version ? &*version : nullptr) : step{};
-      if (asked_.live_at_ms) note(**seen);
       if (next.what == walk::stop) break;
+      if (asked_.live_at_ms && !(version && version->is_live(*asked_.live_at_ms))) history_steps_ += linear_steps_max;
       asked_.is_reversed ? keys_.to.assign(key()) : keys_.from.assign(key()) += '\x01';
-      if (next.what == walk::skip_to) {
-        end_run();
-        skip_to(bound_of(next.target));
-      } else if (asked_.is_reversed && jump_from(key()) != nullptr) {
-        continue;
-      }
-      if (asked_.cut != nullptr && (history_steps_ >= history_steps_max || (cursor_ && cursor_->is_spent()))) {
+      if (next.what == walk::skip_to) skip_to(bound_of(next.target));
+      if (asked_.cut != nullptr && is_spent()) {
         KAHUNA_SOMETIMES("store.walk_cut");
         *asked_.cut = key();
         break;
       }
     }
-    end_run();
     return std::nullopt;
   }
 
@@ -273,34 +265,69 @@ class data_store::walker {
       keys_.from = std::max(keys_.from, bound);
   }
 
-  // Skips the known range around the key, and returns it.
-  const absent_ranges::run* jump_from(std::string_view key) {
-    const auto* known = asked_.live_at_ms ? store_.absent_.find(key, asked_.visible, *asked_.live_at_ms) : nullptr;
-    if (known == nullptr) return nullptr;
-    KAHUNA_SOMETIMES("store.absent_keys_jumped_over");
-    skip_to(asked_.is_reversed ? known->range.from : known->range.to);
-    if (run_) run_->since = std::max(run_->since, known->since);
-    return known;
+  bool is_one_key() const {
+    return !asked_.is_reversed && keys_.to.size() == keys_.from.size() + 1 && keys_.to == behind(keys_.from);
+  }
+  bool is_spent() const {
+    return history_steps_ >= history_steps_max || (cursor_ && cursor_->is_spent()) || (indexed_ && indexed_->is_spent());
   }
 
-  // Goes to the next key. Returns nothing at the end of the walk.
-  result<std::optional<seen_version>> read_next() {
-    const auto* known = asked_.is_reversed ? nullptr : jump_from(keys_.from);
-    if (!keys_.to.empty() && keys_.from >= keys_.to) return std::optional<seen_version>();
-    // Where new keys have filled a range, the steps of a cursor are cheaper than lookups.
-    if (known != nullptr && known->keys != 0) {
-      if (known->next) {
-        history_steps_ += linear_steps_max;
-        auto version = store_.at_revision(keys_.from, known->next->revision);
-        if (!version) return version.error();
-        if (*version && (*version)->created <= asked_.visible) {
-          set_key(keys_.from);
-          return std::optional(seen_version{std::move(*version)});
-        }
-      }
-      // The range learns what follows it.
-      if (!run_) run_ = {.range = {keys_.from, keys_.from}};
+  // Goes to the next key of the index. Returns nothing at the end of the walk.
+  result<std::optional<seen_version>> read_indexed() {
+    const auto found = indexed_->next(keys_);
+    if (!found) return found.error();
+    if (*found == nullptr) return std::optional<seen_version>();
+    const auto& row = (*found)->row;
+    set_key((*found)->key);
+    note_omitted(0);
+    if (row ? row->version.created > asked_.visible : (*found)->is_departed) {
+      history_steps_ += linear_steps_max;
+      auto older = store_.latest_by(key(), asked_.visible);
+      if (!older) return older.error();
+      return std::optional(seen_version{std::move(*older), true});
     }
+    if (!row) return std::optional(seen_version{});
+    if (asked_.omits_values || !row->version.is_live(*asked_.live_at_ms)) {
+      note_omitted(row->value_bytes);
+      return std::optional(seen_version{row->version});
+    }
+    auto version = read_version(row->version.revision);
+    if (!version) return version.error();
+    if (!*version) return store_.damaged(key(), "the index of present keys names a version that is not stored");
+    return std::optional(seen_version{std::move(*version)});
+  }
+
+  void note_omitted(std::size_t bytes) const {
+    if (asked_.omitted_bytes != nullptr) *asked_.omitted_bytes = bytes;
+  }
+
+  // A lookup reads only the file that has the version. But where keys have little history, the steps of a cursor are cheaper.
+  // So the cursor is tried after some lookups, and after twice as many whenever it has met history.
+  result<std::optional<kv::version>> read_version(std::int64_t revision) {
+    if (asked_.is_reversed || ++values_read_ <= lookups_) return store_.at_revision(key(), revision);
+    auto place = versions_;
+    append_version(place, revision, false);
+    const auto is_at_record = [&] { return cursor_->is_valid() && !cursor_->is_at_gap(); };
+    if (values_read_ == lookups_ + 1) {
+      if (!cursor_) cursor_ = store_.unwritten_.cursor(family::main, stored_keys(), reading::often, stepping::with_gaps);
+      cursor_->seek(place);
+    } else {
+      cursor_->next();
+      for (std::size_t bytes = 0; is_at_record() && cursor_->key() < place && bytes <= linear_bytes_max; cursor_->next())
+        bytes += cursor_->key().size() + cursor_->value().size();
+    }
+    if (!is_at_record() || cursor_->key() != place) {
+      lookups_ = values_read_ > 2 * lookups_ ? lookups_min : 2 * lookups_;
+      values_read_ = 0;
+      return store_.at_revision(key(), revision);
+    }
+    auto version = store_.decode_version(place, cursor_->value());
+    if (!version) return version.error();
+    return std::optional(std::move(*version));
+  }
+
+  // Goes to the next key that has versions. Returns nothing at the end of the walk.
+  result<std::optional<seen_version>> read_next() {
     cursor_ ? move_on() : open();
     std::optional<seen_version> found;
     if (cursor_->is_valid()) {
@@ -315,13 +342,14 @@ class data_store::walker {
     return found;
   }
 
+  key_range stored_keys() const {
+    return {prefix_ + keys_.from, keys_.to.empty() ? range_of_prefix(prefix_).to : prefix_ + keys_.to};
+  }
+
   void open() {
-    const bool is_one_key = !asked_.is_reversed && keys_.to.size() == keys_.from.size() + 1 && keys_.to == behind(keys_.from);
-    const auto stored =
-        is_one_key ? store_.versions_of(keys_.from)
-                   : key_range{prefix_ + keys_.from, keys_.to.empty() ? range_of_prefix(prefix_).to : prefix_ + keys_.to};
-    cursor_ = is_one_key ? store_.cursor_for(keys_.from, stored)
-                         : store_.unwritten_.cursor(family::main, stored, reading::often, stepping::with_gaps);
+    const auto stored = is_one_key() ? store_.versions_of(keys_.from) : stored_keys();
+    cursor_ = is_one_key() ? store_.cursor_for(keys_.from, stored)
+                           : store_.unwritten_.cursor(family::main, stored, reading::often, stepping::with_gaps);
     asked_.is_reversed ? cursor_->seek_before(stored.to) : cursor_->seek(stored.from);
   }
 
@@ -342,32 +370,6 @@ class data_store::walker {
     if (cursor_->is_valid() && cursor_->key().substr(partition_bytes) < keys_.from) seek(prefix_ + keys_.from);
   }
 
-  // Adds the present key to the run of absent keys, or ends that run.
-  void note(const seen_version& seen) {
-    const auto& newest = seen.version;
-    // A later expiry would have to be made certain by an entry.
-    if (seen.has_newer || (newest && newest->is_live(unix_ms(store_.applied_.stamp)))) {
-      if (run_ && !asked_.is_reversed) {
-        run_->range.to = key();
-        if (!seen.has_newer) run_->next = value_in(*newest);
-      }
-      return end_run();
-    }
-    history_steps_ += linear_steps_max;
-    // Nothing is stored between the walk's bound and the key. So the run also touches that of the page before.
-    if (!run_) run_ = {.range = {keys_.from, keys_.to.empty() ? behind(key()) : keys_.to}};
-    asked_.is_reversed ? run_->range.from.assign(key()) : run_->range.to.assign(key()) += '\x01';
-    run_->keys += newest ? 1 : keys_of_gap;
-    if (newest)
-      run_->since =
-          std::max({run_->since, newest->created, newest->is_tombstone ? timestamp{} : timestamp_at(newest->expires_at_ms)});
-  }
-
-  void end_run() {
-    if (run_) store_.absent_.add(std::move(*run_));
-    run_.reset();
-  }
-
   const data_store& store_;
   const kv::key_walk& asked_;
   const std::string prefix_;
@@ -375,7 +377,9 @@ class data_store::walker {
   std::unique_ptr<store_cursor> cursor_;  // made when it is first needed
   std::string versions_;                  // versions_key() of the present key
   std::int64_t history_steps_ = 0;
-  std::optional<absent_ranges::run> run_;
+  std::optional<present_index::reader> indexed_;
+  std::size_t lookups_ = lookups_min;  // before the cursor is tried
+  std::size_t values_read_ = 0;        // since it has last failed
 };
 
 std::optional<error> data_store::walk_range(const kv::key_walk& asked, const visitor& visit) const {

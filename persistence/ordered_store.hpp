@@ -18,8 +18,8 @@
 namespace kahuna::persistence {
 
 // Each is a column family of its own. The log database has only `main`.
-enum class family : std::uint8_t { main = 0, window = 1, meta = 2, transaction = 3, change = 4, session = 5 };
-inline constexpr std::size_t family_count = 6;
+enum class family : std::uint8_t { main = 0, window = 1, meta = 2, transaction = 3, change = 4, session = 5, index = 6 };
+inline constexpr std::size_t family_count = 7;
 // The others are made when something is first written there: RocksDB opens no directory with a family that it was not told of, so a program
 // that does not know them could not go on with it.
 inline constexpr std::size_t families_from_the_beginning = 4;
@@ -110,8 +110,8 @@ class ordered_store {
   // Merges files, so that the place of what was erased and flushed comes back. Takes long: for a thread of its own; writes go on meanwhile.
   // Error: unavailable, where it was not done to its end: there is no room to merge, or stop_compacting() was called.
   virtual std::optional<error> merge(merging /*what*/) { return std::nullopt; }
-  // Where there is no room to merge the newest files whole, as many as fit are merged, and writes do not wait for the others. To be called
-  // about once a second by the thread that merges.
+  // Where there is no room to merge the newest files whole, as many as fit are merged, and writes do not wait for the others. Also has the index's
+  // erased rows dropped, once there are many. To be called about once a second by the thread that merges.
   virtual void compact_what_fits() {}
   // Whether files are being merged now, by merge() or by the store itself. The new files take space until the old ones are deleted.
   virtual bool is_merging() const { return false; }

@@ -33,6 +33,8 @@ class plain_keys final : public kv::version_reader {
   }
   std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override {
     auto of_names = asked;
+    // The index has only the size of the whole record.
+    of_names.omits_values = false;
     of_names.range =
         asked.range.is_one_key() ? range_of_key(stored_name(asked.range.from)) : stored_range(asked.range.from, asked.range.to);
     std::optional<error> damage;

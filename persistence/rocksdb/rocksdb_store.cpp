@@ -22,6 +22,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 #include <rocksdb/slice_transform.h>
+#include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_batch.h>
@@ -46,9 +47,13 @@ namespace {
 // Erased keys give their place on disk back only when what holds them is written out and merged. Nothing else may come to
 // bring that about where a store only forgets: so it is asked for after so many.
 constexpr std::size_t erased_per_flush = 50'000;
-// A file of the log in which so many of so many neighbouring keys are erasures is merged soon.
+// A file of the log or the index in which so many of so many neighbouring keys are erasures is merged soon.
 constexpr std::size_t erased_window = 4'096;
 constexpr std::size_t erased_in_window = 1'024;
+// What an erased row of the index and its erasure take in the files, about.
+constexpr std::uint64_t erased_row_bytes = 64;
+// The index's levels and files are smaller by this factor, because it is merged more often.
+constexpr std::size_t index_part = 4;
 
 // Written to the disk while a file grows, not when it is complete.
 constexpr std::uint64_t synced_piece_bytes = 512 << 10;
@@ -82,7 +87,7 @@ constexpr std::uint64_t files_lagging = 20, files_max = 64;
 // Levels of the data's files that are not packed; 256 MiB and the newest files are on them.
 constexpr int young_levels = 2;
 
-constexpr std::array<const char*, family_count> family_names{"default", "window", "meta", "transaction", "change", "session"};
+constexpr std::array<const char*, family_count> family_names{"default", "window", "meta", "transaction", "change", "session", "index"};
 
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
@@ -167,6 +172,22 @@ class separate_large_values final : public rocksdb::FlushBlockPolicyFactory {
   }
 };
 
+// RocksDB would move a file down unchanged if it overlaps no other, and its erasures would then stay on the last level.
+class rewrite_moved_files final : public rocksdb::SstPartitionerFactory {
+ public:
+  const char* Name() const override { return "kahuna.rewrite_moved_files"; }
+  std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(const rocksdb::SstPartitioner::Context&) const override {
+    return std::make_unique<partitioner>();
+  }
+
+ private:
+  struct partitioner final : rocksdb::SstPartitioner {
+    const char* Name() const override { return "kahuna.rewrite_moved_files"; }
+    rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest&) override { return rocksdb::kNotRequired; }
+    bool CanDoTrivialMove(const rocksdb::Slice&, const rocksdb::Slice&) override { return false; }
+  };
+};
+
 // The column families that there are, and those that are made when something is first written there. Thread safe.
 class family_handles {
  public:
@@ -224,7 +245,7 @@ class rocksdb_batch final : public store_batch {
     auto* place = families_.find(f);
     if (place == nullptr) return;
     batch_.Delete(place, slice(key));
-    ++erased_;
+    ++(f == family::index ? erased_rows_ : erased_);
   }
   void erase_range(family f, std::string_view from, std::string_view to) override {
     KAHUNA_CHECK(!settings_.nearby || !settings_.nearby->concern(from.size()), from.size());
@@ -233,6 +254,8 @@ class rocksdb_batch final : public store_batch {
 
   rocksdb::WriteBatch& batch() { return batch_; }
   std::size_t erased() const { return erased_; }
+  // Of the index; they are not among the others.
+  std::size_t erased_rows() const { return erased_rows_; }
   // A family could not be made, so the batch is not whole.
   const rocksdb::Status& failure() const { return failure_; }
 
@@ -241,6 +264,7 @@ class rocksdb_batch final : public store_batch {
   const rocksdb_settings& settings_;
   rocksdb::WriteBatch batch_;
   std::size_t erased_ = 0;
+  std::size_t erased_rows_ = 0;
   rocksdb::Status failure_;
 };
 
@@ -279,10 +303,11 @@ class rocksdb_store final : public ordered_store {
     measure_pressure();
     if (changes.erased() != 0 && (erased_ += changes.erased()) >= erased_per_flush) {
       erased_ = 0;
-      rocksdb::FlushOptions later;
-      later.wait = false;
-      later.allow_write_stall = true;  // rather than waiting here until there is no danger of one
-      families_.flush(later).PermitUncheckedError();  // the next one will do as well
+      begin_flush();
+    }
+    if (changes.erased_rows() != 0) {
+      const std::lock_guard guard(erased_lock_);
+      erased_rows_.note({}, changes.erased_rows() * erased_row_bytes, steady_now());
     }
     return std::nullopt;
   }
@@ -349,6 +374,7 @@ class rocksdb_store final : public ordered_store {
 
   void compact_what_fits() override {
     if (settings_.room && !compacting_.is_stopped()) newest_.relieve(families_.all(), settings_.room->left());
+    if (take_due_rows()) begin_flush();
     measure_pressure();
   }
 
@@ -380,6 +406,19 @@ class rocksdb_store final : public ordered_store {
   store_pressure write_pressure() const override { return pressure_ == store_pressure::none ? store_pressure::none : measure_pressure(); }
 
  private:
+  void begin_flush() {
+    rocksdb::FlushOptions later;
+    later.wait = false;
+    later.allow_write_stall = true;  // rather than waiting here until there is no danger of one
+    families_.flush(later).PermitUncheckedError();  // the next one will do as well
+  }
+
+  // Lists step over the index's erased rows, however small their share of the files is. Once they are flushed, RocksDB merges them by itself.
+  bool take_due_rows() {
+    const std::lock_guard guard(erased_lock_);
+    return !erased_rows_.take_due([](const key_range&) { return std::uint64_t{0}; }, merging::where_due, steady_now()).empty();
+  }
+
   store_pressure measure_pressure() const {
     if (settings_.kept == journal::own) return store_pressure::none;
     std::uint64_t memtables = 0;
@@ -452,6 +491,7 @@ class rocksdb_store final : public ordered_store {
   mutable std::atomic<store_pressure> pressure_{store_pressure::lagging};  // as last measured
   mutable std::mutex erased_lock_;
   tombstone_space tombstone_space_;
+  tombstone_space erased_rows_;  // of the index, as one part
 };
 
 // RocksDB keeps each of its tables open. Where a process may open few files an eighth of them has to do for a store; it opens the others as it
@@ -546,6 +586,13 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb_settings& settings, fa
   options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 1'000'000;
   options.target_file_size_base = buffers_a_file * unit_bytes;
   options.max_bytes_for_level_base = buffers_of_first_level * unit_bytes;
+  if (f == family::index) {
+    options.table_properties_collector_factories.push_back(
+        rocksdb::NewCompactOnDeletionCollectorFactory(erased_window, erased_in_window));
+    options.sst_partitioner_factory = std::make_shared<rewrite_moved_files>();
+    options.target_file_size_base /= index_part;
+    options.max_bytes_for_level_base /= index_part;
+  }
   options.max_compaction_bytes = files_merged_max * options.target_file_size_base;
   if (settings.nearby) options.memtable_insert_with_hint_prefix_extractor = std::make_shared<nearby_prefix>(*settings.nearby);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

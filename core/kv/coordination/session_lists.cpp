@@ -107,8 +107,8 @@ void session_manager::evaluate(const partition_request& request, const locks_req
     return stop;
   };
   std::string cut;
-  if (auto failure = keys.versions().walk_range({.range = range, .visible = keys.visible(), .cut = &cut}, offer))
-    damage = std::move(failure);
+  const key_walk held{.range = range, .visible = keys.visible(), .live_at_ms = UINT64_MAX, .cut = &cut};  // no record expires
+  if (auto failure = keys.versions().walk_range(held, offer)) damage = std::move(failure);
   if (!damage && page.continue_after.empty() && list_awaited_upto(cut) && !cut.empty()) page.continue_after = lock_name(cut);
   if (damage) return host_.reply_now(request.origin, std::move(*damage));
   host_.note_expiry(expired_ms);

@@ -120,6 +120,13 @@ class partition_store : public version_reader {
   // Erases a piece of the rows that are no longer needed. Each applied entry does so too.
   virtual void erase_old_changes() = 0;
 
+  // --- the index of present keys
+  // Builds a slice of it, and takes out a slice of the keys that have expired by the applied stamp. Every replica does this for
+  // itself, between entries. Error: data_corrupted.
+  virtual std::optional<error> tend_index() = 0;
+  // No key in the index expires before this stamp.
+  virtual timestamp next_indexed_expiry() const = 0;
+
   // Not yet durable when it returns: the log is. A restart finds the last checkpoint that was written out, maybe with
   // effects of later entries or parts of them, and applies the log again from there: applying an entry twice does what applying it once does,
   // and nothing is read before all that was ever applied is applied again.

@@ -3,6 +3,7 @@
 // A record that fails its check is an error `data_corrupted` that names the key: never a wrong value.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -20,10 +21,15 @@ struct key_walk {
   key_range range{};
   timestamp visible{};  // later versions are not seen
   bool is_reversed = false;
-  // The walk may leave out keys that are absent for a read which judges expiry at this Unix time.
+  // The walk may leave out keys that are absent for a read which judges expiry at this Unix time, or their values. Only such a
+  // walk uses the index of present keys.
   std::optional<std::uint64_t> live_at_ms{};
   // The walk may end early, after it has passed much history. It then stores here the last key that it has passed.
   std::string* cut = nullptr;
+  // With `live_at_ms`, the walk may leave out all values. Before each visit it then stores the size of the omitted one in
+  // `omitted_bytes`, which the caller sets to 0 first. So a value's size is always `value.size() + *omitted_bytes`.
+  bool omits_values = false;
+  std::size_t* omitted_bytes = nullptr;
 };
 
 // The keys with the prefix that are greater than `after` and less than `before`; an empty one is no bound.

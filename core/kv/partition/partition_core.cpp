@@ -17,6 +17,8 @@ namespace {
 
 // Ephemeral keys forgotten a sweep: at five sweeps a second, a million in ten seconds over 16 partitions.
 constexpr std::size_t keys_forgotten_per_sweep_max = 2'000;
+// An idle partition logs an empty entry so long after an expiry, and thus at most so often.
+constexpr std::uint64_t idle_expiry_delay_ms = 3'000;
 
 }  // namespace
 
@@ -318,6 +320,8 @@ void partition_core::take_sweep(const kv::sweep& due, instant now) {
 void partition_core::sweep(timestamp stamp, instant now) {
   if (!fault_ && !is_storing_ahead())
     if (auto damage = store_.list_older_expiries()) fail(std::move(*damage));
+  if (!fault_ && !is_storing_ahead())
+    if (auto damage = store_.tend_index()) fail(std::move(*damage));
   if (auto damage = modes_.go_on_verifying()) fail(std::move(*damage));
   long_.is_sweep_missed = has_begun_serving_ && (is_busy() || is_storing_ahead());
   if (is_serving() || long_.is_sweep_missed) clock_.observe(stamp);
@@ -334,6 +338,10 @@ void partition_core::sweep(timestamp stamp, instant now) {
   etcd_->sweep(unix_ms(clock_.last()), now);
   if (fault_) return;
   ephemeral_.store().sweep(unix_ms(clock_.last()), keys_forgotten_per_sweep_max);
+  // Expired keys leave the index only after an entry with a later stamp, which an idle partition would never have.
+  const auto expiry = store_.next_indexed_expiry();
+  if (expiry > store_.applied_stamp() && unix_ms(expiry) + idle_expiry_delay_ms <= unix_ms(clock_.last()))
+    proposals_.reach(expiry, clock_.last());
   sweep_history();
   wake(now);
 }

@@ -12,8 +12,8 @@ namespace {
 constexpr std::size_t mib = 1 << 20;
 
 std::size_t sum_of(const memory_plan& plan) {
-  return plan.block_cache + plan.version_cache + plan.absent_ranges + plan.log_cache + 7 * plan.memtable + plan.ephemeral_keys +
-         plan.partitions + plan.transactions + plan.native_requests + plan.native_unfinished + plan.native_answers + plan.http;
+  return plan.block_cache + plan.version_cache + plan.log_cache + 9 * plan.memtable + plan.ephemeral_keys + plan.partitions +
+         plan.transactions + plan.native_requests + plan.native_unfinished + plan.native_answers + plan.http;
 }
 
 }  // namespace

@@ -249,7 +249,7 @@ namespace {
 std::string contents(const memory_store& disk, std::uint32_t number) {
   std::string all, prefix;
   append_be32(prefix, number);
-  for (const auto f : {family::main, family::window, family::meta, family::transaction, family::change, family::session}) {
+  for (const auto f : {family::main, family::window, family::meta, family::transaction, family::change, family::session, family::index}) {
     const auto cursor = disk.cursor(f);
     for (cursor->seek(prefix); cursor->is_valid() && cursor->key().starts_with(prefix); cursor->next())
       all += printable(cursor->key()) + '=' + printable(*unseal(cursor->key(), cursor->value())) + '\n';

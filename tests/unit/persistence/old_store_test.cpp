@@ -87,7 +87,7 @@ struct aged {
 
 void check_random_lists(aged& data, std::uint64_t seed) {
   prng dice(seed);
-  data.store->remember_in(absent_ranges(dice.chance(1, 2) ? 500 : 100'000, 2));
+  data.store->limit_index({dice.between(1, 20), dice.chance(1, 2) ? std::size_t{500} : std::size_t{100'000}});
   std::map<std::string, std::vector<kv::version>> model;  // oldest first
   for (int round = 0; round < 1'500; ++round) {
     const auto key = item(dice.below(120));
@@ -120,7 +120,7 @@ void check_random_lists(aged& data, std::uint64_t seed) {
 
 }  // namespace
 
-CAF_TEST(lists with gaps and jumps equal a plain map) {
+CAF_TEST(lists with gaps equal a plain map) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     aged in_memory(std::make_shared<memory_store>(seed)), on_disk;
     check_random_lists(in_memory, seed);
@@ -135,43 +135,85 @@ CAF_TEST(the head of a queue costs no step for each former item) {
     const auto at = [&](std::uint64_t number) { return item(is_reversed ? 2 * former - number : number); };
     for (std::uint64_t i = 0; i <= former; ++i) data.write(at(i), 0, "v", i % 2 == 0 && i < former ? data.now_ms + 2 : 0);
     for (std::uint64_t i = 1; i < former; i += 2) data.write(at(i), 0, std::nullopt);
-    data.write(at(former + 1), 0, "v");
-    data.flush();
+    CAF_REQUIRE(!data.store->tend_index());
+    // The erased rows are still in the memtable.
     CAF_CHECK_EQUAL(data.list(data.now_ms, is_reversed, 1), std::vector{at(former)});
-    CAF_CHECK_GREATER(data.pages, 2);
-    data.write(at(former), 0, std::nullopt);
-    const auto cost =
-        data.cost_of([&] { CAF_CHECK_EQUAL(data.list(data.now_ms, is_reversed, 1), std::vector{at(former + 1)}); });
-    CAF_CHECK_EQUAL(data.pages, 1);
-    CAF_CHECK_LESS(cost.iter_read_bytes, 2'000u);
+    for (auto head = former; head < former + 300; ++head) {
+      data.write(at(head + 1), 0, "v");
+      data.write(at(head), 0, std::nullopt);
+      const auto cost =
+          data.cost_of([&] { CAF_REQUIRE_EQUAL(data.list(data.now_ms, is_reversed, 1), std::vector{at(head + 1)}); });
+      CAF_REQUIRE_EQUAL(data.pages, 1);
+      CAF_REQUIRE_LESS(cost.internal_delete_skipped_count, 40u);
+    }
   }
 }
 
-CAF_TEST(a list reads live keys between known ranges without a seek) {
+CAF_TEST(the first list after a start meets neither dead keys nor their erased rows) {
   aged data;
-  for (std::uint64_t i = 0; i <= 1'000; ++i) data.write(item(i), 0, "v", i % 100 == 50 ? 0 : data.now_ms + 2);
-  CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 11u);
-  const auto before_ms = data.now_ms;
-  data.write(item(70), 1, "within a range");
-  data.write(item(150), 1, "at the end of a range", data.now_ms + 2);
+  constexpr std::uint64_t dead = 18'000, of_entry = 1'000;
+  data.write(item(dead / 2) + "+", 0, "v");
+  for (std::uint64_t first = 0; first < dead; first += of_entry) {
+    const auto stamp = timestamp_at(data.now_ms + 1);
+    std::vector<kv::mutation> sessions;
+    for (auto i = first; i < first + of_entry; ++i) sessions.push_back({item(i), {0, false, stamp, stamp, 2'000, "v"}});
+    data.apply(sessions);
+  }
   data.flush();
-  const auto seeks_for = [&](const std::vector<std::string>& expected) {
-    const auto cost = data.cost_of([&] { CAF_CHECK_EQUAL(data.list(data.now_ms, false, 3), expected); });
-    return cost.seek_child_seek_count + cost.seek_on_memtable_count;
+  data.now_ms = 2'000;
+  data.apply({});
+  while (data.store->next_indexed_expiry() <= data.store->applied_stamp()) CAF_REQUIRE(!data.store->tend_index());
+  data.store->checkpoint({});
+  data.store->write_out();
+  // As in an idle node, nothing but the compactor's tick has the erasures flushed and merged.
+  const auto first_list_costs = [&](bool is_reversed) {
+    data.store = *data_store::open(data.disk, partition_id{1}, [](const error& e) { CAF_FAIL(e.message); });
+    return data.cost_of([&] { CAF_REQUIRE_EQUAL(data.list(data.now_ms, is_reversed), std::vector{item(dead / 2) + "+"}); });
   };
-  CAF_CHECK_EQUAL(seeks_for({item(50), item(70), item(150)}), 0u);
-  CAF_CHECK_EQUAL(data.list(before_ms, false, 3), (std::vector{item(50), item(150), item(250)}));
-  data.write(item(50), 0, std::nullopt);
-  seeks_for({item(70), item(250), item(350)});
-  CAF_CHECK_EQUAL(seeks_for({item(70), item(250), item(350)}), 0u);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (first_list_costs(false).internal_delete_skipped_count != 0 && std::chrono::steady_clock::now() < deadline) {
+    data.disk->compact_what_fits();
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+  }
+  for (const bool is_reversed : {false, true}) {
+    const auto cost = first_list_costs(is_reversed);
+    CAF_CHECK_EQUAL(cost.internal_delete_skipped_count, 0u);
+    CAF_CHECK_LESS(cost.iter_read_bytes, 200u);
+    CAF_CHECK_EQUAL(data.pages, 1);
+  }
 }
 
-CAF_TEST(the older versions of live keys count toward the end of a page) {
-  aged data(std::make_shared<memory_store>());
-  for (std::int64_t revision = 0; revision < 8; ++revision) {
-    for (std::uint64_t i = 0; i < 3'000; ++i) data.write(item(i), revision, "v");
-    CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 3'000u);
-    CAF_CHECK_EQUAL(data.pages, revision < 6 ? 1 : 2);
+CAF_TEST(a list of names reads no value) {
+  aged data;
+  for (std::uint64_t i = 0; i < 50; ++i) data.write(item(i), 0, std::string(100'000, 'x'));
+  data.flush();
+  const auto cost = data.cost_of([&] {
+    const kv::get_by_bucket_request names{.bucket = "q", .omits_values = true};
+    const auto page = kv::evaluate(names, *data.store, {timestamp_at(data.now_ms), data.now_ms});
+    CAF_REQUIRE(page.has_value() && page->response.items.size() == 50);
+    for (const auto& one : page->response.items) CAF_CHECK(one.value.size() == 0 && one.value_bytes() == 100'000);
+  });
+  CAF_CHECK_LESS(cost.block_read_byte, 20'000u);
+}
+
+CAF_TEST(a list looks up few values singly where keys have no history) {
+  aged data;
+  for (std::uint64_t i = 0; i < 1'000; ++i) data.write(item(i), 0, "v");
+  data.flush();
+  const auto cost = data.cost_of([&] { CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 1'000u); });
+  CAF_CHECK_LESS(cost.bloom_sst_hit_count, 50u);
+}
+
+CAF_TEST(older versions count toward the end of a page only without the index) {
+  for (const auto level : {format_level{format_level_of_index - 1}, format_level_of_index}) {
+    const shared_format_level written_at(level);
+    aged data(std::make_shared<memory_store>());
+    data.store->write_at(written_at);
+    for (std::int64_t revision = 0; revision < 8; ++revision) {
+      for (std::uint64_t i = 0; i < 3'000; ++i) data.write(item(i), revision, "v");
+      CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 3'000u);
+      CAF_CHECK_EQUAL(data.pages, revision < 6 || level == format_level_of_index ? 1 : 2);
+    }
   }
 }
 
@@ -268,31 +310,6 @@ CAF_TEST(a gap hides no key that is written while the cursor exists) {
   int found = 0, gaps = 0;
   for (cursor->seek(""); cursor->is_valid(); cursor->next()) ++(cursor->is_at_gap() ? gaps : found);
   CAF_CHECK(found == 16 && gaps > 0);
-}
-
-CAF_TEST(the ranges that save most stay within the memory) {
-  absent_ranges known(2'000);
-  known.add({{"a", "b"}, {}, 1'000'000});
-  for (std::uint64_t i = 0; i < 1'000; ++i) known.add({{item(2 * i), item(2 * i + 1)}, {}, 100});
-  CAF_CHECK_LESS_OR_EQUAL(known.bytes(), 2'000u);
-  CAF_CHECK(known.find("a/1", {}, 0));
-}
-
-CAF_TEST(keys that expire within a range do not use up the memory) {
-  absent_ranges known(2'000);
-  known.add({{"q/", "r"}, {}, 100});
-  for (std::uint64_t ms = 1; ms <= 1'000; ++ms) {
-    known.note_written(item(ms * 7 % 1'000), {{.absent_from_ms = ms + 2}});
-    known.note_applied(timestamp_at(ms));
-  }
-  const auto end_at = [&](std::uint64_t ms) {
-    const auto* found = known.find("q/", timestamp_at(ms), ms);
-    return found != nullptr ? found->range.to : "";
-  };
-  CAF_CHECK_EQUAL(end_at(2'000), item(0));  // no entry has made this expiry certain
-  known.note_applied(timestamp_at(1'002));
-  CAF_CHECK_EQUAL(end_at(1'002), "r");
-  CAF_CHECK_EQUAL(end_at(1'001), "");
 }
 
 CAF_TEST(a scan that is cut among reserved keys does not name one) {

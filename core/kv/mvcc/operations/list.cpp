@@ -24,13 +24,14 @@ class page_builder {
       if (!v.is_tombstone) page_.expired_ms = std::max(page_.expired_ms, v.expires_at_ms);
       return pass(key, newest);
     }
-    const auto omitted = static_cast<std::uint32_t>(omits_values_ ? v.value.size() : 0);
-    if (is_full(key.size() + v.value.size() - omitted)) {
+    const auto omitted = static_cast<std::uint32_t>(omits_values_ ? v.value.size() + unread_bytes_ : 0);
+    const auto bytes = key.size() + (omits_values_ ? 0 : v.value.size());
+    if (is_full(bytes)) {
       response.has_more = true;
       response.continue_after = response.items.back().key;
       return {version_reader::walk::stop, {}};
     }
-    bytes_ += key.size() + v.value.size() - omitted;
+    bytes_ += bytes;
     response.items.push_back({std::string(key), omits_values_ ? shared_bytes() : v.value, v.revision, v.expires_at_ms, v.modified, v.is_of_session, omitted});
     return pass(key, newest);
   }
@@ -42,6 +43,9 @@ class page_builder {
     page_.response.continue_after = key;
     return {version_reader::walk::stop, {}};
   }
+
+  // For key_walk::omitted_bytes.
+  std::size_t* unread_bytes() { return &unread_bytes_; }
 
   // `cut`: of the walk.
   list_page take(std::string cut) {
@@ -59,6 +63,7 @@ class page_builder {
   std::uint32_t limit_;
   std::size_t bytes_max_;
   bool omits_values_;
+  std::size_t unread_bytes_ = 0;
   std::size_t bytes_ = 0;
   std::size_t examined_ = 0;
   std::size_t examined_bytes_ = 0;
@@ -69,7 +74,8 @@ template <class List, class Offer>
 result<list_page> walk(const version_reader& keys, const List& request, std::size_t bytes_max, const read_view& view, Offer offer) {
   page_builder page(view, request.limit, bytes_max, request.omits_values);
   std::string cut;
-  const key_walk asked{keys_between(prefix_of(request), request.after, request.before), view.visible, request.is_reversed, view.judged_ms, &cut};
+  const key_walk asked{keys_between(prefix_of(request), request.after, request.before), view.visible, request.is_reversed, view.judged_ms, &cut,
+                       request.omits_values, page.unread_bytes()};
   if (auto damage = keys.walk_range(asked, [&](std::string_view key, const version* newest) { return offer(page, key, newest); })) return *damage;
   return page.take(std::move(cut));
 }
