@@ -7,6 +7,7 @@
 #include "core/api/operation_routing.hpp"
 #include "core/routing/history_pressure.hpp"
 #include "core/routing/membership/placement.hpp"
+#include "tests/support/index_checks.hpp"
 
 namespace kahuna::testing {
 
@@ -62,6 +63,8 @@ void node::start() {
   askable_.clear();
   is_drain_sent_ = false;
   members_ = std::make_unique<node_members>(*this, remembered_);
+  // The stores of the simulation write at the newest level. This leaves the data as a release without the index would.
+  if (program < 2 && life_ > 1) erase_index(*data_);
   open_replicas();
   // There may be something to do at once: the last life ended before it was done.
   if (board_.w.options.has_members()) take_map(remembered_);

@@ -55,7 +55,7 @@ replica::replica(node& host, partition_id id, raft::configuration founders)
   auto opened = persistence::data_store::open(host.data(), id, [](const error& e) { KAHUNA_CHECK(false, e.message); }, {unwritten, unwritten / 5 + 1});
   KAHUNA_CHECK(opened.has_value());
   store_ = std::move(*opened);
-  if (options.slice_keys != 0) store_->remember_in(persistence::absent_ranges(600, 1));
+  if (options.slice_keys != 0) store_->limit_index({static_cast<std::size_t>(options.slice_keys), 300});
   host.observe_own(store_->applied_stamp());
   driver_ = std::make_unique<kahuna::replica::log_driver>(driver_settings());
   driver_->carry({carried_settings(), nullptr, std::nullopt}, host.steady_now());

@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/clients/moment_reader.hpp"
 #include "tests/sim/cluster/node.hpp"
 #include "tests/sim/cluster/replica.hpp"
+#include "tests/support/index_checks.hpp"
 #include "tests/support/stored_windows.hpp"
 
 namespace kahuna::testing {
@@ -99,6 +100,8 @@ void replica::take_flushed() {
 
 std::uint64_t replica::state_digest() {
   if (auto* there = holder()) there->driver_->checkpoint();
+  const auto wrong_index = fault_of_index(*store_);
+  KAHUNA_CHECK(wrong_index.empty(), id_, host_.id(), wrong_index);
   std::uint64_t hash = 14695981039346656037ull;
   const auto put = [&](std::string_view text) {
     for (const auto c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211ull;
