@@ -1,7 +1,9 @@
 """Measures whether a cluster slows down or grows as it ages. This is the part `age` of scripts/scale.
 
 Three nodes with the smallest memory budget run the workload `age` of kahuna-bench, in ten equal parts. The cluster is then
-restarted, and runs one more round. The run is made with the history kept, and with the history limited.
+restarted, and runs one more round. Once the sessions have expired, the first list after a restart is compared with that of the
+young cluster. By default, five million expired keys then lie around its twelve keys. The run is made with the history
+kept, and with the history limited.
 
 The time of flushes and compactions counts toward the writes.
 The load generator does the same work in each tenth. If its own CPU time changes, so has the speed of the machine.
@@ -12,16 +14,23 @@ from __future__ import annotations
 import argparse
 import math
 import re
+import statistics
 import subprocess
 import sys
+import time
 from pathlib import Path
 
-from clusters import Kahuna, directory_mb, report_of
+from clusters import Kahuna, directory_mb, must, report_of
 from tables import heading, row
 
 BUDGET_MIB, WRITES_A_ROUND, CLIENTS = 256, 40_000, 64
 # The CPU time of each kind of operation in the last tenth, compared with the second tenth.
 RATIO_MAX = 1.3
+# The time of the first list after a restart, compared with the young cluster's. Each is the median of so many restarts.
+FIRST_LIST_RATIO_MAX, RESTARTS = 3, 5
+# The sessions of the workload last 30 seconds, and the nodes get another 20 to put them aside.
+EXPIRED_AFTER_S = 50
+LASTING_KEYS = 12
 KINDS = ("set", "get present", "get absent", "list", "enqueue", "dequeue")
 HISTORIES = {"kept": (), "limited": ("--history-max-revisions", "2", "--history-max-age", "1m")}
 
@@ -46,17 +55,37 @@ def run_rounds(cluster: Kahuna, label: object, first: int, count: int, faults: l
     return costs
 
 
+def first_list_ms(cluster: Kahuna) -> float:
+    """Restarts the cluster, and lists all sessions."""
+    cluster.restart()
+    # The first command waits for the leaders and the connections, and passes no session.
+    done = cluster.ask("kahuna-cli", "--format", "json", "-e", "get by prefix compare/", "-e", "get by prefix sessions/")
+    must(done)
+    answer = report_of(done)
+    if len(answer["items"]) != LASTING_KEYS:
+        sys.exit(f"FAILED: the list of sessions has {len(answer['items'])} keys instead of {LASTING_KEYS}")
+    return float(answer["elapsed_ms"])
+
+
 def age_cluster(options: argparse.Namespace, history: str) -> list[str]:
     faults: list[str] = []
     rounds = math.ceil(options.writes / 10 / WRITES_A_ROUND)
     heading(f"tenth (history {history})", *(f"{kind}, µs" for kind in KINDS), "generator, µs", "peak MiB", "disk MB a node")
     with Kahuna(options.build, arguments=("--memory", f"{BUDGET_MIB}MiB", *HISTORIES[history])) as cluster:
+        for number in range(LASTING_KEYS):
+            must(cluster.ask("kahuna-cli", "-e", f"set sessions/lasting-{number}/key v"))
+        young_ms = statistics.median(first_list_ms(cluster) for _ in range(RESTARTS))
         tenths = [run_rounds(cluster, tenth + 1, tenth * rounds, rounds, faults) for tenth in range(10)]
         cluster.restart()
         run_rounds(cluster, "after a restart", 10 * rounds, 1, faults)
+        time.sleep(EXPIRED_AFTER_S)
+        old_ms = statistics.median(first_list_ms(cluster) for _ in range(RESTARTS))
     ratios = [last / second for last, second in zip(tenths[-1], tenths[1])]
     row("last / second", *(f"{ratio:.2f}" for ratio in ratios), "", "")
     faults += [f"{kind} has become {ratio:.2f} times as expensive" for kind, ratio in zip(KINDS, ratios) if ratio > RATIO_MAX]
+    print(f"\nThe first list after a restart took {young_ms:.1f} ms in the young cluster, and {old_ms:.1f} ms in the old one.")
+    if old_ms > FIRST_LIST_RATIO_MAX * young_ms:
+        faults.append(f"the first list after a restart has become {old_ms / young_ms:.1f} times as slow")
     return [f"with the history {history}, {fault}" for fault in faults]
 
 
