@@ -58,7 +58,7 @@ struct names_reading : std::enable_shared_from_this<names_reading> {
       known = buckets.emplace(name, bucket_size{}).first;
     }
     ++known->second.keys;
-    known->second.bytes += key.key.size() + key.value.size();
+    known->second.bytes += key.key.size() + key.value_bytes();
     return std::nullopt;
   }
 
@@ -171,7 +171,8 @@ void start_names(client::client& connection, const kv::list_command& wanted, std
                                                                     .as_of = wanted.as_of,
                                                                     .is_as_of_now = is_now,
                                                                     .before = wanted.before,
-                                                                    .is_reversed = wanted.is_reversed});
+                                                                    .is_reversed = wanted.is_reversed,
+                                                                    .omits_values = true});
   names->wanted = wanted;
   names->done = std::move(done);
   names->go_on();

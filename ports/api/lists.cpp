@@ -184,7 +184,8 @@ void serve_list(const call_pointer& call) {
                                           .view = view.value_or(kv::read_view{}),
                                           .as_of = as_of.stamp,
                                           .before = before,
-                                          .is_reversed = is_reversed};
+                                          .is_reversed = is_reversed,
+                                          .omits_values = form.names_only};
     list->bucket = std::make_shared<common::bucket_pages>(
         [call](kv::operation op, auto done) { call->submit(std::move(op), std::move(done)); }, first);
   } else {
@@ -196,7 +197,8 @@ void serve_list(const call_pointer& call) {
                      .as_of = as_of.stamp,
                      .is_as_of_now = as_of.is_now,
                      .before = before,
-                     .is_reversed = is_reversed};
+                     .is_reversed = is_reversed,
+                     .omits_values = form.names_only};
     list->reading = call->cluster().read_prefix(form.prefix, list->options);
   }
   list->next();
