@@ -86,10 +86,13 @@ key_range data_store::versions_of(std::string_view key) const {
 // --- writing ------------------------------------------------------------------------------------------------------
 
 void data_store::put(std::span<const kv::mutation> mutations) {
+  // An index shows that the cluster has its level, also if this node has not heard of it. A version must not lack a field that
+  // its row has.
+  const auto written_at = std::max(level(), index_.has_begun() ? format_level_of_index : format_level_first);
   for (const auto& mutation : mutations) {
     auto key = versions_key(mutation.key);
     append_version(key, mutation.version.revision, mutation.version.is_tombstone);
-    auto record = sealed(key, mutation.version);
+    auto record = encode_record(key, mutation.version, written_at);
     unwritten_.put(family::main, key, std::move(record), mark_of(mutation.key));
   }
   index_.note_written(mutations);

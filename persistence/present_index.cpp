@@ -232,12 +232,13 @@ std::optional<error> present_index::reader::move(const key_range& left) {
   if (has_jumped) KAHUNA_SOMETIMES("index.erased_rows_jumped_over");
   is_at_end_ = sought.from >= sought.to;
   if (is_at_end_) return std::nullopt;
+  const bool is_in_run = has_jumped || (!stored_.key.empty() && !stored_.row);
   const bool is_next = !has_jumped && stored_.row && left.from == stored_.key + '\x01';
   is_reversed_ ? cursor_->seek_before(sought.to) : is_next ? cursor_->next() : cursor_->seek(sought.from);
   is_at_end_ = !cursor_->is_valid();
   if (const auto damage = is_at_end_ ? cursor_->damage() : std::nullopt) return damaged_index(damage->message);
   if (auto damage = is_at_end_ ? std::nullopt : take_row()) return damage;
-  if (!has_jumped && (is_at_end_ || stored_.row)) return std::nullopt;
+  if (!is_in_run && (is_at_end_ || stored_.row)) return std::nullopt;
   if (!is_at_end_) {
     auto& bound = is_reversed_ ? passed.from : passed.to;
     bound = index_.rows_prefix_ + stored_.key;

@@ -43,7 +43,7 @@ struct indexed_replica {
   void catch_up(const entry_log& log) {
     while (store->applied_index().value < log.size()) apply_next(log);
   }
-  void tend() { CAF_REQUIRE(!store->tend_index()); }
+  void tend() { CAF_REQUIRE(!store->list_older_expiries() && !store->tend_index()); }
   void checkpoint() {
     store->checkpoint({});
     store->write_out();
