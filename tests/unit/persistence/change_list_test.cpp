@@ -715,8 +715,8 @@ CAF_TEST(a snapshot has the list and sessions if the cluster has them) {
 
 CAF_TEST(a snapshot with records of a kind that is not known is refused) {
   const auto store = open_store(std::make_shared<memory_store>());
-  // One record, whose classes have version 0: kind 6, empty key, empty body.
-  CAF_CHECK(store->stage(true, std::string_view("\0\1\0\6\0\0", 6)).has_value());
+  // One record, whose classes have version 0: kind 7, empty key, empty body.
+  CAF_CHECK(store->stage(true, std::string_view("\0\1\0\7\0\0", 6)).has_value());
 }
 
 CAF_TEST(a damaged list gives an error and never a wrong change) {
