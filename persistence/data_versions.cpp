@@ -244,7 +244,8 @@ class data_store::walker {
       const auto& [version, has_newer] = **seen;
       const auto next = version || has_newer ? visit(key(), version ? &*version : nullptr) : step{};
       if (next.what == walk::stop) break;
-      if (asked_.live_at_ms && !(version && version->is_live(*asked_.live_at_ms))) history_steps_ += linear_steps_max;
+      const bool is_history = !has_newer && !(version && version->is_live(unix_ms(store_.applied_.stamp)));
+      if (asked_.live_at_ms && is_history) history_steps_ += linear_steps_max;
       asked_.is_reversed ? keys_.to.assign(key()) : keys_.from.assign(key()) += '\x01';
       if (next.what == walk::skip_to) skip_to(bound_of(next.target));
       if (asked_.cut != nullptr && is_spent()) {
@@ -284,7 +285,6 @@ class data_store::walker {
     set_key((*found)->key);
     note_omitted(0);
     if (row ? row->version.created > asked_.visible : (*found)->is_departed) {
-      history_steps_ += linear_steps_max;
       auto older = store_.latest_by(key(), asked_.visible);
       if (!older) return older.error();
       return std::optional(seen_version{std::move(*older), true});

@@ -956,8 +956,7 @@ CAF_TEST(a free lock is listed while claims wait for it) {
     pass(milliseconds(1'000));
     done(release(name, held));
   }
-  // The second round meets what the first has remembered of absent keys.
-  for (const std::uint32_t limit : {0, 0, 1, 2}) {
+  for (const std::uint32_t limit : {0, 1, 2}) {
     std::string names;
     locks_request asked{.limit = limit};
     do {

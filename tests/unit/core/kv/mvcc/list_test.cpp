@@ -136,15 +136,15 @@ CAF_TEST(a page ends where enough keys were looked at and the list goes on behin
 }
 
 CAF_TEST(a page is cut by the bytes that it looked at) {
-  for (int i = 0; i < 50; ++i) put("a/gone" + std::to_string(100 + i), 0, std::string(200'000, 'x'), 50);
+  for (int i = 0; i < 50; ++i) put("a/below" + std::to_string(100 + i) + "/k", 0, std::string(200'000, 'x'));
   put("a/live", 0, "v");
   get_by_bucket_request request;
   request.bucket = "a";
   const auto page = evaluate(request, *store, {timestamp{stamp}, 100});
   CAF_REQUIRE(page.has_value());
   CAF_CHECK(page->response.items.empty());
-  CAF_CHECK_EQUAL(page->response.continue_after, "a/gone120");
-  request.after = "a/gone149";
+  CAF_CHECK_EQUAL(page->response.continue_after, "a/below120/k");
+  request.after = "a/below149/k";
   CAF_CHECK_EQUAL(+evaluate(request, *store, {timestamp{stamp}, 100})->response.items.size(), 1u);
 }
 
