@@ -26,6 +26,24 @@ messages::node_condition condition_of(const heard& all, node_id node) {
   return told != nullptr ? *told : messages::node_condition{node, {}, format_level_first};
 }
 
+// Nodes report the sums of their replicas. `held`: how many each node has.
+std::vector<routing::history_usage> usage_of_one_copy(const heard& all, const std::map<node_id, std::size_t>& held, std::uint32_t partitions) {
+  std::map<std::string, routing::history_usage> sums;
+  std::size_t replicas = 0;
+  for (const auto& [node, count] : held) {
+    const auto condition = condition_of(all, node);
+    if (!condition.history.empty()) replicas += count;
+    for (const auto& usage : condition.history) add_usage(sums[usage.prefix], usage);
+  }
+  std::vector<routing::history_usage> found;
+  for (auto& [prefix, sum] : sums) {
+    sum.prefix = prefix;
+    for (auto* bytes : {&sum.live_bytes, &sum.history_bytes, &sum.disk_bytes}) *bytes = (*bytes * partitions + replicas - 1) / replicas;
+    found.push_back(std::move(sum));
+  }
+  return found;
+}
+
 messages::answered_requests answered_by(const heard& all, node_id node) {
   const auto found = all.answered.find(node);
   return found != all.answered.end() ? found->second->answered : messages::answered_requests{};
@@ -168,6 +186,7 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   std::map<node_id, std::size_t> held;
   for (std::uint32_t number = 0; number < map.partitions; ++number)
     for (const auto node : routing::replicas_of(map, partition_id{number})) ++held[node];
+  overview.history_usage = usage_of_one_copy(all, held, map.partitions);
   for (const auto& member : map.members) {
     auto condition = condition_of(all, member.id);
     if (std::any_of(map.drained.begin(), map.drained.end(), [&](const auto& drained) { return drained.id == member.id; }))
@@ -194,6 +213,14 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   overview.failures_survived = routing::failures_survived(map, alive);
   overview.vital_zones = routing::vital_zones(map, alive);
   return overview;
+}
+
+void add_usage(routing::history_usage& sum, const routing::history_usage& more) {
+  sum.live_bytes += more.live_bytes;
+  sum.history_bytes += more.history_bytes;
+  sum.disk_bytes += more.disk_bytes;
+  sum.since_ms = std::max(sum.since_ms, more.since_ms);
+  sum.given_up_ms = std::max(sum.given_up_ms, more.given_up_ms);
 }
 
 std::string_view role_name(raft::role_kind role) {

@@ -73,7 +73,7 @@ struct cluster_overview {
   std::string answered_by;  // the name of a node that answered; "" where none did
   std::vector<member_overview> members;
   std::vector<partition_overview> partitions;  // all, by number
-  std::uint64_t history_since_ms = 0;  // Unix time since which all history is there; 0: nothing was collected
+  std::uint64_t history_since_ms = 0;  // Unix time since which the keys without a rule have all history; 0: nothing was collected
   std::size_t steps_left = 0;  // changes of who holds a partition, until all is as it is to be
   format_level level = format_level_first;  // that the cluster writes at
   routing::history_setting history{};       // how much history is kept everywhere; what is missing each node decides by its options
@@ -86,7 +86,11 @@ struct cluster_overview {
   std::string identity{};  // see routing::identity_of()
   routing::planned_move move{};
   std::set<std::string> vital_zones{};  // if one of these fails, some partition has no majority
+  std::vector<routing::history_usage> history_usage{};  // of one replica of each partition, by rising prefix
 };
+
+// Adds the bytes, and takes the later times.
+void add_usage(routing::history_usage& sum, const routing::history_usage& more);
 
 // The first of `replies` is said to have answered; of a node that is there twice the first counts; numbers that the map does
 // not know are left out. Requires nothing of what the nodes say.

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/base/overloaded.hpp"
+#include "core/routing/history_rules.hpp"
 
 namespace kahuna::actors {
 
@@ -13,6 +14,14 @@ namespace {
 command_text line(std::string what, const std::string& rest) {
   auto whole = what + ' ' + rest;
   return {std::move(what), std::move(whole)};
+}
+
+// "set", or "set config/ forever, redis0: off".
+std::string rules_set_by(const routing::set_history& command) {
+  std::string text;
+  for (const auto& rule : command.history.rules) text += (text.empty() ? " " : ", ") + rule.prefix + ' ' + terms_of(rule);
+  for (const auto& prefix : command.removed) text += (text.empty() ? " " : ", ") + prefix + " off";
+  return "set" + text;
 }
 
 std::string all_of(const std::vector<access::grant>& grants) {
@@ -53,7 +62,7 @@ command_text words_of(const routing::membership_command& command) {
                         [](const replace_member& c) { return line("replace", c.name + " by " + c.by + ' ' + c.address); },
                         [](const join_cluster& c) { return line("join", c.name); },
                         [](const move_member& c) { return line("move", c.name + " to " + c.address); },
-                        [](const set_history&) { return line("history", "set"); },
+                        [](const set_history& c) { return line("history", rules_set_by(c)); },
                         [](const set_leaders&) { return line("leaders", "set"); },
                         [](const set_leader_zone& c) { return line("leader-zone", c.zone.empty() ? "off" : c.zone); },
                         [](const drain_member& c) { return line("drain", c.name); },

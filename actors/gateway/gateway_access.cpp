@@ -10,6 +10,7 @@
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/gateway/write_audit.hpp"
 #include "actors/post.hpp"
+#include "core/routing/history_rules.hpp"
 #include "messages/connection/certificate_rules.hpp"
 
 namespace kahuna::actors {
@@ -277,8 +278,17 @@ std::optional<audit_event> judge_change(gateway_pointer self, gateway_connection
                                         const messages::membership_request& asked) {
   auto words = words_of(asked.what);
   auto refusal = why_refused(self, connection, asked.what);
-  if (!refusal) return event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
-  note_order(self, connection, audit_kind::denial, words.what, refusal->message);
+  // If the command were relayed to a leader of an older release, it would arrive without its rules, and succeed.
+  const auto& settings = self->state.settings;
+  const bool may_lose_rules = routing::changes_rules(asked.what) &&
+                              settings.map.noted_level < routing::history_rule::level_min &&
+                              self->state.routes.leaders().front().leader != settings.self;
+  if (refusal)
+    note_order(self, connection, audit_kind::denial, words.what, refusal->message);
+  else if (may_lose_rules)
+    refusal = error{errc::unavailable, "no prefix can have a rule of history yet; upgrade all nodes first, or retry"};
+  else
+    return event_of(self, connection, audit_kind::members, std::move(words.what), std::move(words.detail));
   self->state.connections->send(connection, frame_kind::membership_reply,
                                 messages::membership_reply{asked.token, std::move(refusal), no_node, {}});
   return std::nullopt;

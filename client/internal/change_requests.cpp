@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "core/routing/history_rules.hpp"
 #include "messages/codec/class_versions.hpp"
 #include "messages/frame_table.hpp"
 
@@ -21,7 +22,8 @@ std::uint64_t token_of(const change_requests::request& asked) {
 
 bool is_known_at(const change_requests::request& asked, format_level level) {
   if (const auto* members = std::get_if<messages::membership_request>(&asked))
-    return members->what.index() < messages::detail::number_at<routing::membership_command>(level);
+    return members->what.index() < messages::detail::number_at<routing::membership_command>(level) &&
+           (level >= routing::history_rule::level_min || !routing::changes_rules(members->what));
   const auto& access = std::get<messages::access_request>(asked);
   return access.what.index() < messages::detail::number_at<access::access_command>(level);
 }

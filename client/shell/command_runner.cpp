@@ -86,6 +86,7 @@ routing::membership_command setting_of(const operator_command& command) {
   if (command.leaders) return routing::set_leaders{*command.leaders};
   if (command.leader_zone) return routing::set_leader_zone{*command.leader_zone};
   if (command.replication_factor != 0) return routing::set_replication_factor{command.replication_factor};
+  if (!command.removed_rule.empty()) return routing::set_history{{}, {command.removed_rule}};
   return routing::set_history{command.history};
 }
 

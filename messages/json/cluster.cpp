@@ -66,4 +66,15 @@ void put_cluster(value& object, const cluster& c, teller by) {
   object["partitions"] = std::move(partitions);
 }
 
+void put_history_rules(value& object, const std::vector<routing::history_rule>& rules) {
+  for (const auto& rule : rules) {
+    value row;
+    put_bytes(row, "prefix", rule.prefix);
+    row["max_age_ms"] = rule.age_ms_max;
+    row["max_revisions"] = rule.revisions_max;
+    row["backups"] = rule.is_in_backups;
+    object["history_rules"].push_back(std::move(row));
+  }
+}
+
 }  // namespace kahuna::json

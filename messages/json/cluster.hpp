@@ -56,6 +56,9 @@ enum class teller : std::uint8_t { http_port, shell };
 // Appends the cluster's fields.
 void put_cluster(value& object, const cluster& c, teller by);
 
+// Appends the field `history_rules`, unless there are none.
+void put_history_rules(value& object, const std::vector<routing::history_rule>& rules);
+
 template <class T>
 value or_null(const std::optional<T>& what) {
   return what ? value(*what) : value(nullptr);

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/shell/output/output.hpp"
 #include "config/version.hpp"
 #include "core/base/check.hpp"
 #include "core/routing/log_state.hpp"
@@ -225,6 +226,27 @@ void read_backups(std::vector<MetricFamily>& out, const actors::node_status& sta
       .add(has_two ? seconds_of(backups.saved_until) - seconds_of(backups.saved_before) : 0);
 }
 
+// A label must be UTF-8, so other bytes of a prefix are escaped.
+void read_history_rules(std::vector<MetricFamily>& out, const routing::partition_map& map, const actors::node_status& status) {
+  const auto each = [&](const auto& all, const char* name, const char* help, auto field, double unit = 1) {
+    family_builder family(out, name, help, MetricType::Gauge);
+    for (const auto& one : all) family.add(static_cast<double>(one.*field) / unit, {label("prefix", cli::escape_text(one.prefix))});
+  };
+  using routing::history_rule;
+  const auto& rules = map.history.rules;
+  each(rules, "kahuna_history_max_age_seconds", "How long a rule keeps history; 0: for ever.", &history_rule::age_ms_max, 1000);
+  each(rules, "kahuna_history_max_revisions", "How many revisions of a key a rule keeps; 0: all.", &history_rule::revisions_max);
+  each(rules, "kahuna_history_in_backups", "0 if backups leave out the keys of a rule.", &history_rule::is_in_backups);
+  if (status.conditions.empty()) return;
+  using routing::history_usage;
+  const auto& usage = status.conditions.front().history;
+  each(usage, "kahuna_live_bytes", "Names and values of the present keys under a rule, on this node.", &history_usage::live_bytes);
+  each(usage, "kahuna_history_bytes", "Names and values of their replaced, deleted and expired versions.", &history_usage::history_bytes);
+  each(usage, "kahuna_history_disk_bytes", "What that history takes in this node's files.", &history_usage::disk_bytes);
+  each(usage, "kahuna_history_since_timestamp_seconds", "Since when that history is complete; 0: nothing was removed.", &history_usage::since_ms, 1000);
+  each(usage, "kahuna_history_given_up_timestamp_seconds", "When short disks last took history that the rule keeps; 0: never.", &history_usage::given_up_ms, 1000);
+}
+
 void read_integrity(std::vector<MetricFamily>& out, const node_reading& reading) {
   const auto seconds = [](std::uint64_t ms) { return static_cast<double>(ms) / 1000; };
   const auto& files = reading.files;
@@ -427,6 +449,7 @@ std::string prometheus_metrics::text(const routing::partition_map& map, const pa
     read_replicas(families, map, reading->status);
     read_partitions(families, reading->status);
     read_backups(families, reading->status);
+    read_history_rules(families, map, reading->status);
     read_integrity(families, *reading);
     {
       family_builder files(families, "kahuna_disk_bytes", "Bytes of files on disk.", MetricType::Gauge);

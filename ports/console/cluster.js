@@ -2,6 +2,7 @@
 
 import { contact } from './contact.js';
 import { health, openWarning } from './health.js';
+import { historyView } from './history_rules.js';
 import { loaded } from './load.js';
 import { allowChanges, bound, moment, span, submits, table } from './parts.js';
 import { Question } from './question.js';
@@ -56,17 +57,14 @@ function zonesView({ zones, nodes_without_zone: without }) {
 /** @param {object} status @param {boolean} isStale @returns {object} */
 function verdictView(status, isStale) {
   const look = { healthy: 'good', degraded: 'warn', impaired: 'bad' }[status.health];
-  const { last_backup: backup, history_since: historySince } = status;
+  const { last_backup: backup } = status;
   return m('.sheet', [
     isStale ? m('.verdict', ['The present state is unknown. At ', moment(health.load.readAt), ` the cluster was ${status.health}.`])
       : m(`.verdict.${look}`, status.verdict),
     (status.troubles ?? []).map(trouble => m('p.warn', typeof trouble === 'string' ? trouble : JSON.stringify(trouble))),
     !isStale && zonesView(status),
     chart(isStale),
-    m('p.faint', [
-      backup ? ['The last backup was made ', moment(new Date(backup)), `, ${span(Date.now() - backup)} ago. `] : '',
-      historySince ? `The complete history of the last ${span(Date.now() - historySince)} is kept.` : '',
-    ]),
+    backup && m('p.faint', ['The last backup was made ', moment(new Date(backup)), `, ${span(Date.now() - backup)} ago.`]),
   ]);
 }
 
@@ -127,6 +125,7 @@ export const Cluster = {
         onclick: () => { own.partition = partition.id === own.partition ? undefined : partition.id; },
       }, partition.id)))),
       shown && partitionView(shown, members, own.question),
+      historyView(status),
     ];
   },
 

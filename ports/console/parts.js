@@ -13,6 +13,14 @@ export function table(heads, rows, empty = 'Nothing here.') {
   return m('.scroll', m('table', { role: 'table', oncreate: label, onupdate: label }, headings, m('tbody', rows)));
 }
 
+/** @param {number} bytes @returns {string} */
+export function size(bytes) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const unit = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
+  const amount = bytes / 1024 ** unit;
+  return `${amount.toFixed(unit !== 0 && amount < 10 ? 1 : 0)} ${units[unit]}`;
+}
+
 /** 65000 → "1 min 5 s" */
 export function span(ms) {
   const units = [['d', 86_400_000], ['h', 3_600_000], ['min', 60_000], ['s', 1000]];

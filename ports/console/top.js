@@ -2,18 +2,10 @@
 
 import { fieldOf, readable } from './bytes.js';
 import { load, loaded } from './load.js';
-import { nameOf, span, table } from './parts.js';
+import { nameOf, size, span, table } from './parts.js';
 import { read, tell } from './server.js';
 
 const command = ['top', 'limit', '10'];
-const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-
-/** @param {number} bytes @returns {string} */
-function size(bytes) {
-  const unit = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
-  const amount = bytes / 1024 ** unit;
-  return `${amount.toFixed(unit !== 0 && amount < 10 ? 1 : 0)} ${units[unit]}`;
-}
 
 /** @param {number} ms @returns {string} */
 const time = ms => `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;

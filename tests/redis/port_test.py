@@ -351,10 +351,14 @@ class Options(WithCluster):
         def status() -> str:
             return subprocess.run([*self.cluster.command("kahuna-cli"), "status"], capture_output=True, text=True).stdout
 
-        wait_for("the warning of status", lambda: re.search("trouble.*history-max-age", status()))
-        wait_for("the warning in the log", lambda: "history-max-age" in self.node.log.read_text())
-        self.cluster.run("cluster", "set", "history-max-age", "1h")
-        wait_for("the end of the warning", lambda: "healthy" in (text := status()) and "Redis" not in text)
+        # Without this rule, the cluster is like one that was upgraded.
+        wait_for("the default rules", lambda: "history_rules" in self.cluster.ask("status"))
+        for remedy in ("history redis0: 1h", "history-max-age 1h"):
+            self.cluster.run("cluster", "set", "history", "redis0:", "off")
+            wait_for("the warning of status", lambda: re.search("trouble.*cluster set history redis0: 1h", status()))
+            wait_for("the warning in the log", lambda: "cluster set history redis0: 1h" in self.node.log.read_text())
+            self.cluster.run("cluster", "set", *remedy.split())
+            wait_for("the end of the warning", lambda: "healthy" in (text := status()) and "Redis" not in text)
 
     def start_temporary(self, *options: str) -> dict:
         command = [program("kahuna-node"), "--temporary", "--log-level", "error", *options]

@@ -7,6 +7,7 @@
 #include "client/shell/output/output.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/addressing.hpp"
+#include "core/routing/history_rules.hpp"
 
 namespace kahuna::cli {
 
@@ -167,6 +168,41 @@ bool take_history_revisions(argument_reader& in, command_draft& draft) {
   std::int64_t number = 0;
   if (!in.skip("off") && !in.take_number("a number of revisions, or off", number, 0)) return false;
   revisions = static_cast<std::uint64_t>(number);
+  return true;
+}
+
+bool take_history_rule(argument_reader& in, command_draft& draft) {
+  auto& command = command_in<operator_command>(draft);
+  const auto column = in.here().column;
+  std::string prefix;
+  if (!in.take_text("a prefix", prefix)) return false;
+  if (auto why = routing::why_no_rule_prefix(prefix)) return in.fail(column, std::move(*why));
+  if (in.skip("off")) {
+    command.removed_rule = std::move(prefix);
+    return in.is_at_end() || in.fail_expecting("end of line", "; off removes the rule, and forever keeps all history");
+  }
+  auto& rule = command.history.rules.emplace_back();
+  rule.prefix = std::move(prefix);
+  if (in.skip("forever") || in.is_keyword("revisions")) return true;
+  const auto text = in.here().kind == token_kind::word ? in.here().text : std::string();
+  if (const auto doubt = doubt_age_limit(text)) return in.fail(in.here().column, shown(text) + ' ' + *doubt);
+  // A time of 0 could be meant as no history, or as no limit.
+  const auto time_ms = parse_duration_ms(text);
+  if (!time_ms || *time_ms <= 0) return in.fail_expecting("a time such as 1h, forever, revisions N or off");
+  rule.age_ms_max = static_cast<std::uint64_t>(*time_ms);
+  in.advance();
+  return true;
+}
+
+bool take_rule_revisions(argument_reader& in, command_draft& draft) {
+  std::int64_t number = 0;
+  if (!in.take_number("a number of revisions", number, 1)) return false;
+  command_in<operator_command>(draft).history.rules.back().revisions_max = static_cast<std::uint64_t>(number);
+  return true;
+}
+
+bool omit_rule_from_backups(argument_reader&, command_draft& draft) {
+  command_in<operator_command>(draft).history.rules.back().is_in_backups = false;
   return true;
 }
 

@@ -133,8 +133,11 @@ void offer_argument(const command_row& row, const std::vector<std::string>& word
   for (std::size_t i = 0; i < row.arguments.size(); ++i) {
     const auto at = name_words + i;
     if (!is_keyword(row.arguments[i].label)) {
-      if (at == words.size()) return;
-      continue;
+      if (at != words.size()) continue;
+      // Some arguments may be replaced by keywords: TIME|forever|off.
+      for (const auto& choice : choices_of(row.arguments[i].label))
+        if (is_keyword(choice)) found.insert(choice);
+      return;
     }
     const auto choices = choices_of(row.arguments[i].label);
     if (at == words.size()) {

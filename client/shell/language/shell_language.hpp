@@ -11,6 +11,7 @@
 //        | "cluster" "set" "replication-factor" number
 //        | "cluster" "set" "mode" ( "read-only" | "open" )
 //        | "cluster" "set" [ "history-max-age" ( time | "off" ) | "history-max-revisions" ( number | "off" ) ]
+//        | "cluster" "set" "history" prefix ( "off" | [ time | "forever" ] { "revisions" number | "no" "backups" } )
 //        | "top" { "limit" number | "once" }
 //        | one about users, roles and rights (client/shell/language/access_language.hpp)
 //        | "help" { word } | "clear" | "exit" | "quit"               done by the shell itself
@@ -51,6 +52,7 @@ struct operator_command {
   bool is_anyway = false;  // of promote: without the follower
   std::optional<std::string> leader_zone{};  // of set; "": no zone is to be preferred
   bool is_verbose = false;                   // of inspection::partition
+  std::string removed_rule{};                // of set: the prefix whose rule of history is to go
 };
 
 enum class shell_action : std::uint8_t { help, clear, exit };

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "core/base/text/units.hpp"
+#include "core/routing/history_rules.hpp"
 #include "messages/json/cluster.hpp"
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/cluster_verdict.hpp"
+#include "client/shell/output/history_report.hpp"
 #include "client/shell/output/output.hpp"
 
 namespace kahuna::cli {
@@ -20,14 +22,6 @@ std::string decimal(std::uint64_t n) { return std::to_string(n); }
 // "2026-05-01 12:00:03 UTC"
 std::string date_of(std::uint64_t unix_ms) { return format_utc(unix_ms, "%Y-%m-%d %H:%M:%S UTC"); }
 
-// "36h": in the largest unit that leaves nothing out, so that it can be given again.
-std::string time_of(std::uint64_t ms) {
-  constexpr std::pair<std::uint64_t, const char*> units[] = {{86'400'000, "d"}, {3'600'000, "h"}, {60'000, "m"}, {1000, "s"}};
-  for (const auto& [unit_ms, name] : units)
-    if (ms % unit_ms == 0) return decimal(ms / unit_ms) + name;
-  return decimal(ms) + "ms";
-}
-
 std::string_view word_of(routing::leader_choice choice) {
   switch (choice) {
     case routing::leader_choice::automatic:
@@ -38,16 +32,6 @@ std::string_view word_of(routing::leader_choice choice) {
       return "gather";
   }
   return "unknown";
-}
-
-// What is kept by the cluster's settings, and since when everything is there; "" where there is nothing to say.
-std::string history_of(const client::cluster_overview& overview) {
-  std::vector<std::string> parts;
-  const auto& [revisions_max, age_ms_max, rules] = overview.history;
-  if (age_ms_max) parts.push_back(*age_ms_max == 0 ? "kept for ever" : "kept for " + time_of(*age_ms_max));
-  if (revisions_max) parts.push_back(*revisions_max == 0 ? "all revisions" : "at most " + decimal(*revisions_max) + (*revisions_max == 1 ? " revision" : " revisions") + " of a key");
-  if (overview.history_since_ms != 0) parts.push_back("since " + date_of(overview.history_since_ms));
-  return joined(parts, "; ");
 }
 
 // "read-only", or "read-only in 3 of 16 partitions"; "" where all are open.
@@ -69,17 +53,6 @@ std::string standby_of(const client::cluster_overview& overview) {
   if (!is_working_standby(overview)) return "its promotion has not finished; run \"cluster promote\" again";
   return "as of " + date_of(unix_ms(standby.reached)) + ", " + format_duration(overview.standby_lag_ms) + " behind" +
          (standby.is_complete() ? "" : "; a later backup is written in part") + (standby.is_promotion_wanted ? "; it is to be promoted" : "");
-}
-
-// Says why some moments can be restored from no backup; "": nothing shows that.
-std::string warning_on_backups(const client::cluster_overview& overview) {
-  const auto last_ms = unix_ms(overview.backups.saved_until), before_ms = unix_ms(overview.backups.saved_before);
-  const auto age_ms_max = overview.history.age_ms_max.value_or(0);
-  if (last_ms == 0 || overview.standby.is_standby) return {};
-  if (overview.history_since_ms > last_ms)
-    return "the history does not reach back to the last backup, so no backup will have the moments since then; make one now";
-  if (age_ms_max == 0 || before_ms == 0 || last_ms <= before_ms + age_ms_max) return {};
-  return "the last two are further apart than the history reaches, so moments between backups can be lost; back up more often, or keep more history";
 }
 
 // The Unix time since which all partitions were verified; 0: some never were.
@@ -344,7 +317,7 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
   if (!overview.identity.empty()) rows.push_back({{"identity", tone::faint}, {overview.identity}});
   rows.push_back({{"formats", tone::faint}, {levels(overview)}});
   if (const auto logs = describe_logs(overview); !logs.empty()) rows.push_back({{"logs", tone::faint}, {logs}});
-  if (const auto history = history_of(overview); !history.empty()) rows.push_back({{"history", tone::faint}, {history}});
+  for (auto& row : history_rows(overview)) rows.push_back(std::move(row));
   if (overview.standby.is_standby)
     rows.push_back({{"standby", tone::faint}, {standby_of(overview), tone::warning}});
   else if (const auto mode = mode_of(overview); !mode.empty() && move_of(overview).empty())
@@ -366,9 +339,10 @@ std::string settings_table(const routing::history_setting& history, const routin
     if (!limit) return {"not set: each node goes by its own option", tone::faint};
     return {*limit == 0 ? "off" : text_of(*limit)};
   };
-  std::vector<std::vector<cell>> rows{{{"history-max-age"}, shown(history.age_ms_max, time_of)},
-                                      {{"history-max-revisions"}, shown(history.revisions_max, decimal)},
-                                      {{"leaders"}, {std::string(word_of(leaders.choice))}}};
+  std::vector<std::vector<cell>> rows{{{"history-max-age"}, shown(history.age_ms_max, routing::format_exact_time)},
+                                      {{"history-max-revisions"}, shown(history.revisions_max, decimal)}};
+  for (auto& row : rule_rows(history)) rows.push_back(std::move(row));
+  rows.push_back({{"leaders"}, {std::string(word_of(leaders.choice))}});
   if (!leaders.zone.empty()) rows.push_back({{"leader-zone"}, {leaders.zone}});
   if (replication_factor != 0) rows.push_back({{"replication-factor"}, {decimal(replication_factor)}});
   return table(rows, is_coloured);
@@ -430,6 +404,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   if (const auto* first = first_to_expire(overview)) object["certificates_until"] = first->certificate_until_ms;
   if (overview.history_since_ms != 0) object["history_since"] = overview.history_since_ms;
   put_settings(object, overview.history, overview.leaders);
+  put_history_usage(object, overview);
   if (const auto mode = mode_of(overview); !mode.empty()) object["mode"] = mode;
   if (!overview.identity.empty()) object["identity"] = overview.identity;
   if (overview.move.has_begun()) object[overview.move.is_decided ? "moved_to" : "moving_to"] = overview.move.to;
@@ -451,6 +426,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
 void put_settings(json::value& object, const routing::history_setting& history, const routing::leader_setting& leaders) {
   if (history.age_ms_max) object["history_max_age_ms"] = *history.age_ms_max;
   if (history.revisions_max) object["history_max_revisions"] = *history.revisions_max;
+  json::put_history_rules(object, history.rules);
   if (leaders.choice != routing::leader_choice::automatic) object["leaders"] = word_of(leaders.choice);
   if (!leaders.zone.empty()) object["leader_zone"] = leaders.zone;
 }

@@ -149,9 +149,8 @@ struct console_writer {
   }
 
   std::string operator()(const settings_answer& s) const {
-    const int count = 3 + (s.replication_factor != 0 ? 1 : 0) + (s.leaders.zone.empty() ? 0 : 1);
-    return settings_table(s.history, s.leaders, s.replication_factor, style.is_coloured) +
-           closing(s.is_change ? "set" : std::to_string(count) + " settings");
+    const auto rows = settings_table(s.history, s.leaders, s.replication_factor, style.is_coloured);
+    return rows + closing(s.is_change ? "set" : std::to_string(std::ranges::count(rows, '\n')) + " settings");
   }
 
   std::string operator()(const drain_answer& d) const { return d.node + " leads nothing until its next start " + elapsed() + "\n"; }

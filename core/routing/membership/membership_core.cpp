@@ -10,6 +10,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/routing/addressing.hpp"
+#include "core/routing/history_rules.hpp"
 #include "core/routing/membership/formation.hpp"
 #include "core/routing/membership/placement.hpp"
 
@@ -320,6 +321,9 @@ std::optional<partition_map> membership_core::raised(const partition_map& map) c
     if (!is_everybody([&](node_id node) { return reports_.is_settled(node, map.version); })) return std::nullopt;
     auto later = map;
     later.level = map.noted_level;
+    // Only a new cluster leaves the first level with a time of formation: the release of that level did not record one.
+    const bool is_new = map.level == format_level_first && formed_at_ms(map.version) != 0;
+    if (is_new && later.level >= history_rule::level_min) later.history.rules = default_rules();
     KAHUNA_SOMETIMES("routing.level_raised");
     return later;
   }
@@ -527,15 +531,21 @@ std::optional<error> membership_core::find_older(format_level wanted, const std:
 // At an older level the map has no place for it, and a node that speaks less would go by its own options.
 result<evaluated> membership_core::evaluate(const set_history& command) const {
   if (auto older = find_older(history_setting::level_min, "how much history is kept can't be set for the cluster yet: ")) return *older;
+  if (changes_rules(command))
+    if (auto older = find_older(history_rule::level_min, "no prefix can have a rule of history yet: ")) return *older;
+  const auto too_many = wrong("a cluster has at most " + std::to_string(history_rule::count_max) + " rules of history; remove one first: cluster set history PREFIX off");
+  if (std::max(command.history.rules.size(), command.removed.size()) > history_rule::count_max) return too_many;
   auto later = *map_;
   if (command.history.revisions_max) later.history.revisions_max = command.history.revisions_max;
   if (command.history.age_ms_max) later.history.age_ms_max = command.history.age_ms_max;
   auto& rules = later.history.rules;
   for (const auto& prefix : command.removed) std::erase_if(rules, [&](const history_rule& one) { return one.prefix == prefix; });
   for (const auto& rule : command.history.rules) {
+    if (auto why = why_no_rule_prefix(rule.prefix)) return wrong(std::move(*why));
     std::erase_if(rules, [&](const history_rule& one) { return one.prefix == rule.prefix; });
     rules.insert(std::ranges::lower_bound(rules, rule.prefix, {}, &history_rule::prefix), rule);
   }
+  if (rules.size() > history_rule::count_max) return too_many;
   return evaluated(std::move(later), no_node);
 }
 

@@ -41,6 +41,16 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(changes_asked, fixture)
 
+CAF_TEST(rules of history are not sent to a node that would ignore them) {
+  std::uint64_t token = 0;
+  int refused = 0;
+  for (const auto& what :
+       {routing::set_history{{.rules = {{"a"}}}}, routing::set_history{{}, {"a"}}, routing::set_history{{7}}})
+    changes.add(messages::membership_request{++token, what}, now + 5s, [&](const auto& reply) { refused += reply ? 0 : 1; });
+  CAF_CHECK_EQUAL(due(routing::history_rule::level_min - 1), 1u);
+  CAF_CHECK_EQUAL(refused, 2);
+}
+
 CAF_TEST(a request is repeated until it is answered once) {
   ask(1);
   CAF_CHECK_EQUAL(due(), 1u);

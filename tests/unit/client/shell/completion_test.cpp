@@ -37,7 +37,7 @@ std::string example_of(std::string_view argument) {
   if (argument == "VALUE") return "\"v\"";
   if (argument == "NODE=HOST:PORT") return "n4=h:1";
   if (argument == "HOST:PORT") return "h:1";
-  if (argument == "TIME" || argument == "MOMENT") return "1m";
+  if (argument == "TIME" || argument == "TIME|forever|off" || argument == "MOMENT") return "1m";
   if (argument == "optimistic|pessimistic") return "optimistic";
   if (argument.front() >= 'a' && argument.front() <= 'z') return std::string(argument.substr(0, argument.find('|')));
   return "1";
@@ -136,6 +136,11 @@ CAF_TEST(completion goes by position) {
     if (found != expected) CAF_ERROR("after [" << line << "]: [" << found << "], not [" << expected << "]");
   }
   CAF_CHECK(completions("").size() > 15);
+}
+
+CAF_TEST(the words of a rule of history are offered) {
+  CAF_CHECK_EQUAL(offered("cluster set history a/ "), "forever off");
+  CAF_CHECK_EQUAL(offered("cluster set history a/ 1h "), "no revisions");
 }
 
 CAF_TEST(everything in the table is understood) {

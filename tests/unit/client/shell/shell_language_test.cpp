@@ -51,6 +51,11 @@ CAF_TEST(operators commands) {
   CAF_CHECK_EQUAL(replaced.by, "n4");
   CAF_CHECK_EQUAL(replaced.address, "[::1]:4870");
   CAF_CHECK(asked("cluster set").what == inspection::settings);
+  const auto sets_rule = [](std::string_view line, routing::history_rule rule) { return asked(line).history == routing::history_setting{.rules = {rule}}; };
+  CAF_CHECK(sets_rule("cluster set history Redis0: 1h", {"Redis0:", 0, 3'600'000, true}));
+  CAF_CHECK(sets_rule("cluster set history off forever no backups revisions 3", {"off", 3, 0, false}));
+  CAF_CHECK(sets_rule("cluster set history a/ revisions 3", {"a/", 3, 0, true}));
+  CAF_CHECK_EQUAL(asked("cluster set history a/ off").removed_rule, "a/");
   const auto kept = asked("cluster set HISTORY-max-age 30d");
   CAF_CHECK(kept.what == inspection::set);
   CAF_CHECK_EQUAL(kept.op_name, "cluster set");
@@ -119,7 +124,11 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster replace n2 n4=m\xfcnchen:4870", 23, "m\\xfcnchen:4870 is no HOST:PORT, e.g. 127.0.0.1:4870");
   check_wrong("cluster add n/4=h:1", 13, "a node's name is 1 to 64 letters, digits, '-', '_' or '.', not n/4");
   check_wrong("cluster add n4=h:1 n5=h:2", 20, "expected end of line, found n5");
-  check_wrong("cluster set history 3", 13, "expected history-max-age, history-max-revisions, leaders, leader-zone, replication-factor, mode or end of line, found history");
+  check_wrong("cluster set past 3", 13, "expected history, history-max-age, history-max-revisions, leaders, leader-zone, replication-factor, mode or end of line, found past");
+  check_wrong("cluster set history a/", 23, "expected a time such as 1h, forever, revisions N or off, found end of line");
+  check_wrong("cluster set history a/ 0", 24, "expected a time such as 1h, forever, revisions N or off, found 0");
+  check_wrong("cluster set history a/ off no backups", 28, "expected end of line, found no; off removes the rule, and forever keeps all history");
+  check_wrong("cluster set history \"\" off", 21, "the prefix is empty; for the keys without a rule, use cluster set history-max-age or history-max-revisions");
   check_wrong("cluster set mode restoring", 18, "expected read-only or open, found restoring");
   check_wrong("cluster set leaders even", 21, "expected auto, spread or gather, found even");
   check_wrong("cluster set leader-zone", 24, "expected the name of a zone, or off, found end of line");

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "core/base/prng.hpp"
+#include "core/routing/history_rules.hpp"
 #include "core/routing/membership/formation.hpp"
 #include "core/routing/membership/membership_core.hpp"
 #include "core/routing/membership/placement.hpp"
@@ -787,6 +788,45 @@ CAF_TEST(how much history is kept is set for the cluster once every member knows
   const auto version = w.stored->version;
   CAF_CHECK_EQUAL(w.refusal(keep_30_days), "");
   CAF_CHECK_EQUAL(w.stored->version, version);
+}
+
+CAF_TEST(rules of history need their level and are checked) {
+  world w(3, 4);
+  w.speaks = {{node_id{1}, 8}, {node_id{2}, 8}, {node_id{3}, 7}};
+  w.pass(milliseconds(500));
+  const auto set = [&](std::string prefix, std::uint64_t age_ms = 1) { return w.refusal(set_history{{.rules = {{std::move(prefix), 0, age_ms}}}}); };
+  CAF_CHECK_EQUAL(set("b"), "no prefix can have a rule of history yet: n3 runs an older release; upgrade first");
+  CAF_CHECK_NOT_EQUAL(w.refusal(set_history{{}, {"b"}}), "");
+  w.speaks[node_id{3}] = 8;
+  w.pass(milliseconds(500));
+  for (const auto& prefix : {std::string(), std::string("__kahuna:x"), std::string(257, 'p'), std::string("a\0b", 3)})
+    CAF_CHECK(set(prefix).starts_with("the prefix "));
+  for (const auto* prefix : {"b", "__", "a"}) CAF_CHECK_EQUAL(set(prefix), "");
+  CAF_CHECK_EQUAL(set("b", 2), "");
+  CAF_CHECK_EQUAL(w.refusal(set_history{{}, {"__", "unknown"}}), "");
+  CAF_CHECK((w.stored->history.rules == std::vector<history_rule>{{"a", 0, 1}, {"b", 0, 2}}));
+  for (std::size_t i = 2; i < history_rule::count_max; ++i) CAF_REQUIRE_EQUAL(set(std::to_string(i)), "");
+  CAF_CHECK(set("c").starts_with("a cluster has at most 100 rules"));
+  CAF_CHECK_EQUAL(set("b", 3), "");
+}
+
+CAF_TEST(only a new cluster gets the default rules of history) {
+  // The first release recorded no time of formation. A later one has left the first level by itself.
+  const auto rules_after_upgrade = [](format_level first, bool has_time) {
+    world w(3, 4);
+    w.pass(milliseconds(100));
+    if (has_time) w.stored->version = first_version_of(1'700'000'000'000);
+    w.begin();
+    for (const auto level : {first, format_level_max}) {
+      w.speaks = {{node_id{1}, level}, {node_id{2}, level}, {node_id{3}, level}};
+      w.pass(milliseconds(500));
+    }
+    CAF_CHECK_EQUAL(w.stored->level, format_level_max);
+    return w.stored->history.rules;
+  };
+  CAF_CHECK(rules_after_upgrade(format_level_max, true) == default_rules());
+  CAF_CHECK(rules_after_upgrade(format_level_first, false).empty());
+  for (format_level level = 2; level < history_rule::level_min; ++level) CAF_CHECK(rules_after_upgrade(level, true).empty());
 }
 
 CAF_TEST(a member that was never started holds no level back) {

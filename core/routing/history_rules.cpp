@@ -1,0 +1,86 @@
+#include "core/routing/history_rules.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "core/routing/partition_map.hpp"
+
+namespace kahuna::routing {
+
+namespace {
+
+// These follow core/redis/storage.hpp.
+constexpr unsigned persistent_databases = 16;
+std::string prefix_of_database(unsigned number) { return "redis" + std::to_string(number) + ':'; }
+
+history_rule default_rule_for(std::string prefix) { return {.prefix = std::move(prefix), .age_ms_max = 3'600'000}; }
+
+}  // namespace
+
+std::vector<history_rule> default_rules() {
+  std::vector<history_rule> rules;
+  for (unsigned number = 0; number < persistent_databases; ++number)
+    rules.push_back(default_rule_for(prefix_of_database(number)));
+  std::ranges::sort(rules, {}, &history_rule::prefix);
+  return rules;
+}
+
+bool is_default(const history_rule& rule) { return redis_database_of(rule.prefix) && rule == default_rule_for(rule.prefix); }
+
+std::optional<unsigned> redis_database_of(std::string_view prefix) {
+  for (unsigned number = 0; number < persistent_databases; ++number)
+    if (prefix == prefix_of_database(number)) return number;
+  return std::nullopt;
+}
+
+const history_rule* find_rule(const std::vector<history_rule>& rules, std::string_view prefix) {
+  const auto found = std::ranges::find_if(rules, [&](const history_rule& rule) { return rule.prefix == prefix; });
+  return found != rules.end() ? &*found : nullptr;
+}
+
+range_set keys_under(const std::vector<history_rule>& rules, const std::string& prefix) {
+  range_set keys{range_of_prefix(prefix)};
+  for (const auto& rule : rules)
+    if (rule.prefix != prefix && rule.prefix.starts_with(prefix)) keys = difference_of(keys, {range_of_prefix(rule.prefix)});
+  return keys;
+}
+
+range_set keys_without_backups(const std::vector<history_rule>& rules) {
+  range_set keys;
+  for (const auto& rule : rules)
+    if (!rule.is_in_backups) keys = union_of(keys, keys_under(rules, rule.prefix));
+  return keys;
+}
+
+std::optional<std::string> why_no_rule_prefix(std::string_view prefix) {
+  if (prefix.empty())
+    return "the prefix is empty; for the keys without a rule, use cluster set history-max-age or history-max-revisions";
+  if (prefix.size() > history_rule::prefix_bytes_max)
+    return "the prefix has " + std::to_string(prefix.size()) + " bytes; give at most " +
+           std::to_string(history_rule::prefix_bytes_max);
+  if (prefix.find('\0') != std::string_view::npos) return "the prefix contains a NUL byte, which no key has; leave it out";
+  if (prefix.starts_with(reserved_prefix))
+    return "the prefix starts with " + std::string(reserved_prefix) + ", which is reserved; name a prefix of your own keys";
+  return std::nullopt;
+}
+
+bool changes_rules(const membership_command& command) {
+  const auto* change = std::get_if<set_history>(&command);
+  return change != nullptr && !(change->history.rules.empty() && change->removed.empty());
+}
+
+std::string format_exact_time(std::uint64_t ms) {
+  constexpr std::pair<std::uint64_t, const char*> units[] = {{86'400'000, "d"}, {3'600'000, "h"}, {60'000, "m"}, {1000, "s"}};
+  for (const auto& [unit_ms, name] : units)
+    if (ms % unit_ms == 0) return std::to_string(ms / unit_ms) + name;
+  return std::to_string(ms) + "ms";
+}
+
+std::string terms_of(const history_rule& rule) {
+  return (rule.age_ms_max == 0 ? "forever" : format_exact_time(rule.age_ms_max)) +
+         (rule.revisions_max == 0 ? "" : " revisions " + std::to_string(rule.revisions_max)) +
+         (rule.is_in_backups ? "" : " no backups");
+}
+
+}  // namespace kahuna::routing

@@ -1,0 +1,39 @@
+// What follows from the rules of history (history_setting.hpp): the keys that each rule governs, the rules of a new cluster,
+// and the words with which operators set a rule. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/range_set.hpp"
+#include "core/routing/history_setting.hpp"
+#include "core/routing/membership_command.hpp"
+
+namespace kahuna::routing {
+
+// A new cluster keeps an hour of history for each persistent database of the Redis port. The rules are by rising prefix.
+std::vector<history_rule> default_rules();
+bool is_default(const history_rule& rule);
+// Returns the number of the persistent Redis database that has exactly this prefix.
+std::optional<unsigned> redis_database_of(std::string_view prefix);
+
+// Returns nullptr if no rule has exactly this prefix.
+const history_rule* find_rule(const std::vector<history_rule>& rules, std::string_view prefix);
+// Returns the keys with this prefix to which no rule with a longer prefix applies.
+range_set keys_under(const std::vector<history_rule>& rules, const std::string& prefix);
+range_set keys_without_backups(const std::vector<history_rule>& rules);
+
+std::optional<std::string> why_no_rule_prefix(std::string_view prefix);
+
+// Whether the command sets or removes a rule. Formats below history_rule::level_min would leave that part out.
+bool changes_rules(const membership_command& command);
+
+// "36h": in the largest unit that leaves nothing out, so that it can be given again.
+std::string format_exact_time(std::uint64_t ms);
+// "1h revisions 3 no backups", as in the command that sets the rule.
+std::string terms_of(const history_rule& rule);
+
+}  // namespace kahuna::routing
