@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "client/internal/answers.hpp"
+#include "core/api/validation.hpp"
+#include "core/routing/partition_map.hpp"
 
 namespace kahuna::client {
 
@@ -16,9 +18,14 @@ constexpr std::size_t parts_read_ahead_max = 64;
 constexpr std::size_t all_pages_bytes = kv::page_bytes_max;
 constexpr std::size_t page_bytes_min = 16 << 10;
 
-// A key with the prefix for each part of a reading.
-std::vector<std::string> names_of(std::size_t parts, const std::string& prefix) {
-  return name_in_each_partition({static_cast<std::uint32_t>(parts)}, prefix);
+// Returns a key for each part of a reading. The keys are in the range that is read, since others may keep less history.
+std::vector<std::string> names_of(std::size_t parts, const std::string& prefix, const list_options& options) {
+  const auto& after = options.after;
+  const bool is_after_usable =
+      after.starts_with(prefix) && after.size() <= kv::key_bytes_max / 2 && !after.starts_with(routing::reserved_prefix);
+  auto stem = is_after_usable ? after : prefix;
+  if (!options.before.empty() && options.before.starts_with(stem)) stem += '\1';
+  return name_in_each_partition({static_cast<std::uint32_t>(parts)}, stem);
 }
 
 }  // namespace
@@ -39,7 +46,7 @@ prefix_reading::prefix_reading(client_channel channel, list_query query)
   }
   // Ephemeral keys can't be read as of a moment: each partition is read as it is at its first page.
   if (options_.space == kv::durability::ephemeral) options_.is_as_of_now = false;
-  if (options_.is_as_of_now || options_.as_of != timestamp{}) names_ = names_of(parts_.size(), argument_);
+  if (options_.is_as_of_now || options_.as_of != timestamp{}) names_ = names_of(parts_.size(), argument_, options_);
 }
 
 timestamp prefix_reading::moment() const {
@@ -229,7 +236,7 @@ std::vector<kv::exists_request> prefix_reading::reads_to_hold() {
     const auto moment = options_.as_of != timestamp{} ? options_.as_of : p.view.visible;
     if (p.is_complete || moment == timestamp{}) continue;
     // For a bucket, the last key read serves: the reader has the right to read it.
-    if (!is_bucket() && names_.empty()) names_ = names_of(parts_.size(), argument_);
+    if (!is_bucket() && names_.empty()) names_ = names_of(parts_.size(), argument_, options_);
     reads.push_back({.key = is_bucket() ? p.start : names_[number], .as_of = moment});
   }
   return reads;

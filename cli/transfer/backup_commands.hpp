@@ -34,6 +34,7 @@ struct backup_command {
   bool is_for_folder = false;                // `full` or `keep` was given
   bool is_of_etcd = false;                   // also for `show`: the keys of etcd's clients
   std::string program{};                     // the version of this program
+  bool omits_nothing = false;                // the file also has the keys whose rules say `no backups`
 };
 
 struct restore_command {

@@ -87,7 +87,8 @@ kept_state checked_backup::saved_state(const std::string& prefix) const {
   const auto own = open(backup::saved_keys::own);
   own->take_users_upto(found_.position_of(chain_, as_of_));
   return {[own] { return own->next(); }, [etcd = open(backup::saved_keys::etcd)] { return etcd->next(); },
-          [own] { return own->users(); }};
+          [own] { return own->users(); },
+          [omitted = shortfall().omitted](std::string_view key) { return is_among(omitted, key); }};
 }
 
 result<kept_state> checked_backup::state(const std::string& prefix) const {
@@ -102,6 +103,9 @@ result<kept_state> checked_backup::state(const std::string& prefix) const {
     all.keys = backup::joined(std::move(all.keys), std::move(saved.keys),
                               [rescued](std::string_view key) { return rescued->is_lost(key); });
     all.etcd = std::move(saved.etcd);
+    all.lacks_key = [rescued, is_omitted = std::move(saved.lacks_key)](std::string_view key) {
+      return rescued->is_lost(key) && is_omitted(key);
+    };
     all.users = [rescued, of_backup = std::move(saved.users)] {
       const auto users = of_backup();
       const auto& other = rescued->users();

@@ -11,6 +11,7 @@
 #include "persistence/backup/archive.hpp"
 #include "persistence/backup/difference.hpp"
 #include "persistence/backup/rescued_state.hpp"
+#include "persistence/backup/shortfall.hpp"
 
 namespace kahuna::cli {
 
@@ -19,7 +20,7 @@ struct kept_state {
   backup::key_source keys;
   backup::key_source etcd;  // keys of etcd's clients, as backup::listed_record() returns them
   std::function<std::optional<access::access_record>()> users;  // known once `keys` has ended
-  // Of a rescue without a backup: whether the partition of a key, or that of etcd's keys, is in no file.
+  // Whether no file says anything about a key, or about etcd's keys: the backup omits it, or a rescue lacks its partition.
   std::function<bool(std::string_view key)> lacks_key{};
   bool lacks_etcd = false;
 };
@@ -38,6 +39,9 @@ class checked_backup {
 
   // The keys that begin with a prefix, and perhaps others.
   result<kept_state> state(const std::string& prefix) const;
+
+  // With files of a rescue, this concerns only the partitions that come from the backup.
+  backup::shortfall shortfall() const { return chain_.empty() ? backup::shortfall{} : shortfall_at(found_, chain_, as_of_); }
 
   struct description {
     std::vector<std::string> lines;  // where the data comes from, and what is missing

@@ -30,6 +30,13 @@ batch wait_for_batch(client::prefix_reading& reading) {
   return client::wait_for<batch>([&](auto done) { reading.next(std::move(done)); });
 }
 
+error explained(client::client& connection, const export_command& order, const client::prefix_reading& reading, error why) {
+  const auto& what = order.what;
+  const auto unread = what.after.empty() ? range_set() : range_set{key_range{"", what.after}};
+  return blame_rules(connection, {kv::watched_kind::prefix, what.prefix_or_bucket, what.space}, unread, reading.moment(),
+                     std::move(why), false);
+}
+
 // Removes this many bytes from the output's end, so that it ends with a whole line. False: the output is not a file.
 bool take_back(std::size_t bytes) {
   struct stat output{};
@@ -39,7 +46,7 @@ bool take_back(std::size_t bytes) {
 }
 
 // Writes nothing unless every key can be written, since a program would take a part of its settings for all of them.
-transfer_report export_env(client::prefix_reading& reading, const export_command& order) {
+transfer_report export_env(client::client& connection, client::prefix_reading& reading, const export_command& order) {
   const auto& what = order.what;
   const auto folder = what.prefix_or_bucket.substr(0, what.prefix_or_bucket.rfind('/') + 1);
   std::string lines;
@@ -47,7 +54,7 @@ transfer_report export_env(client::prefix_reading& reading, const export_command
   std::uint64_t expiring = 0;
   while (what.limit == 0 || count < what.limit) {
     auto found = wait_for_batch(reading);
-    if (!found) return {in_words(found.error()), false};
+    if (!found) return {in_words(explained(connection, order, reading, found.error())), false};
     if (found->empty()) break;
     if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);
     for (const auto& item : *found) {
@@ -93,7 +100,7 @@ transfer_report export_keys(client::client& connection, const export_command& or
   const auto reading = connection.read_prefix(
       what.prefix_or_bucket,
       {.space = what.space, .limit = what.limit, .after = what.after, .as_of = what.as_of, .is_as_of_now = is_now});
-  if (order.is_env) return export_env(*reading, order);
+  if (order.is_env) return export_env(connection, *reading, order);
   const stop_signals signals;
   progress shown("exported", 0);
   std::uint64_t count = 0;
@@ -110,6 +117,8 @@ transfer_report export_keys(client::client& connection, const export_command& or
     return transfer_report{why + " after " + with_commas(count) + " keys; to continue, append the output of: " + how, false};
   };
   auto found = wait_for_batch(*reading);
+  // A repetition would fail in the same way.
+  if (!found && is_history_gone(found.error())) return {in_words(explained(connection, order, *reading, found.error())), false};
   for (;;) {
     if (!found) return stopped(in_words(found.error()));
     if (what.limit != 0 && found->size() > what.limit - count) found->resize(what.limit - count);

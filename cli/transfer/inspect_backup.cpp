@@ -7,12 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "cli/progress.hpp"
 #include "cli/transfer/backup_commands.hpp"
 #include "cli/transfer/backup_files.hpp"
 #include "cli/transfer/key_lines.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/moment.hpp"
 #include "persistence/backup/etcd_keys.hpp"
+#include "persistence/backup/shortfall.hpp"
 
 namespace kahuna::cli {
 
@@ -56,6 +58,9 @@ std::string summary_of(const backup::archive& found) {
 transfer_report show_state(const backup::archive& found, const backup_command& order) {
   auto chain = found.files_for(order.as_of);
   if (!chain) return ended_by(chain.error());
+  const auto shown = order.is_of_etcd ? range_set() : range_set{range_of_prefix(order.prefix)};
+  for (const auto& note : backup::notes_on(backup::shortfall_at(found, *chain, order.as_of), shown, order.is_of_etcd))
+    say(note);
   const auto files = chain->size();
   const auto which = order.is_of_etcd ? backup::saved_keys::etcd : backup::saved_keys::own;
   const auto state =
@@ -88,6 +93,7 @@ transfer_report report_on(const backup::archive& found, std::vector<error> fault
   for (std::size_t next = 1; next < spans.size() && faults.empty(); ++next)
     lines += "no moment between " + write_date(unix_ms(spans[next - 1].upto)) + " and " +
              write_date(unix_ms(spans[next].from)) + " can be restored, because no file has the changes of that time\n";
+  for (const auto& note : backup::notes_on(found)) lines += note + "\n";
   if (found.files().empty() && !faults.empty()) return {lines.substr(0, lines.size() - 1), false};
   const bool is_empty = found.files().empty() && order.what == backup_command::action::verify;
   return {lines + counts + summary_of(found), faults.empty() && !is_empty};

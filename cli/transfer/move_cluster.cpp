@@ -9,6 +9,8 @@
 #include "client/internal/machine.hpp"
 #include "client/shell/cluster_description.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/routing/history_rules.hpp"
+#include "persistence/backup/shortfall.hpp"
 
 namespace kahuna::cli {
 
@@ -23,6 +25,7 @@ class connected_means final : public move_means {
   connected_means(client::client& first, client::client* standby, backup_command saving)
       : first_(first), standby_(standby), saving_(std::move(saving)) {
     saving_.full_after_ms = INT64_MAX;
+    saving_.omits_nothing = true;
   }
 
   mode_channel modes(move_side side) override { return at(side); }
@@ -43,7 +46,14 @@ class connected_means final : public move_means {
   backup::archived_file save_backup() override {
     if (const auto saved = run_backup(first_, saving_); !saved.is_complete) throw move_failure{saved.summary};
     const auto found = required(find_backups({saving_.place}));
-    return found.files()[required(found.files_for({})).back()];
+    const auto& newest = found.files()[required(found.files_for({})).back()];
+    if (!newest.head.omitted.empty())
+      throw move_failure{"the newest backup lacks " + backup::name_keys(newest.head.omitted) +
+                         "; stop the scheduled backups, and repeat the command"};
+    const auto added = routing::keys_without_backups(newest.head.history.rules);
+    if (!added.empty() && !std::exchange(has_named_added_, true))
+      say(backup::name_keys(added) + " move too, so the folder has them although their rule says: no backups");
+    return newest;
   }
 
   // Backups do not have them.
@@ -75,6 +85,7 @@ class connected_means final : public move_means {
   client::client& first_;
   client::client* standby_;
   backup_command saving_;
+  bool has_named_added_ = false;
 };
 
 }  // namespace

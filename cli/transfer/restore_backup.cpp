@@ -51,7 +51,7 @@ bool is_in(const key_selection& range, std::string_view key) {
   return range.kind == kv::watched_kind::prefix ? key.starts_with(range.name) : routing::bucket_of(key) == range.name;
 }
 
-// Keys of partitions that no file has are left as they are.
+// Keys of which no file says anything are left as they are.
 result<change_plan> compare_part(client::client& connection, const checked_backup& from, const key_selection& range) {
   const auto state = from.state(range.kind == kv::watched_kind::bucket ? range.name + '/' : range.name);
   if (!state) return state.error();
@@ -75,6 +75,10 @@ transfer_report restore_part(client::client& connection, const restore_command& 
   const bool is_covered =
       range.name.starts_with(prefix) || (range.kind == kv::watched_kind::bucket && range.name + '/' == prefix);
   if (!is_covered) return {"the backup has only keys that start with " + escape_text(prefix), false};
+  const bool is_omitted =
+      range.space != kv::durability::etcd && difference_of(keys_around(range), from.shortfall().omitted).empty();
+  if (is_omitted && !from.is_rescue())
+    return {"nothing was restored; name other keys, or choose a backup that has these", false};
   const auto modes = set_mode(connection, {});
   // If the user may not read all keys, the nodes themselves refuse values that are too large.
   const auto bytes_max = modes ? value_bytes_max(*modes) : UINT64_MAX;
@@ -93,7 +97,9 @@ transfer_report restore_part(client::client& connection, const restore_command& 
     if (!plan) return after_writes(ended_by(plan.error()));
     const auto summary = number_of(shown->differences.size(), "key") + " of " + with_commas(shown->compared) + " differ; " +
                          shown->differences.counts().planned();
-    if (shown->left_out != 0) say(number_of(shown->left_out, "key") + " left out, because no file has their partitions");
+    if (shown->left_out != 0)
+      say(number_of(shown->left_out, "key") + " left out, because no file has " +
+          (from.is_rescue() ? "their partitions" : "them"));
     if (shown->compared == 0) return after_writes({"neither the backup nor the cluster has such a key", true});
     if (shown->differences.empty())
       return after_writes(
@@ -354,6 +360,10 @@ transfer_report run_restore(client::client& connection, const restore_command& o
         "only older backups have the users and roles, which may since have lost rights, so nothing was restored; add \"without "
         "users\", or restore the older users by adding: anyway",
         false};
+  const bool is_of_etcd = order.range && order.range->space == kv::durability::etcd;
+  const auto keys = is_of_etcd ? range_set() : keys_around(order.range.value_or(key_selection{}));
+  for (const auto& note : backup::notes_on(from->shortfall(), keys, is_of_etcd || !order.range))
+    say((from->is_rescue() ? "in the partitions that no rescued node has, " : "") + note);
   return order.range ? restore_part(connection, order, *from) : full_restore(connection, order, *from).run();
 }
 

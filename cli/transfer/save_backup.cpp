@@ -26,7 +26,10 @@
 #include "client/shell/full_backup.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/moment.hpp"
+#include "core/routing/history_rules.hpp"
 #include "messages/wall_clock.hpp"
+#include "persistence/backup/derived_changes.hpp"
+#include "persistence/backup/shortfall.hpp"
 
 namespace kahuna::cli {
 
@@ -58,6 +61,7 @@ class saver {
     auto cluster = describe_cluster(connection_, order_.prefix);
     if (!cluster) return ended_by(cluster.error());
     cluster->head.program = order_.program;
+    if (order_.omits_nothing) cluster->head.omitted.clear();
     has_logins_ = cluster->has_logins;
     return is_in_folder ? run_in_folder(std::move(cluster->head)) : save_full(std::move(cluster->head), {}, order_.place);
   }
@@ -86,12 +90,72 @@ class saver {
     // The next file needs a later moment of the cluster's clock.
     if (head->as_of == head->from) return {"nothing has changed since the last backup", true};
     if (auto failure = read_users(*head)) return ended_by(*failure);
-    auto report = save_changes(*head, found.needs_users(*head));
+    auto report = continue_chain(found, *head);
     if (!report) return save_full_after_gap(*head);
     // It begins where the changes end, so that every moment between the two can be restored.
     if (report->is_complete && found.is_full_due(unix_ms(*now), order_.full_after_ms))
       return save_full(*head, *now, order_.place);
     return std::move(*report);
+  }
+
+  // Writes the next file of changes. nullopt: too little history is left for one.
+  std::optional<transfer_report> continue_chain(const backup::archive& found, file_head head) {
+    const auto chain = found.files_for(head.from);
+    if (!chain) return ended_by(chain.error());
+    // Keys that the backups begin to omit are deleted by this file, and keys that they no longer omit are added.
+    const auto& before = found.files()[chain->back()].head;
+    const auto switched = union_of(difference_of(before.omitted, head.omitted), difference_of(head.omitted, before.omitted));
+    for (head.compared = switched;;) {
+      auto report = save_changes(head, found, *chain);
+      if (const auto gone = difference_of(head.compared, switched); report && report->is_complete && !gone.empty())
+        say("the history of " + backup::name_keys(gone) + " no longer reaches back to the last backup, so the moments since " +
+            write_date(unix_ms(head.from)) + " have them as that backup does");
+      if (report) return report;
+      const auto helps = compare_keys_without_history(head, before);
+      if (!helps) return ended_by(helps.error());
+      if (!*helps) return std::nullopt;
+    }
+  }
+
+  // Notes in the head under which rules the changes are no longer kept. Returns false if it has found none, or if a file of
+  // changes would only keep the moments of Redis's databases, which nobody has asked for.
+  result<bool> compare_keys_without_history(file_head& head, const file_head& before) {
+    const auto known = union_of(head.omitted, head.compared);
+    auto rules = head.history.rules;
+    // A rule may have removed history before it was removed itself.
+    for (const auto& rule : before.history.rules)
+      if (routing::find_rule(rules, rule.prefix) == nullptr) rules.push_back(rule);
+    rules.emplace_back();  // for the keys without a rule
+    bool has_found = false, keeps_moments = false;
+    for (const auto& rule : rules) {
+      const auto under = intersection_of(routing::keys_under(rules, rule.prefix), {range_of_prefix(head.prefix)});
+      const auto keys = difference_of(under, known);
+      if (keys.empty()) continue;
+      const auto is_kept = has_changes(head, keys);
+      if (!is_kept) return is_kept.error();
+      keeps_moments |= *is_kept && !routing::is_default(rule);
+      if (*is_kept) continue;
+      has_found = true;
+      head.compared = union_of(head.compared, keys);
+      // The same limit of age applies to the keys of etcd's clients.
+      if (rule.prefix.empty())
+        head.is_etcd_compared = !etcd_reading(connection_, etcd_range(head), head.as_of, head.from).next();
+    }
+    return has_found && keeps_moments;
+  }
+
+  // Whether all partitions have the changes of these keys since the previous file.
+  result<bool> has_changes(const file_head& head, const range_set& keys) {
+    const auto others = difference_of({range_of_prefix(head.prefix)}, keys);
+    std::deque<std::future<result<kv::changes_response>>> pages;
+    for (std::uint32_t asked = 0; asked < head.partitions || !pages.empty(); pages.pop_front()) {
+      for (; asked < head.partitions && pages.size() < partitions_at_once; ++asked)
+        pages.push_back(ask_changes(head, others, partition_id{asked}, head.from));
+      const auto page = pages.front().get();
+      if (!page && page.error().code != errc::history_collected) return page.error();
+      if (!page || page->oldest != timestamp{}) return false;
+    }
+    return true;
   }
 
   transfer_report save_full_after_gap(const file_head& head) {
@@ -196,13 +260,16 @@ class saver {
   }
 
   // nullopt: the changes are no longer kept.
-  std::optional<transfer_report> save_changes(file_head head, bool with_users) {
+  std::optional<transfer_report> save_changes(file_head head, const backup::archive& found,
+                                              const std::vector<std::size_t>& chain) {
     const auto after = head.from;
     const auto upto = head.as_of;
     const auto failed = [](const error& why) {
-      return why.code == errc::history_collected ? std::nullopt : std::optional(ended_by(why));
+      // A full backup needs none of the earlier files.
+      if (why.code == errc::data_corrupted) warn(why);
+      return is_history_gone(why) || why.code == errc::data_corrupted ? std::nullopt : std::optional(ended_by(why));
     };
-    etcd_reading of_etcd(connection_, etcd_range(head), upto, after);
+    etcd_reading of_etcd(connection_, etcd_range(head), upto, head.is_etcd_compared ? timestamp{} : after);
     auto records = of_etcd.next();
     if (!records) return failed(records.error());
     head.etcd_revision = of_etcd.revision();
@@ -211,19 +278,27 @@ class saver {
     if (!file) return ended_by(file.error());
     backup::file_writer lines(head, [&](std::string_view bytes) { return (*file)->write(bytes); });
     const stop_signals signals;
-    if (auto failure = put_all(lines, of_etcd, std::move(*records))) return failed(*failure);
+    const auto saved = [&](backup::saved_keys which) {
+      const auto state = std::make_shared<backup::saved_state>(opener_of(found, chain), chain.size(), timestamp{}, "", which);
+      return until_stopped([state] { return state->next(); }, signals);
+    };
+    if (auto failure = head.is_etcd_compared
+                           ? backup::put_derived_etcd_changes(lines, head, saved(backup::saved_keys::etcd),
+                                                              etcd_records(connection_, etcd_range(head), upto))
+                           : put_all(lines, of_etcd, std::move(*records)))
+      return failed(*failure);
+    const auto unasked = union_of(head.omitted, head.compared);
     // Asks all at once: each partition answers once it has passed the moment, which takes a while without writes.
     std::deque<std::future<result<kv::changes_response>>> first_pages;
     std::uint32_t asked = 0;
     for (std::uint32_t number = 0; number < head.partitions; ++number) {
       for (; asked < head.partitions && first_pages.size() < partitions_at_once; ++asked)
-        first_pages.push_back(ask_changes(head.prefix, partition_id{asked}, after, upto));
+        first_pages.push_back(ask_changes(head, unasked, partition_id{asked}, after));
       auto next = std::move(first_pages.front());
       first_pages.pop_front();
       for (auto at = after; at < upto;) {
         if (signals.is_raised()) return transfer_report{"stopped; no backup was written", false};
-        const auto page =
-            (next.valid() ? std::exchange(next, {}) : ask_changes(head.prefix, partition_id{number}, at, upto)).get();
+        const auto page = (next.valid() ? std::exchange(next, {}) : ask_changes(head, unasked, partition_id{number}, at)).get();
         if (!page) return failed(page.error());
         if (page->oldest != timestamp{}) return std::nullopt;
         for (const auto& change : page->changes)
@@ -232,18 +307,30 @@ class saver {
         at = page->upto;
       }
     }
-    return finish(lines, **file, head, number_of(lines.lines(), "change"), with_users);
+    const auto present = state_within(connection_, {.name = head.prefix}, difference_of(head.compared, head.omitted), upto);
+    if (auto failure = backup::put_derived_changes(
+            lines, head, backup::keys_among(saved(backup::saved_keys::own), head.compared), until_stopped(present, signals)))
+      return failed(*failure);
+    return finish(lines, **file, head, number_of(lines.lines(), "change"), found.needs_users(head));
   }
 
-  std::future<result<kv::changes_response>> ask_changes(const std::string& prefix, partition_id partition, timestamp after,
-                                                        timestamp upto) {
+  static backup::key_source until_stopped(backup::key_source keys, const stop_signals& signals) {
+    return [keys = std::move(keys), &signals]() -> result<const kv::listed_key*> {
+      if (signals.is_raised()) return error{errc::aborted, "stopped; no backup was written"};
+      return keys();
+    };
+  }
+
+  std::future<result<kv::changes_response>> ask_changes(const file_head& head, const range_set& except, partition_id partition,
+                                                        timestamp after) {
     constexpr std::uint32_t patience_ms = 10'000;
     kv::changes_request request;
     request.kind = kv::watched_kind::prefix;
-    request.name = prefix;
+    request.name = head.prefix;
+    request.except = except;
     request.partition = partition;
     request.after = after;
-    request.until = upto;
+    request.until = head.as_of;
     request.wait_ms = patience_ms;
     request.with_extensions = true;
     return client::answer_of<result<kv::changes_response>>([&](auto done) {
@@ -274,7 +361,8 @@ class saver {
     const std::string users = with_users         ? ", users and roles"
                               : head.lacks_users ? ", without users and roles (only an administrator may save them)"
                                                  : "";
-    return {what + users + ", as of " + moment_in_words(head.as_of) + (path_ == "-" ? "" : ", in " + path_), true};
+    const auto omitted = head.omitted.empty() ? "" : ", without " + backup::name_keys(head.omitted) + " (no backups)";
+    return {what + users + omitted + ", as of " + moment_in_words(head.as_of) + (path_ == "-" ? "" : ", in " + path_), true};
   }
 
   client::client& connection_;

@@ -9,6 +9,7 @@
 #include "client/internal/answers.hpp"
 #include "client/shell/cluster_mode.hpp"
 #include "client/shell/language/text_lists.hpp"
+#include "core/routing/history_rules.hpp"
 
 namespace kahuna::cli {
 
@@ -41,6 +42,26 @@ result<std::uint64_t> read_formation_ms(client::client& connection, const std::s
   return std::is_sorted(oldest.begin(), oldest.end()) ? std::uint64_t{0} : unix_ms(oldest[1]);
 }
 
+// Returns the command that gives a cluster the saved rules. With `keeps_chosen`, only its default rules give way to them.
+routing::set_history rules_to_restore(const client::cluster_overview& cluster, const backup::file_head& saved,
+                                      bool keeps_chosen) {
+  routing::set_history change;
+  if (cluster.level < routing::history_rule::level_min) return change;
+  const auto gives_way = [&](const routing::history_rule& rule) { return !keeps_chosen || routing::is_default(rule); };
+  for (const auto& rule : cluster.history.rules)
+    if (gives_way(rule) && routing::find_rule(saved.history.rules, rule.prefix) == nullptr)
+      change.removed.push_back(rule.prefix);
+  for (const auto& rule : saved.history.rules)
+    if (const auto* own = routing::find_rule(cluster.history.rules, rule.prefix);
+        own == nullptr || (*own != rule && gives_way(*own)))
+      change.history.rules.push_back(rule);
+  return change;
+}
+
+bool takes_rules(const client::cluster_overview& cluster, const backup::file_head& saved) {
+  return saved.history.rules.empty() || cluster.level >= routing::history_rule::level_min;
+}
+
 }  // namespace
 
 result<client::cluster_overview> inspect_patiently(client::client& connection) {
@@ -71,6 +92,7 @@ result<cluster_description> describe_cluster(client::client& connection, const s
   if (overview) {
     head.cluster = overview->cluster_id;
     head.history = overview->history;
+    head.omitted = intersection_of(routing::keys_without_backups(head.history.rules), {range_of_prefix(prefix)});
     head.leaders = overview->leaders.choice;
   }
   const auto modes = set_mode(connection, {});
@@ -96,34 +118,42 @@ result<access::access_record> read_users(client::client& connection, backup::fil
 
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved) {
   constexpr auto automatic = routing::leader_choice::automatic;
-  if (saved.history == routing::history_setting{} && saved.leaders == automatic) return std::string();
+  // The user who made the backup could not see the settings.
+  if (saved.cluster.empty()) return std::string();
   const auto overview = inspect_patiently(connection);
   if (!overview) return overview.error();
   std::vector<std::string> names;
-  auto history = saved.history;
-  if (overview->history.age_ms_max) history.age_ms_max.reset();
-  if (overview->history.revisions_max) history.revisions_max.reset();
+  auto change = rules_to_restore(*overview, saved, true);
+  auto& history = change.history;
+  if (routing::changes_rules(change)) names.emplace_back("history");
+  if (!overview->history.age_ms_max) history.age_ms_max = saved.history.age_ms_max;
+  if (!overview->history.revisions_max) history.revisions_max = saved.history.revisions_max;
   if (history.age_ms_max) names.emplace_back("history-max-age");
   if (history.revisions_max) names.emplace_back("history-max-revisions");
   if (!names.empty())
-    if (const auto changed = connection.change_members(routing::set_history{history}); !changed) return changed.error();
+    if (const auto changed = connection.change_members(change); !changed) return changed.error();
   if (saved.leaders != automatic && overview->leaders.choice == automatic) {
     if (const auto changed = connection.change_members(routing::set_leaders{saved.leaders}); !changed) return changed.error();
     names.emplace_back("leaders");
   }
+  if (!takes_rules(*overview, saved)) names.emplace_back(without_history_rules);
   return joined(names);
 }
 
-std::optional<error> follow_settings(client::client& connection, const backup::file_head& saved) {
+result<bool> follow_settings(client::client& connection, const backup::file_head& saved) {
   // The user who made the backup could not see the settings.
-  if (saved.cluster.empty()) return std::nullopt;
+  if (saved.cluster.empty()) return true;
   const auto overview = inspect_patiently(connection);
   if (!overview) return overview.error();
-  if (saved.history != overview->history)
-    if (const auto changed = connection.change_members(routing::set_history{saved.history}); !changed) return changed.error();
+  auto change = rules_to_restore(*overview, saved, false);
+  if (saved.history.age_ms_max != overview->history.age_ms_max) change.history.age_ms_max = saved.history.age_ms_max;
+  if (saved.history.revisions_max != overview->history.revisions_max)
+    change.history.revisions_max = saved.history.revisions_max;
+  if (change != routing::set_history{})
+    if (const auto changed = connection.change_members(change); !changed) return changed.error();
   if (saved.leaders != overview->leaders.choice)
     if (const auto changed = connection.change_members(routing::set_leaders{saved.leaders}); !changed) return changed.error();
-  return std::nullopt;
+  return takes_rules(*overview, saved);
 }
 
 }  // namespace kahuna::cli

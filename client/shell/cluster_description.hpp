@@ -26,10 +26,12 @@ inline kv::mode_request note_of_backup(const backup::file_head& head) {
   return {.partition = partition_id{0}, .saved_until = head.as_of};
 }
 
-// Gives the cluster the settings of a backup, except those that it already has a value for. Returns their names.
+// Gives the cluster the settings of a backup, except those that its operator has already made. Returns their names.
 result<std::string> restore_settings(client::client& connection, const backup::file_head& saved);
-// Gives a standby the settings of a backup, also those that it already has a value for.
-std::optional<error> follow_settings(client::client& connection, const backup::file_head& saved);
+// Gives a standby the settings of a backup, also those that it already has a value for. Returns false if the
+// standby is too old for the backup's rules of history, and has got only the other settings.
+result<bool> follow_settings(client::client& connection, const backup::file_head& saved);
+inline constexpr const char* without_history_rules = "not the rules of history, because this cluster runs an older release";
 
 // Repeats the inspection, which gives up after less than two seconds; busy nodes may need longer.
 result<client::cluster_overview> inspect_patiently(client::client& connection);

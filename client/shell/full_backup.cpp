@@ -1,5 +1,6 @@
 #include "client/shell/full_backup.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/internal/answers.hpp"
@@ -11,6 +12,10 @@ result<std::unique_ptr<full_backup>> full_backup::begin(client::client& connecti
   head.kind = backup::file_kind::full;
   head.from = {};
   auto made = std::make_unique<full_backup>();
+  made->connection_ = &connection;
+  made->prefix_ = head.prefix;
+  made->omitted_ = head.omitted;
+  made->page_keys_ = page_keys;
   made->own_ = connection.read_prefix(head.prefix, {.limit = page_keys, .as_of = as_of, .is_as_of_now = as_of == timestamp{}});
   auto keys = made->next_keys();
   if (!keys) return keys.error();
@@ -43,11 +48,25 @@ result<bool> full_backup::put_page(backup::file_writer& lines) {
   const auto keys = next_keys();
   if (!keys) return keys.error();
   for (const auto& key : *keys)
-    if (auto failure = lines.put(key)) return std::move(*failure);
-  return !keys->empty();
+    if (!is_among(omitted_, key.key))
+      if (auto failure = lines.put(key)) return std::move(*failure);
+  if (keys->empty()) return false;
+  pass_over_omitted(keys->back().key);
+  return true;
+}
+
+// A reading begins after a key, and no key is the last one of a range. So the new reading may still meet some omitted keys.
+void full_backup::pass_over_omitted(const std::string& last) {
+  const auto range = std::ranges::find_if(omitted_, [&](const key_range& one) { return one.contains(last); });
+  if (range == omitted_.end() || range->to.empty() || range->to.back() == '\1') return;
+  auto after = range->to;
+  after.back() = static_cast<char>(static_cast<unsigned char>(after.back()) - 1);
+  after += '\xff';
+  if (after > last) own_ = connection_->read_prefix(prefix_, {.limit = page_keys_, .after = after, .as_of = own_->moment()});
 }
 
 void full_backup::change_limit(std::uint32_t page_keys) {
+  page_keys_ = page_keys;
   of_etcd_ ? of_etcd_->change_limit(page_keys) : own_->change_limit(page_keys);
 }
 

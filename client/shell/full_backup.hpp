@@ -1,10 +1,11 @@
-// Reads all keys of a full backup as of one moment, page by page: first those of etcd's clients, then the others. Waits for the
-// answers.
+// Reads all keys of a full backup as of one moment, page by page: first those of etcd's clients, then the others. It passes
+// over the keys that the head omits. Waits for the answers.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "client/prefix_reading.hpp"
@@ -29,7 +30,12 @@ class full_backup {
 
  private:
   result<std::vector<kv::listed_key>> next_keys();
+  void pass_over_omitted(const std::string& last);
 
+  client::client* connection_ = nullptr;
+  std::string prefix_;
+  range_set omitted_;
+  std::uint32_t page_keys_ = 0;
   std::optional<etcd_reading> of_etcd_;  // until it has ended
   std::shared_ptr<client::prefix_reading> own_;
   // The first pages, until they are written.

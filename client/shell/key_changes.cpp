@@ -9,11 +9,15 @@
 #include <variant>
 
 #include "client/internal/answers.hpp"
+#include "client/shell/cluster_description.hpp"
 #include "client/shell/etcd_reading.hpp"
 #include "client/shell/language/command_lexer.hpp"
+#include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/protobuf.hpp"
 #include "core/base/refusals.hpp"
+#include "core/routing/history_rules.hpp"
+#include "core/routing/partition_map.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
 namespace kahuna::cli {
@@ -71,10 +75,10 @@ key_batch read_key(client::client& connection, const std::string& key, timestamp
 }
 
 // A page has as many keys as the bytes of the one before it suggest.
-std::function<key_batch()> bucket_pages(client::client& connection, const std::string& bucket, timestamp moment) {
+std::function<key_batch()> bucket_pages(client::client& connection, const std::string& bucket, client::list_options options) {
   constexpr std::size_t page_keys_first = 16;
   static constexpr std::size_t page_keys_max = 10'000;
-  client::list_options options{.limit = page_keys_first, .as_of = moment};
+  options.limit = page_keys_first;
   return [&connection, bucket, options, has_more = true]() mutable -> key_batch {
     if (!has_more) return std::vector<kv::listed_key>();
     auto found = connection.get_by_bucket(bucket, options);
@@ -89,6 +93,31 @@ std::function<key_batch()> bucket_pages(client::client& connection, const std::s
     }
     return std::move(found->items);
   };
+}
+
+// Returns the keys of a bucket or a prefix that are in the part, except the part's first key: lists begin after a key.
+std::function<key_batch()> pages_after_first(client::client& connection, const key_selection& range, const key_range& part,
+                                             timestamp moment, std::uint32_t limit = 0) {
+  const client::list_options options{.limit = limit, .after = part.from, .as_of = moment, .before = part.to};
+  if (range.kind == kv::watched_kind::bucket) return bucket_pages(connection, range.name, options);
+  return [reading = connection.read_prefix(range.name, options)] {
+    return client::wait_for<key_batch>([&](auto done) { reading->next(std::move(done)); });
+  };
+}
+
+// Whether the keys that are both selected and in `parts` have lost the history of a moment. A single key is known to have.
+bool has_lost_history(client::client& connection, const key_selection& range, const range_set& parts, timestamp moment) {
+  return std::ranges::any_of(intersection_of(keys_around(range), parts), [&](const key_range& part) {
+    if (range.kind == kv::watched_kind::key) return true;
+    const auto page = pages_after_first(connection, range, part, moment, 1)();
+    return !page && is_history_gone(page.error());
+  });
+}
+
+backup::key_source state_without(client::client& connection, const key_selection& range, const range_set& unread,
+                                 timestamp moment) {
+  return unread.empty() ? state_of(connection, range, moment)
+                        : state_within(connection, range, difference_of({key_range{}}, unread), moment);
 }
 
 std::size_t bytes_of(const backup::difference& what) {
@@ -190,8 +219,66 @@ backup::key_source state_of(client::client& connection, const key_selection& ran
   if (range.space == kv::durability::etcd) return backup::with_values(etcd_records(connection, range, moment));
   if (range.kind == kv::watched_kind::key)
     return one_by_one(once([&connection, key = range.name, moment] { return read_key(connection, key, moment); }));
-  if (range.kind == kv::watched_kind::bucket) return one_by_one(bucket_pages(connection, range.name, moment));
+  if (range.kind == kv::watched_kind::bucket) return one_by_one(bucket_pages(connection, range.name, {.as_of = moment}));
   return keys_of(connection.read_prefix(range.name, {.as_of = moment}));
+}
+
+backup::key_source state_within(client::client& connection, const key_selection& range, const range_set& parts,
+                                timestamp moment) {
+  return one_by_one([&connection, range, moment, left = intersection_of(keys_around(range), parts),
+                     pages = std::function<key_batch()>()]() mutable -> key_batch {
+    for (;;) {
+      if (pages)
+        if (auto page = pages(); !page || !page->empty()) return page;
+      pages = nullptr;
+      if (left.empty()) return std::vector<kv::listed_key>();
+      const auto part = left.front();
+      left.erase(left.begin());
+      pages = pages_after_first(connection, range, part, moment);
+      const bool is_selected = range.kind != kv::watched_kind::bucket ||
+                               keys_around(range).front().from == std::string(routing::bucket_of(part.from)) + '/';
+      if (!is_selected || part.from.empty() || part.from.starts_with(routing::reserved_prefix)) continue;
+      if (auto first = read_key(connection, part.from, moment); !first || !first->empty()) return first;
+    }
+  });
+}
+
+range_set keys_around(const key_selection& range) {
+  if (range.kind == kv::watched_kind::key) return {range_of_key(range.name)};
+  const bool lacks_slash = range.kind == kv::watched_kind::bucket && !range.name.ends_with('/');
+  return {range_of_prefix(lacks_slash ? range.name + '/' : range.name)};
+}
+
+bool is_history_gone(const error& why) {
+  return why.code == errc::view_lost || why.code == errc::history_collected ||
+         (why.code == errc::invalid_argument && why.message.find("has been collected") != std::string::npos);
+}
+
+error blame_rules(client::client& connection, const key_selection& range, const range_set& unread, timestamp moment, error why,
+                  bool may_except) {
+  if (!is_history_gone(why) || range.space != kv::durability::persistent) return why;
+  const auto overview = inspect_patiently(connection);
+  if (!overview && may_except && range.kind != kv::watched_kind::key)
+    why.message += "; if some of the keys keep less history than others, leave them out by adding: except prefix PREFIX";
+  if (!overview) return why;
+  const auto& rules = overview->history.rules;
+  const auto has_lost = [&](const std::string& prefix) {
+    return has_lost_history(connection, range, difference_of(routing::keys_under(rules, prefix), unread), moment);
+  };
+  if (rules.empty() || has_lost("")) return why;
+  std::vector<std::string> blamed;
+  std::string exceptions;
+  for (const auto& rule : rules) {
+    if (!has_lost(rule.prefix)) continue;
+    blamed.push_back(escape_text(rule.prefix) + ' ' + routing::terms_of(rule));
+    exceptions += " except prefix " + (is_bare_word(rule.prefix) ? rule.prefix : quote(rule.prefix));
+    may_except &= !keys_around(range).front().from.starts_with(rule.prefix);
+  }
+  if (blamed.empty()) return why;
+  return {errc::invalid_argument,
+          "the history of that moment has been collected under the " + std::string(blamed.size() == 1 ? "rule " : "rules ") +
+              joined(blamed) +
+              (may_except ? "; leave those keys out by adding:" + exceptions : "; choose a later moment, or use a backup")};
 }
 
 result<change_plan> plan_changes(client::client& connection, const key_selection& range, const backup::key_source& wanted,
@@ -199,9 +286,12 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
   const auto now = connection.read_clock();
   if (!now) return now.error();
   change_plan plan{.range = range, .compared_at = compared_at != timestamp{} ? compared_at : *now};
-  auto idle_then = limits.excepted, idle_now = limits.excepted;
+  auto idle_then = limits.excepted;
+  std::erase_if(idle_then, [&](const key_selection& exception) { return is_among(limits.unread, exception.name); });
+  auto idle_now = idle_then;
   backup::difference_reader all(noting_matches(wanted, idle_then),
-                                noting_matches(state_of(connection, range, plan.compared_at), idle_now), unix_ms(*now));
+                                noting_matches(state_without(connection, range, limits.unread, plan.compared_at), idle_now),
+                                unix_ms(*now));
   for (std::size_t bytes = 0;;) {
     auto next = all.next();
     if (!next) return next.error();
@@ -234,8 +324,21 @@ result<change_plan> plan_changes(client::client& connection, const key_selection
 
 result<change_plan> plan_undo(client::client& connection, const key_selection& range, timestamp moment, timestamp compared_at,
                               const change_limits& limits) {
-  auto plan = plan_changes(connection, range, state_of(connection, range, moment), compared_at, limits);
-  if (plan) plan->wanted = moment;
+  auto narrowed = limits;
+  const auto compare = [&] {
+    return plan_changes(connection, range, state_without(connection, range, narrowed.unread, moment), compared_at, narrowed);
+  };
+  // Excepted keys are read as long as that is possible, because this finds a mistyped exception.
+  auto plan = compare();
+  if (!plan && is_history_gone(plan.error()) && range.space == kv::durability::persistent &&
+      range.kind != kv::watched_kind::key) {
+    for (const auto& exception : limits.excepted)
+      if (exception.kind == kv::watched_kind::prefix && has_lost_history(connection, range, keys_around(exception), moment))
+        narrowed.unread = union_of(narrowed.unread, keys_around(exception));
+    if (narrowed.unread != limits.unread) plan = compare();
+  }
+  if (!plan) return blame_rules(connection, range, narrowed.unread, moment, plan.error(), true);
+  plan->wanted = moment;
   return plan;
 }
 

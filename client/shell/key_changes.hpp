@@ -14,6 +14,7 @@
 
 #include "client/client.hpp"
 #include "client/shell/difference_list.hpp"
+#include "core/base/range_set.hpp"
 #include "persistence/backup/difference.hpp"
 
 namespace kahuna::cli {
@@ -37,6 +38,7 @@ struct change_limits {
   bool if_absent = false;                 // keys that exist now are left as they are
   // So are the keys of which the other state says nothing.
   std::function<bool(std::string_view key)> is_unknown{};
+  range_set unread{};  // these persistent keys are neither compared nor changed
 };
 
 struct change_plan {
@@ -67,11 +69,24 @@ backup::key_source keys_of(std::shared_ptr<client::prefix_reading> reading);
 // Returns the keys of a range as of a moment. The client must outlive the source.
 backup::key_source state_of(client::client& connection, const key_selection& range, timestamp moment);
 
+// Returns only those persistent keys of a bucket or a prefix that are in `parts`, and needs no history of other keys.
+backup::key_source state_within(client::client& connection, const key_selection& range, const range_set& parts,
+                                timestamp moment);
+// Returns a range that has all keys of the selection, and for a bucket also those of the buckets within it.
+range_set keys_around(const key_selection& range);
+
+// Whether a read has failed because the history of its moment was removed.
+bool is_history_gone(const error& why);
+// Returns such an error of a read with the rules that have removed the history, if rules have. The read has left out the keys
+// `unread`. `may_except`: the command has the option `except prefix`.
+error blame_rules(client::client& connection, const key_selection& range, const range_set& unread, timestamp moment, error why,
+                  bool may_except);
+
 // Compares a range of the cluster, as of `compared_at` (0: now), with another state of it. Waits for the answers. Errors:
 // invalid_argument (more differences than the limits allow), those of reading.
 result<change_plan> plan_changes(client::client& connection, const key_selection& range, const backup::key_source& wanted,
                                  timestamp compared_at = {}, const change_limits& limits = {});
-// The same with a former moment of the cluster.
+// The same with a former moment of the cluster. Excepted prefixes need no history of that moment.
 result<change_plan> plan_undo(client::client& connection, const key_selection& range, timestamp moment,
                               timestamp compared_at = {}, const change_limits& limits = {});
 

@@ -14,6 +14,7 @@
 #include "messages/codec/enum_maximum.hpp"
 #include "messages/codec/portable_archive.hpp"
 #include "messages/json/answers.hpp"
+#include "messages/json/cluster.hpp"
 #include "messages/json/elements.hpp"
 #include "messages/json/key_text.hpp"
 
@@ -61,23 +62,48 @@ std::optional<json::element_list> object_in(std::string_view text) {
   return fields != nullptr && fields->is_object ? std::optional(std::move(*fields)) : std::nullopt;
 }
 
-std::optional<std::vector<log_end>> read_logs(const json::element_list& fields) {
-  std::vector<log_end> logs;
-  const auto* field = fields.find("logs");
-  if (field == nullptr) return logs;
+// Reads an array of objects, which may be missing. `take` returns whether it has understood an object.
+template <class Row, class Take>
+bool take_rows(const json::element_list& fields, std::string_view name, std::vector<Row>& found, Take take) {
+  const auto* field = fields.find(name);
+  if (field == nullptr) return true;
   const auto read = json::read_elements(field->raw);
   const auto* rows = std::get_if<json::element_list>(&read);
-  if (rows == nullptr || rows->is_object) return std::nullopt;
-  for (const auto& item : rows->items) {
-    const auto row = object_in(item.raw);
-    log_end log;
-    if (!row || !take_number(*row, "partition", log.partition) || !take_number(*row, "term", log.term) ||
-        !take_number(*row, "index", log.index) || !take_number(*row, "modified", log.stamp.value) ||
-        !take_limit(*row, "needed", log.needed))
-      return std::nullopt;
-    logs.push_back(log);
+  return rows != nullptr && !rows->is_object && std::ranges::all_of(rows->items, [&](const json::element& item) {
+           const auto row = object_in(item.raw);
+           return row && take(*row, found.emplace_back());
+         });
+}
+
+bool take_log(const json::element_list& row, log_end& log) {
+  return take_number(row, "partition", log.partition) && take_number(row, "term", log.term) &&
+         take_number(row, "index", log.index) && take_number(row, "modified", log.stamp.value) &&
+         take_limit(row, "needed", log.needed);
+}
+
+bool take_rule(const json::element_list& row, routing::history_rule& rule) {
+  rule.prefix = row.bytes_of("prefix").value_or("");
+  rule.is_in_backups = is_true(row, "backups");
+  return !rule.prefix.empty() && take_number(row, "max_age_ms", rule.age_ms_max) &&
+         take_number(row, "max_revisions", rule.revisions_max);
+}
+
+bool take_ranges(const json::element_list& fields, std::string_view name, range_set& ranges) {
+  const auto take = [](const json::element_list& row, key_range& range) {
+    range = {row.bytes_of("from").value_or(""), row.bytes_of("to").value_or("")};
+    return range.contains(range.from);
+  };
+  const auto is_unordered = [](const key_range& one, const key_range& next) { return one.to.empty() || one.to >= next.from; };
+  return take_rows(fields, name, ranges, take) && std::ranges::adjacent_find(ranges, is_unordered) == ranges.end();
+}
+
+void put_ranges(json::value& line, const char* name, const range_set& ranges) {
+  for (const auto& range : ranges) {
+    json::value row;
+    json::put_bytes(row, "from", range.from);
+    json::put_bytes(row, "to", range.to);
+    line[name].push_back(std::move(row));
   }
-  return logs;
 }
 
 json::value fields_of(const file_head& head) {
@@ -85,6 +111,7 @@ json::value fields_of(const file_head& head) {
   line["kahuna"] = "backup";
   line["version"] = file_version;
   line["needs"] = json::value::array();
+  if (!head.omitted.empty()) line["needs"].push_back("omitted");
   line["kind"] = to_string(head.kind);
   line["cluster"] = head.cluster;
   line["program"] = head.program;
@@ -100,6 +127,10 @@ json::value fields_of(const file_head& head) {
   if (head.lacks_users) line["lacks_users"] = true;
   if (head.history.age_ms_max) line["history_max_age_ms"] = *head.history.age_ms_max;
   if (head.history.revisions_max) line["history_max_revisions"] = *head.history.revisions_max;
+  json::put_history_rules(line, head.history.rules);
+  put_ranges(line, "omitted", head.omitted);
+  put_ranges(line, "compared", head.compared);
+  if (head.is_etcd_compared) line["etcd_compared"] = true;
   if (head.leaders != routing::leader_choice::automatic)
     line["leaders"] = leader_words.at(static_cast<std::size_t>(head.leaders));
   if (head.node != 0) line["node"] = head.node;
@@ -124,15 +155,17 @@ result<file_head> head_of(std::string_view text) {
     return foreign("this is no backup; name a file that \"backup\" has written");
   std::uint64_t version = 0;
   const auto* needs = fields->find("needs");
-  if (!take_number(*fields, "version", version) || version != file_version || needs == nullptr || needs->raw != "[]")
+  const bool has_known_needs = needs != nullptr && (needs->raw == "[]" || needs->raw == R"(["omitted"])");
+  if (!take_number(*fields, "version", version) || version != file_version || !has_known_needs)
     return foreign("the backup was written by a later release (" + printable(fields->bytes_of("program").value_or("")) +
                    "), which this one can't read; use that one");
   file_head head;
   const auto kind = fields->bytes_of("kind");
   const auto kinds = {file_kind::full, file_kind::changes, file_kind::rescue};
   const auto* known = std::find_if(kinds.begin(), kinds.end(), [&](file_kind k) { return kind == to_string(k); });
-  auto logs = read_logs(*fields);
-  if (known == kinds.end() || !logs || !take_number(*fields, "partitions", head.partitions) ||
+  if (known == kinds.end() || !take_rows(*fields, "logs", head.logs, take_log) ||
+      !take_rows(*fields, "history_rules", head.history.rules, take_rule) || !take_ranges(*fields, "omitted", head.omitted) ||
+      !take_ranges(*fields, "compared", head.compared) || !take_number(*fields, "partitions", head.partitions) ||
       !take_number(*fields, "as_of", head.as_of.value) || !take_number(*fields, "from", head.from.value) ||
       !take_number(*fields, "etcd_revision", head.etcd_revision) || !take_number(*fields, "formed", head.formed_at_ms) ||
       !take_number(*fields, "restored_from", head.restored_from.value) ||
@@ -141,7 +174,7 @@ result<file_head> head_of(std::string_view text) {
       !take_limit(*fields, "history_max_revisions", head.history.revisions_max))
     return foreign("the first line of the backup can't be understood; use another copy");
   head.kind = *known;
-  head.logs = std::move(*logs);
+  head.is_etcd_compared = is_true(*fields, "etcd_compared");
   head.cluster = text_or_empty(*fields, "cluster");
   head.program = fields->bytes_of("program").value_or("");
   head.prefix = fields->bytes_of("prefix").value_or("");

@@ -12,7 +12,8 @@
 //   {"key":"services/auth/i1","extended":true,"revision":3,"expires":1763860900000,"modified":"…"}
 //
 // It has the users and roles if they have changed since the previous file. The head may also have the time at which the cluster
-// was formed, the version of its users, and its settings (file_head).
+// was formed, the version of its users, its settings, and the ranges of keys that are `omitted` or `compared` (file_head). A
+// file that omits keys needs "omitted", since an older reader would take these keys for deleted.
 //
 // The changes of one key are in the order of their commits. The file of a stopped node's data directory (kind `rescue`) also
 // has the end of each partition's log, in its head; keys that a transaction was about to write, with the transaction's name;
@@ -45,6 +46,7 @@
 #include "core/api/etcd_state.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
+#include "core/base/range_set.hpp"
 #include "core/routing/history_setting.hpp"
 #include "core/routing/leader_setting.hpp"
 
@@ -88,6 +90,11 @@ struct file_head {
   routing::history_setting history{};
   routing::leader_choice leaders = routing::leader_choice::automatic;
   std::uint32_t node = 0;  // of `rescue`: the member's number
+  range_set omitted{};     // the state at `as_of` lacks these keys, because their rules leave them out of backups
+  // Of changes: the file does not have the history of these keys, but only how they differ from the previous file
+  // (derived_changes.hpp).
+  range_set compared{};
+  bool is_etcd_compared = false;
 
   friend bool operator==(const file_head&, const file_head&) = default;
 };

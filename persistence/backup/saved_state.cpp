@@ -52,6 +52,8 @@ void saved_state::take(key_record change) {
     changed_bytes_ += change.value.size();
     if (known.last) changed_bytes_ -= known.last->value.size();
     known.last = std::move(change);
+    // A key that the cluster has forgotten counts its revisions anew, so an earlier extension may name the same revision.
+    known.extended = kv::no_revision;
   }
 }
 

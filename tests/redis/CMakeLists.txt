@@ -17,6 +17,7 @@ function(redis_test name file)
 endfunction()
 
 redis_test(redis_differences differences.py)
+redis_test(redis_history history_test.py)
 redis_test(redis_options port_test.py Options)
 redis_test(redis_lost_answers faults_test.py Unknown Planted)
 redis_test(redis_lost_answers_five_nodes faults_test.py Unknown)
