@@ -102,7 +102,8 @@ class Rules(unittest.TestCase):
         self.assertEqual(self.saved(), {key: value for key, (value, _) in keys_of(self.cluster).items()})
         self.assertEqual(self.saved("as", "of", moment), {"config/x": "two", "m": "1", "redis0:changed": "1", "redis0:deleted": "1",
                                                           "redis0:extended": "1", "redis0;": "edge"})
-        self.assertIn("under m, redis0: are as of the previous backup", self.said("restore", self.folder, "by", "prefix", "", "as", "of", moment))
+        preview = self.said("restore", self.folder, "by", "prefix", "", "as", "of", moment)
+        self.assertIn("under m, redis0: are as of the previous backup", preview)
         self.assertNotIn("previous backup", self.said("restore", self.folder, "by", "prefix", "config/", "as", "of", moment))
         self.assertIn("under m, redis0: only as of the previous backup", self.said("backup", "verify", self.folder))
         self.said("cluster", "promote", cluster=standby)
@@ -151,7 +152,8 @@ class Rules(unittest.TestCase):
 
         standby, everything = self.follow(), keys_of(self.cluster)
         self.assertEqual(len(everything), 5)
-        self.assertIn(f"{omitted} move too", self.said("cluster", "move", "to", f"127.0.0.1:{standby.nodes[0].port}", "through", self.folder))
+        moved = self.said("cluster", "move", "to", f"127.0.0.1:{standby.nodes[0].port}", "through", self.folder)
+        self.assertIn(f"{omitted} move too", moved)
         self.assertEqual(keys_of(standby), everything)
 
 
