@@ -19,13 +19,21 @@ constexpr std::size_t shared_bytes_min = 128 * mib, shared_values_min = 48;
 
 std::string in_mib(std::size_t bytes) { return format_exact_bytes((bytes + mib - 1) / mib * mib); }
 
+result<memory_plan> take_ephemeral_shares(memory_plan plan, const node_options& options) {
+  auto& rest = plan.unshared_ephemeral_keys = plan.ephemeral_keys;
+  for (const auto& [prefix, bytes] : options.ephemeral_shares) rest -= std::min(rest, bytes);
+  if (rest != 0) return plan;
+  return error{errc::invalid_argument, "--ephemeral-shares leaves nothing of the " + format_exact_bytes(plan.ephemeral_keys) +
+                                           " for ephemeral keys; lower the shares, or raise --ephemeral-max-bytes"};
+}
+
 }  // namespace
 
 result<memory_plan> plan_memory(const node_options& options, std::optional<std::size_t> container_limit) {
   memory_plan plan;
   plan.ephemeral_keys = options.ephemeral_max_bytes;
   plan.total = options.memory_bytes != 0 ? options.memory_bytes : container_limit.value_or(0) / 5 * 4;
-  if (plan.total == 0) return plan;
+  if (plan.total == 0) return take_ephemeral_shares(plan, options);
 
   const auto set_aside =
       fixed_bytes + (options.certs.empty() ? 0 : password_bytes) + (options.is_ephemeral_max_given ? plan.ephemeral_keys : 0);
@@ -59,7 +67,7 @@ result<memory_plan> plan_memory(const node_options& options, std::optional<std::
   plan.native_unfinished = percent(6);
   plan.native_answers = percent(7);
   plan.http = percent(20);
-  return plan;
+  return take_ephemeral_shares(plan, options);
 }
 
 }  // namespace kahuna::config

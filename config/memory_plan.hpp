@@ -18,8 +18,9 @@ struct memory_plan {
   std::size_t log_cache = 16 << 20;
   std::size_t memtable = 32 << 20;  // one of them
   std::size_t ephemeral_keys = 256 << 20;
-  std::size_t partitions = 1024 << 20;    // large requests and answers that wait for a quorum
-  std::size_t transactions = 1024 << 20;  // what open ones have read and written
+  std::size_t unshared_ephemeral_keys = 0;  // the part of that which --ephemeral-shares leaves
+  std::size_t partitions = 1024 << 20;      // large requests and answers that wait for a quorum
+  std::size_t transactions = 1024 << 20;    // what open ones have read and written
   // At the port for nodes and C++ clients:
   std::size_t native_requests = 512 << 20;  // large ones under way
   std::size_t native_unfinished = 0;        // half received; 0: 64 of the largest frames
@@ -29,7 +30,8 @@ struct memory_plan {
   std::string warning{};
 };
 
-// `container_limit`: of the node's control group. Error: invalid_argument, if --memory is too little for the other options.
+// `container_limit`: of the node's control group. Error: invalid_argument, if --memory is too little for the other options,
+// or if --ephemeral-shares leaves nothing.
 result<memory_plan> plan_memory(const node_options& options, std::optional<std::size_t> container_limit);
 
 }  // namespace kahuna::config

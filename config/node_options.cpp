@@ -58,6 +58,7 @@ po::options_description describe_options() {
       ("history-max-age", text(), "how long old revisions are kept before compaction, such as 7d (default: 0, which keeps them forever)")
       ("memory", text(), "memory that caches, memtables, ephemeral keys, requests and answers share. It is at least 256MiB (default: 80% of the container's limit, if there is one)")
       ("ephemeral-max-bytes", text(), "memory for ephemeral keys (default: 256MiB, or an eighth of --memory if that is less)")
+      ("ephemeral-shares", text(), "parts of that memory for the keys with a prefix, as PREFIX=SIZE,... These keys evict no others, and no others evict them (default: none)")
       ("disk-reserve", text(), "free space below which the disk counts as full. It is at least 512MiB, but at most a quarter of the disk (default: 5% of the disk, up to 8GiB)")
       ("file-check-interval", text(), "the pause between two checks of all files for damage; 0 switches the check off (default: 1h)")
       ("partition-threads", text(), "number of threads for partitions, up to 256. Clients' connections and the http port each get as many, up to 8. With 0, partitions and connections run on the network thread (default: half of the cores that the node may use if those are at least 4, but no more than --partitions; otherwise 0)")
@@ -384,6 +385,20 @@ std::optional<std::string> take_list(const std::string& value, std::vector<std::
   return std::nullopt;
 }
 
+std::optional<std::string> take_shares(const std::string& value, node_options& options) {
+  std::istringstream parts(value);
+  for (std::string part; std::getline(parts, part, ',');) {
+    const auto equals = part.rfind('=');
+    const auto prefix = trim(part.substr(0, equals));
+    const auto bytes = equals == std::string::npos ? 0 : parse_bytes(trim(part.substr(equals + 1))).value_or(0);
+    if (prefix.empty() || bytes == 0) return "has '" + part + "', which is no share; give a prefix and a size, such as redis100:=64MiB";
+    if (std::ranges::any_of(options.ephemeral_shares, [&](const auto& share) { return share.first == prefix; }))
+      return "has the prefix '" + prefix + "' twice; give it one size";
+    options.ephemeral_shares.emplace_back(prefix, bytes);
+  }
+  return std::nullopt;
+}
+
 bool is_host_name(const std::string& name) {
   return !name.empty() && name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-._") == std::string::npos;
 }
@@ -482,6 +497,7 @@ result<node_options> parse(const settings& given) {
   read.time("history-max-age", options.history_max_age_ms, 0, many);
   read.size("ephemeral-max-bytes", options.ephemeral_max_bytes, 1, many);
   options.is_ephemeral_max_given = read.has("ephemeral-max-bytes");
+  read.text("ephemeral-shares", [&](const std::string& value) { return take_shares(value, options); });
   read.text("memory", [&](const std::string& value) -> std::optional<std::string> {
     options.memory_bytes = parse_bytes(value).value_or(0);
     if (options.memory_bytes >= memory_bytes_min && options.memory_bytes <= many) return std::nullopt;

@@ -50,6 +50,7 @@ struct node_options {
   std::uint64_t history_max_age_ms = 0;
   std::size_t ephemeral_max_bytes = 256 << 20;
   bool is_ephemeral_max_given = false;
+  std::vector<std::pair<std::string, std::size_t>> ephemeral_shares;  // prefix, bytes; taken from ephemeral_max_bytes
   std::size_t memory_bytes = 0;  // 0: by the container's limit, if there is one
   std::uint64_t disk_reserve_bytes = 0;  // 0: by the size of the disk
   std::uint64_t file_check_interval_ms = 3'600'000;  // between two rounds; 0: the files are not checked

@@ -20,7 +20,7 @@ std::string running_node::implementation::metrics_text() {
   const auto known = status();
   if (!known) return metrics.text(member.newest, pace.reading(), nullptr);
   const node_reading reading{*known, directory_bytes(options.data_dir + "/log"), directory_bytes(options.data_dir + "/data"),
-                             ephemeral_budget->used(), ephemeral_budget->bytes_max(), clock.state_of_wall().ahead, disk->last(),
+                             ephemeral_budget->used(), memory.ephemeral_keys, clock.state_of_wall().ahead, disk->last(),
                              memory.total,
                              {{"partitions", partition_budget->used(), partition_budget->bytes_max()},
                               {"transactions", transaction_budget->used(), transaction_budget->bytes_max()},

@@ -43,6 +43,7 @@
 #include "actors/spare_thread.hpp"
 #include "config/machine.hpp"
 #include "config/memory_plan.hpp"
+#include "core/kv/mvcc/ephemeral_memory.hpp"
 #include "core/replica/automatic_rejoin.hpp"
 #include "messages/connection/broker_system.hpp"
 #include "messages/wall_clock.hpp"
@@ -152,7 +153,8 @@ struct running_node::implementation {
   shared_format_level level;  // the level at which the cluster writes, as this node knows it
   prometheus_metrics metrics;
   config::memory_plan memory;
-  std::shared_ptr<actors::shared_memory_budget> ephemeral_budget;
+  std::optional<kv::ephemeral_memory> ephemeral_budget;
+  std::shared_ptr<std::atomic<std::uint64_t>> evictions = std::make_shared<std::atomic<std::uint64_t>>(0);  // for INFO
   std::shared_ptr<actors::shared_memory_budget> partition_budget;
   std::shared_ptr<actors::shared_memory_budget> transaction_budget;
   std::shared_ptr<actors::shared_memory_budget> http_budget;

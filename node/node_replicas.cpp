@@ -67,7 +67,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   if (const char* held_ms = std::getenv("KAHUNA_HISTORY_HELD_MS"))
     settings.options.history_held_for = std::chrono::milliseconds(std::strtoll(held_ms, nullptr, 10));
 #endif
-  settings.options.ephemeral_budget = ephemeral_budget;
+  settings.options.ephemeral_budget = *ephemeral_budget;
   settings.manager.options = {id, routing::slices_of(member.newest)};
   settings.manager.options.may_commit_jointly = true;
   // Nodes that are far apart have a longer election timeout, and their transactions take longer.

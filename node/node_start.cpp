@@ -74,7 +74,12 @@ std::optional<start_failure> running_node::implementation::start() {
   acquaintances->on_map(member.newest);
 
   watch_disk();
-  ephemeral_budget = std::make_shared<actors::shared_memory_budget>(memory.ephemeral_keys, member.newest.partitions);
+  const auto share_of_keys = [&](std::size_t bytes) {
+    return std::make_shared<actors::shared_memory_budget>(bytes, member.newest.partitions);
+  };
+  ephemeral_budget.emplace(share_of_keys(memory.unshared_ephemeral_keys)).evictions = evictions;
+  for (const auto& [prefix, bytes] : options.ephemeral_shares)
+    ephemeral_budget->shares.push_back({prefix, share_of_keys(bytes)});
   if (auto failure = bind_ports()) return failure;
   if (member.is_new && member.is_founder)
     if (const auto refusal =

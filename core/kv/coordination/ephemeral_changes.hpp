@@ -37,7 +37,7 @@ class ephemeral_changes final : public ephemeral_listener {
   void end();
   bool is_kept() const { return is_kept_; }
 
-  void note_expiries();
+  void note_expiries() override;
   // Down to `bytes_max`, oldest first.
   void trim();
 

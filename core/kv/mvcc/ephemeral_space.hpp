@@ -15,7 +15,7 @@ namespace kahuna::kv {
 class ephemeral_space final : public key_space {
  public:
   // `clock`, the partition's, must outlive this.
-  ephemeral_space(partition_id id, hlc& clock, std::shared_ptr<memory_budget> budget)
+  ephemeral_space(partition_id id, hlc& clock, ephemeral_memory budget)
       : id_(id), clock_(clock), budget_(std::move(budget)), store_(std::make_unique<ephemeral_store>(budget_)) {}
 
   result<written_version> written(const std::string& key) override;
@@ -44,7 +44,7 @@ class ephemeral_space final : public key_space {
  private:
   partition_id id_;
   hlc& clock_;
-  std::shared_ptr<memory_budget> budget_;
+  ephemeral_memory budget_;
   std::unique_ptr<ephemeral_store> store_;
 };
 

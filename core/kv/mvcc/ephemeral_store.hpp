@@ -1,12 +1,13 @@
 // The ephemeral keys of a partition, in the memory of its leader: versions, their last revisions, and what bounds them.
 //
-// Owned by the partition core of the leader, and empty everywhere else. Not thread safe, but for the budget that it
+// Owned by the partition core of the leader, and empty everywhere else. Not thread safe, but for the memory that it
 // shares with the node's other partitions.
 //
 // Invariants:
 //   1. of each key at most `revisions_max` revisions are to be seen, the current one included.
-//   2. while the node's budget is exceeded and this store holds more than its share of it, keys go, whole, least recently
-//      used first; the key that was used last stays, without its older revisions.
+//   2. while a share of the node's memory is exceeded, its dead values go first, then the records of absent keys beyond their
+//      reserve. Live keys go only if the share would be exceeded without those in any partition, and this store holds more than
+//      its part. They go whole, least recently used first; the key that was used last stays, without its older revisions.
 //   3. a key that was absent (deleted or expired) for `absent_kept_ms` is forgotten whole: set again, it starts at r0.
 //   4. a list's view that is registered is read unchanged, or is_view_intact() says that it is not any more.
 #pragma once
@@ -21,7 +22,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/base/memory_budget.hpp"
+#include "core/kv/mvcc/ephemeral_memory.hpp"
 #include "core/kv/mvcc/version_reader.hpp"
 
 namespace kahuna::kv {
@@ -35,6 +36,8 @@ class ephemeral_listener {
   virtual void key_written(const std::string& key, const version* before, const version& newest) = 0;
   // It goes whole: evicted, or absent for long.
   virtual void key_forgotten(const std::string& key, const version& newest) = 0;
+  // The value of a key that has expired is about to be dropped.
+  virtual void note_expiries() = 0;
 };
 
 class ephemeral_store final : public version_reader {
@@ -44,8 +47,11 @@ class ephemeral_store final : public version_reader {
   static constexpr std::uint64_t view_kept_ms = 15'000;  // from its last page
   static constexpr std::size_t views_max = 256;          // registered at a time
   static constexpr std::uint64_t view_idle_ms = 2'000;   // one that was not used for so long makes room for another
+  // The record of an absent key lets WATCH and conditions on revisions notice a deletion. In a full share, these records
+  // therefore keep one of so many parts.
+  static constexpr std::size_t parts_per_reserve = 16;
 
-  explicit ephemeral_store(std::shared_ptr<memory_budget> budget) : budget_(std::move(budget)) {}
+  explicit ephemeral_store(const ephemeral_memory& memory);
   ~ephemeral_store() override { clear(); }
   ephemeral_store(const ephemeral_store&) = delete;
   ephemeral_store& operator=(const ephemeral_store&) = delete;
@@ -72,7 +78,7 @@ class ephemeral_store final : public version_reader {
 
   // One at most, which must not change the store; nullptr: none any more.
   void listen(ephemeral_listener* listener) { listener_ = listener; }
-  // All versions: the least recently used key first, and its oldest version.
+  // All versions: in each share the least recently used key first, and its oldest version.
   void walk_all(const std::function<void(const std::string& key, const version& v)>& visit) const;
   // The keys that have expired in (after_ms, upto_ms], and were neither written nor forgotten since.
   void walk_expired(std::uint64_t after_ms, std::uint64_t upto_ms,
@@ -86,10 +92,36 @@ class ephemeral_store final : public version_reader {
  private:
   struct record;
   using records = std::map<std::string, record, std::less<>>;
+  using queue = std::list<records::iterator>;  // the newest first
+  // The keys of this store that count toward one share.
+  struct pool {
+    ephemeral_share share;
+    queue live{};       // by their last use
+    queue absent{};     // by when they became so
+    queue with_dead{};  // the keys of both that have dead values
+    queue viewed{};     // those whose dead values were kept for a view
+    std::size_t bytes = 0;
+    std::size_t absent_bytes = 0;
+  };
+  // The place of a key in one of two queues.
+  struct position {
+    queue* in = nullptr;
+    queue::iterator at{};
+
+    // Stays where it is in the same queue. nullptr: leaves its queue.
+    void move_to(queue* other, records::iterator key);
+  };
+  struct weight {
+    std::size_t bytes = 0;
+    std::size_t dead = 0;    // the part for dead_bytes::values
+    std::size_t absent = 0;  // the part for dead_bytes::records
+  };
   struct record {
     std::vector<version> versions{};  // oldest first; a tombstone after the version that it deleted
-    std::list<records::iterator>::iterator use{};
-    std::size_t bytes = 0;
+    pool* of = nullptr;
+    position use{};      // in `live` or `absent`
+    position history{};  // in `with_dead` or `viewed`
+    weight counted{};
     std::uint64_t forget_at_ms = 0;  // 0: it does not expire
   };
   struct view {
@@ -105,21 +137,27 @@ class ephemeral_store final : public version_reader {
   const record* find(std::string_view key) const;
   static std::size_t bytes_of(const version& v);
   static bool is_live_in(const record& r, timestamp visible);
-  void trim(record& r, std::string_view key);
+  pool& pool_of(std::string_view key);
+  void trim(record& r, std::string_view key, std::int64_t first_kept);
   bool is_seen_by_a_view(std::string_view key, const version& v, timestamp superseded) const;
-  void count(records::iterator place);
-  void count(records::iterator place, std::size_t bytes);
+  bool is_absent(const record& r) const;
+  void count(records::iterator place, bool is_viewed = false);
+  void count(record& r, weight now);
+  std::size_t count_next_expiries();
   void schedule(records::iterator place);
   void forget(records::iterator place);
-  void evict();
+  void drop_dead_values(records::iterator place);
+  bool evict_one(pool& from);
 
-  std::shared_ptr<memory_budget> budget_;
+  std::vector<pool> pools_;  // the longest prefix first
+  std::shared_ptr<std::atomic<std::uint64_t>> node_evictions_;
   records records_;
   std::unordered_map<std::string_view, records::iterator> by_key_;  // all of them: what most operations ask for is one key
-  std::list<records::iterator> recent_first_;
   std::set<std::pair<std::uint64_t, std::string_view>> forget_at_;  // (Unix ms, key) of the keys that will be absent
   std::list<view> views_;                                           // least recently used first
   std::size_t bytes_ = 0;
+  std::uint64_t now_ms_ = 0;      // the latest Unix time of a write or a sweep
+  std::uint64_t expired_ms_ = 0;  // the keys that have expired by then are counted as absent
   std::uint64_t evictions_ = 0;
   ephemeral_listener* listener_ = nullptr;
 };

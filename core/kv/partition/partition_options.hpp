@@ -9,6 +9,7 @@
 #include "core/api/receipt_codec.hpp"
 #include "core/api/validation.hpp"
 #include "core/base/memory_budget.hpp"
+#include "core/kv/mvcc/ephemeral_memory.hpp"
 #include "core/kv/mvcc/history_hold.hpp"
 #include "core/kv/mvcc/history_sweep.hpp"
 #include "core/routing/hash_slices.hpp"
@@ -37,7 +38,7 @@ struct partition_options {
   history_limits history;
   duration history_held_for = history_hold::held_for_default;  // for reads as of a moment
   // What ephemeral keys may take, shared with the node's other partitions.
-  std::shared_ptr<memory_budget> ephemeral_budget = std::make_shared<local_memory_budget>(std::size_t{256} << 20, 1);
+  ephemeral_memory ephemeral_budget = std::make_shared<local_memory_budget>(std::size_t{256} << 20, 1);
   // Of the cluster, if the driver runs partition_ready::whole. Otherwise the manager gets all transactions.
   std::optional<routing::hash_slices> slices{};
   receipt_codec receipts{};  // needed for those transactions

@@ -30,6 +30,16 @@ CAF_TEST(the parts fit into the budget beside the program itself) {
   }
 }
 
+CAF_TEST(shares are taken from the memory for ephemeral keys) {
+  node_options options;
+  options.ephemeral_shares = {{"a", 60 * mib}, {"b", 4 * mib}};
+  CAF_CHECK_EQUAL(plan_memory(options, std::nullopt)->unshared_ephemeral_keys, 192 * mib);
+  options.memory_bytes = 512 * mib;
+  const auto refused = plan_memory(options, std::nullopt);
+  CAF_REQUIRE(!refused.has_value());
+  CAF_CHECK(refused.error().message.starts_with("--ephemeral-shares leaves nothing of the 64MiB"));
+}
+
 CAF_TEST(an option for a part keeps its meaning) {
   node_options options;
   options.ephemeral_max_bytes = 300 * mib;

@@ -116,6 +116,14 @@ CAF_TEST(numbers are whole and within their range) {
   check_refused({"--ephemeral-max-bytes", "99999999999999GiB"}, {"--ephemeral-max-bytes"});
 }
 
+CAF_TEST(shares of ephemeral memory have a prefix and a size) {
+  const decltype(node_options::ephemeral_shares) expected{{"redis100:", 64 << 20}, {"A=b/", 1024}};
+  CAF_CHECK(options_of({"--ephemeral-shares", "redis100:=64MiB, A=b/ = 1KiB"}).ephemeral_shares == expected);
+  for (const auto* wrong : {"a", "a=", "=1MiB", "a=0", "a=much", "a=1MiB,,b=1MiB"})
+    check_refused({"--ephemeral-shares", wrong}, {"--ephemeral-shares", "no share"});
+  check_refused({"--ephemeral-shares", "a=1MiB,a=2MiB"}, {"--ephemeral-shares", "twice"});
+}
+
 CAF_TEST(what is wrong is named with where it stands) {
   const kahuna::testing::temporary_directory directory;
   check_refused({"--no-such", "1"}, {"no-such"});

@@ -294,6 +294,18 @@ CAF_TEST(an eviction is told as a deletion) {
   CAF_CHECK_EQUAL(told(ask(all_after(from))), "set a, set b, set c, deleted a");
 }
 
+CAF_TEST(an expiry is told although its value has made room) {
+  partition_options small;
+  small.ephemeral_budget = std::make_shared<local_memory_budget>(10'000, 1);
+  reopen(small);
+  const auto from = begin();
+  put("a", std::string(4'000, 'x'));
+  put("b", std::string(4'000, 'x'), 100);
+  pass(200);
+  put("c", std::string(4'000, 'x'));
+  CAF_CHECK_EQUAL(told(ask(all_after(from))), "set a, set b, expired b, set c");
+}
+
 CAF_TEST(the list of changes is bounded and knows from where it is complete) {
   const auto from = begin();
   const auto quiet = ask(range_of(watched_kind::key, "k", from));

@@ -136,6 +136,77 @@ CAF_TEST(over its bound the least recently used keys go whole and the last one s
   CAF_CHECK_EQUAL(newest("huge").size(), 50'003u);
 }
 
+CAF_TEST(replaced and deleted and expired values go before live keys) {
+  open(100'000);
+  const std::string value(10'000, 'x');
+  for (const auto* key : {"a", "b", "c"}) put(key, 0, value);
+  for (int turn = 0; turn < 20; ++turn) {
+    const auto number = std::to_string(turn);
+    put("replaced", turn, value);
+    put("deleted" + number, 0, value);
+    erase("deleted" + number, 0);
+    put("expired" + number, 0, value, ms + 2);
+    CAF_CHECK_LESS_OR_EQUAL(budget->used(), 100'000u);
+  }
+  CAF_CHECK_EQUAL(store->evictions(), 0u);
+  CAF_CHECK_EQUAL(at_revision("replaced", 19), value);
+  CAF_CHECK_EQUAL(at_revision("replaced", 10), "none");
+  CAF_CHECK_EQUAL(at_revision("expired15", 0), "none");
+}
+
+CAF_TEST(a full store remembers the latest absent keys within their reserve) {
+  open(160'000);
+  for (int i = 0; i < 130; ++i) put("live" + std::to_string(i), 0, std::string(500, 'x'));
+  for (int i = 0; i < 1000; ++i) {
+    put("k" + std::to_string(i), 3, "v");
+    erase("k" + std::to_string(i), 3);
+  }
+  CAF_CHECK_EQUAL(store->evictions(), 0u);
+  put("expired", 7, "v", ms + 2);
+  for (int i = 130; i < 500; ++i) put("live" + std::to_string(i), 0, std::string(500, 'x'));
+  CAF_CHECK_EQUAL(newest("k990"), "gone r3");
+  CAF_CHECK_EQUAL(newest("k970"), "none");
+  const auto expired = *store->latest("expired");
+  CAF_CHECK(expired && expired->revision == 7 && !expired->is_live(ms - 1000) && expired->value.empty());
+}
+
+CAF_TEST(no live key goes while another partition has dead values) {
+  const ephemeral_memory memory(std::make_shared<local_memory_budget>(100'000, 2));
+  store = std::make_unique<ephemeral_store>(memory);
+  ephemeral_store other(memory);
+  for (int r = 0; r < 4; ++r) other.put("o", at(r, std::string(10'000, 'x')));
+  for (int i = 0; i < 8; ++i) put("k" + std::to_string(i), 0, std::string(10'000, 'x'));
+  other.sweep(ms, 1000);
+  CAF_CHECK_EQUAL(store->keys() + other.keys(), 9u);
+  CAF_CHECK_LESS_OR_EQUAL(memory.used(), 100'000u);
+}
+
+CAF_TEST(keys evict only those of their own share) {
+  ephemeral_memory memory(std::make_shared<local_memory_budget>(10'000, 1));
+  for (const auto* prefix : {"a", "ab"}) memory.shares.push_back({prefix, std::make_shared<local_memory_budget>(10'000, 1)});
+  store = std::make_unique<ephemeral_store>(memory);
+  for (const std::string prefix : {"ab", "a", "c"})
+    for (int i = 0; i < 9; ++i) put(prefix + std::to_string(i), 0, std::string(4000, 'x'));
+  for (const auto* key : {"ab7", "ab8", "a7", "a8", "c7", "c8"}) CAF_CHECK(store->latest(key)->has_value());
+  CAF_CHECK_EQUAL(memory.evictions->load(), 21u);
+  store->clear();
+  CAF_CHECK_EQUAL(memory.used(), 0u);
+}
+
+CAF_TEST(a view keeps its dead values until it ends) {
+  open(50'000);
+  put("a/1", 0, std::string(10'000, 'x'));
+  put("a/2", 0, "expires", ms + 5);
+  const auto visible = timestamp_at(++ms);
+  store->keep_view("a/", "", visible, ms);
+  const auto seen = walk("a/", visible);
+  for (int r = 1; r < 20; ++r) put("a/1", r, std::string(10'000, 'y'));
+  CAF_CHECK(store->is_view_intact("a/", visible) && walk("a/", visible) == seen);
+  sweep(ms + ephemeral_store::view_kept_ms + 1);
+  for (const auto* key : {"b", "c", "d"}) put(key, 0, std::string(10'000, 'x'));
+  CAF_CHECK_EQUAL(store->evictions(), 0u);
+}
+
 CAF_TEST(owners of one budget give up what they hold beyond their share) {
   open(20'000, 2);
   ephemeral_store other(budget);
