@@ -26,6 +26,10 @@ struct list_options {
   std::shared_ptr<result_meter> meter{};  // counts a list that is joined, and ends one that is too large; nullptr: nothing does
   std::string before{};                   // only keys less than this; empty = to the end
   bool is_reversed = false;               // the greatest key first; `limit` then keeps the greatest keys
+  bool omits_values = false;              // only their sizes are wanted (kv::listed_key::value_bytes())
+  // Of read_prefix(): it waits for as long as a rate limit refuses it. Without a moment, it also goes on in a partition's later
+  // state if the earlier one is lost, as by an eviction. Each key that exists throughout is still read once.
+  bool resumes = false;
 };
 
 enum class list_kind : std::uint8_t { bucket, scan };

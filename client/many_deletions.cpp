@@ -1,5 +1,6 @@
 #include "client/many_deletions.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "client/internal/answers.hpp"
+#include "core/access/rate_limiter.hpp"
 #include "core/routing/hash_slices.hpp"
 
 namespace kahuna::client {
@@ -22,6 +24,7 @@ struct deletion : std::enable_shared_from_this<deletion> {
   client& connection;
   std::shared_ptr<prefix_reading> reading;
   std::string bucket;  // not empty: only this bucket's keys, not those of buckets below it
+  std::string spared;
   kv::durability space = kv::durability::persistent;
   std::function<void(result<std::uint64_t>)> done;
 
@@ -29,6 +32,7 @@ struct deletion : std::enable_shared_from_this<deletion> {
   std::vector<kv::listed_key> found;
   std::size_t next = 0;
   std::size_t under_way = 0;
+  std::size_t window = under_way_max;  // shrinks while a rate limit refuses deletions
   deletion_tally all;
 
   void go_on() {
@@ -42,18 +46,27 @@ struct deletion : std::enable_shared_from_this<deletion> {
     });
   }
 
+  void on_answer(std::string key, const kv::operation_response& response) {
+    std::unique_lock guard(mutex);
+    --under_way;
+    if (access::is_over_limit(response)) {
+      found.push_back({std::move(key)});
+      window = std::max<std::size_t>(window - 1, 1);
+    } else {
+      all.take(response);
+      window = std::min(window + 1, under_way_max);
+    }
+    delete_some(std::move(guard));
+  }
+
   void delete_some(std::unique_lock<std::recursive_mutex> held) {
-    while (next < found.size() && under_way < under_way_max && !all.failure) {
-      auto& key = found[next++].key;
-      if (!bucket.empty() && routing::bucket_of(key) != bucket) continue;
+    while (next < found.size() && under_way < window && !all.failure) {
+      auto key = std::move(found[next++].key);
+      if ((!bucket.empty() && routing::bucket_of(key) != bucket) || (!spared.empty() && key.starts_with(spared))) continue;
       ++under_way;
-      connection.submit(kv::delete_request{std::move(key), space},
-                        [self = shared_from_this()](kv::operation_response response) {
-                          std::unique_lock guard(self->mutex);
-                          --self->under_way;
-                          self->all.take(response);
-                          self->delete_some(std::move(guard));
-                        });
+      connection.submit(
+          kv::delete_request{key, space},
+          [self = shared_from_this(), key](const kv::operation_response& response) { self->on_answer(key, response); });
     }
     if (under_way != 0 || (next < found.size() && !all.failure)) return;
     if (!all.failure) {
@@ -90,7 +103,8 @@ result<std::uint64_t> deletion_tally::outcome() const {
   return deleted;
 }
 
-void submit_deletions(client& connection, list_query query, std::function<void(result<std::uint64_t>)> done) {
+void submit_deletions(client& connection, list_query query, std::function<void(result<std::uint64_t>)> done,
+                      std::string spared) {
   auto prefix = std::move(query.argument);
   const auto deleting = std::make_shared<deletion>(connection, std::move(done));
   if (query.kind == list_kind::bucket) {
@@ -100,7 +114,9 @@ void submit_deletions(client& connection, list_query query, std::function<void(r
     prefix += '/';
   }
   deleting->space = query.options.space;
-  deleting->reading = connection.read_prefix(std::move(prefix), {.space = query.options.space, .is_as_of_now = true});
+  deleting->spared = std::move(spared);
+  deleting->reading = connection.read_prefix(
+      std::move(prefix), {.space = query.options.space, .limit = query.options.limit, .omits_values = true, .resumes = true});
   deleting->go_on();
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "client/client.hpp"
 
@@ -23,8 +24,10 @@ struct deletion_tally {
   result<std::uint64_t> outcome() const;
 };
 
-// An empty prefix stands for all keys. Of the query's options only the space counts. `done` runs once, on a thread of the
-// client's or before this returns, and must not block. The client must outlive the deletion.
-void submit_deletions(client& connection, list_query query, std::function<void(result<std::uint64_t>)> done);
+// An empty prefix stands for all keys. Of the query's options only the space counts, and the limit as the size of a page. Keys
+// that begin with `spared` stay, unless that is empty. The deletion waits for as long as a rate limit refuses it. `done` runs
+// once, on a thread of the client's or before this returns, and must not block. The client must outlive the deletion.
+void submit_deletions(client& connection, list_query query, std::function<void(result<std::uint64_t>)> done,
+                      std::string spared = {});
 
 }  // namespace kahuna::client

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/internal/answers.hpp"
+#include "core/access/rate_limiter.hpp"
 #include "core/api/validation.hpp"
 #include "core/routing/partition_map.hpp"
 
@@ -28,6 +29,17 @@ std::vector<std::string> names_of(std::size_t parts, const std::string& prefix, 
   return name_in_each_partition({static_cast<std::uint32_t>(parts)}, stem);
 }
 
+// Repeats a request for as long as a rate limit refuses it.
+struct patient_asker {
+  decltype(client_channel::ask_within) ask;
+
+  void operator()(const kv::operation& op, std::chrono::milliseconds timeout, client_channel::answered done) const {
+    ask(op, timeout, [again = *this, op, timeout, done = std::move(done)](kv::operation_response response) {
+      access::is_over_limit(response) ? again(op, timeout, done) : done(std::move(response));
+    });
+  }
+};
+
 }  // namespace
 
 prefix_reading::prefix_reading(client_channel channel, list_query query)
@@ -37,6 +49,7 @@ prefix_reading::prefix_reading(client_channel channel, list_query query)
       options_(std::move(query.options)),
       parts_(is_bucket() || options_.space == kv::durability::etcd ? 1 : channel_.slices.partitions) {
   for (auto& p : parts_) p.start = kv::start_of(options_);
+  if (options_.resumes) channel_.ask_within = patient_asker{std::move(channel_.ask_within)};
   if (is_bucket()) {
     // The bucket `a/` is requested as `a//`, since one final slash of a name is optional.
     if (argument_.ends_with('/')) argument_.pop_back();
@@ -126,6 +139,7 @@ void prefix_reading::ask_page(std::size_t number) {
     request.after = options_.after;
     request.before = options_.before;
     request.is_reversed = options_.is_reversed;
+    request.omits_values = options_.omits_values;
     kv::start_of(request) = p.start;
     channel_.ask(std::move(request), take);
   };
@@ -171,6 +185,10 @@ void prefix_reading::take_page(std::size_t number, kv::operation_response respon
     }
     if (p.is_settled || options_.as_of == timestamp{})
       if (begin_first_bytes(p, *failure)) return ask_page(number);
+    // A lost view arrives as `unavailable`. A request without a view cannot fail in that way.
+    if (options_.resumes && options_.as_of == timestamp{} && failure->code == errc::unavailable &&
+        std::exchange(p.view, {}).visible != timestamp{})
+      return ask_page(number);
     failure_ = *failure;
     return finish(*failure_);
   }

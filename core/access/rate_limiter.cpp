@@ -51,6 +51,9 @@ rate_limiter::buckets& rate_limiter::filled(std::string_view user, const rate_li
   return own;
 }
 
+// Clients recognize the refusal by this text, so it must not change.
+constexpr std::string_view over_limit_text = " has exceeded its limit of ";
+
 std::optional<error> rate_limiter::refusal(std::string_view user, const rate_limits& limits, instant now) {
   const auto& own = filled(user, limits, now);
   const auto debt = -std::min(own.request_seconds, own.byte_seconds);
@@ -58,7 +61,12 @@ std::optional<error> rate_limiter::refusal(std::string_view user, const rate_lim
   const auto exceeded = own.request_seconds <= own.byte_seconds ? rate_limits{limits.requests_per_second, 0}
                                                                 : rate_limits{0, limits.bytes_per_second};
   return overloaded_for(std::chrono::milliseconds(std::llround(debt * 1000) + 1),
-                        "user " + std::string(user) + " has exceeded its limit of " + text_of(exceeded));
+                        "user " + std::string(user) + std::string(over_limit_text) + text_of(exceeded));
+}
+
+bool is_over_limit(const kv::operation_response& response) {
+  const auto* refusal = std::get_if<error>(&response);
+  return refusal != nullptr && refusal->code == errc::overloaded && refusal->message.find(over_limit_text) != std::string::npos;
 }
 
 void rate_limiter::charge(std::string_view user, const rate_limits& limits, std::size_t requests, std::size_t bytes,

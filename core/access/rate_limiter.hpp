@@ -23,6 +23,9 @@ namespace kahuna::access {
 // a transaction, which may hold locks.
 bool is_exempt_from_limits(const kv::operation& op, const kv::request_summary& summary);
 
+// Whether a user's limit has refused a request. Nodes delay that answer, so a client may repeat the request at once.
+bool is_over_limit(const kv::operation_response& response);
+
 class rate_limiter {
  public:
   static constexpr std::chrono::seconds debt_max{60};

@@ -97,6 +97,27 @@ struct fixture : fake_cluster {
 
 CAF_TEST_FIXTURE_SCOPE(prefix_reading_tests, fixture)
 
+CAF_TEST(a reading that resumes outlasts lost views and a rate limit) {
+  auto failing = channel();
+  std::size_t requests = 0;
+  failing.ask_within = [&](const kv::operation& op, std::chrono::milliseconds, const client_channel::answered& done) {
+    if (++requests % 3 != 0)
+      return done(error{errc::overloaded, "user ann has exceeded its limit of 1/s; retry after 9000 ms"});
+    if (std::get<kv::scan_by_prefix_request>(op).view.visible != timestamp{}) return done(error{errc::unavailable, "evicted"});
+    done(answer(op));
+  };
+  const auto reading =
+      std::make_shared<prefix_reading>(failing, list_query{list_kind::scan, "", {.limit = 3, .resumes = true}});
+  std::string text;
+  for (bool is_over = false; !is_over;)
+    reading->next([&](const result<std::vector<kv::listed_key>>& batch) {
+      is_over = !batch || batch->empty();
+      if (batch)
+        for (const auto& item : *batch) text += (text.empty() ? "" : " ") + item.key;
+    });
+  CAF_CHECK_EQUAL(text, all);
+}
+
 CAF_TEST(keys come in order over all partitions) {
   CAF_CHECK_EQUAL(read(""), all);
   CAF_CHECK_EQUAL(read("c"), "c c/1 c/2");
