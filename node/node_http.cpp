@@ -58,6 +58,17 @@ std::string own_endpoint(const config::node_options& options) {
   return own.text();
 }
 
+web::redis::node_figures figures_for_redis(std::size_t memory_bytes_max, std::uint64_t evictions) {
+  const auto own = read_own_process();
+  const std::chrono::duration<double> uptime = std::chrono::system_clock::now().time_since_epoch() - own.start_time;
+  return {.uptime_seconds = static_cast<std::uint64_t>(std::max(uptime.count(), 0.0)),
+          .resident_bytes = own.resident_bytes,
+          .memory_bytes_max = memory_bytes_max,
+          .evictions = evictions,
+          .user_seconds = own.user_seconds,
+          .system_seconds = own.system_seconds};
+}
+
 }  // namespace
 
 web::common::front_settings running_node::implementation::front_settings() const {
@@ -184,7 +195,8 @@ std::optional<start_failure> running_node::implementation::open_http() {
   };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(*listening, serving, std::move(doors));
-  if (options.redis) http->serve_also(*redis, web::redis::make_port(fronts, {options.redis_lua, config::version}));
+  const auto figures = [this] { return figures_for_redis(memory.total, *evictions); };
+  if (options.redis) http->serve_also(*redis, web::redis::make_port(fronts, {options.redis_lua, config::version, figures}));
   return std::nullopt;
 }
 

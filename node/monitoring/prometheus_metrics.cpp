@@ -274,20 +274,16 @@ void read_integrity(std::vector<MetricFamily>& out, const node_reading& reading)
 const std::chrono::duration<double> process_start_time = std::chrono::system_clock::now().time_since_epoch();
 
 void read_process(std::vector<MetricFamily>& out) {
-  std::size_t pages = 0, resident = 0;
-  std::ifstream("/proc/self/statm") >> pages >> resident;
-  rusage used{};
-  ::getrusage(RUSAGE_SELF, &used);
-  const auto seconds = [](const timeval& t) { return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6; };
+  const auto own = read_own_process();
   std::error_code ignored;
   std::size_t descriptors = 0;
   for (auto entry = std::filesystem::directory_iterator("/proc/self/fd", ignored); entry != std::filesystem::directory_iterator();
        entry.increment(ignored))
     ++descriptors;
   family_builder(out, "process_resident_memory_bytes", "Resident memory.", MetricType::Gauge)
-      .add(static_cast<double>(resident) * static_cast<double>(::sysconf(_SC_PAGESIZE)));
+      .add(static_cast<double>(own.resident_bytes));
   family_builder(out, "process_cpu_seconds_total", "CPU time, user and system.", MetricType::Counter)
-      .add(seconds(used.ru_utime) + seconds(used.ru_stime));
+      .add(own.user_seconds + own.system_seconds);
   family_builder(out, "process_start_time_seconds", "Unix time at which the process started.", MetricType::Gauge).add(process_start_time.count());
   family_builder(out, "process_open_fds", "Open file descriptors.", MetricType::Gauge).add(static_cast<double>(descriptors));
   family_builder(out, "process_max_fds", "How many file descriptors may be open.", MetricType::Gauge)
@@ -320,6 +316,15 @@ void read_security(std::vector<MetricFamily>& out, const security_reading& readi
 }
 
 }  // namespace
+
+process_reading read_own_process() {
+  std::size_t pages = 0, resident = 0;
+  std::ifstream("/proc/self/statm") >> pages >> resident;
+  rusage used{};
+  ::getrusage(RUSAGE_SELF, &used);
+  const auto seconds = [](const timeval& t) { return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6; };
+  return {process_start_time, resident * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)), seconds(used.ru_utime), seconds(used.ru_stime)};
+}
 
 prometheus_metrics::prometheus_metrics() {
   using namespace prometheus;

@@ -37,6 +37,14 @@ struct security_reading {
   bool is_renewal_refused = false;  // its files have changed, and are not taken
 };
 
+struct process_reading {
+  std::chrono::duration<double> start_time{};  // Unix time
+  std::size_t resident_bytes = 0;
+  double user_seconds = 0;
+  double system_seconds = 0;
+};
+process_reading read_own_process();
+
 // What is read off the node at a scrape.
 struct node_reading {
   actors::node_status status;

@@ -42,7 +42,9 @@ std::vector<conversation_maker> make_port(const std::vector<std::shared_ptr<comm
 }
 
 session::session(port& shared, common::front& front, conversation_carrier& carrier)
-    : cluster_call(nullptr, front.context()), port_(shared), front_(front), carrier_(&carrier), number_(++shared.connections) {}
+    : cluster_call(nullptr, front.context()), port_(shared), front_(front), carrier_(&carrier), number_(++shared.connections) {
+  ++port_.connected;
+}
 
 const session::own_command* session::find_own(const shared_bytes& name) {
   static constexpr own_command all[] = {
@@ -56,10 +58,12 @@ const session::own_command* session::find_own(const shared_bytes& name) {
       {"script", -2, &session::serve_script},
       {"scan", -2, &session::serve_scan},
       {"keys", 2, &session::serve_keys},
+      {"dbsize", 1, &session::serve_dbsize},
       {"flushdb", -1, &session::serve_flushdb},
       {"select", 2, &session::serve_select, true},
       {"client", -2, &session::serve_client},
       {"info", -1, &session::serve_info},
+      {"readonly", 1, &session::serve_readonly},
       {"auth", -2, &session::serve_auth, false, false},
       {"hello", -1, &session::serve_hello, false, false},
       {"quit", -1, &session::serve_quit, true, false},
@@ -108,15 +112,18 @@ void session::end(std::string_view reason) {
   if (!std::exchange(is_ending_, true) && !reason.empty() && awaited_ == 0) answer(failure("ERR " + std::string(reason)));
 }
 
-// The timer's task owns this session.
+// The timer's task and the rest of a reply own this session.
 void session::detach() {
+  if (carrier_ != nullptr) --port_.connected;
   carrier_ = nullptr;
-  login_pause_.reset();
+  pause_.reset();
+  output_taken_ = nullptr;
   guarded_.reset();
   left_claim_.force(held_bytes());
 }
 
 std::string session::take_output() {
+  if (output_taken_) std::exchange(output_taken_, nullptr)(true);
   report_served();
   while (awaited_ == 0 && !is_ending_ && out_.size() < portion_bytes && peek() != nullptr) serve_next();
   if (awaited_ == 0) {
@@ -234,6 +241,7 @@ void session::fail(const error& why, bool may_write, std::size_t commands) {
 
 void session::report_served() {
   if (served_.requests == 0) return;
+  port_.commands += served_.requests;
   served_.door = "redis";
   served_.answered = {name_, {}, by_ != nullptr ? std::string_view(user()) : "", begun_at_, begun_at_, record_.identified_at};
   carrier_->report(std::exchange(served_, {}));

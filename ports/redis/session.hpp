@@ -9,7 +9,8 @@
 //   session_steps      sends steps to the cluster; MULTI and WATCH
 //   session_login      AUTH, HELLO, and the other commands about the connection
 //   session_scripts    finds and stores the texts of scripts
-//   session_scans      SCAN, KEYS and FLUSHDB
+//   session_scans      SCAN, KEYS, DBSIZE and FLUSHDB
+//   session_info       INFO
 #pragma once
 
 #include <cstddef>
@@ -28,6 +29,7 @@
 #include "core/redis/storage.hpp"
 #include "core/redis/words.hpp"
 #include "ports/redis/command_reader.hpp"
+#include "ports/redis/key_counts.hpp"
 #include "ports/redis/redis_port.hpp"
 #include "ports/redis/script_cache.hpp"
 
@@ -35,11 +37,17 @@ namespace kahuna::web::redis {
 
 using namespace kahuna::redis;
 
+// Libraries choose their commands by this version.
+inline constexpr const char* redis_version = "7.0.0";
+
 // What the connections of the port share.
 struct port {
   port_settings settings;
   script_cache scripts{};
   std::atomic<std::int64_t> connections{0};  // so far
+  std::atomic<std::uint64_t> connected{0};
+  std::atomic<std::uint64_t> commands{0};
+  std::shared_ptr<key_counts> counts = std::make_shared<key_counts>();
 };
 
 // Requires that the error has applied nothing.
@@ -160,7 +168,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_hello();
   void serve_select();
   void serve_client();
-  void serve_info();
+  void serve_readonly();
   void serve_quit();
 
   // --- session_scripts
@@ -178,11 +186,16 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void begin_scan(const std::shared_ptr<scan>& walk);
   void continue_scan(const std::shared_ptr<scan>& walk);
   void collect(const std::shared_ptr<scan>& walk);
-  void flush(const std::shared_ptr<scan>& walk);
-  void end_scan(scan& walk, std::uint64_t cursor);
+  void end_scan(const std::shared_ptr<scan>& walk, std::uint64_t cursor);
+  void send_found(const std::shared_ptr<scan>& walk);
   void serve_scan();
   void serve_keys();
+  void serve_dbsize();
   void serve_flushdb();
+
+  // --- session_info
+  void serve_info();
+  void answer_info(const key_counts::databases& readable);
 
   port& port_;
   common::front& front_;  // valid as long as `carrier_` is
@@ -209,7 +222,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   std::size_t watched_bytes_ = 0;
   // Redis's WATCH cannot fail, so a program may ignore its reply. Its transaction must not run unguarded then.
   std::size_t unconfirmed_watches_ = 0;
-  executor::timer login_pause_;
+  executor::timer pause_;
+  std::function<void(bool)> output_taken_;  // continues a reply that is sent in parts
 
   // For `top`.
   served_call served_{};

@@ -7,9 +7,6 @@ namespace kahuna::web::redis {
 
 namespace {
 
-// Libraries choose their commands by this version.
-constexpr const char* redis_version = "7.0.0";
-
 constexpr std::chrono::milliseconds login_pause{20};
 
 using found_principal = result<std::shared_ptr<common::principal>>;
@@ -70,7 +67,7 @@ void session::log_in(const std::string& user, const shared_bytes& password, std:
     // A pool opens many connections at once, and the node checks few passwords at a time.
     if (!is_retryable(by.error().code) || thread().now() - begun_at_ >= front_.settings().cluster.timeout)
       return fail(by.error());
-    login_pause_ = thread().after(login_pause, std::bind(await<bool>([=, this](bool) { log_in(user, password, then); }), true));
+    pause_ = thread().after(login_pause, std::bind(await<bool>([=, this](bool) { log_in(user, password, then); }), true));
   });
   front_.identify(carrier_->known_caller(), user, security::secret_bytes::copy_of(password.view()), record_,
                   std::move(checked));
@@ -140,23 +137,8 @@ void session::serve_client() {
   answer(check_label(words().back()).value_or(ok()));
 }
 
-void session::serve_info() {
-  const auto is_wanted = [this](std::string_view section) {
-    return words().size() == 1 || std::ranges::any_of(words(), [&](const auto& word) {
-             return is_word(word, section) || is_word(word, "default") || is_word(word, "all") || is_word(word, "everything");
-           });
-  };
-  std::string text = is_resp3_ ? "txt:" : "";
-  if (is_wanted("server"))
-    text += "# Server\r\nredis_version:" + std::string(redis_version) +
-            "\r\nredis_mode:standalone\r\nkahuna_version:" + port_.settings.version + "\r\n";
-  if (is_wanted("persistence")) text += "# Persistence\r\nloading:0\r\n";
-  if (is_wanted("replication")) text += "# Replication\r\nrole:master\r\n";
-  if (is_wanted("cluster")) text += "# Cluster\r\ncluster_enabled:0\r\n";
-  std::string encoded;
-  put_head(encoded, is_resp3_ ? '=' : '$', std::ssize(text));
-  put_reply(encoded + text + "\r\n");
-}
+// redis-cli sends this before it looks for large keys, and goes on only after this very error.
+void session::serve_readonly() { answer(failure("ERR This instance has cluster support disabled")); }
 
 void session::serve_quit() {
   answer(ok());

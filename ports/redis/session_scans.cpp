@@ -1,8 +1,10 @@
-// SCAN, KEYS and FLUSHDB read a database in the order of its keys, one batch at a time. None of them is atomic.
+// SCAN, KEYS, DBSIZE and FLUSHDB read a database in the order of its keys, one batch at a time. None of them is atomic.
 #include <algorithm>
 #include <chrono>
+#include <deque>
 
 #include "client/internal/machine.hpp"
+#include "client/many_deletions.hpp"
 #include "core/access/rights.hpp"
 #include "ports/redis/session.hpp"
 
@@ -10,17 +12,20 @@ namespace kahuna::web::redis {
 
 namespace {
 
-// Each cursor costs a write, so a SCAN examines many keys.
+// Each cursor costs a write, so a SCAN examines many keys, unless it has found as many as its COUNT.
 constexpr std::int64_t examined_min = 1'000, examined_max = 10'000;
 constexpr std::chrono::minutes cursor_lifetime{5};
-constexpr std::uint32_t page_keys = 128;  // of each partition
 constexpr std::size_t wildcard_bytes_max = 256;
-constexpr std::size_t deletions_at_once = 256;
+// KEYS reads a durable database a second time rather than hold more names than this.
+constexpr std::size_t held_names_bytes_max = 4 << 20;
 
 // JavaScript's numbers are exact below 2^53.
 std::uint64_t new_cursor() { return client::random_number() >> 11 | 1; }
 
 }  // namespace
+
+// A reply begins with its length. So KEYS either holds all names, or reads them twice as of one moment.
+enum class scan_pass : std::uint8_t { scan, dbsize, hold_keys, count_keys, send_keys };
 
 struct key_filter {
   std::size_t prefix_bytes = 0;  // of the database
@@ -39,19 +44,18 @@ struct key_filter {
 };
 
 struct session::scan {
-  explicit scan(std::shared_ptr<memory_budget> memory) : meter(std::move(memory), 3) {}
+  scan(scan_pass first, std::shared_ptr<memory_budget> memory) : pass(first), claim(std::move(memory)) {}
 
+  scan_pass pass;
   key_filter filter;
-  std::optional<std::int64_t> to_examine;  // of SCAN
-  bool deletes = false;                    // of FLUSHDB
+  std::int64_t to_examine = examined_min;  // of SCAN
+  std::int64_t count_max = examined_min;   // of SCAN
   std::string position;                    // the last key that was examined
   std::shared_ptr<client::prefix_reading> reading;
   std::vector<std::string> batch;  // the matching keys that are still to be taken
-  result_meter meter;
-  std::string found;  // encoded
+  std::deque<std::string> found;   // encoded, in parts
+  memory_claim claim;              // for those
   std::int64_t count = 0;
-  std::optional<error> failure;  // of a deletion
-  bool may_have_deleted = false;
 };
 
 // Another user, or another database, does not find the cursor.
@@ -73,70 +77,102 @@ void session::begin_scan(const std::shared_ptr<scan>& walk) {
   if (pattern.size() - literal.size() > wildcard_bytes_max)
     return answer(failure("ERR a pattern has at most " + std::to_string(wildcard_bytes_max) +
                           " bytes from its first wildcard on; use a shorter one"));
-  if (check_key(database_, literal)) return end_scan(*walk, 0);
+  if (check_key(database_, literal)) return end_scan(walk, 0);
   walk->filter.prefix_bytes = stored_key(database_, "").size();
-  walk->filter.hidden = own_key("");
-  walk->reading = cluster().read_prefix(stored_key(database_, literal),
-                                        {.space = space_of(database_), .limit = page_keys, .after = walk->position});
+  walk->filter.hidden = hidden_prefix(database_);
+  auto options = walk_options(database_);
+  options.limit = static_cast<std::uint32_t>(std::min<std::int64_t>(options.limit, walk->count_max));
+  options.after = walk->position;
+  options.omits_values = !walk->filter.type;
+  options.is_as_of_now = walk->pass == scan_pass::count_keys;
+  if (walk->pass == scan_pass::send_keys) options.as_of = walk->reading->moment();
+  walk->reading = cluster().read_prefix(stored_key(database_, literal), options);
   continue_scan(walk);
 }
 
 void session::continue_scan(const std::shared_ptr<scan>& walk) {
   using page = result<std::vector<kv::listed_key>>;
   walk->reading->next(await<page>([this, walk](page read) {
-    if (!read) return walk->may_have_deleted ? end({}) : fail(read.error());
-    if (read->empty()) return end_scan(*walk, 0);
-    walk->position = read->back().key;
-    if (walk->to_examine) *walk->to_examine -= std::ssize(*read);
+    if (!read) return walk->pass == scan_pass::send_keys ? end({}) : fail(read.error());
+    if (read->empty()) return end_scan(walk, 0);
+    if (walk->pass == scan_pass::scan) walk->position = read->back().key;
+    walk->to_examine -= std::ssize(*read);
+    // A SCAN that needs more than its first pages finds few matches.
+    walk->reading->change_limit(walk_options(database_).limit);
     work([filter = walk->filter, items = std::move(*read)]() mutable { return filter.apply(std::move(items)); },
          [this, walk](std::vector<std::string> keys) {
            walk->batch = std::move(keys);
-           walk->deletes ? flush(walk) : collect(walk);
+           collect(walk);
          });
   }));
 }
 
 void session::collect(const std::shared_ptr<scan>& walk) {
-  const auto before = walk->found.size();
-  for (const auto& key : walk->batch) put_bulk(walk->found, std::string_view(key).substr(walk->filter.prefix_bytes));
-  walk->count += std::ssize(walk->batch);
-  if (walk->found.size() > result_meter::bytes_max) return answer(failure("ERR the keys take more than 64 MiB; use SCAN"));
-  if (const auto wrong = walk->meter.add(walk->found.size() - before)) return fail(*wrong);
-  if (walk->to_examine.value_or(1) > 0) return continue_scan(walk);
+  auto& batch = walk->batch;
+  const auto pass = walk->pass;
+  if (pass == scan_pass::scan && walk->count + std::ssize(batch) > walk->count_max) {
+    batch.resize(static_cast<std::size_t>(walk->count_max - walk->count));
+    walk->position = batch.back();
+  }
+  walk->count += std::ssize(batch);
+  if (batch.empty() && pass != scan_pass::scan) return continue_scan(walk);
+  if (pass == scan_pass::dbsize || pass == scan_pass::count_keys) return continue_scan(walk);
+  auto& part = walk->found.emplace_back();
+  for (const auto& key : batch) put_bulk(part, std::string_view(key).substr(walk->filter.prefix_bytes));
+  part.shrink_to_fit();
+  const auto bytes = walk->claim.bytes() + part.size();
+  if (pass == scan_pass::send_keys) {
+    walk->claim.force(bytes);
+    return send_found(walk);
+  }
+  const bool is_held = walk->claim.resize(bytes);
+  // Ephemeral keys cannot be read as of a moment, but their names take a small part of the memory that they have.
+  if (pass == scan_pass::hold_keys && space_of(database_) == kv::durability::persistent &&
+      (!is_held || bytes > held_names_bytes_max)) {
+    const auto counting = std::make_shared<scan>(scan_pass::count_keys, memory());
+    counting->filter = walk->filter;
+    return begin_scan(counting);
+  }
+  if (!is_held) return fail(no_memory_left());
+  if (pass == scan_pass::hold_keys || (walk->to_examine > 0 && walk->count < walk->count_max)) return continue_scan(walk);
   find_cursor_keeper([this, walk, cursor = new_cursor()](const principal_pointer& keeper) {
     store_own(keeper, {.key = cursor_key(cursor), .value = walk->position, .expires = cursor_lifetime},
-              [this, walk, cursor] { end_scan(*walk, cursor); });
+              [this, walk, cursor] { end_scan(walk, cursor); });
   });
 }
 
-void session::flush(const std::shared_ptr<scan>& walk) {
-  if (walk->failure) return walk->may_have_deleted ? end({}) : fail(*walk->failure);
-  if (walk->batch.empty()) return continue_scan(walk);
-  for (; !walk->batch.empty() && awaited_ < deletions_at_once; walk->batch.pop_back())
-    ask(kv::delete_request{std::move(walk->batch.back()), space_of(database_)},
-        [this, walk](const result<kv::delete_response>& done) {
-          if (done || is_outcome_unknown(done.error().code)) walk->may_have_deleted = true;
-          if (!done) walk->failure = done.error();
-          if (awaited_ == 0) flush(walk);
-        });
-}
-
-void session::end_scan(scan& walk, std::uint64_t cursor) {
-  if (walk.deletes) return answer(ok());
-  if (walk.to_examine) {
+void session::end_scan(const std::shared_ptr<scan>& walk, std::uint64_t cursor) {
+  if (walk->pass == scan_pass::dbsize) return answer(integer(walk->count));
+  // The count is 0 if as many keys were sent as were counted.
+  if (walk->pass == scan_pass::send_keys) return walk->count == 0 ? put_reply({}) : end({});
+  if (walk->pass == scan_pass::scan) {
     put_head(out_, '*', 2);
     put_bulk(out_, std::to_string(cursor));
   }
-  put_head(out_, '*', walk.count);
-  put_reply(walk.found);
+  put_head(out_, '*', walk->count);
+  if (walk->pass != scan_pass::count_keys) return send_found(walk);
+  walk->pass = scan_pass::send_keys;
+  walk->count = -walk->count;
+  begin_scan(walk);
+}
+
+// Sends the parts as fast as the client reads them.
+void session::send_found(const std::shared_ptr<scan>& walk) {
+  for (; !walk->found.empty() && out_.size() < common::bytes_handled_here; walk->found.pop_front()) {
+    out_ += walk->found.front();
+    served_.bytes += walk->found.front().size();
+    walk->claim.force(walk->claim.bytes() - walk->found.front().size());
+  }
+  if (walk->found.empty() && walk->pass != scan_pass::send_keys) return put_reply({});
+  output_taken_ = await<bool>([this, walk](bool) { walk->found.empty() ? continue_scan(walk) : send_found(walk); });
+  carrier_->wake();
 }
 
 void session::serve_scan() {
   const auto cursor = integer_in(words()[1].view());
   const auto invalid = [] { return failure("ERR invalid cursor; a cursor lasts five minutes, so begin again with 0"); };
   if (!cursor) return answer(invalid());
-  const auto walk = std::make_shared<scan>(memory());
-  walk->to_examine = examined_min;
+  const auto walk = std::make_shared<scan>(scan_pass::scan, memory());
   for (std::size_t place = 2; place < words().size(); place += 2) {
     if (place + 1 == words().size()) return answer(failure(syntax_error));
     const auto& value = words()[place + 1];
@@ -148,6 +184,7 @@ void session::serve_scan() {
       const auto count = is_word(words()[place], "count") ? integer_in(value.view()) : 0;
       if (count.value_or(0) < 1) return answer(failure(count ? syntax_error : not_an_integer));
       walk->to_examine = std::clamp(*count, examined_min, examined_max);
+      walk->count_max = std::min(*count, examined_max);
     }
   }
   if (cursor == 0) return begin_scan(walk);
@@ -162,17 +199,22 @@ void session::serve_scan() {
 }
 
 void session::serve_keys() {
-  const auto walk = std::make_shared<scan>(memory());
+  const auto walk = std::make_shared<scan>(scan_pass::hold_keys, memory());
   walk->filter.pattern = words()[1];
   begin_scan(walk);
 }
 
+void session::serve_dbsize() { begin_scan(std::make_shared<scan>(scan_pass::dbsize, memory())); }
+
+// ASYNC answers at the end too, because the next command must not find the keys.
 void session::serve_flushdb() {
   if (words().size() > 2 || (words().size() == 2 && !is_word(words()[1], "sync") && !is_word(words()[1], "async")))
     return answer(failure(syntax_error));
-  const auto walk = std::make_shared<scan>(memory());
-  walk->deletes = true;
-  begin_scan(walk);
+  // The deletion goes on if the connection closes, so it keeps its client.
+  auto then = await<result<std::uint64_t>>(
+      [this, by = by_](const result<std::uint64_t>& deleted) { deleted ? answer(ok()) : fail(deleted.error(), true); });
+  client::submit_deletions(cluster(), {client::list_kind::scan, stored_key(database_, ""), walk_options(database_)},
+                           std::move(then), hidden_prefix(database_));
 }
 
 }  // namespace kahuna::web::redis

@@ -602,13 +602,6 @@ def command_before_login(trial: Trial, caller: Redis) -> None:
     trial.check(lambda size: trial.open(Redis, caller.cluster).ask(*words, "n" * (size - len("".join(words)))), 16 * KIB)
 
 
-@case("Reply to `KEYS`", "64 MiB")
-def listed_keys(trial: Trial, caller: Redis) -> None:
-    keys = redis_keys(16_300, 4096, "listed:a") + redis_keys(200, 4096, "listed:b")
-    succeeds(caller.ask_all([["MSET", *(word for key in keys[at:at + 50] for word in (key, ""))] for at in range(0, len(keys), 50)]))
-    trial.check(lambda is_above: caller.ask("KEYS", "listed:*" if is_above else "listed:a*"), 0, is_counted=True)
-
-
 # The http port
 
 def ask_with_head(caller: Caller, head_for: Callable[[bytes], dict[str, str]]) -> Answer:

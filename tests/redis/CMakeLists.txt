@@ -16,6 +16,7 @@ function(redis_test name file)
   set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=")
 endfunction()
 
+redis_test(redis_cache cache_test.py)
 redis_test(redis_differences differences.py)
 redis_test(redis_history history_test.py)
 redis_test(redis_options port_test.py Options)

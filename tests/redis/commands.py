@@ -199,7 +199,7 @@ class Generator:
     def _about_database(self) -> Command:
         if self._chance(0.15):
             flush = ["FLUSHDB", *self._pick([], ["SYNC"], ["async"], ["NOSUCH"], ["SYNC", "SYNC"])]
-            return command(*self._pick(flush, ["SCAN"], ["SCAN", "x"]))
+            return command(*self._pick(flush, ["SCAN"], ["SCAN", "x"], ["DBSIZE", "x"]))
         return self._spoiled(["KEYS", self._pattern()])
 
     # Scripts
@@ -281,5 +281,8 @@ class Generator:
             connection = self._pick(0, 1)
             if self._chance(0.2):
                 yield list(self._watched(connection))
+            elif self._chance(0.03):
+                # Redis counts an expired key until something has looked at it.
+                yield [Round(connection, [Command([], "whole SCAN")]), Round(connection, [command("DBSIZE")])]
             else:
                 yield [Round(connection, [self._scan()] if self._chance(0.07) else self._pipeline())]

@@ -6,7 +6,7 @@ differences do not show on one connection:
 - EVAL makes a script known only to its node, and SCRIPT LOAD to other nodes only in its database (port_test.py).
 - A client that does not read is no longer read from (port_test.py).
 - An unknown outcome closes the connection (faults_test.py).
-- KEYS and FLUSHDB are not atomic.
+- KEYS, DBSIZE and FLUSHDB are not atomic.
 
 Valkey 9 departs from Redis 7.0 in two ways that the random commands meet, and Kahuna follows Redis. In Valkey, MULTI or WATCH
 within a transaction aborts it, and GETEX checks its time before it looks for the key.
@@ -44,32 +44,34 @@ DIFFERENCES = [
     # Connections
     *(Difference("Only the commands of the manual exist.", [command], succeeds, ERR) for command in (
         "LPUSH k v", "SADD k v", "ZADD k 1 v", "XADD k * f v", "BLPOP k 0.01", "PUBLISH c v", "SUBSCRIBE c", "APPEND k v", "HLEN k",
-        "FLUSHALL", "DBSIZE", "CONFIG GET save", "CLIENT TRACKING ON", "SCRIPT FLUSH")),
+        "FLUSHALL", "CONFIG GET save", "CLIENT TRACKING ON", "SCRIPT FLUSH")),
     Difference("CLIENT SETINFO exists, as in Redis 7.2.", ["CLIENT SETINFO LIB-NAME mine"], ERR, OK),
     Difference("The databases are 0 to 15 and 100 to 115.", ["SELECT 16"], OK, ERR),
     Difference("An inline command other than PING closes the connection.", [b"SET k v\r\n", "GET k"], b"v", CLOSED),
-    Difference("INFO has no statistics.", ["INFO stats"], lambda text: b"keyspace_hits" in text, b""),
+    Difference("INFO has fewer figures.", ["INFO stats"], lambda text: b"keyspace_hits" in text,
+               lambda text: b"evicted_keys" in text and b"keyspace_hits" not in text),
 
     # Keys
     Difference("A key has no NUL.", ["SET a\0b v"], OK, ERR),
     Difference("Keys that begin with __kahuna: are reserved.", ["SET __kahuna:k v"], OK, ERR),
     Difference("An expiry is at most 100 years away.", ["SET k v EX 4000000000"], OK, ERR),
     Difference("Fields are in the order of their names.", ["HSET k b 1 a 2", "HGETALL k"], b"b 1 a 2".split(), b"a 2 b 1".split()),
-    Difference("SCAN examines at least 1,000 keys.", [["MSET", *range(400)], "SCAN 0 COUNT 1"],
+    Difference("SCAN without COUNT returns up to 1,000 keys.", [["MSET", *range(400)], "SCAN 0"],
                lambda page: len(page[1]) < 200, lambda page: len(page[1]) == 200),
     Difference("SCAN takes only a cursor that it has returned.", ["SCAN 12345"], [b"0", []], ERR),
 
     # Transactions
     *(Difference("A transaction has no commands about a whole database, the connection or stored scripts.", ["MULTI", command, "EXEC"],
                  succeeds, EXECABORT)
-      for command in ("SCAN 0", "KEYS *", "FLUSHDB", "SCRIPT LOAD return", "HELLO 2", "AUTH word", "CLIENT SETNAME mine", "INFO")),
+      for command in ("SCAN 0", "KEYS *", "DBSIZE", "FLUSHDB", "SCRIPT LOAD return", "HELLO 2", "AUTH word", "CLIENT SETNAME mine",
+                      "INFO")),
     Difference("A failed WATCH aborts the next transaction.", ["WATCH a\0b", "MULTI", "EXEC"], [], EXECABORT),
 
     # Scripts
     Difference("A script that fails changes nothing.", [lua("redis.call('set', KEYS[1], 'v') error('failed')", "k"), "GET k"], b"v", None),
     Difference("A script uses only its KEYS.", [lua("return redis.call('get', 'k')")], None, ERR),
     *(Difference("A script has no commands about a database or the server.", [lua(f"return redis.call({words})")], succeeds, ERR)
-      for words in ("'scan', 0", "'keys', '*'", "'flushdb'", "'select', 1", "'info'")),
+      for words in ("'scan', 0", "'keys', '*'", "'dbsize'", "'flushdb'", "'select', 1", "'info'")),
     *(Difference("A script has only the functions of the manual.", [lua(f"return {call}")], succeeds, ERR) for call in (
         "pcall(type, 1)", "cjson.encode(1)", "string.find('a', 'a')", "string.format('%d', 1)", "table.concat({})", "math.random(5)",
         "loadstring('return 1')()", "setmetatable({}, {})", "redis.sha1hex('')", "redis.setresp(3)", "assert(1)", "next({})")),
