@@ -12,6 +12,7 @@ from functools import partial
 from typing import Sequence, Tuple
 
 import figures
+import hit_rates
 import other_stores
 import redis_protocol
 import stored_data
@@ -204,6 +205,7 @@ def parse_options() -> argparse.Namespace:
         help="puts each node and the load into a network namespace, with this delay in each direction, e.g. 1ms; needs root")
     add("--footprint", type=positive, metavar="KEYS", help="instead: memory and disk space of a node after this many puts")
     add("--backup", type=positive, metavar="KEYS", help="instead: time and CPU of a backup of this many keys, and of its restore")
+    add("--hit-rate", action="store_true", help="instead: hit rates of a cache in Kahuna and in the server that VALKEY names")
     add("--against", metavar="DIR", help="instead: compares with the build in this folder, e.g. the last release")
     add("--secured", action="store_true", help="instead: compares the build with TLS to the same build without, or to that of --against")
     add("--interleave", action="store_true",
@@ -221,6 +223,8 @@ def parse_options() -> argparse.Namespace:
         parser.error("--delay is for rates; leave it out with --footprint and --backup")
     if options.only == ["redis"] and (options.delay or not other_stores.Valkey.version()):
         parser.error("--only redis compares with a server on loopback; set VALKEY to valkey-server or redis-server, and give no --delay")
+    if options.hit_rate and not other_stores.Valkey.version():
+        parser.error("--hit-rate compares with a server; set VALKEY to valkey-server or redis-server")
     if options.against or options.only not in (["http"], ["etcd"], ["redis"]):
         for prefix in options.only:
             if not figures.beginning_with([prefix]):
@@ -244,6 +248,9 @@ def measure(options: argparse.Namespace, network: Network, stack: ExitStack) -> 
 def main() -> None:
     options = parse_options()
     exit_on_signals()
+    if options.hit_rate:
+        hit_rates.compare(options.build)
+        return
     if options.footprint or options.backup:
         print(f"Compared with {etcd_version()}.", flush=True)
         if options.footprint:
