@@ -8,6 +8,7 @@ namespace {
 
 constexpr std::string_view pause_begin = "retry after ", pause_end = " ms";
 constexpr std::string_view step_begin = "what is read in one step has at most ";
+constexpr std::string_view disks_begin = "the disks of most nodes that hold partition ";
 constexpr std::string_view oldest_begin = ". The oldest position is ";
 constexpr std::string_view over_begin = "the transaction is over", begin_again = "; begin it again";
 
@@ -37,6 +38,15 @@ error no_memory_left() {
 }
 
 bool is_no_memory_left(const error& refusal) { return refusal == no_memory_left(); }
+
+error disks_full(partition_id partition) {
+  return {errc::read_only, std::string(disks_begin) + std::to_string(partition.value) +
+                               " are full, so that it takes no more data; delete keys, or give the nodes more room"};
+}
+
+bool are_disks_full(const error& refusal) {
+  return refusal.code == errc::read_only && refusal.message.find(disks_begin) != std::string::npos;
+}
 
 error request_ahead() {
   return {errc::unavailable,

@@ -32,6 +32,14 @@ constexpr command_row other_rows[] = {
     {"time", 1, key_layout::none, key_use::read, run_time},
 };
 
+constexpr std::string_view commands_of_level_8[] = {"hlen", "hkeys", "hvals", "hsetnx", "hscan", "strlen", "delifeq", "delex"};
+
+// Whether it is a SET that returns the old value, or compares it. An argument that only looks like such an option counts too.
+bool is_reading_set(const command_row& row, const kv::redis_command& command) {
+  return row.name == "set" && std::any_of(command.words.begin() + 3, command.words.end(),
+                                          [](const auto& word) { return is_word(word, "get") || is_comparison(word); });
+}
+
 }  // namespace
 
 const command_row* find_command(const shared_bytes& name) {
@@ -77,17 +85,29 @@ std::vector<std::size_t> key_places(const command_row& row, const kv::redis_comm
   const auto end =
       row.is_script() ? first + static_cast<std::size_t>(*integer_in(command.words[2].view())) : command.words.size();
   std::vector<std::size_t> places;
-  for (auto place = first; place < end; place += row.layout == key_layout::pairs ? 2 : 1) places.push_back(place);
+  for (auto place = first; place < end; place += row.words_of_key()) places.push_back(place);
   return places;
 }
 
 void add_keys(const command_row& row, const kv::redis_command& command, std::vector<kv::redis_key>& keys) {
   const auto& words = command.words;
-  const bool returns_value =
-      row.name == "set" && std::any_of(words.begin() + 3, words.end(), [](const auto& word) { return is_word(word, "get"); });
+  const bool is_read = row.use != key_use::write || is_reading_set(row, command);
   for (const auto place : key_places(row, command))
-    keys.push_back({space_of(command.database), stored_key(command.database, words[place].view()),
-                    row.use != key_use::write || returns_value, row.use != key_use::read});
+    keys.push_back(
+        {space_of(command.database), stored_key(command.database, words[place].view()), is_read, row.use != key_use::read});
+}
+
+bool needs_values(const command_row& row, const kv::redis_command& command) {
+  return row.need == key_need::value || is_reading_set(row, command);
+}
+
+format_level level_of(const command_row& row, const kv::redis_command& command) {
+  const auto& words = command.words;
+  const bool is_newer =
+      std::ranges::find(commands_of_level_8, row.name) != std::end(commands_of_level_8) ||
+      (row.name == "set" && std::any_of(words.begin() + 3, words.end(), is_comparison)) ||
+      std::ranges::any_of(key_places(row, command), [&](auto place) { return needs_escape(words[place].view()); });
+  return is_newer ? format_level_of_more_commands : kv::format_level_of_redis;
 }
 
 reply execute(const command_row& row, const kv::redis_command& command, key_space& keys, std::uint64_t& steps) {

@@ -19,15 +19,23 @@ class invocation;
 // Which arguments are keys. `counted` is the form of EVAL.
 enum class key_layout : std::uint8_t { none, first, all, pairs, counted };
 enum class key_use : std::uint8_t { read, write, both };
+// `name`: the command does not look at the old values of its keys, and does not write them again.
+enum class key_need : std::uint8_t { value, name };
+
+inline constexpr format_level format_level_of_more_commands = 8;
 
 struct command_row {
   bool is_script() const { return layout == key_layout::counted; }
+  // Whether it does the same for any number of keys, so that it can be served in parts.
+  bool is_divisible() const { return arity < 0 && (layout == key_layout::all || layout == key_layout::pairs); }
+  std::size_t words_of_key() const { return layout == key_layout::pairs ? 2 : 1; }
 
   std::string_view name;
   int arity;  // the number of words with the name; -N means N or more
   key_layout layout;
   key_use use;
   reply (*run)(invocation&);  // nullptr for a script
+  key_need need = key_need::value;
 };
 using command_rows = std::vector<const command_row*>;
 
@@ -49,6 +57,9 @@ std::optional<reply> check_key_count(const kv::redis_command& command);
 // Returns the indexes of the words that are keys.
 std::vector<std::size_t> key_places(const command_row& row, const kv::redis_command& command);
 void add_keys(const command_row& row, const kv::redis_command& command, std::vector<kv::redis_key>& keys);
+bool needs_values(const command_row& row, const kv::redis_command& command);
+// Returns the format level from which every node knows the command, its options and its keys.
+format_level level_of(const command_row& row, const kv::redis_command& command);
 
 // Runs a command other than a script, and adds its cost to `steps`. A command that fails changes nothing.
 reply execute(const command_row& row, const kv::redis_command& command, key_space& keys, std::uint64_t& steps);

@@ -42,11 +42,14 @@ std::optional<error> validate(const kv::redis_step& step) {
 std::size_t commands_before(const kv::redis_step& step, const std::function<bool(const kv::redis_key&)>& is_barred) {
   if (step.commands.size() < 2) return 1;
   const auto allowed = static_cast<std::size_t>(std::ranges::find_if(step.keys, is_barred) - step.keys.begin());
-  if (allowed == step.keys.size() || validate(step)) return step.commands.size();
+  if (allowed == step.keys.size()) return step.commands.size();
   std::vector<kv::redis_key> keys;
   std::size_t count = 0;
   for (const auto& command : step.commands) {
-    add_keys(*find_command(command.words[0]), command, keys);
+    const auto* row = find_command(command.words[0]);
+    // The step is validated when it runs.
+    if (row == nullptr || !has_arity(command, row->arity)) break;
+    add_keys(*row, command, keys);
     if (keys.size() > allowed) break;
     ++count;
   }
@@ -59,7 +62,19 @@ evaluation::evaluation(kv::redis_step step, kv::limits bounds, std::size_t kept_
 evaluation::~evaluation() = default;
 
 std::size_t evaluation::kept_bytes() const {
-  return step_bytes_ + keys_.written_bytes() + reply_bytes_ + (script_ != nullptr ? script_->kept_bytes() : 0);
+  return step_bytes_ + keys_.written_bytes() + keys_.parsed_bytes + reply_bytes_ +
+         (script_ != nullptr ? script_->kept_bytes() : 0);
+}
+
+bool evaluation::needs_value(const key_space::name& key) {
+  if (!valued_) {
+    valued_.emplace();
+    for (const auto& command : step_.commands)
+      if (const auto& row = *find_command(command.words[0]); needs_values(row, command))
+        for (const auto place : key_places(row, command))
+          valued_->emplace(space_of(command.database), stored_key(command.database, command.words[place].view()));
+  }
+  return valued_->contains(key);
 }
 
 void evaluation::compare_watched() {
@@ -77,12 +92,16 @@ void evaluation::save(const command_row& row, const kv::redis_command& command) 
   if (row.use == key_use::read) return;
   for (const auto place : key_places(row, command)) {
     auto& key = keys_.at(space_of(command.database), stored_key(command.database, command.words[place].view()));
+    if (key.hash != nullptr) key.hash->keep();
     saved_.emplace_back(&key, key);
   }
 }
 
 void evaluation::restore() {
-  for (const auto& [key, before] : saved_) keys_.replace(*key, before);
+  for (const auto& [key, before] : saved_) {
+    if (before.hash != nullptr) before.hash->undo();
+    keys_.replace(*key, before);
+  }
 }
 
 result<std::string> evaluation::run_command(const command_row& row, const kv::redis_command& command, std::uint64_t& steps) {

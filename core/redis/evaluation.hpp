@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,6 +35,8 @@ class evaluation {
   ~evaluation();
 
   key_space& keys() { return keys_; }
+  // False: the key may be loaded without its value.
+  bool needs_value(const key_space::name& key);
 
   // Runs until the step has ended, or has used up `steps`, which it lowers. After an error, nothing must be written.
   std::optional<result<kv::redis_response>> run(std::uint64_t& steps);
@@ -52,7 +55,8 @@ class evaluation {
   const std::size_t step_bytes_;
   const std::size_t kept_bytes_max_;
   key_space keys_;
-  std::vector<std::pair<slot*, slot>> saved_;  // the keys of the present command, as they were before it
+  std::optional<std::set<key_space::name>> valued_;  // the keys whose values are needed, once that was asked
+  std::vector<std::pair<slot*, slot>> saved_;        // the keys of the present command, as they were before it
   std::unique_ptr<lua_script> script_;
   kv::redis_response response_;
   std::size_t reply_bytes_ = 0;

@@ -30,14 +30,36 @@ void invocation::require_arity(bool is_right) const {
   if (!is_right) refuse(wrong_arity(row_.name));
 }
 
-void invocation::check_size(const shared_bytes& stored) const {
-  if (const auto wrong = kv::validate_value(stored, "value", keys_.bounds)) refuse("ERR " + wrong->message);
+void invocation::check_size(std::size_t stored_bytes) const {
+  if (const auto bytes_max = keys_.bounds.value_bytes_max; stored_bytes > bytes_max)
+    refuse("ERR value has " + std::to_string(stored_bytes) + " bytes; at most " + std::to_string(bytes_max) + " are allowed");
+}
+
+void invocation::count_all_of(const hash_value& hash) const {
+  constexpr std::size_t bytes_per_step = 64;
+  steps += hash.size() + hash.stored_bytes() / bytes_per_step;
+}
+
+void invocation::keep_parsed(slot& key, std::shared_ptr<hash_value> hash) const {
+  keys_.parsed_bytes += hash->size() * sizeof(hash_fields::value_type);
+  key.hash = std::move(hash);
 }
 
 void invocation::store(slot& key, shared_bytes stored) const {
-  check_size(stored);
+  check_size(stored.size());
   auto next = key;
+  next.written_bytes = stored.size();
   next.value = std::move(stored);
+  next.hash.reset();
+  next.is_live = next.is_set = true;
+  keys_.replace(key, std::move(next));
+}
+
+void invocation::store(slot& key, std::shared_ptr<hash_value> hash) const {
+  auto next = key;
+  next.written_bytes = hash->stored_bytes();
+  if (!key.is_live) next.value = stored_hash({});
+  next.hash = std::move(hash);
   next.is_live = next.is_set = true;
   keys_.replace(key, std::move(next));
 }
@@ -58,9 +80,15 @@ void invocation::expire(slot& key, std::int64_t at_ms) const {
 
 bool invocation::erase(slot& key) const {
   if (!key.is_live) return false;
-  keys_.replace(key, {.value = key.value, .modified = key.modified, .is_set = key.is_set, .has_new_lifetime = true});
+  auto next = key;
+  next.expires_at_ms = 0;
+  next.is_live = false;
+  next.has_new_lifetime = true;
+  keys_.replace(key, std::move(next));
   return true;
 }
+
+bool is_comparison(const shared_bytes& word) { return is_word(word, "ifeq") || is_word(word, "ifne"); }
 
 std::int64_t sum_of(std::int64_t a, std::int64_t b) {
   if (__builtin_add_overflow(a, b, &a)) refuse("ERR increment or decrement would overflow");

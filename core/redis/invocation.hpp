@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <utility>
@@ -35,10 +36,15 @@ class invocation {
   // Returns a Unix time in milliseconds, which may have passed.
   std::int64_t time_at(std::size_t place, time_unit unit, bool must_be_positive) const;
   void require_arity(bool is_right) const;
-  void check_size(const shared_bytes& stored) const;
+  void check_size(std::size_t stored_bytes) const;
+  // Counts the steps of going through all fields.
+  void count_all_of(const hash_value& hash) const;
+  // Keeps the key's value in its parsed form for later commands. This is no change.
+  void keep_parsed(slot& key, std::shared_ptr<hash_value> hash) const;
 
-  // Keeps the key's expiry.
+  // These keep the key's expiry. The caller has checked the size of a hash before it changed it.
   void store(slot& key, shared_bytes stored) const;
+  void store(slot& key, std::shared_ptr<hash_value> hash) const;
   // 0 removes the expiry.
   void set_expiry(slot& key, std::uint64_t expires_at_ms) const;
   // Deletes the key if the time has passed.
@@ -54,6 +60,9 @@ class invocation {
   const std::uint8_t database_;
   key_space& keys_;
 };
+
+// Whether the word is the option IFEQ or IFNE.
+bool is_comparison(const shared_bytes& word);
 
 // Refuses a sum beyond 64 bits.
 std::int64_t sum_of(std::int64_t a, std::int64_t b);

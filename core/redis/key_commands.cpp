@@ -30,7 +30,8 @@ reply run_rename(invocation& call) {
   auto& to = call.key(2);
   if (!from.is_live) refuse("ERR no such key");
   if (&from == &to) return ok();
-  call.store(to, from.value);
+  if (from.hash != nullptr) call.count_all_of(*from.hash);
+  call.store(to, from.stored());
   call.set_expiry(to, from.expires_at_ms);
   call.erase(from);
   return ok();
@@ -71,13 +72,13 @@ reply run_expire(invocation& call) {
 }
 
 constexpr command_row key_rows[] = {
-    {"del", -2, key_layout::all, key_use::write, run_del},
-    {"unlink", -2, key_layout::all, key_use::write, run_del},
-    {"exists", -2, key_layout::all, key_use::read, run_exists},
+    {"del", -2, key_layout::all, key_use::write, run_del, key_need::name},
+    {"unlink", -2, key_layout::all, key_use::write, run_del, key_need::name},
+    {"exists", -2, key_layout::all, key_use::read, run_exists, key_need::name},
     {"type", 2, key_layout::first, key_use::read, run_type},
     {"rename", 3, key_layout::all, key_use::both, run_rename},
-    {"ttl", 2, key_layout::first, key_use::read, run_ttl<in_seconds>},
-    {"pttl", 2, key_layout::first, key_use::read, run_ttl<in_milliseconds>},
+    {"ttl", 2, key_layout::first, key_use::read, run_ttl<in_seconds>, key_need::name},
+    {"pttl", 2, key_layout::first, key_use::read, run_ttl<in_milliseconds>, key_need::name},
     {"persist", 2, key_layout::first, key_use::write, run_persist},
     {"expire", -3, key_layout::first, key_use::write, run_expire<in_seconds>},
     {"pexpire", -3, key_layout::first, key_use::write, run_expire<in_milliseconds>},

@@ -4,21 +4,26 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "core/api/validation.hpp"
 #include "core/api/version.hpp"
+#include "core/redis/hash_value.hpp"
 
 namespace kahuna::redis {
 
 struct slot {
   bool is_changed() const { return is_set || has_new_lifetime; }
+  shared_bytes stored() const { return hash != nullptr ? hash->stored() : value; }
 
-  shared_bytes value{};             // as it is stored
-  std::uint64_t expires_at_ms = 0;  // Unix time; 0: never
-  timestamp modified{};             // before the step
+  shared_bytes value{};                // as it is stored, but without the changes in `hash`
+  std::shared_ptr<hash_value> hash{};  // not nullptr: the value is a hash that the step has parsed
+  std::size_t written_bytes = 0;       // the size of stored(), if `is_set`
+  std::uint64_t expires_at_ms = 0;     // Unix time; 0: never
+  timestamp modified{};                // before the step
   bool is_live = false;
   bool is_set = false;            // the step has given it a value, and may have deleted it afterwards
   bool has_new_lifetime = false;  // the step has deleted it, or has set or removed its expiry
@@ -44,14 +49,15 @@ class key_space {
   // All changes are made by this function.
   void replace(slot& key, slot next) {
     changed_ = changed_ - key.is_changed() + next.is_changed();
-    written_bytes_ = written_bytes_ - (key.is_set ? key.value.size() : 0) + (next.is_set ? next.value.size() : 0);
+    written_bytes_ = written_bytes_ - key.written_bytes + next.written_bytes;
     key = std::move(next);
   }
   bool has_changes() const { return changed_ != 0; }
   std::size_t written_bytes() const { return written_bytes_; }
 
   const kv::limits bounds;
-  std::int64_t now_ms = 0;  // stands still during the step
+  std::int64_t now_ms = 0;       // stands still during the step
+  std::size_t parsed_bytes = 0;  // the memory of the parsed hashes
 
  private:
   std::map<name, slot> slots_;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/check.hpp"
+#include "core/redis/lua_concatenation.hpp"
 #include "core/redis/lua_meter.hpp"
 
 namespace kahuna::redis {
@@ -34,7 +35,8 @@ struct standard_functions {
     auto* lua = luaL_newstate();
     KAHUNA_CHECK(lua != nullptr);
     luaL_requiref(lua, LUA_GNAME, luaopen_base, 0);
-    base = pick(lua, {"tonumber", "type", "ipairs", "pairs", "error"});
+    base = pick(lua, {"type", "ipairs", "pairs", "next", "error"});
+    tonumber = pick(lua, {"tonumber"}).at(0).func;
     luaL_requiref(lua, LUA_MATHLIBNAME, luaopen_math, 0);
     math = pick(lua, {"abs", "acos", "asin", "atan", "ceil", "cos", "deg", "exp", "floor", "log", "log10", "modf", "pow", "rad",
                       "sin", "sqrt", "tan"});
@@ -43,15 +45,17 @@ struct standard_functions {
     insert = pick(lua, {"insert"}).at(0).func;
     unpack = pick(lua, {"unpack"}).at(0).func;
     luaL_requiref(lua, LUA_STRLIBNAME, luaopen_string, 0);
-    string = pick(lua, {"sub", "len"});
+    sub = pick(lua, {"sub"}).at(0).func;
+    len = pick(lua, {"len"}).at(0).func;
     lua_pushliteral(lua, "");
     lua_getmetatable(lua, -1);
-    string_arithmetic = pick(lua, {"__add", "__sub", "__mul", "__mod", "__pow", "__div", "__unm"});
+    string_arithmetic = pick(lua, {"__sub", "__mul", "__mod", "__pow", "__div", "__unm"});
+    string_add = pick(lua, {"__add"}).at(0).func;
     lua_close(lua);
   }
 
-  function_list base, math, string, string_arithmetic;
-  lua_CFunction fmod, insert, unpack;
+  function_list base, math, string_arithmetic;
+  lua_CFunction tonumber, fmod, insert, unpack, sub, len, string_add;
 };
 
 const standard_functions& standard() {
@@ -71,11 +75,51 @@ void push_library(lua_State* lua, const function_list& functions) {
   set_functions(lua, functions);
 }
 
+// If the first argument is a number, this replaces it with its text in Lua 5.1.
+void format_first(lua_State* lua) {
+  if (lua_type(lua, 1) != LUA_TNUMBER) return;
+  lua_pushstring(lua, text_of_number(lua_tonumber(lua, 1), 14).c_str());
+  lua_replace(lua, 1);
+}
+
+template <lua_CFunction standard_functions::* Function>
+int with_text(lua_State* lua) {
+  format_first(lua);
+  return (standard().*Function)(lua);
+}
+
+// Lua calls this for an addition with a string, and so for each operand of a concatenation (lua_concatenation.hpp).
+int script_add(lua_State* lua) {
+  if (string_at(lua, 2) != operand_marker) return standard().string_add(lua);
+  format_first(lua);
+  lua_settop(lua, 1);
+  return 1;
+}
+
+// In Lua 5.1, the base 10 is the same as no base.
+int script_tonumber(lua_State* lua) {
+  if (luaL_optinteger(lua, 2, 10) != 10) return with_text<&standard_functions::tonumber>(lua);
+  luaL_checkany(lua, 1);
+  lua_settop(lua, 1);
+  return standard().tonumber(lua);
+}
+
+int script_maxn(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  lua_settop(lua, 1);
+  lua_pushinteger(lua, 0);
+  for (lua_pushnil(lua); lua_next(lua, 1) != 0;) {
+    lua_pop(lua, 1);
+    lua_meter::of(lua).charge(1);
+    if (lua_type(lua, 3) == LUA_TNUMBER && lua_compare(lua, 2, 3, LUA_OPLT) != 0) lua_copy(lua, 3, 2);
+  }
+  return 1;
+}
+
 int script_tostring(lua_State* lua) {
   luaL_checkany(lua, 1);
-  if (lua_type(lua, 1) == LUA_TNUMBER)
-    lua_pushstring(lua, text_of_number(lua_tonumber(lua, 1), 14).c_str());
-  else if (lua_istable(lua, 1) || lua_isfunction(lua, 1))
+  format_first(lua);
+  if (lua_istable(lua, 1) || lua_isfunction(lua, 1))
     lua_pushstring(lua, luaL_typename(lua, 1));
   else
     luaL_tolstring(lua, 1, nullptr);
@@ -152,12 +196,13 @@ void open_library(lua_State* lua) {
   lua_setfield(lua, -2, "pi");
   lua_setglobal(lua, "math");
 
-  push_library(lua, {{"insert", script_insert}});
+  push_library(lua, {{"insert", script_insert}, {"maxn", script_maxn}});
   lua_setglobal(lua, "table");
 
   lua_pushliteral(lua, "");
   push_library(lua, standard().string_arithmetic);
-  push_library(lua, standard().string);
+  set_functions(lua, {{"__add", script_add}});
+  push_library(lua, {{"sub", with_text<&standard_functions::sub>}, {"len", with_text<&standard_functions::len>}});
   lua_pushvalue(lua, -1);
   lua_setglobal(lua, "string");
   lua_setfield(lua, -2, "__index");
@@ -165,7 +210,7 @@ void open_library(lua_State* lua) {
 
   lua_pushglobaltable(lua);
   set_functions(lua, standard().base);
-  set_functions(lua, {{"tostring", script_tostring}, {"unpack", script_unpack}});
+  set_functions(lua, {{"tonumber", script_tonumber}, {"tostring", script_tostring}, {"unpack", script_unpack}});
   push_library(lua, {{"__index", refuse_global}, {"__newindex", refuse_global}});
   lua_setmetatable(lua, -2);
   lua_settop(lua, top);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/redis/lua_concatenation.hpp"
 #include "core/redis/lua_library.hpp"
 
 namespace kahuna::redis {
@@ -25,7 +26,7 @@ constexpr std::size_t message_bytes_max = 1024;
 
 std::uint64_t steps_to_begin(const kv::redis_command& command) {
   const auto size = command.words[1].size();
-  return steps_of_interpreter + size / 16 + size * size / 4096 + kv::bytes_of(command.words) / argument_bytes_per_step;
+  return steps_of_interpreter + size / 4 + size * size / 4096 + kv::bytes_of(command.words) / argument_bytes_per_step;
 }
 
 std::string message_at(lua_State* lua, int index) {
@@ -34,11 +35,14 @@ std::string message_at(lua_State* lua, int index) {
 
 std::string quoted(const shared_bytes& word) { return '\'' + std::string(word.view().substr(0, 64)) + '\''; }
 
+std::optional<reply> check_length(std::string_view text) {
+  if (text.size() <= lua_text_bytes_max) return std::nullopt;
+  return failure("ERR the script has " + std::to_string(text.size()) + " bytes; at most " + std::to_string(lua_text_bytes_max) +
+                 " are allowed, so pass long values as arguments");
+}
+
 // Leaves the script's function on the stack.
 std::optional<reply> compile(lua_State* lua, std::string_view text) {
-  if (text.size() > lua_text_bytes_max)
-    return failure("ERR the script has " + std::to_string(text.size()) + " bytes; at most " +
-                   std::to_string(lua_text_bytes_max) + " are allowed, so pass long values as arguments");
   if (luaL_loadbufferx(lua, text.data(), text.size(), "@user_script", "t") == LUA_OK) return std::nullopt;
   return failure("ERR Error compiling script: " + message_at(lua, -1));
 }
@@ -118,7 +122,10 @@ reply result_exceeds(std::size_t bound, std::string_view unit) {
 
 }  // namespace
 
-std::optional<reply> check_lua(std::string_view text) { return compile(lua_meter(0).lua(), text); }
+std::optional<reply> check_lua(std::string_view text) {
+  if (auto wrong = check_length(text)) return wrong;
+  return compile(lua_meter(0).lua(), text);
+}
 
 lua_script::lua_script(const kv::redis_command& command, key_space& keys, bool is_resp3)
     : command_(command), keys_(keys), is_resp3_(is_resp3), meter_(keys.bounds.value_bytes_max + framing_bytes) {}
@@ -126,6 +133,7 @@ lua_script::lua_script(const kv::redis_command& command, key_space& keys, bool i
 std::optional<reply> lua_script::begin() {
   if (!keys_.bounds.is_lua_allowed) return failure(lua_is_off);
   if (auto wrong = check_key_count(command_)) return wrong;
+  if (auto wrong = check_length(command_.words[1].view())) return wrong;
   auto* lua = meter_.lua();
   const auto count = key_places(*find_command(command_.words[0]), command_).size();
   const auto arguments = std::span(command_.words).subspan(3);
@@ -144,7 +152,7 @@ std::optional<reply> lua_script::begin() {
   lua_setglobal(lua, "redis");
   open_library(lua);
   if (command_.words[1].view().find('%') != std::string_view::npos) meter_.expect_remainders();
-  return compile(lua, command_.words[1].view());
+  return compile(lua, with_marked_operands(command_.words[1].view()));
 }
 
 template <bool Raises>

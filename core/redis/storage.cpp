@@ -1,5 +1,7 @@
 #include "core/redis/storage.hpp"
 
+#include <algorithm>
+
 #include "core/redis/words.hpp"
 
 namespace kahuna::redis {
@@ -10,6 +12,11 @@ namespace {
 constexpr std::string_view any_marker = "\xffKAHUNA";
 constexpr std::string_view hash_marker = "\xffKAHUNA\x01";
 constexpr std::string_view string_marker = "\xffKAHUNA\x02";
+// Version 0.2 stores every name without NUL as it is, so no short escape is free. These digits were drawn at random afterwards.
+constexpr std::string_view escape_marker = "\xffKAHUNA1beee1011ecc13dd";
+
+// Returns where the escaped part of a name begins; npos: it has none.
+std::size_t escaped_from(std::string_view name) { return std::min(name.find('\0'), name.find(escape_marker)); }
 
 // Removes "LENGTH:BYTES" from the text.
 std::optional<std::string_view> take_counted(std::string_view& text) {
@@ -25,8 +32,26 @@ std::optional<std::string_view> take_counted(std::string_view& text) {
 
 std::string stored_key(std::uint8_t database, std::string_view name) {
   auto key = "redis" + std::to_string(database) + ':';
-  key += name;
+  const auto from = escaped_from(name);
+  key += name.substr(0, from);
+  if (from == std::string_view::npos) return key;
+  key += escape_marker;
+  for (const char& c : name.substr(from)) key += c == '\0' ? "%00" : c == '%' ? "%25" : std::string_view(&c, 1);
   return key;
+}
+
+bool needs_escape(std::string_view name) { return escaped_from(name) != std::string_view::npos; }
+
+std::string name_of_key(std::string_view stored) {
+  const auto from = stored.find(escape_marker);
+  std::string name(stored.substr(0, from));
+  if (from == std::string_view::npos) return name;
+  for (auto rest = stored.substr(from + escape_marker.size()); !rest.empty();) {
+    const bool is_nul = rest.starts_with("%00");
+    name += is_nul ? '\0' : rest[0];
+    rest.remove_prefix(is_nul || rest.starts_with("%25") ? 3 : 1);
+  }
+  return name;
 }
 
 bool is_hash(const shared_bytes& stored) { return stored.view().starts_with(hash_marker); }
@@ -44,6 +69,11 @@ shared_bytes stored_hash(const hash_fields& fields) {
   for (const auto& [name, value] : fields)
     for (const auto bytes : {name, value}) stored.append(std::to_string(bytes.size())).append(":").append(bytes);
   return shared_bytes::copy_of(stored);
+}
+
+std::size_t field_bytes(std::string_view name, const std::optional<shared_bytes>& value) {
+  const auto counted = [](std::size_t size) { return std::to_string(size).size() + 1 + size; };
+  return value ? counted(name.size()) + counted(value->size()) : 0;
 }
 
 std::optional<hash_fields> hash_in(const shared_bytes& stored) {

@@ -21,6 +21,20 @@ void overwrite(const invocation& call, slot& key, const shared_bytes& text) {
   call.set_expiry(key, 0);
 }
 
+// IFEQ or IFNE. An absent key equals no value.
+struct value_condition {
+  bool holds_for(const slot& key) const { return (key.is_live && string_of(key).text == value) == is_equal; }
+
+  bool is_equal = true;
+  shared_bytes value{};
+};
+
+std::optional<value_condition> condition_at(const invocation& call, std::size_t place) {
+  const auto& word = call.words[place];
+  if (!is_comparison(word) || place + 1 == call.words.size()) return std::nullopt;
+  return value_condition{is_word(word, "ifeq"), call.words[place + 1]};
+}
+
 // The options of SET and GETEX. Each may be repeated, but must not contradict another.
 struct string_options {
   bool if_absent = false;
@@ -29,6 +43,7 @@ struct string_options {
   bool is_untimed = false;  // KEEPTTL of SET, or PERSIST of GETEX
   const time_unit* unit = nullptr;
   std::size_t time_place = 0;
+  std::optional<value_condition> condition;
 };
 
 const time_unit* unit_named(const shared_bytes& word) {
@@ -48,6 +63,10 @@ string_options read_options(const invocation& call, bool is_set) {
       options.if_present = true;
     } else if (is_set && is_word(word, "get")) {
       options.returns_value = true;
+    } else if (auto condition = is_set ? condition_at(call, place) : std::nullopt) {
+      if (options.condition && options.condition->is_equal != condition->is_equal) refuse(syntax_error);
+      options.condition = std::move(condition);
+      ++place;
     } else if (is_word(word, is_set ? "keepttl" : "persist")) {
       options.is_untimed = true;
     } else {
@@ -57,7 +76,8 @@ string_options read_options(const invocation& call, bool is_set) {
         refuse(syntax_error);
     }
   }
-  if ((options.if_absent && options.if_present) || (options.is_untimed && options.unit != nullptr)) refuse(syntax_error);
+  const int conditions = options.if_absent + options.if_present + options.condition.has_value();
+  if (conditions > 1 || (options.is_untimed && options.unit != nullptr)) refuse(syntax_error);
   return options;
 }
 
@@ -67,6 +87,7 @@ reply run_set(invocation& call) {
   auto& key = call.key();
   auto before = options.returns_value ? string_of(key) : reply{};
   if (key.is_live ? options.if_absent : options.if_present) return before;
+  if (options.condition && !options.condition->holds_for(key)) return before;
   call.store(key, stored_string(call.words[2]));
   if (options.unit != nullptr)
     call.expire(key, at_ms);
@@ -98,6 +119,21 @@ reply run_getdel(invocation& call) {
   return found;
 }
 
+reply run_delifeq(invocation& call) {
+  auto& key = call.key();
+  return integer(value_condition{true, call.words[2]}.holds_for(key) && call.erase(key));
+}
+
+reply run_delex(invocation& call) {
+  call.require_arity(call.words.size() == 2 || call.words.size() == 4);
+  auto& key = call.key();
+  if (call.words.size() == 2 || !key.is_live) return integer(call.erase(key));
+  if (is_hash(key.value)) refuse("ERR Key should be of string type if conditions are specified");
+  const auto condition = condition_at(call, 2);
+  if (!condition) refuse("ERR Invalid condition. Use IFEQ or IFNE");
+  return integer(condition->holds_for(key) && call.erase(key));
+}
+
 reply run_getex(invocation& call) {
   const auto options = read_options(call, false);
   auto& key = call.key();
@@ -106,6 +142,8 @@ reply run_getex(invocation& call) {
   if (options.is_untimed && key.expires_at_ms != 0) call.set_expiry(key, 0);
   return found;
 }
+
+reply run_strlen(invocation& call) { return integer(std::ssize(string_of(call.key()).text.view())); }
 
 reply run_mget(invocation& call) {
   reply all{reply_kind::array};
@@ -118,7 +156,7 @@ reply run_mget(invocation& call) {
 
 reply run_mset(invocation& call) {
   call.require_arity(call.words.size() % 2 == 1);
-  for (std::size_t place = 2; place < call.words.size(); place += 2) call.check_size(stored_string(call.words[place]));
+  for (std::size_t place = 2; place < call.words.size(); place += 2) call.check_size(stored_string(call.words[place]).size());
   for (std::size_t place = 1; place < call.words.size(); place += 2) overwrite(call, call.key(place), call.words[place + 1]);
   return ok();
 }
@@ -137,14 +175,17 @@ reply run_increment(invocation& call) {
 
 constexpr command_row string_rows[] = {
     {"get", 2, key_layout::first, key_use::read, [](invocation& call) { return string_of(call.key()); }},
-    {"set", -3, key_layout::first, key_use::write, run_set},
-    {"setex", 4, key_layout::first, key_use::write, run_setex<in_seconds>},
-    {"psetex", 4, key_layout::first, key_use::write, run_setex<in_milliseconds>},
-    {"setnx", 3, key_layout::first, key_use::write, run_setnx},
+    {"set", -3, key_layout::first, key_use::write, run_set, key_need::name},
+    {"setex", 4, key_layout::first, key_use::write, run_setex<in_seconds>, key_need::name},
+    {"psetex", 4, key_layout::first, key_use::write, run_setex<in_milliseconds>, key_need::name},
+    {"setnx", 3, key_layout::first, key_use::write, run_setnx, key_need::name},
     {"getdel", 2, key_layout::first, key_use::both, run_getdel},
+    {"delifeq", 3, key_layout::first, key_use::both, run_delifeq},
+    {"delex", -2, key_layout::first, key_use::both, run_delex},
+    {"strlen", 2, key_layout::first, key_use::read, run_strlen},
     {"getex", -2, key_layout::first, key_use::both, run_getex},
     {"mget", -2, key_layout::all, key_use::read, run_mget},
-    {"mset", -3, key_layout::pairs, key_use::write, run_mset},
+    {"mset", -3, key_layout::pairs, key_use::write, run_mset, key_need::name},
     {"incr", 2, key_layout::first, key_use::both, run_increment<1>},
     {"incrby", 3, key_layout::first, key_use::both, run_increment<1>},
     {"decr", 2, key_layout::first, key_use::both, run_increment<-1>},

@@ -5,6 +5,7 @@
 #include "core/api/redis_operation.hpp"
 #include "core/base/empty_buffer.hpp"
 #include "core/base/memory_claim.hpp"
+#include "core/redis/commands.hpp"
 #include "core/redis/words.hpp"
 
 namespace kahuna::web::redis {
@@ -31,12 +32,29 @@ void command_reader::skip(std::string refusal) {
   if (!command_.refusal.empty()) return;
   const auto& words = command_.words;
   const bool has_name = !words.empty() && words[0].size() <= line_bytes_max;
-  command_ = {{words.begin(), words.begin() + has_name}, std::move(refusal)};
+  command_ = {{words.begin(), words.begin() + has_name}, std::move(refusal), false, command_.is_sequel};
   empty_buffer(word_);
   kept_bytes_ = 0;
 }
 
-bool command_reader::read_line(std::size_t bytes_max) {
+// Ends a part before the key to which the announced word belongs. False: the command cannot be divided there.
+bool command_reader::divide(std::size_t bytes_max) {
+  auto& words = command_.words;
+  const auto* row = command_.refusal.empty() && !words.empty() ? kahuna::redis::find_command(words[0]) : nullptr;
+  if (row == nullptr || !row->is_divisible() || (words.size() - 1 + words_left_) % row->words_of_key() != 0) return false;
+  std::vector<shared_bytes> rest{words[0]};
+  if ((words.size() - 1) % row->words_of_key() != 0) rest.push_back(words.back());
+  const auto rest_bytes = kv::bytes_of(rest) - rest.size() * sizeof(shared_bytes) + bytes_left_.value_or(0);
+  if (rest_bytes > bytes_max) return false;
+  words.resize(words.size() + 1 - rest.size());
+  announced_bytes_ = rest_bytes;
+  kept_bytes_ = kv::bytes_of(rest);
+  command_.is_continued = true;
+  part_ = std::exchange(command_, {.words = std::move(rest), .is_sequel = true});
+  return true;
+}
+
+bool command_reader::read_line(std::size_t bytes_max, bool may_divide) {
   const auto end = unread().substr(0, line_bytes_max).find('\n');
   if (end == std::string_view::npos && unread_bytes() < line_bytes_max) return false;
   auto line = unread().substr(0, std::min(end, line_bytes_max - 1));
@@ -48,11 +66,12 @@ bool command_reader::read_line(std::size_t bytes_max) {
       fail("expected '$' and the length of an argument");
       return true;
     }
-    if (command_.words.size() + words_left_ > kv::redis_words_max && !command_.words.empty())
-      skip("ERR a request has at most " + std::to_string(kv::redis_words_max) + " arguments; split it");
     bytes_left_ = *number;
     announced_bytes_ += *bytes_left_;
-    if (announced_bytes_ > bytes_max) skip("ERR the request is longer than " + std::to_string(bytes_max) + " bytes; split it");
+    const bool has_most_words = command_.words.size() == kv::redis_words_max;
+    if ((has_most_words || announced_bytes_ > bytes_max) && !(may_divide && divide(bytes_max)))
+      skip(has_most_words ? "ERR a request has at most " + std::to_string(kv::redis_words_max) + " arguments; split it"
+                          : "ERR the request is longer than " + std::to_string(bytes_max) + " bytes; split it");
   } else if (line.starts_with('*') && number && *number <= announced_max) {
     words_left_ = std::max<std::int64_t>(*number, 0);
 
@@ -87,7 +106,8 @@ bool command_reader::read_word() {
 }
 
 std::optional<read_command> command_reader::next(std::size_t bytes_max, bool may_skip) {
-  while (bytes_left_ ? read_word() : read_line(bytes_max)) {
+  while (bytes_left_ ? read_word() : read_line(bytes_max, may_skip)) {
+    if (part_) return std::exchange(part_, std::nullopt);
     if (!may_skip && !command_.is_fatal && (!command_.refusal.empty() || kept_bytes_ > 2 * bytes_max))
       fail("a request before the login is longer than " + std::to_string(bytes_max) + " bytes; send AUTH first");
     const bool is_complete = words_left_ == 0 && !(command_.words.empty() && command_.refusal.empty());

@@ -15,10 +15,11 @@ constexpr std::size_t pipeline_bytes_max = 128 << 10;
 constexpr std::string_view timeout_text =
     "the cluster did not answer in time, and no key was changed; repeat the command, or give it less work";
 
-std::string code_of(errc code) {
+std::string code_of(const error& why) {
+  const auto code = why.code;
   if (code == errc::permission_denied) return "NOPERM";
   if (code == errc::unauthenticated) return "NOAUTH";
-  if (code == errc::read_only) return "READONLY";
+  if (code == errc::read_only) return are_disks_full(why) ? "OOM" : "READONLY";
   return is_retryable(code) || code == errc::aborted ? "TRYAGAIN" : "ERR";
 }
 
@@ -27,7 +28,7 @@ std::string code_of(errc code) {
 reply reply_to(const error& why) {
   // The client cannot tell a step without writes from one with them, so its text may speak of a write.
   const std::string_view text = why.code == errc::timeout ? timeout_text : why.message;
-  return failure(code_of(why.code) + ' ' + std::string(text));
+  return failure(code_of(why) + ' ' + std::string(text));
 }
 
 std::vector<conversation_maker> make_port(const std::vector<std::shared_ptr<common::front>>& fronts, port_settings settings) {
@@ -109,7 +110,8 @@ conversation::state session::now() const {
 }
 
 void session::end(std::string_view reason) {
-  if (!std::exchange(is_ending_, true) && !reason.empty() && awaited_ == 0) answer(failure("ERR " + std::string(reason)));
+  if (!std::exchange(is_ending_, true) && !reason.empty() && awaited_ == 0 && !is_partly_applied())
+    answer(failure("ERR " + std::string(reason)));
 }
 
 // The timer's task and the rest of a reply own this session.
@@ -118,6 +120,7 @@ void session::detach() {
   carrier_ = nullptr;
   pause_.reset();
   output_taken_ = nullptr;
+  parts_.reset();
   guarded_.reset();
   left_claim_.force(held_bytes());
 }
@@ -162,6 +165,9 @@ void session::serve_next() {
   singles_ -= is_single_;
   begun_at_ = thread().now();
   is_ending_ = next.is_fatal;
+  is_continued_ = next.is_continued;
+  // An earlier part of its command was answered with an error.
+  if (next.is_sequel && !parts_) return;
   if (!multi_ && next.words.size() >= (next.refusal.empty() ? 2 : 1) && is_word(next.words[0], "watch")) ++unconfirmed_watches_;
   if (!next.refusal.empty()) return refuse(failure(std::move(next.refusal)));
   command_ = {multi_ ? multi_->database : database_, std::move(next.words)};
@@ -182,10 +188,19 @@ void session::dispatch() {
   (this->*own->serve)();
 }
 
+// A command runs at the leader of its keys, which may be an older node.
+std::optional<reply> session::why_refused(const command_row* row, const kv::redis_command& command) const {
+  if (auto wrong = why_invalid(row, command)) return wrong;
+  if (front_.settings().level() >= format_level_of_more_commands || level_of(*row, command) < format_level_of_more_commands)
+    return std::nullopt;
+  return failure("ERR some nodes of the cluster are too old for this command, its options or its keys; finish the upgrade");
+}
+
 void session::serve_data() {
   const auto* row = find_command(words()[0]);
-  if (const auto wrong = why_invalid(row, command_)) return refuse(*wrong);
+  if (const auto wrong = why_refused(row, command_)) return refuse(*wrong);
   name_ = row->name;
+  if (is_continued_ || parts_) return serve_in_parts(*row);
   if (multi_ && !multi_->is_refused) multi_->rows.push_back(row);
   if (multi_) return queue(std::nullopt);
   auto first = std::move(command_);
@@ -205,7 +220,7 @@ void session::join_pipeline(std::vector<kv::redis_command>& commands, command_ro
   for (auto* next = peek(); next != nullptr && next->refusal.empty() && commands.size() + 1 < joined_max_; next = peek()) {
     kv::redis_command command{database_, next->words};
     const auto* row = find_command(command.words[0]);
-    if (why_invalid(row, command) || row->is_script()) return;
+    if (next->is_continued || why_refused(row, command) || row->is_script()) return;
     keys += std::max<std::size_t>(1, key_places(*row, command).size());
     const auto bytes = serving_bytes_ + kv::bytes_of(command.words);
     if (keys > kv::runner_keys_max || bytes > pipeline_bytes_max || !has_room_for(bytes)) return;
@@ -225,6 +240,8 @@ void session::put_reply(std::string_view encoded) {
 void session::answer(const reply& what) { put_reply(encode(what, is_resp3_)); }
 
 void session::refuse(const reply& why) {
+  if (is_partly_applied()) return end({});
+  parts_.reset();
   if (multi_) multi_ = {.is_refused = true};
   answer(why);
 }

@@ -2,11 +2,13 @@
 //
 // Invariants:
 //   1. Commands are served in their order. One step, or one command of the port itself, is under way at a time.
-//   2. An error reply means that nothing was applied. If the outcome of a write is unknown, the connection ends.
+//   2. An error reply means that nothing was applied. If the outcome of a write is unknown, or only a part of a
+//      command was applied, the connection ends.
 //
 // Its parts:
 //   session            reads commands, and joins those of a pipeline
 //   session_steps      sends steps to the cluster; MULTI and WATCH
+//   session_parts      serves a command in several steps if it has too many keys or bytes for one
 //   session_login      AUTH, HELLO, and the other commands about the connection
 //   session_scripts    finds and stores the texts of scripts
 //   session_scans      SCAN, KEYS, DBSIZE and FLUSHDB
@@ -84,6 +86,18 @@ class session final : public conversation, public std::enable_shared_from_this<s
     std::size_t held_bytes = 0;
     bool is_refused = false;
   };
+  // A command that is served in parts, with its reply so far.
+  struct divided_command {
+    explicit divided_command(std::shared_ptr<memory_budget> memory) : meter(std::move(memory), 3) {}
+
+    char mark = ':';         // of a number or an array
+    std::int64_t count = 0;  // that number, or the length of the array
+    std::string items;       // encoded
+    result_meter meter;
+    bool has_begun = false;
+    bool has_written = false;
+    executor::timer pause;
+  };
   struct scan;
   using principal_pointer = std::shared_ptr<common::principal>;
 
@@ -132,6 +146,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   read_command* peek();
   void serve_next();
   void dispatch();
+  std::optional<reply> why_refused(const command_row* row, const kv::redis_command& command) const;
   void serve_data();
   void join_pipeline(std::vector<kv::redis_command>& commands, command_rows& rows, std::size_t keys);
   std::size_t held_bytes() const;
@@ -159,6 +174,15 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void serve_watch();
   void serve_unwatch();
   void forget_watched();
+
+  // --- session_parts
+  void serve_in_parts(const command_row& row);
+  // Sends at most so many keys of the present command, from this word on.
+  void send_part(const command_row& row, std::size_t place, std::size_t keys_max);
+  // False: the command has failed, and was answered.
+  bool take_part(const kv::redis_response& ran);
+  void end_part(const command_row& row);
+  bool is_partly_applied() const { return parts_ && parts_->has_written; }
 
   // --- session_login
   void on_login(const principal_pointer& by);
@@ -217,6 +241,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   bool has_sent_password_ = false;  // its certificate does not count then
   bool is_resp3_ = false;
   std::uint8_t database_ = 0;
+  bool is_continued_ = false;  // the reader will return another part of `command_`
+  std::optional<divided_command> parts_;
   std::optional<transaction> multi_;
   std::map<std::string, kv::redis_watch> watched_;
   std::size_t watched_bytes_ = 0;

@@ -37,7 +37,7 @@ struct key_filter {
     std::vector<std::string> keys;
     for (auto& item : batch)
       if (!item.key.starts_with(hidden) && (!type || is_word(*type, type_of(item.value))) &&
-          matches(pattern.view(), std::string_view(item.key).substr(prefix_bytes)))
+          matches(pattern.view(), name_of_key(std::string_view(item.key).substr(prefix_bytes))))
         keys.push_back(std::move(item.key));
     return keys;
   }
@@ -118,7 +118,7 @@ void session::collect(const std::shared_ptr<scan>& walk) {
   if (batch.empty() && pass != scan_pass::scan) return continue_scan(walk);
   if (pass == scan_pass::dbsize || pass == scan_pass::count_keys) return continue_scan(walk);
   auto& part = walk->found.emplace_back();
-  for (const auto& key : batch) put_bulk(part, std::string_view(key).substr(walk->filter.prefix_bytes));
+  for (const auto& key : batch) put_bulk(part, name_of_key(std::string_view(key).substr(walk->filter.prefix_bytes)));
   part.shrink_to_fit();
   const auto bytes = walk->claim.bytes() + part.size();
   if (pass == scan_pass::send_keys) {

@@ -77,6 +77,14 @@ bool session::run_natively(const kv::redis_command& command) {
 
 void session::on_pipeline(kv::redis_step& step, const result<kv::redis_response>& ran) {
   auto& commands = step.commands;
+  if (!ran && commands.size() == 1 && ran.error().code == errc::invalid_argument) {
+    const auto& row = *find_command(commands[0].words[0]);
+    if (const auto arguments = commands[0].words.size() - 1;
+        row.is_divisible() && arguments > row.words_of_key() && arguments % row.words_of_key() == 0) {
+      command_ = std::move(commands[0]);
+      return serve_in_parts(row);
+    }
+  }
   // The commands after a cut are read, locked and counted against the user's limit in vain.
   if (ran) joined_max_ = std::max(2 * ran->replies.size(), ran->replies.size() < commands.size() ? 0 : joined_max_);
   if (ran)

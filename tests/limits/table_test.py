@@ -96,6 +96,7 @@ REFUSALS = {
     "Command before the login": ["longer than 16384 bytes"],
     "Commands in `MULTI`": ["at most 10000 commands"],
     "Bytes in `MULTI`": ["2097152 bytes"],
+    "Reply to `MGET`": ["64 MiB"],
     "Watched keys": ["at most 10000 keys"],
     "Names of watched keys": ["1 MiB of names"],
     "Reply to a command or `EXEC`": ["at most 2097152 bytes"],
@@ -362,7 +363,7 @@ def fill_transaction(trial: Trial, caller: Caller, legal: list[dict], excess: di
 
 def touch_keys(trial: Trial, caller: Caller, count: int, name_bytes: int) -> None:
     if isinstance(caller, Redis):
-        return trial.check(lambda amount: caller.ask("EXISTS", *redis_keys(amount, name_bytes)), count, is_counted=True)
+        return trial.check(lambda amount: caller.transaction([["EXISTS", *redis_keys(amount, name_bytes)]]), count, is_counted=True)
     *legal, excess = ({"op": "exists", "key": padded(f"absent/{number}-", name_bytes)} for number in range(count + 1))
     fill_transaction(trial, caller, legal, excess, count)
 
@@ -417,7 +418,7 @@ def transaction_reads(trial: Trial, caller: Caller) -> None:
     if isinstance(caller, Redis):
         keys = redis_keys(65, start="large")
         succeeds(caller.ask_all([["SET", key, LARGE] for key in keys]))
-        return trial.check(lambda count: caller.ask("EXISTS", *keys[:count]), 64, is_counted=True)
+        return trial.check(lambda count: caller.transaction([["STRLEN", key] for key in keys[:count]]), 64, is_counted=True)
     *legal, excess = ({"op": "exists", "key": key} for key in large_keys(False))
     fill_transaction(trial, caller, legal, excess, 8)
 
@@ -561,14 +562,16 @@ def lua_filled(count: int, value: str) -> str:
     return f"local t = {{}} for i = 1,{count} do t[i] = {value} end "
 
 
-simple_case("Arguments of a command", "20,001", 20_001, lambda caller, count: caller.ask("EXISTS", *["k"] * (count - 1)))
+simple_case("Arguments of a command", "20,001", 20_001, lambda caller, count: caller.ask("HMGET", "absent", *["f"] * (count - 2)))
 simple_case("Bytes of a command", "2 MiB", 2 * MIB,
-            lambda caller, size: caller.ask("MSET", "a", bytes(MIB), "a", bytes(size - MIB - len("MSETaa"))))
+            lambda caller, size: caller.ask("HMGET", "absent", bytes(size - len("HMGETabsent"))))
 simple_case("Commands in `MULTI`", "10,000", 10_000, lambda caller, count: caller.transaction([["EXISTS", "k"]] * count), is_counted=True)
 simple_case("Bytes in `MULTI`", "2 MiB", 2 * MIB,
             lambda caller, size: caller.transaction([["SET", "a", bytes(part - len("SETa"))] for part in (MIB, size - MIB)]))
 simple_case("Reply to a command or `EXEC`", "2 MiB", 2,
-            lambda caller, count: caller.ask_all([["SET", "a", LARGE], ["MGET", *["a"] * count]]))
+            lambda caller, count: caller.ask_all([["SET", "a", LARGE], ["MULTI"], ["MGET", *["a"] * count], ["EXEC"]]))
+simple_case("Reply to `MGET`", "64 MiB", 64, lambda caller, count: caller.ask_all([["SET", "a", LARGE], ["MGET", *["a"] * count]]),
+            is_counted=True)
 simple_case("Watched keys", "10,000", 10_000, lambda caller, count: caller.ask("WATCH", *redis_keys(count)))
 simple_case("Names of watched keys", "1 MiB", 256, lambda caller, count: caller.ask("WATCH", *redis_keys(count, 4096)))
 simple_case("Hash", "1 MiB", 0, lambda caller, is_above: caller.ask("HSET", "hash", is_above, bytes(2 * KIB) if is_above else LARGE))

@@ -7,11 +7,12 @@ import random
 from typing import Iterator, NamedTuple, Sequence
 
 MARKER = b"\xffKAHUNA\x01"
+ESCAPE = b"\xffKAHUNA1beee1011ecc13dd"
 MAX, MIN = 2**63 - 1, -2**63
 
 KEYS = [b"a", b"b", b"ab", b"abc", b"A", b"", b" ", b"a/b", b"a/c", b"a/b/c", b"/", b"b/", b"a:1", b"a*", b"a?", b"[a]", b"a\\", b"-", b"^",
         b"]", b"\x01", b"\xff", b"\xff\xff", b"\r\n", "é".encode(), b"__kahuna", b"redis0:a", b"{a}b", MARKER,
-        b"k" * 300]
+        b"k" * 300, b"\0", b"a\0", b"a\0b", b"a%00", b"\0%00", b"a\0/\0", ESCAPE, b"a" + ESCAPE + b"%00"]
 INTEGERS = [0, 1, -1, 2, 7, 10, -10, 1000, 2**31, 2**32, 2**53 + 1, MAX, MAX - 1, MIN, MIN + 1]
 NO_INTEGERS = [b"", b" ", b"-", b"+1", b"01", b"-0", b"-01", b"00", b" 1", b"1 ", b"1\n", b"1\0", b"1.0", b"1e3", b"0x10", b"ten", MAX + 1,
                MIN - 1, 2**64, 2**64 + 1, b"9" * 40]
@@ -31,11 +32,17 @@ LUA_VALUES = ["nil", "true", "false", "0", "1", "-1", "3.99", "-3.99", "10/2", "
               "redis.error_reply('word')", "redis.replicate_commands()", "tonumber('x')", "tonumber('')", "tonumber('ff',16)",
               "tostring(nil)", "tostring(true)", "string.len(ARGV[1])", "string.sub(ARGV[1],2,-2)", "string.sub('abc',-2)", "'n'..1",
               "ARGV[1]..KEYS[1]", "{unpack(ARGV)}", "{unpack({1,2,3},2)}", "{unpack({1,2,3},1,2)}", "1==1.0", "#redis.call('TIME')",
-              "redis.call('PING')", "redis.call('ECHO',ARGV[1])", "redis.pcall('NOSUCH')", "redis.pcall('GET')", "redis.pcall()",
+              "redis.call('PING')", "tonumber(false,10)", "next({})", "{next({k='v'})}",
+              "redis.call('ECHO',ARGV[1])", "redis.pcall('NOSUCH')", "redis.pcall('GET')", "redis.pcall()",
               "redis.error_reply('-MINE x')", "redis.pcall('GET',{})", "redis.pcall('MULTI')", "redis.pcall('EVAL','return 1',0)"]
 LUA_NUMBERS = ["0", "1", "-5", "10/2", "1/4", "-1.5", "2^10", "1e3", "123456789012", "1700000000*1000", "tonumber('12')",
                "tonumber('1e2')", "tonumber('0x10')", "'3'+4", "math.floor(7/2)", "math.ceil(7/2)", "math.max(1,2.5)", "math.min(3,4)",
-               "math.abs(-2)", "math.sqrt(16)", "math.fmod(7,3)", "math.pow(2,5)", "tonumber(' 12 ')"]
+               "math.abs(-2)", "math.sqrt(16)", "math.fmod(7,3)", "math.pow(2,5)", "tonumber(' 12 ')", "1e15", "2^53",
+               "123456789012345", "0x1e+2", "1e+2", ".5", "#{1,2}/1", "tonumber('1.5',10)", "tonumber(10/1,16)", "table.maxn({[4/1]=1,2})",
+               "table.maxn({[2.5]=1,[-3]=1,n=9})", "table.maxn({})", "next({6/2})"]
+LUA_USES_OF_NUMBERS = ["@", "tostring(@)", "tostring((@)/3)", "redis.call('ECHO',@)", "string.len(@)", "string.sub(@,-3)", "'n'..(@)",
+                       "'n'.. @ .. @", "@ ..[[..]]", "'a..\\'' .. --[=[ ]] .. ]=] @ -- ..\n", "({@})[1] .. ({v=@}).v == ''",
+                       "(function(...) local s = ... .. 4/2 (type)(s) return s .. -... end)(@)", "('x'):len()/1 .. ('x' .. @):sub(2)"]
 LUA_FAILURES = ["return (", "return nosuch", "nosuch = 1", "error('failed')", "error({err='MINE failed'})", "return nil + 1", "return #5",
                 "return {} .. 'a'", "return 1 < 'a'", "local t; return t.x", "return redis.call()", "return redis.call('NOSUCH')",
                 "return redis.call('SET',KEYS[1],true)", "return redis.call('SET',KEYS[1],nil)", "return redis.call('WATCH',KEYS[1])",
@@ -46,6 +53,7 @@ LUA_PROGRAMS = [
     "local n = 0 for _,word in pairs(ARGV) do n = n + #word end return n",
     "for i = 1,#KEYS do redis.call('set',KEYS[i],i) end return redis.call('mget',unpack(KEYS))",
     "local function sum(n) if n == 0 then return 0 end return n + sum(n-1) end return sum(50), 'ignored'",
+    "local s = '' for i = '3',4 do s = s .. 'slot:' .. i end return s .. 2 ^ '3'",
     "redis.call('set',KEYS[1],ARGV[1]) return redis.error_reply('MINE after a write')",
 ]
 # Shows how a reply has arrived in Lua. Large integers are left out, since Lua 5.1 rounds them.
@@ -77,10 +85,12 @@ def command(*words: object) -> Command:
 
 
 class Generator:
-    def __init__(self, seed: int, databases: Sequence[int], now: int, is_for_valkey: bool) -> None:
+    def __init__(self, seed: int, databases: Sequence[int], now: int, is_for_valkey: bool, newer_commands: Sequence[str]) -> None:
+        """`newer_commands` names those of DELIFEQ and DELEX that the real server has."""
+        self._newer_commands = newer_commands
         self._random = random.Random(seed)
         self._databases, self._now, self._is_for_valkey = databases, now, is_for_valkey
-        self._keys = self._random.sample(KEYS, self._random.choice([2, 4, 8, 16])) + [self._random.randbytes(9).replace(b"\0", b"0")]
+        self._keys = self._random.sample(KEYS, self._random.choice([2, 4, 8, 16])) + [self._random.randbytes(9)]
         self._slots: set[int] = set()
 
     def _pick(self, *choices):
@@ -140,7 +150,7 @@ class Generator:
     def _string_words(self) -> list:
         key, units = self._key(), ("EX", "PX", "EXAT", "PXAT")
         return self._pick(
-            lambda: [self._pick("GET", "GET", "GET", "GETDEL"), key],
+            lambda: [self._pick("GET", "GET", "GET", "GETDEL", "STRLEN"), key],
             lambda: [self._pick("SET", "SETNX"), key, self._value()],
             lambda: ["SET", key, self._value(), *self._options("NX", "XX", "GET", "KEEPTTL", *units)],
             lambda: ["SET", key, self._value(), *self._options("NX", "XX", "GET", "KEEPTTL", self._pick(*units))],
@@ -150,6 +160,16 @@ class Generator:
             lambda: ["MSET", *(word for key in self._many_keys() for word in (key, self._value()))],
             lambda: [self._pick("INCR", "DECR"), key],
             lambda: [self._pick("INCRBY", "DECRBY"), key, self._integer()])()
+
+    def _comparing_words(self) -> list:
+        # Few values, so that they are often equal.
+        key, (value, other) = self._pick(self._key(), Key(b"lock")), self._random.choices([b"v", b"", MARKER], k=2)
+        name = self._pick(*self._newer_commands)
+        condition = [self._pick("IFEQ", "IFNE") if name == "DELEX" else "IFEQ", other]
+        return self._pick(
+            lambda: ["SET", key, value],
+            lambda: ["SET", key, value, *self._options("NX", "XX", "GET", "KEEPTTL"), *condition, *self._options("GET", "PX")],
+            lambda: [name, key, other] if name == "DELIFEQ" else [name, key, *self._pick(condition, condition, [], ["NOSUCH", other])])()
 
     def _key_words(self) -> list:
         key, expire = self._key(), self._pick("EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT")
@@ -169,7 +189,10 @@ class Generator:
             lambda: [self._pick("HSET", "HMSET"), key, *(word for field in self._some(self._field) for word in (field, self._value()))],
             lambda: [self._pick("HGET", "HEXISTS"), key, self._field()],
             lambda: [self._pick("HMGET", "HDEL"), key, *self._some(self._field)],
-            lambda: ["HGETALL", key],
+            lambda: [self._pick("HGETALL", "HKEYS", "HVALS", "HLEN"), key],
+            lambda: ["HSETNX", key, self._field(), self._value()],
+            lambda: ["HSCAN", key, self._pick(0, 0, 0, "x"), *self._pick(
+                [], ["MATCH", self._pick(b"f*", b"?", self._pattern())], ["COUNT", self._pick(5000, 0, "x")], ["MATCH"], ["TYPE", "hash"])],
             lambda: ["HINCRBY", key, self._field(), self._integer()])()
 
     def _spoiled(self, words: list) -> Command:
@@ -182,6 +205,8 @@ class Generator:
         return Command(words, name)
 
     def _data(self) -> Command:
+        if self._newer_commands and self._chance(0.15):
+            return self._spoiled(self._comparing_words())
         return self._spoiled(self._pick(self._string_words, self._key_words, self._hash_words)())
 
     def _stateless(self) -> Command:
@@ -208,12 +233,12 @@ class Generator:
         if depth < 3 and self._chance(0.3):
             return "{" + ",".join(self._some(lambda: self._lua_value(depth + 1))) + "}"
         if self._chance(0.25):
-            return self._pick("%s", "tostring(%s)", "tostring((%s)/3)", "redis.call('ECHO',%s)") % self._pick(*LUA_NUMBERS)
+            return self._pick(*LUA_USES_OF_NUMBERS).replace("@", self._pick(*LUA_NUMBERS))
         return self._pick("%s", "%s", "%s", "type(%s)") % self._pick(*LUA_VALUES)
 
     def _script_of_commands(self) -> Command:
         commands = self._some(self._data, self._pick(1, 4))
-        varying = next((one for one in commands if one.judged_as in ("TTL", "PTTL", "HGETALL")), None)
+        varying = next((one for one in commands if one.judged_as in ("TTL", "PTTL", "HGETALL", "HKEYS", "HVALS", "HSCAN")), None)
         calls: list[str] = []
         arguments: list = []
         for one in [varying] if varying else commands:

@@ -5,6 +5,8 @@ differences do not show on one connection:
 
 - EVAL makes a script known only to its node, and SCRIPT LOAD to other nodes only in its database (port_test.py).
 - A client that does not read is no longer read from (port_test.py).
+- A bulk command that exceeds a transaction's limits is not atomic (parts_test.py).
+- The order of pairs and next can change from one call of a script to the next.
 - An unknown outcome closes the connection (faults_test.py).
 - KEYS, DBSIZE and FLUSHDB are not atomic.
 
@@ -43,7 +45,7 @@ def succeeds(reply: object) -> bool:
 DIFFERENCES = [
     # Connections
     *(Difference("Only the commands of the manual exist.", [command], succeeds, ERR) for command in (
-        "LPUSH k v", "SADD k v", "ZADD k 1 v", "XADD k * f v", "BLPOP k 0.01", "PUBLISH c v", "SUBSCRIBE c", "APPEND k v", "HLEN k",
+        "LPUSH k v", "SADD k v", "ZADD k 1 v", "XADD k * f v", "BLPOP k 0.01", "PUBLISH c v", "SUBSCRIBE c", "APPEND k v", "HSTRLEN k f",
         "FLUSHALL", "CONFIG GET save", "CLIENT TRACKING ON", "SCRIPT FLUSH")),
     Difference("CLIENT SETINFO exists, as in Redis 7.2.", ["CLIENT SETINFO LIB-NAME mine"], ERR, OK),
     Difference("The databases are 0 to 15 and 100 to 115.", ["SELECT 16"], OK, ERR),
@@ -52,7 +54,10 @@ DIFFERENCES = [
                lambda text: b"evicted_keys" in text and b"keyspace_hits" not in text),
 
     # Keys
-    Difference("A key has no NUL.", ["SET a\0b v"], OK, ERR),
+    *(Difference("There are conditions on values, as in Redis 8.4 and Valkey 9.", ["SET k v", command], ERR, succeeds)
+      for command in ("SET k w IFEQ v", "SET k w IFNE x", "DELIFEQ k v", "DELEX k IFEQ v")),
+    Difference("HSCAN returns all fields at once.", [["HSET", "k", *range(2000)], "HSCAN k 0"],
+               lambda page: len(page[1]) < 2000, lambda page: len(page[1]) == 2000),
     Difference("Keys that begin with __kahuna: are reserved.", ["SET __kahuna:k v"], OK, ERR),
     Difference("An expiry is at most 100 years away.", ["SET k v EX 4000000000"], OK, ERR),
     Difference("Fields are in the order of their names.", ["HSET k b 1 a 2", "HGETALL k"], b"b 1 a 2".split(), b"a 2 b 1".split()),
@@ -65,7 +70,7 @@ DIFFERENCES = [
                  succeeds, EXECABORT)
       for command in ("SCAN 0", "KEYS *", "DBSIZE", "FLUSHDB", "SCRIPT LOAD return", "HELLO 2", "AUTH word", "CLIENT SETNAME mine",
                       "INFO")),
-    Difference("A failed WATCH aborts the next transaction.", ["WATCH a\0b", "MULTI", "EXEC"], [], EXECABORT),
+    Difference("A failed WATCH aborts the next transaction.", ["WATCH __kahuna:k", "MULTI", "EXEC"], [], EXECABORT),
 
     # Scripts
     Difference("A script that fails changes nothing.", [lua("redis.call('set', KEYS[1], 'v') error('failed')", "k"), "GET k"], b"v", None),
@@ -74,19 +79,18 @@ DIFFERENCES = [
       for words in ("'scan', 0", "'keys', '*'", "'dbsize'", "'flushdb'", "'select', 1", "'info'")),
     *(Difference("A script has only the functions of the manual.", [lua(f"return {call}")], succeeds, ERR) for call in (
         "pcall(type, 1)", "cjson.encode(1)", "string.find('a', 'a')", "string.format('%d', 1)", "table.concat({})", "math.random(5)",
-        "loadstring('return 1')()", "setmetatable({}, {})", "redis.sha1hex('')", "redis.setresp(3)", "assert(1)", "next({})")),
+        "loadstring('return 1')()", "setmetatable({}, {})", "redis.sha1hex('')", "redis.setresp(3)", "assert(1)")),
     Difference("A script has no line with flags.", [lua("#!lua\nreturn 1")], 1, ERR),
     Difference("A table is an array, a status or an error.", [lua("return {{double=1.5}, {map={a=1}}}")], [b"1.5", [b"a", 1]], [[], []]),
     Difference("The language is Lua 5.4.", [lua("return 7 // 2")], ERR, 3),
     *(Difference("Lua 5.4 refuses some things that 5.1 takes.", [lua(f"return {value}")], succeeds, ERR) for value in (
-        "1 % 0", "string.sub('abc', 1.5)", "tonumber(10, 16)", "table.insert({}, 5, 1)", "math.mod(7, 3)", "math.atan2(1, 1)", r"'\q'")),
+        "1 % 0", "string.sub('abc', 1.5)", "table.insert({}, 5, 1)", "math.mod(7, 3)", "math.atan2(1, 1)", r"'\q'")),
     Difference("Infinity has no text that tonumber reads.", [lua("return type(tonumber('inf'))")], b"number", b"nil"),
     Difference("A script may change its environment, which ends with it.", [lua("redis.mine = 1 return redis.mine")], ERR, 1),
     Difference("EVAL makes a script known as soon as it is queued.",
                ["MULTI", lua("return 'queued'"), "DISCARD", ["SCRIPT", "EXISTS", hashlib.sha1(b"return 'queued'").hexdigest()]], [0], [1]),
     Difference("Errors may differ after their first word.", [lua("return redis.pcall('get').err")],
                lambda text: text.startswith(b"ERR Wrong"), b"ERR wrong number of arguments for 'get' command"),
-    Difference("The operator .. formats numbers as Lua 5.4 does.", [lua("return 10/2 .. ''")], b"5", b"5.0"),
     Difference("Arithmetic on integers is exact up to 64 bits.", [lua("return 9007199254740993 % 2")], 0, 1),
     Difference("Integers wrap around.", [lua("return 9223372036854775807 + 1 > 0")], 1, None),
 ]

@@ -396,7 +396,7 @@ class SeveralNodes(WithCluster):
         ("local t = {}", "t[i] = {}"),
         ("local t = {}", "table.insert(t, 1, i)"),
         (r"local s = '\0' for i = 1,16 do s = s..s end local other = s..'x'", "local is_less = s < other"),
-        ("", "redis.call('hset', KEYS[1], i, i)"),
+        ("", "redis.call('hset', KEYS[1], i % 5000, i) redis.call('hkeys', KEYS[1])"),
         ("local a " + "a = a" + " or a" * 3000, "redis.pcall('incrby', KEYS[1], 'x')"))]
 
     def test_a_loaded_script_is_known_at_every_node(self) -> None:

@@ -47,8 +47,10 @@ def essence(reply, name: str = ""):
         return {field: type(value) if field in (b"server", b"version", b"id", b"modules") else value for field, value in pairs_of(reply)}
     if name == "TIME":
         return [part.isdigit() for part in reply]
-    if name in ("KEYS", "HGETALL"):
-        return sorted(reply if name == "KEYS" else pairs_of(reply))
+    if name in ("KEYS", "HKEYS", "HVALS", "HGETALL"):
+        return sorted(pairs_of(reply) if name == "HGETALL" else reply)
+    if name == "HSCAN":
+        return [reply[0], sorted(pairs_of(reply[1]))]
     return [essence(item) for item in reply]
 
 
@@ -103,7 +105,8 @@ class Comparison:
         self.play(Round(0, [asked for database in databases for asked in (command("SELECT", database), command("FLUSHDB"))]))
         used = [databases[(seed // LANES + seed + offset) % 4] for offset in (0, 0, 1)]
         is_for_valkey = any(b"valkey" in side[0].ask("HELLO") for side in (self._real, self._ours))
-        count, rounds = 0, Generator(seed, used, int(time.time()), is_for_valkey).rounds()
+        newer = [name for name in ("DELIFEQ", "DELEX") if "unknown command" not in self._real[0].ask(name).text]
+        count, rounds = 0, Generator(seed, used, int(time.time()), is_for_valkey, newer).rounds()
         while count < COMMANDS_OF_A_SEED:
             count += sum(len(self.play(one)) for one in next(rounds))
         for database in databases:

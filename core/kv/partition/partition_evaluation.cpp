@@ -27,6 +27,26 @@ static_assert(request_lead_ms_max + request_age_ms_max < request_window::retenti
 // Enough for the answer to a few deletions, which make room.
 constexpr std::size_t receipt_bytes_on_full_disks_max = 1024;
 
+// Whether the operation adds no data except by making keys expire sooner. That writes their values anew, but frees them later.
+bool only_shortens_lives(const operation& op, const version_reader& store, std::uint64_t now_ms) {
+  const auto is_sooner = [&](const std::string& key, std::uint64_t expires_at_ms) {
+    const auto newest = store.latest(key);
+    if (!newest || !*newest || expires_at_ms == 0) return false;
+    return (*newest)->expires_at_ms == 0 || expires_at_ms < (*newest)->expires_at_ms;
+  };
+  if (const auto* extend = std::get_if<extend_request>(&op))
+    return extend->lifetime_ms() > 0 && is_sooner(extend->key, now_ms + static_cast<std::uint64_t>(extend->lifetime_ms()));
+  const auto* asked = std::get_if<participant_request>(&op);
+  if (asked == nullptr) return false;
+  const auto is_harmless = [&](const intended_write& write) {
+    return !adds_data(std::vector{write}) || (write.keeps_created && is_sooner(write.key, write.version.expires_at_ms));
+  };
+  if (const auto* prepare = std::get_if<participant_prepare>(&asked->body))
+    return std::ranges::all_of(prepare->writes, is_harmless);
+  const auto* commit = std::get_if<participant_commit>(&asked->body);
+  return commit != nullptr && std::ranges::all_of(commit->writes, is_harmless);
+}
+
 bool is_for_manager(const operation& op) {
   if (std::holds_alternative<transaction_request>(op)) return true;
   const auto* asked = std::get_if<participant_request>(&op);
@@ -112,11 +132,11 @@ std::optional<error> partition_core::why_window_is_full(const request_window& wi
 
 std::optional<error> partition_core::why_not_written(const partition_request& request) const {
   if (auto refusal = modes_.why_not_written(request)) return refusal;
-  const bool is_large = adds_data(request.op) || request.receipt.size() > receipt_bytes_on_full_disks_max;
-  if (room_.takes_data || request.is_internal || !is_large || KAHUNA_PLANTED("partition.full_disks_take_data"))
-    return std::nullopt;
-  return error{errc::read_only, "the disks of most nodes that hold partition " + std::to_string(id_.value) +
-                                    " are full, so that it takes no more data; delete keys, or give the nodes more room"};
+  if (room_.takes_data || request.is_internal) return std::nullopt;
+  const bool is_large = (adds_data(request.op) && !only_shortens_lives(request.op, store_, unix_ms(clock_.last()))) ||
+                        request.receipt.size() > receipt_bytes_on_full_disks_max;
+  if (!is_large || KAHUNA_PLANTED("partition.full_disks_take_data")) return std::nullopt;
+  return disks_full(id_);
 }
 
 void partition_core::evaluate(partition_request request, instant now, std::optional<txn::transaction_id> holder) {

@@ -189,6 +189,7 @@ bool transaction_manager_core::keep_key(transaction& t, partition_id partition, 
     abort(t, "key " + read.key + " was changed by another");
     return false;
   }
+  if (found.newest && t.whole && !t.whole->needs_value(name)) found.newest->value = {};
   if (is_new && !keep_read(t, sizeof(working_key) + read.key.size() + (found.newest ? found.newest->value.size() : 0)))
     return false;
   auto& entry = is_new ? t.keys[name] : known->second;

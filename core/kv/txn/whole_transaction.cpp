@@ -41,7 +41,7 @@ std::optional<error> write_slot(working_set& keys, const key_name& name, const r
   };
   if (slot.is_set) {
     const set_request set{
-        .key = name.second, .value = slot.value, .space = name.first, .restored = restored_version{0, slot.expires_at_ms}};
+        .key = name.second, .value = slot.stored(), .space = name.first, .restored = restored_version{0, slot.expires_at_ms}};
     slot.has_new_lifetime ? write(set) : write(set_keeping_lifetime{set});
   } else if (slot.is_live) {
     const auto left_ms = slot.expires_at_ms != 0 ? static_cast<std::int64_t>(slot.expires_at_ms - unix_ms(read_at)) : 0;
@@ -105,6 +105,8 @@ whole_transaction::whole_transaction(const transaction_step& step, whole_limits 
 }
 
 whole_transaction::~whole_transaction() = default;
+
+bool whole_transaction::needs_value(const key_name& key) { return redis_ == nullptr || redis_->needs_value(key); }
 
 std::size_t whole_transaction::kept_bytes() const {
   if (redis_ != nullptr) return redis_->kept_bytes();

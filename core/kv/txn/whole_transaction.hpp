@@ -42,6 +42,8 @@ class whole_transaction {
 
   // The keys that the working set must have, each with the lock that it needs.
   const std::map<key_name, lock_demand>& wanted() const { return wanted_; }
+  // False: the working set may have this key without its value.
+  bool needs_value(const key_name& key);
   // The buckets whose present keys it may read. The lock is exclusive if it may also write one of those keys.
   const std::map<key_name, lock_demand>& wanted_buckets() const { return wanted_buckets_; }
   // Whether it has a write among its statements. Its answer is kept then, whether or not that write is reached or done.

@@ -62,6 +62,12 @@ class Libraries(unittest.TestCase):
         self.assertTrue(store.clear())
         self.assertFalse(store.has("a"))
 
+    def test_cachelib_clears_a_large_cache(self):
+        client = redis.from_url(URL)
+        client.mset({f"large:{number}": 1 for number in range(25_000)})
+        self.assertTrue(cachelib.RedisCache(client, key_prefix="large:").clear())
+        self.assertEqual(client.keys("large:*"), [])
+
     def test_limits(self):
         storage, limit = limits.storage.storage_from_string(URL), limits.parse("2/hour")
         self.assertTrue(storage.check())

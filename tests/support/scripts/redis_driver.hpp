@@ -26,6 +26,7 @@ struct redis_driver {
     for (const auto& [name, lock] : whole.wanted()) {
       auto& entry = keys.keys[name];
       if (const auto found = store.find(name.second); found != store.end()) entry.base = found->second;
+      if (entry.base && !whole.needs_value(name)) entry.base->value = {};
       entry.was_live = entry.base && entry.base->is_live(unix_ms(now));
     }
     for (slices = 0, peak_bytes = 0; !whole.has_ended(); ++slices) {

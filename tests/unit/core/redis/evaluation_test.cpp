@@ -2,6 +2,7 @@
 #define CAF_SUITE redis
 #include "caf/test/unit_test.hpp"
 
+#include <cstring>
 #include <string>
 
 #include "core/kv/txn/kept_answer.hpp"
@@ -28,6 +29,86 @@ CAF_TEST(the stored forms of strings and hashes stay) {
     node.store["redis0:h"].value = std::string("\xffKAHUNA\x01") + rest;
     CAF_CHECK(node.ask({"HGETALL", "h"}).starts_with("-WRONGTYPE"));
   }
+}
+
+CAF_TEST(only a name with NUL is stored under another name) {
+  using namespace std::string_literals;
+  for (const auto* name : {"a%00", "\xffKAHUNA\x01", "\x01\\0"}) CAF_CHECK_EQUAL(redis::stored_key(3, name), "redis3:"s + name);
+  const auto escaped = "%\xffKAHUNA1beee1011ecc13dd%00b%25%00"s;
+  CAF_CHECK_EQUAL(redis::stored_key(3, "%\0b%\0"s), "redis3:" + escaped);
+  for (const auto& name : {"%\0b%\0"s, escaped, "\0"s + escaped, "a%00"s}) {
+    const auto key = redis::stored_key(3, name);
+    CAF_CHECK(redis::name_of_key(key.substr(7)) == name);
+    for (std::size_t size = 0; size < name.size(); ++size)
+      CAF_CHECK(key.starts_with(redis::stored_key(3, name.substr(0, size))));
+  }
+}
+
+CAF_TEST(conditions on values hold as in Redis 8 and Valkey 9) {
+  const std::pair<redis_driver::words, const char*> cases[] = {
+      {{"SET", "k", "a", "IFEQ", ""}, "$-1"},
+      {{"SET", "k", "a", "IFNE", ""}, "+OK"},
+      {{"SET", "k", "b", "IFEQ", "x"}, "$-1"},
+      {{"SET", "k", "b", "IFNE", "a", "GET"}, "$1\r\na"},
+      {{"SET", "k", "b", "IFEQ", "a"}, "+OK"},
+      {{"SET", "k", "c", "NX", "IFEQ", "b"}, "-ERR syntax"},
+      {{"DELIFEQ", "k", "a"}, ":0"},
+      {{"DELEX", "k", "IFEQ", "a"}, ":0"},
+      {{"DELEX", "k", "IFNE", "b"}, ":0"},
+      {{"DELIFEQ", "k", "b"}, ":1"},
+      {{"DELEX", "k", "IFNE", "b"}, ":0"},
+      {{"SET", "k", "c"}, "+OK"},
+      {{"DELEX", "k", "IFEQ", "c"}, ":1"},
+      {{"HSET", "k", "f", "v"}, ":1"},
+      {{"SET", "k", "v", "IFNE", "v"}, "-WRONGTYPE"},
+      {{"DELIFEQ", "k", "v"}, "-WRONGTYPE"},
+      {{"DELEX", "k", "IFEQ", "v"}, "-ERR"},
+      {{"DELEX", "k"}, ":1"},
+  };
+  redis_driver node;
+  for (const auto& [command, reply] : cases) CAF_CHECK_EQUAL(node.ask(command).substr(0, std::strlen(reply)), reply);
+}
+
+CAF_TEST(commands that an older leader does not know need level 8) {
+  const auto level_of = [](const redis_driver::words& words) {
+    return redis::level_of(*redis::find_command(words[0]), {0, words});
+  };
+  const std::string binary("a\0b", 3);
+  CAF_CHECK_EQUAL(level_of({"SET", "k", binary, "GET"}), 7);
+  CAF_CHECK_EQUAL(level_of({"SET", "k", "v", "IFEQ", "old"}), 8);
+  CAF_CHECK_EQUAL(level_of({"HLEN", "k"}), 8);
+  CAF_CHECK_EQUAL(level_of({"EVAL", "return 1", "2", "k", binary}), 8);
+}
+
+CAF_TEST(a hash is parsed once in a step) {
+  const auto slices_for = [](int fields) {
+    std::vector<redis_driver::words> commands;
+    for (int field = 0; field < fields; ++field) commands.push_back({"HSET", "h", std::to_string(field), std::string(50, 'x')});
+    redis_driver node;
+    node.run(redis_driver::step_of(commands));
+    const auto slices = node.slices;
+    CAF_CHECK_EQUAL(node.ask({"HLEN", "h"}), ':' + std::to_string(fields) + "\r\n");
+    return slices;
+  };
+  CAF_CHECK_LESS(slices_for(5000), 10 * slices_for(500));
+}
+
+CAF_TEST(a failed script takes back only its own changes of a parsed hash) {
+  redis_driver node;
+  node.ask({"HSET", "h", "a", "1", "b", "2"});
+  const std::string script =
+      "redis.call('HSET', 'h', 'a', 7, 'd', 7) redis.call('HKEYS', 'h') redis.call('HDEL', 'h', 'b', 'c') "
+      "redis.call('RENAME', 'h', 'g') redis.call('HSET', 'h', 'e', 7) error('failed')";
+  node.run(redis_driver::step_of({{"HSET", "h", "c", "3"}, {"EVAL", script, "2", "h", "g"}, {"HINCRBY", "h", "b", "3"}}));
+  CAF_CHECK_EQUAL(node.store["redis0:h"].value.str(), std::string("\xffKAHUNA\x01") + "1:a1:11:b1:51:c1:3");
+  CAF_CHECK(!node.store.contains("redis0:g"));
+}
+
+CAF_TEST(concatenation formats numbers as Redis does in the syntax that only newer Lua has) {
+  redis_driver node;
+  CAF_CHECK_EQUAL(
+      node.ask({"EVAL", "local s <const> = 7.0 // 2 .. '\\z  \\'' .. ~0 / 1 ::done:: return s .. (1 << 4) / 2 -- ..", "0"}),
+      "$5\r\n3'-18\r\n");
 }
 
 CAF_TEST(a new expiry takes no revision and an increment keeps the expiry) {
@@ -102,6 +183,7 @@ CAF_TEST(a script beyond a bound changes nothing) {
       {"local t = {} t[1] = t return t", "levels"},
       {"local t = {} for i = 1, 60 do t = {t, t} end return t", "elements"},
       {"local t = {} while true do table.insert(t, 1, 0) end", "steps"},
+      {"local t = {} for i = 1, 999 do t[i] = i end while true do table.maxn(t) end", "steps"},
       {"return unpack({}, 1, 1e9)", "unpack"},
       {"pcall(error)", "pcall"},
       {"return ('x'):rep(9)", "rep"},

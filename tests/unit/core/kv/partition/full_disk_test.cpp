@@ -29,10 +29,10 @@ struct fixture : partition_fixture {
     request.key = key;
     return request;
   }
-  static operation extending(const std::string& key) {
+  static operation extending(const std::string& key, std::int64_t expires_ms) {
     extend_request request;
     request.key = key;
-    request.expires_ms = 60'000;
+    request.expires_ms = expires_ms;
     return request;
   }
 
@@ -84,7 +84,11 @@ CAF_TEST(requests that add data are refused and all others are served) {
   CAF_CHECK_EQUAL(done(set("b", "1"), 500), "set r0");
   step(routing::partition_room{false, disk_room::full});
   CAF_CHECK_EQUAL(done(set("c", "1")), "read_only");
-  CAF_CHECK_EQUAL(done(extending("a")), "read_only");
+  // Only an earlier expiry frees space.
+  CAF_CHECK_EQUAL(done(extending("a", 60'000)), "extended r0");
+  CAF_CHECK_EQUAL(done(extending("a", 90'000)), "read_only");
+  CAF_CHECK_EQUAL(done(extending("a", 0)), "read_only");
+  CAF_CHECK_EQUAL(done(extending("a", 30'000)), "extended r0");
   CAF_CHECK_EQUAL(done(get("a")), "1 r0");
   CAF_CHECK_EQUAL(done(ephemeral(set("c", "1"))), "set r0");
   CAF_CHECK_EQUAL(done(removing("a")), "deleted r0");
