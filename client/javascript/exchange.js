@@ -4,7 +4,7 @@
 /** @import { Outgoing, Reply, Transport } from './transport.js' */
 
 import { Unavailable, refusedOnTheWay } from './errors.js';
-import { after, ignore, onAbort, settled } from './timing.js';
+import { after, clearTimeout, ignore, onAbort, settled } from './timing.js';
 
 // A node closes a connection that is not read for 10 s.
 const unreadMax = 15_000;

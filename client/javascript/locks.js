@@ -14,7 +14,7 @@ import { LockChecks, Standing } from './lock_checks.js';
 import { lastingNumbers } from './numbers.js';
 import { asyncDispose } from './platform.js';
 import { leaseOf } from './sessions.js';
-import { Pauses, after, elapsed, ignore, instant, keepAlive, now, onAbort, settled, sleep, until } from './timing.js';
+import { Pauses, after, clearTimeout, elapsed, ignore, instant, keepAlive, now, onAbort, settled, sleep, until } from './timing.js';
 
 const waitMax = 50_000;
 // A claim that is not answered in this time waits for its lock.

@@ -11,7 +11,7 @@ import { InvalidArgument, Unauthenticated, Unavailable } from './errors.js';
 import { Feed, shortHeartbeat } from './feed.js';
 import { Listener } from './listener.js';
 import { asyncDispose } from './platform.js';
-import { after, elapsed, instant, keepAlive, onAbort, sleep } from './timing.js';
+import { after, clearTimeout, elapsed, instant, keepAlive, onAbort, sleep } from './timing.js';
 
 // A healthy cluster confirms the copy at each heartbeat, with news that may be a heartbeat old.
 const currentAgeMax = 3 * shortHeartbeat;

@@ -4,7 +4,7 @@
 
 import { Unavailable } from './errors.js';
 import { isInBrowser } from './platform.js';
-import { after, ignore, now, onAbort } from './timing.js';
+import { after, clearTimeout, ignore, now, onAbort } from './timing.js';
 
 // A browser opens six connections to a host, and its own queue would count against the timeouts.
 const widths = {

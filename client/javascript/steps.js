@@ -8,7 +8,7 @@
 import { json, nodeTimeout } from './core.js';
 import { Aborted, InvalidArgument, mayBeApplied, withApplied } from './errors.js';
 import { lastingNumbers } from './numbers.js';
-import { after, ignore, now, onAbort, settled, sleep, until } from './timing.js';
+import { after, clearTimeout, ignore, now, onAbort, settled, sleep, until } from './timing.js';
 
 // A body that makes no call for this long waits for something else, perhaps for a transaction that is still queued.
 const idleAfter = 250;

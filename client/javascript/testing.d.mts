@@ -22,6 +22,8 @@ export interface TemporaryNode {
   readonly endpoint: string;
   /** The address of the HTTP API. */
   readonly url: string;
+  /** The URL of the Redis port, if the options include `['--redis', '127.0.0.1:0']`. */
+  readonly redis: string | undefined;
   /** Returns a new client, which `stop` closes. */
   connect(options?: ConnectOptions): Client;
   /** Returns what the node has logged so far. */
@@ -34,6 +36,6 @@ export interface TemporaryNode {
 /** A temporary node could not be started. */
 export class NodeFailed extends Error {}
 
-/** Starts a node, and resolves once it is ready. With a test, the node is stopped after that test. */
+/** Starts a node, and resolves once it is ready. With a test, the node is stopped after that test and its `after` hooks. */
 export function temporaryNode(test: TestContext, options?: NodeOptions): Promise<TemporaryNode>;
 export function temporaryNode(options?: NodeOptions): Promise<TemporaryNode>;

@@ -31,6 +31,8 @@ export class NodeFailed extends Error {
 class TemporaryNode {
   endpoint = '';
   url = '';
+  /** @type {string | undefined} */
+  redis;
   /** @type {ChildProcessByStdio<null, Readable, Readable>} */
   #child;
   /** Resolves with what has become of the process. @type {Promise<string>} */
@@ -74,7 +76,7 @@ class TemporaryNode {
       this.#child.stdout.setEncoding('utf8').on('data', piece => (text += piece).includes('\n') && resolve(text.split('\n')[0]));
       this.#ended.then(what => reject(new Error(what)));
     });
-    ({ endpoint: this.endpoint, url: this.url } = objectIn(line));
+    ({ endpoint: this.endpoint, url: this.url, redis: this.redis } = objectIn(line));
     if (!this.endpoint || !this.url) throw new Error(`printed ${JSON.stringify(line)} instead of its addresses`);
   }
 
@@ -108,6 +110,24 @@ class TemporaryNode {
 }
 
 /**
+ * Runs `last` after all other hooks of a test. They run in the order of their registration, so it is registered again after each.
+ * @param {Api.TestContext} test @param {() => unknown} last
+ */
+function afterAllHooks(test, last) {
+  const register = test.after.bind(test);
+  let newest = 0;
+  const follow = () => {
+    const own = ++newest;
+    register(() => (own === newest ? last() : undefined));
+  };
+  test.after = (...hook) => {
+    register(...hook);
+    follow();
+  };
+  follow();
+}
+
+/**
  * @param {Api.TestContext | Api.NodeOptions} [first] @param {any[]} rest
  * @returns {Promise<Api.TemporaryNode>}
  */
@@ -119,6 +139,6 @@ export async function temporaryNode(first, ...rest) {
   refuseUnknown(others);
   if (!Array.isArray(options)) throw new InvalidArgument("options is not an array of words; write ['--partitions', '1']");
   const node = await TemporaryNode.start(program, options, timeout);
-  test?.after(() => node.stop());
+  if (test) afterAllHooks(test, () => node.stop());
   return node;
 }

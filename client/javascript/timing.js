@@ -3,6 +3,10 @@
 /** @typedef {ReturnType<typeof setTimeout>} Timer */
 /** @typedef {{ at: number, wall: number }} Instant A time by the monotonic clock and by the wall clock. */
 
+// An application's tests may mock the global timers, but the client's timeouts and renewals concern a real node.
+const { setTimeout, setInterval, clearInterval } = globalThis;
+export const { clearTimeout } = globalThis;
+
 // A timer with a longer delay would fire at once.
 const delayMax = 2 ** 31 - 1;
 const pauseFirst = 10;

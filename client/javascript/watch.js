@@ -9,7 +9,7 @@ import { checkExact, refuseUnknown } from './arguments.js';
 import { InvalidArgument } from './errors.js';
 import { Feed, shortHeartbeat } from './feed.js';
 import { asyncDispose } from './platform.js';
-import { after, ignore, keepAlive, onAbort } from './timing.js';
+import { after, clearTimeout, ignore, keepAlive, onAbort } from './timing.js';
 
 export const changesMax = 1000;
 export const bytesMax = 4 << 20;

@@ -8,7 +8,7 @@ import json
 import math
 import re
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import Enum
 from numbers import Real
 from typing import Union
@@ -18,6 +18,7 @@ from ._http import encode_text
 from ._requests import Answer, Request
 
 Value = Union[bytes, str]
+Expiry = Union[float, timedelta]
 Moment = Union[str, int, float, datetime]
 
 TIME_LEFT_MAX = 1e9
@@ -65,10 +66,15 @@ def milliseconds(seconds: float) -> int:
     return round(min(max(0.0, check_seconds(seconds)), 1e15) * 1000)
 
 
-def time_left(expires: float | None, otherwise: str = "leave it out for a key that never expires") -> int | None:
+def seconds_of(expires: Expiry) -> float:
+    return expires.total_seconds() if isinstance(expires, timedelta) else expires
+
+
+def time_left(expires: Expiry | None, otherwise: str = "leave it out for a key that never expires") -> int | None:
     """The milliseconds until something expires."""
     if expires is None:
         return None
+    expires = seconds_of(expires)
     _check_number(expires)
     if not expires > 0:
         raise ValueError(f"expires is the time left in seconds, above 0; {otherwise}")
@@ -77,8 +83,8 @@ def time_left(expires: float | None, otherwise: str = "leave it out for a key th
     return milliseconds(expires) or 1
 
 
-def time_left_or_never(expires: float) -> int | None:
-    return 0 if expires == 0 else time_left(expires, "0 for a key that never expires")
+def time_left_or_never(expires: Expiry) -> int | None:
+    return 0 if seconds_of(expires) == 0 else time_left(expires, "0 for a key that never expires")
 
 
 def moment(given: Moment | None) -> str | int | None:
@@ -173,7 +179,7 @@ class Condition:
             put_bytes(given, "cmp", to_bytes(self.if_value))
         return given
 
-    def fields_of_set(self, value: Value, expires: float | None) -> Answer:
+    def fields_of_set(self, value: Value, expires: Expiry | None) -> Answer:
         fields = self.fields()
         put_bytes(fields, "value", to_bytes(value))
         if expires is not None:

@@ -6,7 +6,7 @@ import inspect
 from types import TracebackType
 from typing import Any, Callable, Iterable, Iterator, TypeVar
 
-from ._arguments import NOT_GIVEN, Moment, NotGiven, Value
+from ._arguments import NOT_GIVEN, Expiry, Moment, NotGiven, Value
 from ._blocking_parts import BlockingElection, BlockingHeld, BlockingKept, BlockingSession, BlockingWatch, Transaction, iterate, unwrap
 from ._client import AsyncClient, Changes, Locks, Names, Sessions, Words
 from ._credentials import Path
@@ -64,7 +64,7 @@ class Client:
         key: str,
         value: Value,
         *,
-        expires: float | None = None,
+        expires: Expiry | None = None,
         session: BlockingSession | None = None,
         if_absent: bool = False,
         if_present: bool = False,
@@ -92,7 +92,7 @@ class Client:
         )
 
     def extend(
-        self, key: str, expires: float, *, if_revision: int | NotGiven = NOT_GIVEN, ephemeral: bool = False, timeout: float | None = None
+        self, key: str, expires: Expiry, *, if_revision: int | NotGiven = NOT_GIVEN, ephemeral: bool = False, timeout: float | None = None
     ) -> Written:
         """Makes the key expire after this many seconds; 0: never."""
         return run(self._work.extend(key, expires, if_revision=if_revision, ephemeral=ephemeral, timeout=timeout))
@@ -227,7 +227,7 @@ class Client:
         shared: bool = False,
         of: int | None = None,
         delay: float | None = None,
-        expires: float | None = None,
+        expires: Expiry | None = None,
         session: BlockingSession | None = None,
     ) -> BlockingHeld:
         """Takes a lock. Waits for it without limit, or up to `wait` seconds, then raises `Busy`.

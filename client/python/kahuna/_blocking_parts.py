@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import TracebackType
 from typing import Any, AsyncIterator, Iterator, TypeVar
 
-from ._arguments import NOT_GIVEN, NotGiven, Value
+from ._arguments import NOT_GIVEN, Expiry, NotGiven, Value
 from ._election import Election
 from ._locks import Held
 from ._own_session import Kept
@@ -128,7 +128,7 @@ class BlockingHeld(Lasting):
         """Waits until `is_sure` is false. Returns False if `timeout` seconds have passed first."""
         return run(self._work.wait_until_lost(timeout))
 
-    def extend(self, expires: float) -> None:
+    def extend(self, expires: Expiry) -> None:
         """Makes a lock taken with `expires` expire after this many seconds."""
         run(self._work.extend(expires))
 
@@ -192,7 +192,7 @@ class Transaction:
         key: str,
         value: Value,
         *,
-        expires: float | None = None,
+        expires: Expiry | None = None,
         if_absent: bool = False,
         if_present: bool = False,
         if_revision: int | NotGiven = NOT_GIVEN,
@@ -212,7 +212,7 @@ class Transaction:
             )
         )
 
-    def extend(self, key: str, expires: float, *, ephemeral: bool = False) -> Written:
+    def extend(self, key: str, expires: Expiry, *, ephemeral: bool = False) -> Written:
         return run(self._work.extend(key, expires, ephemeral=ephemeral))
 
     def delete(

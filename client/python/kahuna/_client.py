@@ -9,6 +9,7 @@ from . import errors
 from ._arguments import (
     NOT_GIVEN,
     Condition,
+    Expiry,
     Moment,
     NotGiven,
     Value,
@@ -114,7 +115,7 @@ class AsyncClient:
         key: str,
         value: Value,
         *,
-        expires: float | None = None,
+        expires: Expiry | None = None,
         session: Session | None = None,
         if_absent: bool = False,
         if_present: bool = False,
@@ -139,7 +140,7 @@ class AsyncClient:
         return Written.of(reply.answer, reply.status == "set")
 
     async def extend(
-        self, key: str, expires: float, *, if_revision: int | NotGiven = NOT_GIVEN, ephemeral: bool = False, timeout: float | None = None
+        self, key: str, expires: Expiry, *, if_revision: int | NotGiven = NOT_GIVEN, ephemeral: bool = False, timeout: float | None = None
     ) -> Written:
         """Makes the key expire after this many seconds; 0: never."""
         query: Parameters = {"ex": time_left_or_never(expires)}
@@ -273,7 +274,7 @@ class AsyncClient:
         shared: bool = False,
         of: int | None = None,
         delay: float | None = None,
-        expires: float | None = None,
+        expires: Expiry | None = None,
         session: Session | None = None,
     ) -> Pending[Held]:
         """Takes a lock. Waits for it without limit, or up to `wait` seconds, then raises `Busy`.

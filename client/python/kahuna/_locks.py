@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from . import errors
-from ._arguments import check_name, check_seconds, time_left
+from ._arguments import Expiry, check_name, check_seconds, seconds_of, time_left
 from ._core import TRANSIENT, Core
 from ._local import Lane
 from ._lock_checks import LockChecks, Standing
@@ -58,8 +58,9 @@ class Held(Ending):
             await self._core.transport.wait(min(sure_for, left, LOOK_PERIOD), self._over)
         return True
 
-    async def extend(self, expires: float) -> None:
+    async def extend(self, expires: Expiry) -> None:
         """Makes a lock taken with `expires` expire after this many seconds."""
+        expires = seconds_of(expires)
         left = time_left(expires, "release() ends the lock")
         if self._is_released or not self._local.is_here:
             raise errors.Lost(f"the lock {self.name} was released, or is held by the parent process")
@@ -217,13 +218,14 @@ class Claimant:
     """One call of lock(). It makes a new claim whenever the last one is over without the lock."""
 
     def __init__(
-        self, own: OwnSession, name: str, wait: float | None, query: Parameters, expires: float | None, session: Session | None
+        self, own: OwnSession, name: str, wait: float | None, query: Parameters, expires: Expiry | None, session: Session | None
     ) -> None:
         time_left(expires, "leave it out for a lock that ends with this program")
         if expires is not None and session is not None:
             raise errors.InvalidArgument("a lock ends after a time or with a session; give expires or session, not both")
         self._own, self._core, self._local, self._stop = own, own.core, own.local, own.local.closing
-        self._name, self._query, self._expires, self._given = check_name(name), query, expires, session
+        self._name, self._query, self._given = check_name(name), query, session
+        self._expires = None if expires is None else seconds_of(expires)
         self._began = now()
         self._deadline = FOREVER if wait is None else self._began + check_seconds(wait)
         self._home = own.local.home()

@@ -6,7 +6,7 @@ import contextlib
 from typing import Any, Awaitable, Callable, Coroutine, List, TypeVar
 
 from . import errors, op
-from ._arguments import NOT_GIVEN, NotGiven, Value, check_texts, milliseconds, operation, put_bytes
+from ._arguments import NOT_GIVEN, Expiry, NotGiven, Value, check_texts, milliseconds, operation, put_bytes
 from ._attempt import Attempt
 from ._core import TRANSIENT, Core
 from ._local import Home, Lane, depth
@@ -46,7 +46,7 @@ class AsyncTransaction:
         key: str,
         value: Value,
         *,
-        expires: float | None = None,
+        expires: Expiry | None = None,
         if_absent: bool = False,
         if_present: bool = False,
         if_revision: int | NotGiven = NOT_GIVEN,
@@ -66,7 +66,7 @@ class AsyncTransaction:
             )
         )
 
-    def extend(self, key: str, expires: float, *, ephemeral: bool = False) -> Coroutine[Any, Any, Written]:
+    def extend(self, key: str, expires: Expiry, *, ephemeral: bool = False) -> Coroutine[Any, Any, Written]:
         return self._call(lambda: op.extend(key, expires, ephemeral=ephemeral))
 
     def delete(

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Callable, Generic, Protocol, TypeVar, runtime_checkable
 
-from ._arguments import NOT_GIVEN, Condition, NotGiven, Value, operation, time_left_or_never
+from ._arguments import NOT_GIVEN, Condition, Expiry, NotGiven, Value, operation, time_left_or_never
 from ._requests import Answer
 from .answers import Entry, Written
 
@@ -49,7 +49,7 @@ def set(
     key: str,
     value: Value,
     *,
-    expires: float | None = None,
+    expires: Expiry | None = None,
     if_absent: bool = False,
     if_present: bool = False,
     if_revision: int | NotGiven = NOT_GIVEN,
@@ -60,7 +60,7 @@ def set(
     return _write(key, operation("set", key, ephemeral, fields), "set")
 
 
-def extend(key: str, expires: float, *, ephemeral: bool = False) -> Operation[Written]:
+def extend(key: str, expires: Expiry, *, ephemeral: bool = False) -> Operation[Written]:
     return _write(key, operation("extend", key, ephemeral, {"ex": time_left_or_never(expires)}), "extended")
 
 

@@ -55,7 +55,7 @@ class TemporaryNode:
             self._log.close()
             raise NodeFailed(f"{command[0]} cannot be run: {error}; give a {_PROGRAM} that was built for this machine") from error
         try:
-            self.endpoint, self.url = self._addresses(command[0], timeout)
+            self.endpoint, self.url, self.redis = self._addresses(command[0], timeout)
         except BaseException:
             self.stop()
             raise
@@ -99,11 +99,11 @@ class TemporaryNode:
                 self._process.kill()
             self._last_log = self.log()
 
-    def _addresses(self, program: str, timeout: float) -> tuple[str, str]:
+    def _addresses(self, program: str, timeout: float) -> tuple[str, str, str | None]:
         assert self._process.stdout
         line = _first_line(self._process.stdout, now() + timeout)
         if {"endpoint", "url"} <= (ready := parse(line or b"")).keys():
-            return ready["endpoint"], ready["url"]
+            return ready["endpoint"], ready["url"], ready.get("redis")
         if line == b"":
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self._process.wait(_STOPPING_MAX)

@@ -11,6 +11,7 @@ import socket
 import threading
 import time
 import unittest
+from datetime import timedelta
 from typing import Any, Callable
 
 import kahuna
@@ -72,6 +73,17 @@ class Operations(unittest.TestCase):
             call(self.db)
         with self.assertRaisesRegex(kind, words):
             asyncio.run(work())
+
+    def test_an_expiry_may_be_a_timedelta(self) -> None:
+        db, hour = self.db, timedelta(hours=1)
+        db.set("w/delta", "1", expires=hour)
+        self.assertAlmostEqual(db.get("w/delta").expires, time.time() + 3600, delta=PATIENCE)
+        db.extend("w/delta", timedelta(0))
+        self.assertIsNone(db.get("w/delta").expires)
+        self.assert_refused(ValueError, "above 0", lambda at: at.set("w/delta", "1", expires=-hour))
+        with db.lock("w/delta", expires=hour) as held:
+            held.extend(2 * hour)
+            self.assertTrue(held.is_sure)
 
     def test_times_left(self) -> None:
         db = self.db

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from unittest import mock
 
@@ -49,6 +50,7 @@ class Temporary(unittest.TestCase):
         with in_thread(lambda: TemporaryNode(options=["--partitions", "2"])).result(PATIENCE) as node:
             held = node.connect(timeout=PATIENCE).lock("a")
             in_child(node.stop)
+            self.assertIsNone(node.redis)
             shell = subprocess.run([f"{programs}/kahuna-cli", "-c", node.endpoint, "holders", "a"], capture_output=True, text=True)
             self.assertIn(str(held.token), shell.stdout)
             self.assertEqual(len(node.connect().status()["cluster"]["partitions"]), 2)
@@ -56,6 +58,14 @@ class Temporary(unittest.TestCase):
         node.stop()
         self.assertFalse(held.is_sure)
         eventually(lambda: not self.left_behind())
+
+    def test_it_takes_little_space_and_tells_its_redis_address(self):
+        with TemporaryNode(options=["--redis", "127.0.0.1:0"]) as node:
+            self.assertRegex(node.redis, r"^redis://127\.0\.0\.1:[1-9]\d*$")
+            node.connect(timeout=PATIENCE).set("a", "1")
+            # A permanent node makes its spare file after a second.
+            time.sleep(1.5)
+            self.assertLess(sum(file.stat().st_blocks * 512 for file in self.data.rglob("*")), 4 << 20)
 
     def test_it_is_found_on_the_path_and_ends_with_a_killed_program(self):
         del os.environ["KAHUNA_BIN"]

@@ -49,6 +49,21 @@ export async function eachTestHasAnEmptyNode(f) {
   assert.deepEqual(output.match(/sum \d|pass \d/g), ['sum 1', 'sum 1', 'pass 2']);
 }
 
+export async function aTestMayMockTimersAndCleanUp(f) {
+  const output = await withoutRemains(f, `
+    import test from 'node:test';
+    let node;
+    test('first', async t => {
+      node = await temporaryNode(t, { options: ['--redis', '127.0.0.1:0'] });
+      const own = node.connect({ timeout: 30_000 });
+      t.mock?.timers?.enable({ apis: ['setTimeout', 'setInterval'] });
+      t.after(async () => console.log('sum', await own.add('a')));
+      console.log('sum', await own.add('a'), node.redis);
+    });
+    test('second', () => node.connect({ timeout: 100 }).get('a').catch(error => console.log(error.name)));`, { KAHUNA_BIN: programs });
+  assert.deepEqual(output.match(/sum \d|redis:\/\/127|Unavailable|pass \d/g), ['sum 1', 'redis://127', 'sum 2', 'Unavailable', 'pass 2']);
+}
+
 export async function itEndsWithItsProgram(f) {
   const env = { KAHUNA_BIN: '', PATH: `${programs}:${process.env.PATH}` };
   for (const end of ['', 'process.kill(process.pid, "SIGKILL")'])
