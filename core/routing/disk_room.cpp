@@ -53,10 +53,16 @@ disk_marks marks_of(std::uint64_t total_bytes, std::uint64_t reserve_wanted) {
   marks.tight = std::max(std::min(total_bytes / 5, tight_max), 2 * marks.reserve);
   marks.out = std::min(marks.reserve / 4, out_max);
   marks.spare = std::min(marks.reserve / 2, spare_max);
+  marks.is_temporary = reserve_wanted == temporary_reserve;
+  if (marks.is_temporary) {
+    marks.tight = 2 * marks.reserve;
+    marks.spare = 0;
+  }
   return marks;
 }
 
 disk_budget budget_of(const disk_marks& marks) {
+  if (marks.is_temporary) return budget_of({.reserve = reserve_max});
   const auto share = [&](std::uint64_t usual) {
     const auto reserve = std::min(marks.reserve, gib);
     return static_cast<std::size_t>(std::max(usual / 1024 * (reserve / 1024) / 1024, std::uint64_t{64} << 10));

@@ -34,6 +34,7 @@ struct disk_marks {
   std::uint64_t resume = 0;   // a full disk accepts data again from here on
   std::uint64_t out = 0;      // below: out
   std::uint64_t spare = 0;    // size of a file to delete if a start finds no room
+  bool is_temporary = false;  // see temporary_reserve
 
   // A tight disk has enough room again from here on.
   std::uint64_t enough_again() const { return tight + tight / 8; }
@@ -48,6 +49,8 @@ struct disk_marks {
 };
 
 inline constexpr std::uint64_t reserve_min = std::uint64_t{512} << 20;
+// The reserve of a temporary node. Such a node claims no space ahead of its need, and has the usual buffers.
+inline constexpr std::uint64_t temporary_reserve = std::uint64_t{64} << 20;
 
 // `reserve_wanted` 0: 5 % of the disk, from reserve_min to 8 GiB. Never more than a quarter of the disk.
 disk_marks marks_of(std::uint64_t total_bytes, std::uint64_t reserve_wanted = 0);

@@ -507,6 +507,7 @@ rocksdb::DBOptions database_options(const rocksdb_settings& settings) {
   options.create_if_missing = settings.may_create;
   options.create_missing_column_families = settings.may_create;
   options.paranoid_checks = true;
+  options.allow_fallocate = settings.preallocates;
   // RocksDB's default (point in time) drops everything after a damaged record, which here would be forgotten votes.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   // What end_of_journal() reads; both are the defaults.

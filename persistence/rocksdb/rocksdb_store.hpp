@@ -48,6 +48,7 @@ struct rocksdb_settings {
   // Ends the process if the MANIFEST of the open store cannot be written. Before version 9.5, RocksDB would go on to delete
   // files that the store needs at its next start.
   fatal_handler fatal = nullptr;
+  bool preallocates = true;  // the space of files that will grow
 };
 
 // Opens the store, which nobody else may do at the time. It accepts a torn last batch of a journal, and a torn end of the MANIFEST

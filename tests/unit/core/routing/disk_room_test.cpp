@@ -35,6 +35,8 @@ CAF_TEST(the reserve grows with the disk within bounds) {
   CAF_CHECK_EQUAL(marks_of(20 * gib).spare, 256 * mib);
   CAF_CHECK_EQUAL(marks_of(100 * gib, 2 * gib).reserve, 2 * gib);
   CAF_CHECK_EQUAL(marks_of(4 * gib, 2 * gib).reserve, gib);
+  CAF_CHECK_EQUAL(marks_of(1000 * gib, temporary_reserve).tight, 128 * mib);
+  CAF_CHECK_EQUAL(marks_of(1000 * gib, temporary_reserve).spare, 0u);
 }
 
 CAF_TEST(marks are in order and leave room for use on disks of any size) {
