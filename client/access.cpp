@@ -11,9 +11,9 @@ namespace {
 
 // `change` returns the command for the secret's verifier.
 template <class Change>
-result<secret_report> with_secret(client& kahuna, Change change) {
+result<secret_report> with_secret(client& kahuna, Change change, const access::user* holder = nullptr) {
   const auto secret = security::make_secret();
-  auto report = kahuna.change_access(change(security::verifier_of_secret(secret.view())));
+  auto report = kahuna.change_access(change(security::verifier_of_second_secret(secret.view(), holder)));
   if (!report) return report.error();
   return secret_report{std::string(secret.view()), std::move(report->not_reached)};
 }
@@ -46,6 +46,21 @@ result<secret_report> add_user_with_secret(client& kahuna, const std::string& na
 
 result<secret_report> set_secret(client& kahuna, const std::string& name) {
   return with_secret(kahuna, [&](access::verifier login) { return access::set_login{name, std::move(login)}; });
+}
+
+result<secret_report> add_secret(client& kahuna, const std::string& name) {
+  const auto shown = show_access(kahuna);
+  if (!shown) return shown.error();
+  const auto change = [&](access::verifier login) { return access::add_secret{name, std::move(login)}; };
+  return with_secret(kahuna, change, access::find_user(shown->record, name));
+}
+
+result<access_report> revoke_old_secret(client& kahuna, const std::string& name) {
+  return kahuna.change_access(access::revoke_secret{name, true});
+}
+
+result<access_report> revoke_new_secret(client& kahuna, const std::string& name) {
+  return kahuna.change_access(access::revoke_secret{name, false});
 }
 
 result<access_report> drop_password(client& kahuna, const std::string& name) {

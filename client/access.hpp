@@ -48,6 +48,11 @@ struct secret_report {
 result<secret_report> add_user_with_secret(client& kahuna, const std::string& name);
 result<secret_report> set_secret(client& kahuna, const std::string& name);
 
+// Draws a new secret for a user that has one, which stays valid until one of the two is revoked.
+result<secret_report> add_secret(client& kahuna, const std::string& name);
+result<access_report> revoke_old_secret(client& kahuna, const std::string& name);
+result<access_report> revoke_new_secret(client& kahuna, const std::string& name);
+
 // Lets the user log in by certificate only.
 result<access_report> drop_password(client& kahuna, const std::string& name);
 

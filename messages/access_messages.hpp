@@ -87,6 +87,6 @@ struct access_news {
 };
 
 template <>
-inline constexpr std::array<growth, 3> growths_of<access::access_command>{{{3, 12}, {5, 14}, {6, 15}}};
+inline constexpr std::array<growth, 4> growths_of<access::access_command>{{{3, 12}, {5, 14}, {6, 15}, {8, 17}}};
 
 }  // namespace kahuna::messages

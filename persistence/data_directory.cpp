@@ -275,9 +275,9 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   // The kept entries must fit on level 1, however small the memory is. On deeper levels, they would stay long after they are dropped.
   const auto log_unit_bytes = staggered(routing::budget_of(*marks).write_buffer_bytes, expected.node);
   auto log = open_rocksdb({.path = path + "/log", .kept = journal::own, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes,
-                           .compaction_unit_bytes = log_unit_bytes, .nearby = raft_log_writes, .room = opened->room_, .calls = calls, .damaged = damaged, .fatal = fatal});
+                           .compaction_unit_bytes = log_unit_bytes, .nearby = raft_log_writes, .room = opened->room_, .calls = calls, .damaged = damaged, .fatal = fatal, .preallocates = !marks->is_temporary});
   if (!log) return failure_of(log.error(), path + "/log");
-  auto data = open_rocksdb({.path = path + "/data", .kept = journal::none, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes, .nearby = data_store_writes, .groups = data_store_groups, .room = opened->room_, .calls = calls, .damaged = damaged, .fatal = fatal});
+  auto data = open_rocksdb({.path = path + "/data", .kept = journal::none, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes, .nearby = data_store_writes, .groups = data_store_groups, .room = opened->room_, .calls = calls, .damaged = damaged, .fatal = fatal, .preallocates = !marks->is_temporary});
   if (!data) return failure_of(data.error(), path + "/data");
   auto mark = synced_mark::open(path + "/log.synced", is_new, calls);
   if (!mark) return failure_of(mark.error(), path + "/log.synced");
@@ -319,7 +319,7 @@ std::optional<open_failure> data_directory::remember(const routing::partition_ma
 }
 
 std::optional<open_failure> data_directory::remember(const access::access_record& newest) {
-  return write_record(path_, access_name, encode_record(access_name, newest));
+  return write_record(path_, access_name, encode_record(access_name, newest, access::level_needed_by(newest)));
 }
 
 bool data_directory::is_open_to_others() const {

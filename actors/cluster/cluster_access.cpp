@@ -51,6 +51,12 @@ bool has_limits(const access::access_command& command) {
   return std::ranges::any_of(restored->record.users, [](const access::user& one) { return !one.limits.is_none(); });
 }
 
+bool has_two_secrets(const access::access_command& command) {
+  const auto* restored = std::get_if<access::restore_access>(&command);
+  if (restored == nullptr) return std::holds_alternative<access::add_secret>(command);
+  return access::level_needed_by(restored->record) >= access::format_level_of_two_secrets;
+}
+
 // An older release ignores the record, and would allow everything to every client.
 std::optional<error> why_unchangeable(const cluster_state& state) {
   if (state.members->map().level >= level_of_access) return std::nullopt;
@@ -273,6 +279,9 @@ void cluster_access::on_command(access_asked& asked) {
     why = why_unchangeable(state);
   if (!why && has_limits(command.what) && state.members->map().level < access::format_level_of_rate_limits)
     why = error{errc::unavailable, "limits can't be set while a node runs an older release; upgrade all nodes, then retry"};
+  if (!why && has_two_secrets(command.what) && state.members->map().level < access::format_level_of_two_secrets)
+    why = error{errc::unavailable,
+                "a user can't have two secrets while a node runs an older release; upgrade all nodes, then retry"};
   // The standby might not get the change.
   if (const auto& move = state.members->map().move; !why && is_change && move.has_begun())
     why = error{errc::unavailable, move.text() + "; change users and rights there"};

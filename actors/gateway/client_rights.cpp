@@ -40,7 +40,7 @@ std::optional<error> why_out(const access::access_record& record, const peer_ide
     return out("user " + name + " is disabled; an administrator lets it in again with: user enable " + name);
   if (owner.means == login_means::certificate && owner.certificate_since_ms < known->certificates_since_ms)
     return out("this certificate of user " + name + " was revoked; make a new one with: kahuna-cli certs user " + name);
-  if (owner.means == login_means::password && owner.since_ms != known->login_since_ms)
+  if (owner.means == login_means::password && !known->has_login_of(owner.since_ms))
     return out("the password of user " + name + " was changed; log in with the new one");
   return std::nullopt;
 }

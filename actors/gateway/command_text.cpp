@@ -30,6 +30,8 @@ std::string all_of(const std::vector<access::grant>& grants) {
   return text;
 }
 
+const char* age_of(const access::revoke_secret& command) { return command.is_old ? " old" : " new"; }
+
 }  // namespace
 
 command_text words_of(const access::access_command& command) {
@@ -50,6 +52,8 @@ command_text words_of(const access::access_command& command) {
                         [](const save_access&) { return line("backup", "of users"); },
                         [](const restore_access&) { return line("restore", "of users"); },
                         [](const set_limits& c) { return line("user limit", c.name + ' ' + text_of(c.limits)); },
+                        [](const add_secret& c) { return line("user add-secret", c.name); },
+                        [](const revoke_secret& c) { return line("user revoke-secret", c.name + age_of(c)); },
                     },
                     command);
 }

@@ -164,9 +164,8 @@ void on_login(gateway_pointer self, gateway_connection& connection, const messag
   }
   connection.stream.flush();
   if (!login.exchange.is_done()) return;
-  const auto* user = access::find_user(*access.record, login.exchange.user());
-  connection.logged_in = peer_identity{
-      {security::owner_kind::user, login.exchange.user()}, login_means::password, user != nullptr ? user->login_since_ms : 0};
+  connection.logged_in =
+      peer_identity{{security::owner_kind::user, login.exchange.user()}, login_means::password, login.exchange.since_ms()};
 }
 
 // Adds nothing to a stolen node key: nodes' own requests are not judged at all.

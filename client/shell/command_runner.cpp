@@ -25,6 +25,7 @@
 #include "client/access.hpp"
 #include "client/internal/answers.hpp"
 #include "core/base/check.hpp"
+#include "messages/security/scram.hpp"
 #include "messages/wall_clock.hpp"
 
 namespace kahuna::cli {
@@ -263,19 +264,29 @@ void command_runner::start_statement(const kv::statement& statement, done_functi
 void command_runner::start_access(const access_order& order, done_function done) {
   // On an open cluster nobody is anybody.
   if (order.view == access_view::self && context_.self.empty()) return done(access_answer{order});
-  const auto ask = [&connection = connection_, order, self = context_.self, done = std::move(done)](bool was_there) {
-    connection.submit_access(order.what, [order, self, was_there, done](result<client::access_report> report) {
+  const auto ask = [&connection = connection_, order, self = context_.self, done](access::access_command what, bool was_there,
+                                                                                 const std::string& secret = {}) {
+    connection.submit_access(std::move(what), [order, self, was_there, secret, done](result<client::access_report> report) {
       if (!report) return done(report.error());
       auto answer = answer_to(order, std::move(report->record), std::move(report->not_reached), self);
       if (answer) answer->was_there = was_there;
+      if (answer) answer->secret = secret;
       done(answer ? outcome(std::move(*answer)) : outcome(answer.error()));
     });
   };
+  // A second secret needs the salt of the first.
+  if (std::holds_alternative<access::add_secret>(order.what))
+    return connection_.submit_access(access::show_access{}, [ask, done, name = order.name](const result<client::access_report>& shown) {
+      if (!shown) return done(shown.error());
+      const auto secret = security::make_secret();
+      auto login = security::verifier_of_second_secret(secret.view(), access::find_user(shown->record, name));
+      ask(access::add_secret{name, std::move(login)}, false, std::string(secret.view()));
+    });
   // The answer to an addition is the same for one that was there.
   const bool is_user = std::holds_alternative<access::add_user>(order.what);
-  if (!is_user && !std::holds_alternative<access::add_role>(order.what)) return ask(false);
-  connection_.submit_access(access::show_access{}, [ask, is_user, name = order.name](const result<client::access_report>& report) {
-    ask(report && (is_user ? access::find_user(report->record, name) != nullptr : access::find_role(report->record, name) != nullptr));
+  if (!is_user && !std::holds_alternative<access::add_role>(order.what)) return ask(order.what, false);
+  connection_.submit_access(access::show_access{}, [ask, is_user, what = order.what, name = order.name](const result<client::access_report>& report) {
+    ask(what, report && (is_user ? access::find_user(report->record, name) != nullptr : access::find_role(report->record, name) != nullptr));
   });
 }
 

@@ -168,7 +168,7 @@ void submit_command(client::client& connection, std::string_view text, const sin
   const auto run = [runner, tell, began](const request& wanted, const std::string& secret) {
     runner->start(wanted, [runner, tell, began, wanted, secret](outcome came) {
       auto given = to_answer(wanted, std::move(came), began);
-      if (auto* told = std::get_if<access_answer>(&given.what)) told->secret = secret;
+      if (auto* told = std::get_if<access_answer>(&given.what); told != nullptr && !secret.empty()) told->secret = secret;
       runner->take(wanted, given);
       tell(std::move(given));
     });

@@ -59,6 +59,22 @@ refusal check_login(const std::optional<verifier>& login) {
   return wrong_command("the password's verifier is incomplete: set the password with kahuna-cli or the client library");
 }
 
+bool can_coexist(const std::optional<verifier>& one, const verifier& other) {
+  return one && one->cost == 0 && other.cost == 0 && one->salt == other.salt;
+}
+
+void drop_old_secret(user& of) {
+  of.old_secret.reset();
+  of.old_secret_since_ms = 0;
+}
+
+// Returns the time under which sessions know this password or secret; nullopt: the user does not have it.
+std::optional<std::uint64_t> since_ms_of(const user* known, const std::optional<verifier>& login) {
+  if (known != nullptr && known->login == login) return known->login_since_ms;
+  if (known != nullptr && login && known->old_secret == login) return known->old_secret_since_ms;
+  return std::nullopt;
+}
+
 // Returns the grant as stored: an empty prefix becomes all keys.
 result<grant> checked(grant given) {
   if (given.what != right::read && given.what != right::write) {
@@ -156,8 +172,49 @@ struct change {
     if (!found) return found.error();
     auto& changed = **found;
     if (changed.login == what.login) return std::nullopt;
-    changed.login = what.login;
-    changed.login_since_ms = std::max(now_ms, changed.login_since_ms + 1);
+    begin_login(changed, what.login);
+    drop_old_secret(changed);
+    return std::nullopt;
+  }
+
+  void begin_login(user& of, const std::optional<verifier>& login) const {
+    of.login = login;
+    of.login_since_ms = std::max({now_ms, of.login_since_ms + 1, of.old_secret_since_ms + 1});
+  }
+
+  result<user*> user_with_secret(const std::string& name) {
+    if (name == administrator) return wrong_command("admin logs in by certificate only: name a user with a secret");
+    auto found = existing_user(name);
+    if (!found || ((*found)->login && (*found)->login->cost == 0)) return found;
+    return wrong_command(name + " has no secret: \"user secret " + name + "\" sets one, in place of any password");
+  }
+
+  refusal operator()(const add_secret& what) {
+    if (auto why = check_login(what.login)) return why;
+    const auto found = user_with_secret(what.name);
+    if (!found) return found.error();
+    auto& changed = **found;
+    if (since_ms_of(&changed, what.login)) return std::nullopt;
+    if (changed.old_secret)
+      return wrong_command(what.name + " has two secrets already: end the unused one by \"user revoke-secret " + what.name +
+                           " old\" or \"user revoke-secret " + what.name + " new\"");
+    if (!can_coexist(changed.login, what.login))
+      return wrong_command("the secret of " + what.name + " was replaced meanwhile: repeat the command");
+    changed.old_secret = changed.login;
+    changed.old_secret_since_ms = changed.login_since_ms;
+    begin_login(changed, what.login);
+    return std::nullopt;
+  }
+
+  refusal operator()(const revoke_secret& what) {
+    const auto found = user_with_secret(what.name);
+    if (!found) return found.error();
+    auto& changed = **found;
+    if (changed.old_secret && !what.is_old) {
+      changed.login = changed.old_secret;
+      changed.login_since_ms = changed.old_secret_since_ms;
+    }
+    drop_old_secret(changed);
     return std::nullopt;
   }
 
@@ -276,7 +333,9 @@ struct change {
     for (auto& restored : record.users) {
       const auto* known = find_user(current, restored.name);
       restored.lost_at_ms = known != nullptr ? known->lost_at_ms : now_ms;
-      restored.login_since_ms = known != nullptr && known->login == restored.login ? known->login_since_ms : now_ms;
+      restored.login_since_ms = since_ms_of(known, restored.login).value_or(now_ms);
+      // Sessions tell the two secrets apart by their times.
+      if (restored.old_secret) restored.old_secret_since_ms = since_ms_of(known, restored.old_secret).value_or(now_ms + 1);
       if (known != nullptr)
         restored.certificates_since_ms = std::max(restored.certificates_since_ms, known->certificates_since_ms);
     }
@@ -319,6 +378,8 @@ struct change {
           !user.roles.empty() || !user.grants.empty() || user.login || user.is_disabled || !user.limits.is_none();
       if (!is_access_name(user.name) || check_login(user.login) || (user.name == administrator && has_rights) ||
           !are_good(user.grants) || !std::is_sorted(user.roles.begin(), user.roles.end()))
+        return damaged(user.name);
+      if (user.old_secret && (check_login(user.old_secret) || !can_coexist(user.login, *user.old_secret)))
         return damaged(user.name);
       for (const auto& role : user.roles)
         if (find_role(saved, role) == nullptr) return damaged(user.name);
@@ -379,8 +440,10 @@ access_record visible_to(const access_record& record, std::string_view name, boo
     for (const auto& of_user : own->roles)
       if (const auto* role = find_role(record, of_user)) shown.roles.push_back(*role);
   }
+  // A second secret needs the salt of the first, which every challenge reveals too.
   for (auto& u : shown.users)
-    if (u.login) u.login = verifier{{}, u.login->cost, {}, {}};
+    for (auto* login : {&u.login, &u.old_secret})
+      if (*login) *login = verifier{(*login)->cost == 0 ? (*login)->salt : "", (*login)->cost, {}, {}};
   return shown;
 }
 

@@ -116,10 +116,26 @@ struct set_limits {
   KAHUNA_FIELDS(set_limits, name, limits)
 };
 
+// Gives a user a new secret, while the present one stays valid. Users may do this for themselves.
+struct add_secret {
+  std::string name;
+  verifier login{};  // with the salt of the present secret
+
+  KAHUNA_FIELDS(add_secret, name, login)
+};
+
+// Ends one of a user's two secrets, and its sessions. A single secret stays. Users may do this for themselves.
+struct revoke_secret {
+  std::string name;
+  bool is_old = true;
+
+  KAHUNA_FIELDS(revoke_secret, name, is_old)
+};
+
 // The order is on the wire: append only.
-using access_command =
-    std::variant<add_user, remove_user, set_login, set_disabled, revoke_certificates, add_role, remove_role, give_role,
-                 take_role, give_rights, take_rights, show_access, save_access, restore_access, set_limits>;
+using access_command = std::variant<add_user, remove_user, set_login, set_disabled, revoke_certificates, add_role, remove_role,
+                                    give_role, take_role, give_rights, take_rights, show_access, save_access, restore_access,
+                                    set_limits, add_secret, revoke_secret>;
 
 inline bool only_reads(const access_command& command) {
   return std::holds_alternative<show_access>(command) || std::holds_alternative<save_access>(command);

@@ -34,15 +34,18 @@ std::size_t grant_bytes(const std::vector<grant>& grants) {
   return bytes;
 }
 
+std::size_t verifier_bytes(const std::optional<verifier>& login) {
+  if (!login) return 0;
+  return version_bytes + text_bytes(login->salt) + number_bytes(login->cost) + text_bytes(login->stored_key) +
+         text_bytes(login->server_key);
+}
+
 std::size_t user_bytes(const user& u) {
   auto bytes =
-      2 * version_bytes + text_bytes(u.name) + number_bytes(u.roles.size()) + grant_bytes(u.grants) + 2 + 3 * time_bytes;
+      2 * version_bytes + text_bytes(u.name) + number_bytes(u.roles.size()) + grant_bytes(u.grants) + 3 + 3 * time_bytes;
   bytes += version_bytes + number_bytes(u.limits.requests_per_second) + number_bytes(u.limits.bytes_per_second);
   for (const auto& name : u.roles) bytes += text_bytes(name);
-  if (u.login)
-    bytes += version_bytes + text_bytes(u.login->salt) + number_bytes(u.login->cost) + text_bytes(u.login->stored_key) +
-             text_bytes(u.login->server_key);
-  return bytes;
+  return bytes + verifier_bytes(u.login) + verifier_bytes(u.old_secret) + number_bytes(u.old_secret_since_ms);
 }
 
 // Whether the shell reads the name as one word without quotes.
@@ -96,6 +99,11 @@ std::size_t encoded_bytes_bound(const access_record& record) {
   for (const auto& r : record.roles) bytes += version_bytes + text_bytes(r.name) + grant_bytes(r.grants);
   for (const auto& gone : record.former) bytes += version_bytes + text_bytes(gone.name) + time_bytes;
   return bytes;
+}
+
+format_level level_needed_by(const access_record& record) {
+  const bool has_two_secrets = std::ranges::any_of(record.users, [](const user& u) { return u.old_secret.has_value(); });
+  return has_two_secrets ? format_level_of_two_secrets : format_level_of_rate_limits;
 }
 
 std::string_view text_of(right what) {

@@ -67,6 +67,7 @@ struct rate_limits {
 };
 
 inline constexpr format_level format_level_of_rate_limits = 6;
+inline constexpr format_level format_level_of_two_secrets = 8;
 
 struct user {
   std::string name;
@@ -78,6 +79,14 @@ struct user {
   std::uint64_t login_since_ms = 0;         // Unix time; sessions of earlier logins end
   std::uint64_t lost_at_ms = 0;             // Unix time of the last loss of a right; 0: never
   rate_limits limits{};
+  // The secret that is still valid besides `login`. Both have the same salt, because a challenge names only one.
+  std::optional<verifier> old_secret{};
+  std::uint64_t old_secret_since_ms = 0;  // its former `login_since_ms`
+
+  // Whether a session goes on that has logged in with the password or secret of this time.
+  bool has_login_of(std::uint64_t since_ms) const {
+    return since_ms == login_since_ms || (old_secret && since_ms == old_secret_since_ms);
+  }
 
   friend bool operator==(const user&, const user&) = default;
 
@@ -85,6 +94,7 @@ struct user {
   void serialize(Archive& archive, unsigned class_version) {
     archive & name & roles & grants & login & is_disabled & certificates_since_ms & login_since_ms & lost_at_ms;
     if (class_version >= 1) archive & limits;
+    if (class_version >= 2) archive & old_secret & old_secret_since_ms;
   }
 };
 
@@ -134,6 +144,9 @@ bool is_access_name(std::string_view name);
 bool covers(const grant& wide, const grant& narrow);
 
 std::size_t encoded_bytes_bound(const access_record& record);
+
+// Returns the lowest level that loses nothing of the record. Files are written at it, so that older programs can read them.
+format_level level_needed_by(const access_record& record);
 
 // As in commands: "read", "read on prefix services/". Names that are not bare words are quoted: '…'.
 std::string_view text_of(right what);

@@ -149,6 +149,8 @@ needs needs_of(const access_command& command, std::string_view asker) {
                         [](const save_access&) { return needs{administrating}; },
                         [](const restore_access&) { return needs{administrating}; },
                         [](const set_limits&) { return needs{administrating}; },
+                        [&](const add_secret& own) { return own.name == asker ? needs{} : needs{administrating}; },
+                        [&](const revoke_secret& own) { return own.name == asker ? needs{} : needs{administrating}; },
                     },
                     command);
 }

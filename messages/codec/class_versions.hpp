@@ -67,7 +67,7 @@ BOOST_CLASS_VERSION(kahuna::kv::read_answer, 1)
 BOOST_CLASS_VERSION(kahuna::kv::etcd_watch_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::mode_response, 1)
-BOOST_CLASS_VERSION(kahuna::access::user, 1)
+BOOST_CLASS_VERSION(kahuna::access::user, 2)
 
 namespace kahuna::messages {
 
@@ -175,9 +175,9 @@ inline constexpr std::array<growth, 2> growths_of<kv::mode_response>{{{5, 0}, {6
 // The lower bound of `add`.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::add_request>{{{3, 0}, {6, 1}}};
-// Rate limits.
+// Rate limits, and then a second secret.
 template <>
-inline constexpr std::array<growth, 2> growths_of<access::user>{{{1, 0}, {6, 1}}};
+inline constexpr std::array<growth, 3> growths_of<access::user>{{{1, 0}, {6, 1}, {8, 2}}};
 
 namespace detail {
 

@@ -42,14 +42,19 @@ std::optional<refusal> accepted_login::take(const frame& received, const login_j
   return refuse();
 }
 
+// Nobody can guess a secret, so a limit could only lock out its owner.
+bool accepted_login::is_heard(const login_judges& by) const {
+  return known_.cost == 0 || by.limits.is_heard(user_, address_, by.now);
+}
+
 std::optional<refusal> accepted_login::take_login(const login& asked, const login_judges& by, framed_stream& answer) {
   if (asked.user.empty() || asked.user.size() > name_bytes_max || asked.nonce.size() < login_nonce_bytes ||
       asked.nonce.size() > nonce_bytes_max)
     return refuse();
   user_ = asked.user;
-  if (!by.limits.is_heard(user_, address_, by.now)) return refuse();
   const auto* known = verifier_of(access::find_user(by.record, user_));
   known_ = known != nullptr ? *known : security::decoy_verifier(by.record.salt_key, user_);
+  if (!is_heard(by)) return refuse();
   // Both sides add random bytes, so that neither can replay an old exchange.
   const auto nonce = asked.nonce + security::random_bytes(asked.nonce.size());
   terms_ = security::text_of({user_, nonce, known_.salt, known_.cost, binding_});
@@ -60,17 +65,19 @@ std::optional<refusal> accepted_login::take_login(const login& asked, const logi
 
 std::optional<refusal> accepted_login::take_proof(const proof& given, const login_judges& by, framed_stream& answer) {
   // Many logins may be challenged before the first fails.
-  if (!by.limits.is_heard(user_, address_, by.now)) return refuse();
-  const auto* user = access::find_user(by.record, user_);
-  const auto* known = verifier_of(user);
-  const bool is_proven = security::is_proof(known_, terms_, given.client_proof);
+  if (!is_heard(by)) return refuse();
   // The password may have been changed since the challenge.
-  if (!is_proven || known == nullptr || *known != known_ || user->is_disabled) {
+  const auto* user = access::find_user(by.record, user_);
+  const bool is_old = user != nullptr && user->old_secret && security::is_proof(*user->old_secret, terms_, given.client_proof);
+  const auto* known = is_old ? &*user->old_secret : verifier_of(user);
+  const bool is_proven = security::is_proof(known != nullptr ? *known : known_, terms_, given.client_proof);
+  if (!is_proven || known == nullptr || user->is_disabled) {
     by.limits.failed(user_, user != nullptr, by.now);
     return refuse();
   }
   by.limits.succeeded(user_, address_, by.now);
-  append_login_frame(answer, frame_kind::verdict, verdict{security::signature_of(known_.server_key, terms_)});
+  since_ms_ = is_old ? user->old_secret_since_ms : user->login_since_ms;
+  append_login_frame(answer, frame_kind::verdict, verdict{security::signature_of(known->server_key, terms_)});
   phase_ = phase::done;
   return std::nullopt;
 }

@@ -46,18 +46,22 @@ class accepted_login {
   bool is_done() const { return phase_ == phase::done; }
   // The user in the login, proven only if is_done(). Empty: none yet.
   const std::string& user() const { return user_; }
+  // The time of the password or secret that was proven (access::user::has_login_of).
+  std::uint64_t since_ms() const { return since_ms_; }
 
  private:
   enum class phase : std::uint8_t { beginning, challenged, done, refused };
 
   std::optional<refusal> take_login(const login& asked, const login_judges& by, framed_stream& answer);
   std::optional<refusal> take_proof(const proof& given, const login_judges& by, framed_stream& answer);
+  bool is_heard(const login_judges& by) const;
   refusal refuse();
 
   std::string address_;
   std::string binding_;
   phase phase_ = phase::beginning;
   std::string user_;
+  std::uint64_t since_ms_ = 0;
   access::verifier known_;  // from which the challenge was made
   std::string terms_;       // signed by both sides
 };

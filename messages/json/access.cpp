@@ -80,6 +80,7 @@ std::string_view login_of(const access::user& user) {
 void put_user(value& object, const access::access_record& record, const access::user& user) {
   object["user"] = user.name;
   object["login"] = login_of(user);
+  if (user.old_secret) object["old_secret_since"] = user.old_secret_since_ms;
   object["disabled"] = user.is_disabled;
   if (user.certificates_since_ms != 0) object["certificates_since"] = user.certificates_since_ms;
   if (user.limits.requests_per_second != 0) object["requests_per_second"] = user.limits.requests_per_second;

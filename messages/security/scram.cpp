@@ -119,9 +119,12 @@ bool is_secret(std::string_view text) {
                      [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
 }
 
-access::verifier verifier_of_secret(std::string_view secret) {
+access::verifier verifier_of_secret(std::string_view secret) { return verifier_of_second_secret(secret, nullptr); }
+
+access::verifier verifier_of_second_secret(std::string_view secret, const access::user* holder) {
   KAHUNA_CHECK(is_secret(secret));
-  auto salt = random_bytes(salt_bytes);
+  const bool has_salt = holder != nullptr && holder->login && !holder->login->salt.empty();
+  auto salt = has_salt ? holder->login->salt : random_bytes(salt_bytes);
   const auto keys = keys_of(secret, salt, 0);
   return verifier_of(*keys, std::move(salt), 0);
 }
@@ -130,6 +133,12 @@ bool check_secret(const access::verifier& known, std::string_view secret) {
   if (known.cost != 0 || !is_secret(secret)) return false;
   const auto keys = keys_of(secret, known.salt, 0);
   return is_same(sha256(keys->client_key.view()), known.stored_key);
+}
+
+std::optional<std::uint64_t> match_secret(const access::user& known, std::string_view secret) {
+  if (known.login && check_secret(*known.login, secret)) return known.login_since_ms;
+  if (known.old_secret && check_secret(*known.old_secret, secret)) return known.old_secret_since_ms;
+  return std::nullopt;
 }
 
 access::verifier decoy_verifier(std::string_view key, std::string_view user) {

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -37,10 +38,14 @@ secret_bytes make_secret();
 bool is_secret(std::string_view text);
 // Requires is_secret().
 access::verifier verifier_of_secret(std::string_view secret);
+// The same for access::add_secret. `holder` is the user as the cluster has shown it, or nullptr.
+access::verifier verifier_of_second_secret(std::string_view secret, const access::user* holder);
 
 // Checks a secret without an exchange, for https, where each request contains it. False for a password's verifier, whose check
 // would take a scrypt.
 bool check_secret(const access::verifier& known, std::string_view secret);
+// Checks it against both secrets of a user, and returns the time of the one that matches (access::user::has_login_of).
+std::optional<std::uint64_t> match_secret(const access::user& known, std::string_view secret);
 
 // Returns a verifier for users without a login, so that clients cannot detect that they have none: constant for each name in a
 // cluster. No proof matches it. `key`: access_record::salt_key, which must stay secret: it would reveal decoys.

@@ -32,7 +32,6 @@ std::uint64_t unix_ms_of(security::credentials::time_point when) {
 }
 
 bool is_password(const access::verifier& known, std::string_view password) {
-  if (known.cost == 0) return security::check_secret(known, password);
   const auto keys = security::keys_of(password, known.salt, known.cost);
   return keys && security::is_same(security::verifier_of(*keys, known.salt, known.cost).stored_key, known.stored_key);
 }
@@ -87,23 +86,31 @@ std::string callers::mark_of(const std::string& user, std::string_view password)
 }
 
 // A name that is no user's may be a mistyped password, so it stays out of the log.
-error callers::refuse_login(const std::string& user, const std::string& address) const {
-  auto why = unauthenticated("no user has this name and password");
+error callers::refuse_login(const std::string& user, const std::string& address, std::string reason) const {
+  auto why = unauthenticated(std::move(reason));
   const auto name = access::find_user(*users_().record, user) != nullptr ? "user " + user : "";
   if (audited_ != nullptr)
     audited_->note({audit_kind::refusal, name, address, {}, std::string(to_string(why.code)), why.message});
   return why;
 }
 
-bool callers::is_known(const std::string& mark, std::uint64_t since_ms) const {
+std::optional<std::uint64_t> callers::recall(const password_checks::known_passwords& from, const std::string& mark) const {
   const std::lock_guard guard(checks_->mutex);
-  const auto before = checks_->known.find(mark);
-  return before != checks_->known.end() && before->second.since_ms == since_ms && thread_.now() < before->second.until;
+  const auto before = from.find(mark);
+  if (before == from.end() || thread_.now() >= before->second.until) return std::nullopt;
+  return before->second.since_ms;
+}
+
+void callers::remember(password_checks::known_passwords& in, const std::string& mark, std::uint64_t since_ms) const {
+  const std::lock_guard guard(checks_->mutex);
+  if (in.size() >= passwords_known_max) in.clear();
+  in[mark] = {since_ms, thread_.now() + known_time};
 }
 
 std::optional<error> callers::begin_check(const std::string& user, const std::string& address) {
   const std::lock_guard guard(checks_->mutex);
-  if (!checks_->limits.is_heard(user, address, now())) return refuse_login(user, address);
+  if (!checks_->limits.is_heard(user, address, now()))
+    return refuse_login(user, address, "too many logins of this user have failed within a minute; wait for a minute");
   if (checks_->under_way >= checks_max) return error{errc::overloaded, "this node is checking other passwords; retry"};
   ++checks_->under_way;
   return std::nullopt;
@@ -118,12 +125,24 @@ void callers::check_password(const caller& from, std::string user, security::sec
   const bool is_user = known != nullptr && !known->is_disabled && known->login;
   const auto since_ms = is_user ? known->login_since_ms : 0;
   const auto mark = mark_of(user, password.view());
-  if (is_known(mark, since_ms))
-    return then(messages::act_for{std::move(user), messages::shown_by::password, since_ms, {}, from.address});
+  const auto admit = [&](std::uint64_t proven_ms) {
+    then(messages::act_for{std::move(user), messages::shown_by::password, proven_ms, {}, from.address});
+  };
+  if (const auto proven = recall(checks_->right, mark); is_user && proven && known->has_login_of(*proven))
+    return admit(*proven);
   if (!users.is_compared && !is_user) return then(users_unknown());
-  if (auto why = begin_check(user, from.address)) return then(std::move(*why));
   // Neither the answer nor its time shows whether the user exists.
-  auto verifier = is_user ? *known->login : security::decoy_verifier(users.record->salt_key, user);
+  const auto decoy = access::user{.name = user, .login = security::decoy_verifier(users.record->salt_key, user)};
+  const auto& checked = is_user ? *known : decoy;
+  auto verifier = *checked.login;
+  if (verifier.cost == 0) {
+    const auto proven = security::match_secret(checked, password.view());
+    if (!proven) return then(refuse_login(user, from.address));
+    remember(checks_->right, mark, *proven);
+    return admit(*proven);
+  }
+  if (recall(checks_->wrong, mark) == since_ms) return then(refuse_login(user, from.address));
+  if (auto why = begin_check(user, from.address)) return then(std::move(*why));
   const auto secret = std::make_shared<security::secret_bytes>(std::move(password));
   thread_.work([verifier = std::move(verifier), secret] { return is_password(verifier, secret->view()); },
                [this, life = std::weak_ptr(life_), user = std::move(user), address = from.address, mark, since_ms, is_user,
@@ -139,6 +158,7 @@ void callers::check_password(const caller& from, std::string user, security::sec
 
 void callers::took_password(const std::string& user, const std::string& address, const std::string& mark,
                             std::uint64_t since_ms, bool is_right, const found& then) {
+  remember(is_right ? checks_->right : checks_->wrong, mark, since_ms);
   std::unique_lock lock(checks_->mutex);
   --checks_->under_way;
   if (!is_right) {
@@ -147,8 +167,6 @@ void callers::took_password(const std::string& user, const std::string& address,
     return then(refuse_login(user, address));
   }
   checks_->limits.succeeded(user, address, now());
-  if (checks_->known.size() >= passwords_known_max) checks_->known.clear();
-  checks_->known[mark] = {since_ms, thread_.now() + known_time};
   lock.unlock();
   then(messages::act_for{user, messages::shown_by::password, since_ms, {}, address});
 }

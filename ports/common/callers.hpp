@@ -1,8 +1,9 @@
 // Identifies the callers of the http port if the node has certificates: by a token, by name and password, or by the
 // connection's certificate. The cluster judges their rights, as for every client.
 //
-// Workers check passwords by scrypt, two at a time; correct ones are remembered for ten minutes. Guessing is slowed down as at
-// other logins (access::login_limits). Only on the server's thread.
+// Workers check passwords by scrypt, two at a time, and the results are remembered for ten minutes. Guessing is slowed down as
+// at other logins (access::login_limits), but a program that repeats one wrong password counts once. A secret is checked at
+// once and without a limit. Only on the server's thread.
 #pragma once
 
 #include <chrono>
@@ -44,7 +45,9 @@ struct password_checks {
   const std::string mark_key;  // random, so that stored marks of passwords are useless outside this process
   std::mutex mutex;            // guards the members below
   access::login_limits limits;
-  std::map<std::string, known_password> known;
+  using known_passwords = std::map<std::string, known_password>;
+  known_passwords right;
+  known_passwords wrong;
   std::size_t under_way = 0;
 };
 
@@ -67,12 +70,15 @@ class callers {
   void log_in(const request& asked, std::string body, made then);
 
  private:
-  bool is_known(const std::string& mark, std::uint64_t since_ms) const;
+  // These use one of the maps of `checks_`. recall() returns the time of the user's login when the password was checked.
+  std::optional<std::uint64_t> recall(const password_checks::known_passwords& from, const std::string& mark) const;
+  void remember(password_checks::known_passwords& in, const std::string& mark, std::uint64_t since_ms) const;
   // Returns why the password is not checked now.
   std::optional<error> begin_check(const std::string& user, const std::string& address);
   void took_password(const std::string& user, const std::string& address, const std::string& mark, std::uint64_t since_ms,
                      bool is_right, const found& then);
-  error refuse_login(const std::string& user, const std::string& address) const;
+  error refuse_login(const std::string& user, const std::string& address,
+                     std::string reason = "no user has this name and password") const;
   std::string mark_of(const std::string& user, std::string_view password) const;
   instant now() const;
 

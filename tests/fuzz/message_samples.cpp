@@ -286,7 +286,8 @@ std::vector<access::access_command> access_commands() {
           access::remove_role{"web"},             access::give_role{"web", "ann"},
           access::take_role{"web", "ann"},        access::give_rights{ann.grants, "ann"},
           access::take_rights{ann.grants, "web"}, access::show_access{}, access::save_access{}, access::restore_access{{.version = 3}},
-          access::set_limits{"ann", {500, 5 << 20}}};
+          access::set_limits{"ann", {500, 5 << 20}}, access::add_secret{"ann", {"s", 0, "k", "l"}},
+          access::revoke_secret{"ann", false}};
 }
 
 }  // namespace kahuna::fuzz

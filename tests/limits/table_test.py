@@ -6,6 +6,7 @@ contain one of the row's texts in REFUSALS. Tests are named after their rows, so
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import itertools
 import json
@@ -131,7 +132,7 @@ REFUSALS = {
     # Rate
     "Requests of a user": ["has exceeded its limit of", "etcdserver: too many requests"],
     "Bytes of a user": ["has exceeded its limit of", "etcdserver: too many requests"],
-    "Wrong passwords for a user": ["too many logins", "no user has this name and password", "etcdserver: authentication failed"],
+    "Wrong passwords for a user": ["too many logins", "etcdserver: authentication failed"],
     "Cancelled calls of a connection": ["GOAWAY"],
 }
 
@@ -790,11 +791,13 @@ def wrong_passwords(trial: Trial, caller: Caller) -> None:
     kinds = [Native] if isinstance(caller, Native) else [kind for kind in CALLERS if kind is not Native]
 
     def log_in_after(failures: int) -> Answer:
-        user = fresh("user")
-        secret = caller.cluster.add_user(user)
-        for kind in itertools.islice(itertools.cycle(kinds), failures):
-            trial.assertFalse(trial.open(kind, caller.cluster).log_in(user, "a wrong password").is_ok)
-        return caller.log_in(user, secret)
+        user, password = fresh("user"), "the right password"
+        with contextlib.closing(Native(caller.cluster)) as admin:
+            succeeds(admin.lines([json.dumps({"command": ["user add", user, "with password"], "password": password})]))
+        caller.cluster.run("-e", f"grant read on all keys to {user}")
+        for number, kind in zip(range(failures), itertools.cycle(kinds)):
+            trial.assertFalse(trial.open(kind, caller.cluster).log_in(user, f"wrong password {number}").is_ok)
+        return caller.log_in(user, password)
 
     succeeds(log_in_after(9))
     # The native port delays every refusal of a login by a second.

@@ -2,6 +2,7 @@
 //
 //   command = "user" ( "add" name [ "with" ( "password" | "secret" ) ] | "password" name [ "off" ] | "secret" name
 //                    | "disable" name | "enable" name | "remove" name | "revoke-certificates" name | "show" name | "list"
+//                    | "add-secret" name | "revoke-secret" name ( "old" | "new" )
 //                    | "limit" name ( "off" | [ number "/s" ] [ size "/s" ] ) )
 //           | "role" ( "add" name | "remove" name | "show" name | "list" )
 //           | "grant" what "to" name | "revoke" what "from" name | "whoami"

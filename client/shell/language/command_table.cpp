@@ -100,6 +100,12 @@ bool take_places(argument_reader& in, command_draft& draft) {
   return number(&kv::lock_command::places, "a number of places", 1, kv::lock_places_max)(in, draft);
 }
 
+bool take_secret_age(argument_reader& in, command_draft& draft) {
+  auto& is_old = std::get<access::revoke_secret>(std::get<access_order>(draft.what).what).is_old;
+  is_old = in.skip("old");
+  return is_old || in.skip("new") || in.fail_expecting("old or new");
+}
+
 argument_taker log_in_by(new_login login) {
   return [login](argument_reader&, command_draft& draft) {
     std::get<access_order>(draft.what).login = login;
@@ -290,6 +296,10 @@ std::vector<command_row> make_table() {
        "ask for a user's new password; only an administrator can set the first one", "user password ann"},
       {"user secret", group::access, blank(access::set_login{}, new_login::secret), {user}, {}, "generate a new secret for a program, and show it once",
        "user secret shop"},
+      {"user add-secret", group::access, blank(access::add_secret{}), {user}, {},
+       "generate a second secret, and show it once; the first stays valid", "user add-secret shop"},
+      {"user revoke-secret", group::access, blank(access::revoke_secret{}), {user, {"old|new", take_secret_age}}, {},
+       "end one of a user's two secrets, and its sessions", "user revoke-secret shop old"},
       {"user disable", group::access, blank(access::set_disabled{{}, true}), {user}, {}, "block a user's logins, and end their sessions"},
       {"user enable", group::access, blank(access::set_disabled{{}, false}), {user}, {}, "allow a disabled user to log in again"},
       {"user limit", group::access, blank(access::set_limits{}), {user, {"RATE", take_limits}, {"[RATE]"}}, {},

@@ -18,6 +18,8 @@ access::user user_of(const access_answer& a) {
   return {.name = a.order.name};
 }
 
+std::string means_of(const access::user& user) { return std::string(user.old_secret ? "two secrets" : json::login_of(user)); }
+
 std::string place_of(const access::grant& grant) {
   if (grant.kind != access::range_kind::everything)
     return std::string(json::name_of(grant.kind)) + " " + escape_text(grant.name);
@@ -40,7 +42,7 @@ std::string users_table(const access::access_record& record, bool is_coloured) {
   if (has_limits) rows.front() = heading({"user", "comes in by", "roles", "rights", "limit"});
   for (const auto& user : json::users_of(record)) {
     rows.push_back({{user.name},
-                    user.is_disabled ? cell{"disabled", tone::warning} : cell{std::string(json::login_of(user))},
+                    user.is_disabled ? cell{"disabled", tone::warning} : cell{means_of(user)},
                     {user.roles.empty() ? "-" : joined(user.roles)},
                     {user.name == access::administrator ? "all" : std::to_string(json::rights_of(record, user).size())}});
     if (has_limits) rows.back().push_back({user.limits.is_none() ? "-" : access::text_of(user.limits)});
@@ -67,6 +69,8 @@ std::string_view word_of(const access_order& order) {
     std::string_view operator()(const access::set_login&) const {
       return order.login == new_login::none ? "password off" : order.login == new_login::secret ? "secret set" : "password set";
     }
+    std::string_view operator()(const access::add_secret&) const { return "secret added"; }
+    std::string_view operator()(const access::revoke_secret&) const { return "one secret left"; }
     std::string_view operator()(const access::set_disabled& what) const { return what.is_disabled ? "disabled" : "enabled"; }
     std::string_view operator()(const access::revoke_certificates&) const { return "certificates revoked"; }
     std::string_view operator()(const access::add_role&) const { return "added"; }
@@ -173,7 +177,7 @@ std::string access_closing(const access_answer& a) {
       if (a.order.name.empty())
         return "nobody: the connection has no certificate and no login, so an open cluster allows everything";
       const auto user = user_of(a);
-      auto text = user.name + " comes in by " + std::string(json::login_of(user));
+      auto text = user.name + " comes in by " + means_of(user);
       if (!user.roles.empty()) text += ", has the role" + std::string(user.roles.size() == 1 ? " " : "s ") + joined(user.roles);
       if (!user.limits.is_none()) text += ", is limited to " + access::text_of(user.limits);
       if (user.is_disabled) text += ", is disabled";

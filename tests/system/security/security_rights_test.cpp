@@ -143,6 +143,8 @@ access-show                yes    yes    yes    yes      yes      yes   no  yes
 access-save                no     no     no     no       no       yes   no  no
 access-restore             no     no     no     no       no       yes   no  no
 access-limit               no     no     no     no       no       yes   no  no
+access-add_secret          no     no     no     no       no       yes   no  no
+access-revoke_secret       no     no     no     no       no       yes   no  no
 
 ping                       yes    yes    yes    yes      yes      yes   yes yes
 cluster_request            no     no     no     yes      no       yes   yes no
@@ -372,7 +374,9 @@ std::vector<std::pair<std::string, rights::access_command>> access_commands() {
           {"access-show", rights::show_access{}},
           {"access-save", rights::save_access{}},
           {"access-restore", rights::restore_access{{.roles = {{"not a name"}}}}},
-          {"access-limit", rights::set_limits{"nobody", {500, 0}}}};
+          {"access-limit", rights::set_limits{"nobody", {500, 0}}},
+          {"access-add_secret", rights::add_secret{"ghost"}},
+          {"access-revoke_secret", rights::revoke_secret{"ghost"}}};
 }
 
 template <class... Alternatives, class Samples>

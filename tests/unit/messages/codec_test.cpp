@@ -228,7 +228,8 @@ std::vector<access::access_command> access_commands() {
   return {add_user{"ann", sample_verifier}, remove_user{"ann"}, set_login{"ann", sample_verifier}, set_disabled{"ann"},
           revoke_certificates{"ann"}, add_role{"web"}, remove_role{"web"}, give_role{"web", "ann"}, take_role{"web", "ann"},
           give_rights{grants, "web"}, take_rights{grants, "web"}, show_access{}, save_access{},
-          restore_access{sample_record()}, set_limits{"ann", {500, 5 << 20}}};
+          restore_access{sample_record()}, set_limits{"ann", {500, 5 << 20}}, add_secret{"ann", sample_verifier},
+          revoke_secret{"ann", false}};
 }
 
 const act_for sample_acting{"ann", shown_by::password, 300, "5f", "10.0.0.7"};
@@ -417,6 +418,10 @@ CAF_TEST(the bytes of logins and rights are what they were) {
   CAF_CHECK_EQUAL(hex(encode(sample_record(), 5)), record);
   // From level 6 on, a user has the version 1, and ends with its two limits.
   CAF_CHECK_EQUAL(hex(encode(sample_record(), 6)), record.substr(0, 6) + "01" + record.substr(8, 42) + "000000" + record.substr(50));
+  // From level 8 on, it has the version 2, and ends with its old secret and that secret's time.
+  CAF_CHECK_EQUAL(hex(encode(sample_record(), 8)), record.substr(0, 6) + "02" + record.substr(8, 42) + "0000000000" + record.substr(50));
+  CAF_CHECK_EQUAL(hex(encode(access_request{9, access::add_secret{"ann", sample_verifier}})), "0009" "0f" "0003616e6e" "0001730f016b016c");
+  CAF_CHECK_EQUAL(hex(encode(access_request{9, access::revoke_secret{"ann", true}})), "0009" "10" "0003616e6e" "01");
   CAF_CHECK_EQUAL(hex(encode(access_news{3, sample_record()}, 5)), "0003" "01" + record);
   CAF_CHECK_EQUAL(hex(encode(access_reply{9, std::nullopt, sample_record(), {"n3"}}, 5)), "0009" "00" + record + "01026e33");
 }

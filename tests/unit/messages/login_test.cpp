@@ -274,7 +274,25 @@ CAF_TEST(a forked process repeats the unfinished computation of its parent) {
   while (under_way->keys() == nullptr) std::this_thread::sleep_for(std::chrono::milliseconds(1));
 }
 
+CAF_TEST(either of two secrets logs in however many logins have failed) {
+  auto& ann = record.users.front();
+  const auto second = text(security::make_secret());
+  ann.old_secret = ann.login;
+  ann.login = security::verifier_of_second_secret(second, &ann);
+  ann.old_secret_since_ms = 1;
+  ann.login_since_ms = 2;
+  for (int i = 0; i < 20; ++i) CAF_CHECK(log_in("ann", text(security::make_secret())) != "in");
+  for (const auto& [secret, since_ms] : {std::pair(anns, 1u), std::pair(second, 2u)}) {
+    auto client = dialing("ann", secret);
+    accepted_login node("10.0.0.9", binding);
+    CAF_CHECK_EQUAL(talk(client, node), "in");
+    CAF_CHECK_EQUAL(node.since_ms(), since_ms);
+  }
+}
+
 CAF_TEST(ten wrong guesses block new addresses and not known ones) {
+  anns = "correct horse battery";
+  record.users.front().login = *security::make_verifier(anns);
   CAF_REQUIRE(log_in("ann", anns, "10.0.0.1") == "in");
   // Logins that were challenged before count too.
   auto patient = dialing("ann", anns);
@@ -283,8 +301,8 @@ CAF_TEST(ten wrong guesses block new addresses and not known ones) {
   patient.say(from_client);
   CAF_REQUIRE(!node.take(frames_of(from_client).front().as_frame(), judges(), from_node));
   CAF_REQUIRE(!patient.take(frames_of(from_node).front().as_frame()));
-  for (int i = 0; i < 10; ++i) CAF_CHECK(log_in("ann", text(security::make_secret()), "10.0.0.9") != "in");
-  patient.say(from_client);
+  for (int i = 0; i < 10; ++i) CAF_CHECK(log_in("ann", "a guess that is wrong", "10.0.0.9") != "in");
+  CAF_REQUIRE(patient.say(from_client));
   CAF_CHECK(node.take(frames_of(from_client).front().as_frame(), judges(), from_node).has_value());
   CAF_CHECK(log_in("ann", anns, "10.0.0.9") != "in");
   CAF_CHECK_EQUAL(log_in("ann", anns, "10.0.0.1"), "in");

@@ -45,6 +45,9 @@ CAF_TEST(users) {
   CAF_CHECK(asked("user password ann off").login == new_login::none);
   CAF_CHECK(std::holds_alternative<access::set_login>(asked("user password ann off").what));
   CAF_CHECK(asked("user secret shop").login == new_login::secret);
+  CAF_CHECK_EQUAL(std::string(std::get<access::add_secret>(asked("user add-secret shop").what).name), "shop");
+  CAF_CHECK(std::get<access::revoke_secret>(asked("user revoke-secret shop old").what).is_old);
+  CAF_CHECK(!std::get<access::revoke_secret>(asked("user revoke-secret shop new").what).is_old);
   CAF_CHECK(std::get<access::set_disabled>(asked("user disable ann").what).is_disabled);
   CAF_CHECK(!std::get<access::set_disabled>(asked("user enable ann").what).is_disabled);
   CAF_CHECK_EQUAL(std::string(std::get<access::remove_user>(asked("user remove ann").what).name), "ann");

@@ -289,6 +289,41 @@ CAF_TEST(the users of a backup replace all users and revocations are kept) {
   CAF_CHECK(has(b.does(restore_access{damaged}), "damaged at ann"));
 }
 
+CAF_TEST(a user has two secrets until one is revoked or the login is replaced) {
+  const verifier first{"salt", 0, "1", "1"}, second{"salt", 0, "2", "2"}, third{"salt", 0, "3", "3"};
+  book b;
+  b.does(add_user{"ann", password});
+  b.does(add_user{"shop", first});
+  const auto first_ms = b.now_ms;
+  CAF_CHECK(has(b.does(add_secret{"ann", second}), "ann has no secret"));
+  CAF_CHECK(has(b.does(revoke_secret{"admin"}), "by certificate only"));
+  CAF_CHECK(has(b.does(add_secret{"shop", {"pepper", 0, "2", "2"}}), "repeat the command"));
+  CAF_CHECK_EQUAL(level_needed_by(b.record), format_level_of_rate_limits);
+  CAF_CHECK_EQUAL(b.does(add_secret{"shop", second}), "");
+  const auto second_ms = b.now_ms;
+  const auto valid = [&] { return std::pair(b.of("shop").has_login_of(first_ms), b.of("shop").has_login_of(second_ms)); };
+  CAF_CHECK(valid() == std::pair(true, true));
+  CAF_CHECK(has(b.does(add_secret{"shop", third}), "has two secrets already"));
+  const auto both = b.record;
+  CAF_CHECK(*messages::decode<access_record>(messages::encode(both, level_needed_by(both))) == both);
+  CAF_CHECK(messages::encode(both).size() <= encoded_bytes_bound(both));
+  CAF_CHECK(visible_to(both, "shop", false).users.front().old_secret == (verifier{"salt", 0, "", ""}));
+
+  const auto after = [&](const access_command& what) {
+    b.record = both;
+    CAF_CHECK_EQUAL(b.does(what), "");
+    return valid();
+  };
+  CAF_CHECK(after(revoke_secret{"shop", true}) == std::pair(false, true) && b.of("shop").login == second);
+  CAF_CHECK(after(revoke_secret{"shop", false}) == std::pair(true, false) && b.of("shop").login == first);
+  CAF_CHECK(after(set_login{"shop", third}) == std::pair(false, false));
+  CAF_CHECK(after(restore_access{both}) == std::pair(true, true));
+  book empty;
+  CAF_CHECK_EQUAL(empty.does(restore_access{both}), "");
+  CAF_CHECK(empty.of("shop").old_secret == first);
+  CAF_CHECK_NOT_EQUAL(empty.of("shop").old_secret_since_ms, empty.of("shop").login_since_ms);
+}
+
 CAF_TEST(users are shown without their verifiers) {
   book b;
   b.does(add_user{"ann", password});

@@ -171,6 +171,10 @@ const std::vector<row<access_command>> access_rows{
     {save_access{}, "admin", "officer admin"},
     {restore_access{}, "admin", "officer admin"},
     {set_limits{"ann", {500, 0}}, "admin", "officer admin"},
+    {add_secret{"ann"}, "admin", "officer admin"},
+    {add_secret{"reader"}, "", everybody},
+    {revoke_secret{"ann"}, "admin", "officer admin"},
+    {revoke_secret{"reader"}, "", everybody},
 };
 
 std::vector<std::pair<std::string, rights>> everyone() {
