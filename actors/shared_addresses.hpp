@@ -2,6 +2,7 @@
 // HTTP port reports them to clients, and checks the names that browsers ask for.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <string>
@@ -45,6 +46,10 @@ class shared_addresses {
     return identity_;
   }
 
+  // Whether this node is stranded (routing::strand_watch). note_stranded() returns the former value.
+  bool is_stranded() const { return is_stranded_; }
+  bool note_stranded(bool is_so) { return is_stranded_.exchange(is_so); }
+
   // A node has reported its URL. The URL of a member that is down is kept.
   void heard(node_id node, const std::string& url) {
     const std::lock_guard guard(mutex_);
@@ -69,6 +74,7 @@ class shared_addresses {
     return known != places_.end() ? known->second.url : std::string();
   }
 
+  std::atomic<bool> is_stranded_{false};
   mutable std::mutex mutex_;
   std::map<node_id, place> places_;
   std::string identity_;

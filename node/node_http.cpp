@@ -193,6 +193,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
     const auto move = places->move();
     return move.has_begun() ? move.text() + (move.is_decided ? "; connect to that cluster" : "; retry") : std::string();
   };
+  serving.is_stranded = [places = http_places] { return places->is_stranded(); };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(*listening, serving, std::move(doors));
   const auto figures = [this] { return figures_for_redis(memory.total, *evictions); };

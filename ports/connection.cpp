@@ -104,6 +104,7 @@ connection::connection(connection_keeper& keeper, std::uint64_t number, int sock
       speaks_(speaks),
       from_(std::move(from)),
       unsent_claim_(keeper.memory()),
+      backlog_claim_(keeper.memory()),
       body_claim_(keeper.memory()) {
   if (converse) {
     talk_ = converse(*this);
@@ -121,6 +122,7 @@ void connection::close() {
   phase_ = phase::over;
   if (place_) keeper_.waiting().erase(*std::exchange(place_, std::nullopt));
   hold_body(0);
+  hold_backlog(0);
   if (auto* exchange = std::exchange(serving_, nullptr)) exchange->detach();
   if (talk_ != nullptr) talk_->detach();
   if (http2_ != nullptr) {
@@ -138,9 +140,15 @@ void connection::close() {
 void connection::handle(std::uint32_t events) {
   if (phase_ == phase::over) return;
   const turn one(*this);
-  if ((events & (EPOLLERR | EPOLLHUP)) != 0) return close();
-  if ((events & (EPOLLIN | EPOLLRDHUP)) == 0) return;
-  if ((is_reading() && !stream_.is_full()) || phase_ == phase::leaving) return receive();
+  if ((events & (EPOLLERR | EPOLLHUP)) != 0) on_broken();
+  // One piece in each turn, so that a long backlog does not hold up the other connections.
+  if (is_backlog_due()) {
+    talk_->receive(backlog_.front());
+    hold_backlog(backlog_claim_.bytes() - backlog_.front().size());
+    backlog_.pop_front();
+  }
+  if (phase_ == phase::over || (events & (EPOLLIN | EPOLLRDHUP)) == 0) return;
+  if (is_reading() || phase_ == phase::leaving) return receive();
   if ((events & EPOLLRDHUP) != 0) {
     has_hung_up_ = true;
     note_hanging_up();
@@ -148,9 +156,45 @@ void connection::handle(std::uint32_t events) {
   is_next_waiting_ = true;
 }
 
+// Many clients of a conversation send a whole pipeline before they read. Both sides would wait for ever if the node stopped
+// reading too, so it keeps such requests in the backlog. They are not served yet, because replies can be far longer.
+bool connection::is_reading() const {
+  if (phase_ != phase::talking) return (phase_ == phase::reading || phase_ == phase::calls) && !stream_.is_full();
+  if (is_silent_) return false;
+  return stream_.is_full() || !backlog_.empty() ? talk_->may_idle() && keeper_.has_memory_to_spare() : talk_->wants_bytes();
+}
+
+bool connection::is_backlog_due() const {
+  return phase_ == phase::talking && !backlog_.empty() && !stream_.is_full() && talk_->wants_bytes();
+}
+
+void connection::hold_backlog(std::size_t bytes) {
+  keeper_.hold_body_bytes(static_cast<std::ptrdiff_t>(bytes) - static_cast<std::ptrdiff_t>(backlog_claim_.bytes()));
+  backlog_claim_.force(bytes);
+}
+
+// A caller that closes without reading its replies resets the connection, and its requests are still served. But a caller that
+// has waited before the reset has given up, as a balancer does with a frozen node. It may have sent newer writes elsewhere.
+void connection::on_broken() {
+  const bool has_left_in_order = stream_.is_muted() || is_silent_ || has_hung_up_;
+  if (phase_ == phase::talking && (has_left_in_order || stream_.quiet_time() < keeper_.times().farewell_max))
+    stream_.mute();
+  else
+    close();
+}
+
+// Ends a connection that has been used, so that its caller connects again. A new one of HTTP may be a probe's.
+void connection::on_stranded() {
+  const turn one(*this);
+  if (phase_ == phase::calls && !calls_door_.empty()) return http2_->drain();
+  const bool is_idle = phase_ == phase::reading && waits_for_ == wait::request && requests_ != 0;
+  if (is_idle || phase_ == phase::talking || (phase_ == phase::streaming && !admitted_.by->do_streams_fail_over())) close();
+}
+
 bool connection::has_unread() const { return is_reading() && !stream_.is_full() && !stream_.peek().value_or("").empty(); }
 
 void connection::look(clock::time_point now) {
+  if (keeper_.is_stranded()) on_stranded();
   if (phase_ == phase::over || (waits_for_ == wait::none && http2_ == nullptr && talk_ == nullptr)) return;
   const turn one(*this);
   const bool is_idle = waits_for_ == wait::request && !stream_.has_unsent();
@@ -230,12 +274,18 @@ void connection::receive() {
 
 // The requests that have arrived are still served after the caller has ended its sending half.
 void connection::hear(std::optional<std::string_view> said) {
-  if (!said)
-    is_silent_ = true;
-  else if (waits_for_ == wait::request && !keeper_.has_place())
-    talk_->end("this node serves its maximum number of connections; retry");
-  else
-    talk_->receive(*said);
+  // It sends no error, since clients connect again only when a connection ends.
+  if (keeper_.is_stranded()) return close();
+  if (!said) is_silent_ = true;
+  if (!said || said->empty()) return;
+  if (waits_for_ == wait::request && !keeper_.has_place())
+    return talk_->end("this node serves its maximum number of connections; retry");
+  if (backlog_.empty() && !stream_.is_full()) return talk_->receive(*said);
+  if (backlog_.empty() || backlog_.back().size() >= small_bytes_max) backlog_.emplace_back();
+  backlog_.back() += *said;
+  hold_backlog(backlog_claim_.bytes() + said->size());
+  // A caller that is still sending has not stalled.
+  watch_time(true);
 }
 
 void connection::talk() {
@@ -247,8 +297,8 @@ void connection::talk() {
       stream_.send(std::move(bytes));
     }
     const auto now = talk_->now();
-    if (now == conversation::state::over || (is_silent_ && !has_output && now != conversation::state::serving))
-      phase_ = phase::leaving;
+    const bool is_all_served = is_silent_ && backlog_.empty() && !has_output && now != conversation::state::serving;
+    if (now == conversation::state::over || is_all_served) phase_ = phase::leaving;
     if (!has_output || phase_ == phase::leaving) return;
   }
 }
@@ -400,7 +450,7 @@ void connection::refuse(const refusal& why) {
 void connection::put_head(int status, const fields& head, answer_framing framing) {
   keeper_.count(admitted_.by, status);
   const auto wish = head.find("Connection");
-  const bool is_to_close = (wish && is_same_name(*wish, "close")) || keeper_.is_draining() ||
+  const bool is_to_close = (wish && is_same_name(*wish, "close")) || keeper_.is_draining() || keeper_.is_stranded() ||
                            framing.how == answer_framing::body::to_end ||
                            (stream_.tls() != nullptr && keeper_.is_outdated(*stream_.tls()));
   is_kept_alive_ = is_kept_alive_ && !is_to_close;
@@ -528,7 +578,7 @@ void connection::settle() {
       stream_.send(std::move(bytes));
     }
     if (phase_ == phase::talking) talk();
-    is_blocked = (is_reading() || phase_ == phase::talking) && stream_.is_full();
+    is_blocked = (phase_ == phase::reading || phase_ == phase::calls || phase_ == phase::talking) && stream_.is_full();
     has_progress = flush() || has_progress;
     if (stream_.is_full()) break;
   }
@@ -549,7 +599,7 @@ bool connection::flush() {
   if (phase_ == phase::over || !stream_.has_unsent()) return false;
   const auto progress = stream_.flush();
   if (progress == socket_stream::progress::broken) {
-    close();
+    on_broken();
     return false;
   }
   for (auto& taken : stream_.take_callbacks()) keeper_.post(std::move(taken));
@@ -557,14 +607,14 @@ bool connection::flush() {
 }
 
 connection::wait connection::waits_for() const {
-  if (stream_.has_unsent()) return wait::room;
+  if (stream_.has_unsent() || is_backlog_due()) return wait::room;
   if (phase_ == phase::leaving) return wait::farewell;
   if (phase_ == phase::calls && http2_->has_only_unfinished_head()) return wait::rest_of_head;
   if (phase_ == phase::calls) return http2_->has_calls() ? wait::none : wait::request;
   if (phase_ == phase::talking ? talk_->now() == conversation::state::serving : phase_ != phase::reading) return wait::none;
   if (talk_ != nullptr ? talk_->now() == conversation::state::receiving : reader_.now() == request_reader::state::body)
     return wait::rest_of_body;
-  const bool is_shaking_hands = stream_.tls() != nullptr && requests_ == 0;
+  const bool is_shaking_hands = stream_.tls() != nullptr && !stream_.tls()->is_established();
   return reader_.has_begun() || is_shaking_hands ? wait::rest_of_head : wait::request;
 }
 
@@ -586,8 +636,10 @@ void connection::watch_time(bool has_progress) {
 
 std::uint32_t connection::wanted_events() const {
   constexpr std::uint32_t none = 0, more = EPOLLIN, room = EPOLLOUT, end = EPOLLRDHUP;
-  const auto events = stream_.has_unsent() ? room : none;
-  const bool is_listening = (is_reading() && !stream_.is_full()) || phase_ == phase::leaving;
+  const auto events = stream_.has_unsent() || is_backlog_due() ? room : none;
+  const bool is_listening = is_reading() || phase_ == phase::leaving;
+  // A reset is reported whatever is asked for.
+  if (stream_.is_muted() && !is_listening && events == none) return EPOLLONESHOT;
   // The same events as while a request is served, which saves two system calls for each.
   if (is_listening) return events | (is_silent_ ? none : more | end);
   // Stops watching events already noticed, which would be reported again and again.

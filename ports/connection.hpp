@@ -65,6 +65,8 @@ class connection_keeper {
   virtual std::size_t rpc_message_bytes_max() const = 0;
   // False: held bodies would take more memory than allowed. A negative number releases memory.
   virtual bool hold_body_bytes(std::ptrdiff_t bytes) = 0;
+  // Whether less than half of that memory is in use.
+  virtual bool has_memory_to_spare() const = 0;
   virtual std::string_view date() = 0;
   virtual void failed(const door& by, std::string_view reason) = 0;
 
@@ -80,6 +82,8 @@ class connection_keeper {
   virtual bool is_outdated(const security::web_channel& tls) const = 0;
   // Whether the server ends: connections close after their answers.
   virtual bool is_draining() const = 0;
+  // See server_options::is_stranded.
+  virtual bool is_stranded() const = 0;
 };
 
 // The protocol that a caller may use; its first byte decides.
@@ -132,9 +136,12 @@ class connection final : private http2_carrier, private conversation_carrier {
   // Whether the caller speaks HTTP/2, as far as the first bytes show.
   bool on_preface(std::string_view said);
   void receive_calls(std::string_view said);
-  bool is_reading() const { return phase_ == phase::reading || phase_ == phase::calls || is_hearing(); }
-  bool is_hearing() const { return phase_ == phase::talking && !is_silent_ && talk_->wants_bytes(); }
+  bool is_reading() const;
   void hear(std::optional<std::string_view> said);
+  bool is_backlog_due() const;
+  void hold_backlog(std::size_t bytes);
+  void on_broken();
+  void on_stranded();
   void talk();
   caller known_caller() override;
 
@@ -185,6 +192,8 @@ class connection final : private http2_carrier, private conversation_carrier {
   caller calls_from_;
   std::string_view calls_door_;  // of the newest call
   memory_claim unsent_claim_;
+  std::list<std::string> backlog_;  // received while the caller read no replies, and not passed to the conversation yet
+  memory_claim backlog_claim_;
   phase phase_ = phase::reading;
   bool is_in_turn_ = false;
   bool has_hung_up_ = false;      // while being served

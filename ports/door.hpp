@@ -31,6 +31,9 @@ class door {
   // Whether it goes on serving after the cluster has closed for a move.
   virtual bool serves_while_closed() const { return false; }
 
+  // Whether its streams stay open on a stranded node, because they tell their readers to go elsewhere.
+  virtual bool do_streams_fail_over() const { return false; }
+
   // Adds the header fields that all its answers have.
   virtual void add_common_fields(fields&) const {}
 

@@ -238,6 +238,11 @@ bool server::hold_body_bytes(std::ptrdiff_t bytes) {
   return (group_.held_bytes += static_cast<std::size_t>(bytes)) <= options_.held_bytes_max;
 }
 
+bool server::has_memory_to_spare() const {
+  const auto& budget = options_.memory;
+  return group_.held_bytes < options_.held_bytes_max / 2 && (budget == nullptr || budget->used() < budget->bytes_max() / 2);
+}
+
 std::string_view server::date() {
   const auto now = static_cast<std::int64_t>(std::time(nullptr));
   if (now != date_second_) date_ = http_date(date_second_ = now);

@@ -47,6 +47,9 @@ struct server_options {
   // Returns why the cluster is closed, or "". Callers are then refused and lose their connections, so that they connect again
   // to wherever their address leads.
   std::function<std::string()> why_closed{};
+  // Whether this node cannot serve while others may. Callers then lose their connections too, but requests by HTTP and gRPC
+  // are still tried, since some of them ask for the node's state.
+  std::function<bool()> is_stranded{};
 };
 
 class server;
@@ -99,6 +102,7 @@ class server final : private connection_keeper {
   void report(const served_call& call) override;
   std::size_t rpc_message_bytes_max() const override { return options_.rpc_message_bytes_max; }
   bool hold_body_bytes(std::ptrdiff_t bytes) override;
+  bool has_memory_to_spare() const override;
   std::string_view date() override;
   void failed(const door& by, std::string_view reason) override;
   void want(const connection& who, std::uint32_t events) override;
@@ -108,6 +112,7 @@ class server final : private connection_keeper {
   std::unique_ptr<security::web_channel> make_channel() override;
   bool is_outdated(const security::web_channel& tls) const override;
   bool is_draining() const override { return is_draining_; }
+  bool is_stranded() const override { return options_.is_stranded && options_.is_stranded(); }
 
   event_loop& loop_;
   event_log& events_;

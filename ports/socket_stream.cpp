@@ -1,5 +1,7 @@
 #include "ports/socket_stream.hpp"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -40,11 +42,13 @@ std::optional<std::string_view> socket_stream::receive() {
   said.clear();
   const bool goes_on = tls_->open(bytes, said, sealed_);
   // After a TLS error, tells the other side the reason, if its socket takes that at once.
-  if (flush() == progress::broken || !goes_on) return std::nullopt;
+  flush();
+  if (!goes_on) return std::nullopt;
   return said;
 }
 
 void socket_stream::send(std::string bytes, std::function<void()> taken) {
+  if (is_muted_) return;
   unsent_bytes_ += bytes.size();
   if (!unsent_.empty() && !unsent_.back().taken && unsent_.back().bytes.size() + bytes.size() <= piece_bytes) {
     unsent_.back().bytes += bytes;
@@ -55,6 +59,7 @@ void socket_stream::send(std::string bytes, std::function<void()> taken) {
 }
 
 std::optional<std::size_t> socket_stream::put(std::string_view bytes) const {
+  if (is_muted_) return bytes.size();
   const auto count = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
   if (count >= 0) return static_cast<std::size_t>(count);
   return is_for_later() ? std::optional<std::size_t>(0) : std::nullopt;
@@ -104,6 +109,22 @@ void socket_stream::end() {
     flush();
   }
   ::shutdown(socket_, SHUT_WR);
+}
+
+void socket_stream::mute() {
+  is_muted_ = true;
+  unsent_.clear();
+  empty_buffer(sealed_);
+  unsent_bytes_ = sealed_sent_ = 0;
+  // From now on, receive() reports the end after the last byte, whatever has broken the connection.
+  ::shutdown(socket_, SHUT_RDWR);
+}
+
+std::chrono::milliseconds socket_stream::quiet_time() const {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  ::getsockopt(socket_, IPPROTO_TCP, TCP_INFO, &info, &size);
+  return std::chrono::milliseconds(info.tcpi_last_data_recv);
 }
 
 }  // namespace kahuna::web

@@ -2,6 +2,7 @@
 // encrypted copy, and fast readers do not occupy the thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -49,6 +50,12 @@ class socket_stream {
   // Tells the other side that nothing follows. Requires that all bytes were sent.
   void end();
 
+  // For a connection that has broken: drops what is unsent, and all that is sent later. What has arrived can still be received.
+  void mute();
+  bool is_muted() const { return is_muted_; }
+  // The time since the kernel has received the last bytes.
+  std::chrono::milliseconds quiet_time() const;
+
  private:
   struct piece {
     std::string bytes;
@@ -60,6 +67,7 @@ class socket_stream {
   std::optional<std::size_t> put(std::string_view bytes) const;
 
   int socket_;
+  bool is_muted_ = false;
   std::unique_ptr<security::web_channel> tls_;
   std::deque<piece> unsent_;
   std::size_t unsent_bytes_ = 0;  // neither given to the kernel nor to TLS

@@ -51,6 +51,7 @@ void on_tick(self_pointer self) {
   members.step(routing::membership_tick{});
   state.access->tick();
   state.leaders->place();
+  state.readiness->watch_leaders();
 
   // Lost or refused news is repeated now and then; it is small.
   if (state.ticks % static_cast<std::uint64_t>(leaders_repeat_interval / state.settings.tick_interval) != 0) return;

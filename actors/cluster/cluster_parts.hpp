@@ -265,6 +265,8 @@ class cluster_readiness {
   routing::readiness_verdict judge(const std::vector<replica_status>& replicas);
   // Once a second: logs what the node waits for if it is not ready for a while.
   void watch();
+  // At each tick: tells the ports whether they have to send their clients away.
+  void watch_leaders();
   // Whether this node has all committed entries, so that others can be stopped.
   bool is_caught_up() const;
   // A node has come or gone.
@@ -278,6 +280,7 @@ class cluster_readiness {
   const cluster_pointer self_;
   routing::readiness core_;
   routing::level_wait waits_for_level_;
+  routing::strand_watch strand_;
   bool has_heard_all_ = false;
   bool was_ready_ = false;   // when last judged
   bool may_be_late_ = true;  // replicas were not seen to have caught up since a node came or went

@@ -73,6 +73,8 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   std::vector<routing::own_replica> own;
   own.reserve(replicas.size());
   for (const auto& replica : replicas) own.push_back({replica.partition, replica.is_voter, replica.has_caught_up});
+  // So that a node which reports that it is ready has stopped sending clients away.
+  watch_leaders();
   const auto leaderless = leaderless_of(state);
   auto verdict = core_.judge({map, leaderless, own, peers.connected(), peers.unreached(), peers.has_been_reached()});
   if (!verdict.is_ready && state.settings.damages->found()) verdict.reason = "this node's data is damaged; see its log";
@@ -96,6 +98,8 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
     may_be_late_ = false;
   if (verdict.is_ready && state.leaders->is_drained())
     verdict = {false, "this node is drained: it leads nothing until its next start"};
+  if (verdict.is_ready && state.settings.http->is_stranded())
+    verdict = {false, "this node does not reach the leader of a partition that other nodes hold"};
   // At once, so that `status` agrees with `/ready`.
   if (verdict.is_ready) note_waiting(verdict);
   return verdict;
@@ -107,6 +111,22 @@ void cluster_readiness::watch() {
   // Asks replicas only if something may be wrong.
   if (!was_ready_ || unready_since_ || may_be_late_ || lacks_leader(self_->state))
     collect_status(self_, [this](const node_status& status) { note_waiting(status.readiness); });
+}
+
+void cluster_readiness::watch_leaders() {
+  const auto& state = self_->state;
+  const auto leaderless = leaderless_of(state);
+  std::set<node_id> ready;
+  for (const auto& [node, told] : state.peers.conditions())
+    if (!leaderless.empty() && told.is_ready) ready.insert(node);
+  const std::chrono::milliseconds election_timeout(state.settings.membership.election_timeout_ms);
+  const bool is_stranded =
+      strand_.look(state.members->map(), leaderless, state.peers.connected(), ready, election_timeout, now_of(*self_));
+  if (state.settings.http->note_stranded(is_stranded) == is_stranded) return;
+  if (is_stranded)
+    state.settings.events->write(severity::warn, "sending clients away", {{"reason", "this node reaches no leader"}});
+  else
+    state.settings.events->write(severity::info, "keeping clients again", {});
 }
 
 void cluster_readiness::on_unreached(const peer_unreached& news) {

@@ -91,8 +91,10 @@ void web_channel::look_at_certificate() {
   }
 }
 
+bool web_channel::is_established() const { return SSL_is_init_finished(ssl_.get()) == 1; }
+
 bool web_channel::open(std::string_view received, std::string& said, std::vector<char>& to_socket) {
-  const bool was_known = SSL_is_init_finished(ssl_.get()) == 1;
+  const bool was_known = is_established();
   if (!was_known) handshake_bytes_ += received.size();
   if (handshake_bytes_ > web_handshake_bytes_max) return false;
   // With SSL_MODE_AUTO_RETRY, OpenSSL takes all of them, unless the connection ends.

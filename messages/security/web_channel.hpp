@@ -51,6 +51,7 @@ class web_channel {
   // Nothing may be sealed afterwards.
   void end(std::vector<char>& to_socket);
 
+  bool is_established() const;
   const web_context& context() const { return *context_; }
   // The peer's certificate; nullopt: it sent none, or one that is not trusted.
   const std::optional<shown_certificate>& peer() const { return peer_; }

@@ -23,6 +23,7 @@ class api_door final : public door {
   bool is_for_any_site(const request& head) const override;
   void add_common_fields(fields& head) const override;
   void serve(std::shared_ptr<exchange> call) override;
+  bool do_streams_fail_over() const override { return true; }
   void drain() override { front_->drain(); }
 
  private:

@@ -19,6 +19,9 @@ from typing import Iterator
 from servers import Node, leader_of, start_cluster, wait_for
 from cluster import use_test_hooks_or_skip
 from links import Links
+from messages import etcd_watch
+from resp import OK, Connection
+from wire import Http2, connect, framed, http_request, to_json, to_protobuf
 from workloads import Attempt, Bank, Client, Counters, Locks, Registers, check, check_counter, library_at
 
 ROUNDS = int(os.environ.get("KAHUNA_REDIS_ROUNDS", 1))
@@ -26,12 +29,13 @@ ROUNDS = int(os.environ.get("KAHUNA_REDIS_ROUNDS", 1))
 
 class WithLinks(unittest.TestCase):
     planted_bug = ""
+    options: list[str] = []
 
     def setUp(self) -> None:
         if self.planted_bug:
             use_test_hooks_or_skip(self)
         self.links = self.enterContext(contextlib.closing(Links()))
-        self.cluster = self.enterContext(start_cluster(3, relay=self.links.relay, planted_bug=self.planted_bug))
+        self.cluster = self.enterContext(start_cluster(3, self.options, relay=self.links.relay, planted_bug=self.planted_bug))
 
     def client_at(self, node: Node) -> Client:
         return self.enterContext(contextlib.closing(Client(node)))
@@ -65,7 +69,13 @@ class WithLinks(unittest.TestCase):
         self.fail("the writes never reached the leader")
 
 
+# With these options, a node keeps its clients for longer than it retries their commands.
+PATIENT = ["--election-timeout", "2s"]
+
+
 class Unknown(WithLinks):
+    options = PATIENT
+
     def test_a_lost_answer_closes_the_connection(self) -> None:
         attempts, violations = self.lose_answers()
         self.assertEqual(violations, [])
@@ -74,9 +84,40 @@ class Unknown(WithLinks):
 
 class Planted(WithLinks):
     planted_bug = "redis.error_for_unknown_outcome"
+    options = PATIENT
 
     def test_an_error_for_a_lost_answer_is_caught(self) -> None:
         self.assertRegex("\n".join(self.lose_answers()[1]), "counter: 1 numbers are in no answer.*\nregister: .*whose write was refused")
+
+
+class Stranded(WithLinks):
+    def test_a_node_that_is_cut_off_sends_its_clients_away_until_it_is_ready(self) -> None:
+        node, *others = self.cluster.nodes
+        idle, elsewhere = (self.enterContext(Connection(one.redis_port)) for one in (node, others[0]))
+        self.assertEqual([idle.ask("SET", "k", "v"), elsewhere.ask("GET", "k")], [OK, b"v"])
+        watch, grpc = etcd_watch("k"), self.enterContext(Http2(node.http_port))
+        watching = grpc.begin(watch.grpc_path)
+        grpc.send(watching, framed(to_protobuf(watch.message)), is_last=False)
+        kept_alive, streaming = (self.enterContext(connect(node.http_port)) for _ in range(2))
+        kept_alive.sendall(b"GET /v1/keys/none HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+        streaming.sendall(http_request("POST", watch.json_path, to_json(watch.message)))
+        self.assertEqual([one.recv(12) for one in (kept_alive, streaming)], [b"HTTP/1.1 404", b"HTTP/1.1 200"])
+
+        with self.cut([link for other in others for link in ((node, other), (other, node))]):
+            began = time.monotonic()
+            self.assertEqual(idle.read_until_closed(), [])
+            self.assertEqual(grpc.finish(watching).status, 14)
+            self.assertIsNotNone(grpc.goaway)
+            for connection in (kept_alive, streaming):
+                while connection.recv(4096):
+                    pass
+            self.assertLess(time.monotonic() - began, 20)
+            with Connection(node.redis_port) as new:
+                self.assertRaises(ConnectionError, new.ask, "PING")
+            self.assertGreater(node.metric("kahuna_raft_term"), 0)
+            self.assertEqual(elsewhere.ask("GET", "k"), b"v")
+        wait_for("the node", node.is_ready)
+        self.assertEqual(self.client_at(node).ask("GET", "k").reply, b"v")
 
 
 class Faults(WithLinks):

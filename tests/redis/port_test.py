@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import itertools
 import json
 import re
 import select
+import signal
 import socket
 import ssl
+import struct
 import subprocess
 import sys
 import time
@@ -16,9 +19,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from servers import PATIENCE_SECONDS, SOURCE, Cluster, RealServer, debians_server, start_cluster, terms_at_rest, terms_of, wait_for
+from callers import CALLERS, Http, Native, basic
 from nodes import KIB, MIB, program
 from resp import NULL, NULL_ARRAY, OK, PONG, QUEUED, Connection, Error, encode
-from wire import connect, http_request
+from wire import ask_http, connect, http_request
 
 numbers = itertools.count(1)
 
@@ -87,6 +91,29 @@ class Connections(WithCluster):
         self.assertEqual(len(replies), 5002)
         self.assertEqual(replies, [*range(1, 5001), OK, QUEUED])
         self.assertEqual(self.connect().ask("GET", self.key), b"5000")
+
+    def test_commands_are_applied_after_their_client_has_gone(self) -> None:
+        script = ["EVAL", "return redis.call('incr', KEYS[1])", 1, self.key]
+        with self.connect() as hasty:
+            hasty.send([["PING"], *[script] * 50])
+        wait_for("all commands", lambda: self.client.ask("GET", self.key) == b"50", 20)
+
+    def test_a_frozen_node_drops_the_commands_of_a_client_that_has_given_up(self) -> None:
+        with self.connect() as impatient:
+            self.assertEqual(impatient.ask("SET", self.key, "new"), OK)
+            self.node.process.send_signal(signal.SIGSTOP)
+            self.addCleanup(self.node.process.send_signal, signal.SIGCONT)
+            time.sleep(0.2)
+            impatient.send([["SET", self.key, "stale"]])
+            time.sleep(1.2)
+            impatient.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.node.process.send_signal(signal.SIGCONT)
+        time.sleep(0.5)
+        self.assertEqual(self.client.ask("GET", self.key), b"new")
+
+    def test_a_client_may_send_a_large_pipeline_before_it_reads(self) -> None:
+        value = bytes(10 * KIB)
+        self.assertEqual(self.client.ask_all([["ECHO", value]] * 2000 + [["INCR", self.key]]), [value] * 2000 + [1])
 
     def test_a_client_that_does_not_read_is_not_read_from(self) -> None:
         value = bytes(8 * KIB)
@@ -303,6 +330,43 @@ class Secured(WithCluster):
         client, value = self.connect_by_tls(), bytes(range(256)) * 4096
         self.refused(client.ask("GET", self.key), "NOAUTH")
         self.assertEqual(client.ask_all([["AUTH", *self.add_user()], ["SET", self.key, value], ["GET", self.key]]), [OK, OK, value])
+
+    def test_a_tls_connection_may_wait_for_its_first_command(self) -> None:
+        client = self.connect_by_tls()
+        time.sleep(6)
+        self.assertEqual(client.ask("AUTH", *self.add_user()), OK)
+
+    def test_a_secret_changes_without_an_outage(self) -> None:
+        name, old = self.add_user("read, write on all keys")
+        self.cluster.run("grant", "observe", "to", name)
+
+        def ports_for(secret: str) -> list[bool]:
+            callers = [self.enterContext(contextlib.closing(kind(self.cluster))) for kind in CALLERS]
+            scraper = ask_http(self.node.http_port, http_request("GET", "/metrics", head=basic(name, secret)))
+            return [scraper.status == 200, *(caller.log_in(name, secret).is_ok for caller in callers)]
+
+        by_old, by_new, token = self.connect(), self.connect(), Http(self.cluster, name, old)
+        self.assertEqual(by_old.ask("AUTH", name, old), OK)
+        new = self.cluster.run("user", "add-secret", name).strip()
+        self.assertIn("two secrets", self.cluster.run("user", "list"))
+        self.assertEqual([by_new.ask("AUTH", name, new), by_old.ask("INCR", self.key)], [OK, 1])
+        self.assertTrue(all(ports_for(old) + ports_for(new)) and token.set("k").is_ok)
+        self.cluster.run("user", "revoke-secret", name, "old")
+        self.assertEqual(by_old.read_until_closed(), [])
+        self.assertFalse(any(ports_for(old)) or token.set("k").is_ok)
+        # An instance that was forgotten locks nobody out.
+        for _ in range(20):
+            self.refused(self.client.ask("AUTH", name, old), "WRONGPASS")
+        self.assertEqual(by_new.ask("INCR", self.key), 2)
+        elsewhere = socket.create_connection(("127.0.0.1", self.node.redis_port), source_address=("127.0.0.2", 0))
+        self.assertEqual(self.enterContext(Connection(elsewhere)).ask("AUTH", name, new), OK)
+
+    def test_a_repeated_wrong_password_counts_once(self) -> None:
+        with contextlib.closing(Native(self.cluster)) as admin:
+            admin.lines([json.dumps({"command": ["user add", "ann", "with password"], "password": "the new password"})])
+        for _ in range(20):
+            self.refused(self.client.ask("AUTH", "ann", "the old password"), "WRONGPASS no user has")
+        self.assertEqual(self.client.ask("AUTH", "ann", "the new password"), OK)
 
     def test_a_certificate_logs_in_until_it_is_revoked(self) -> None:
         name, _ = self.add_user()

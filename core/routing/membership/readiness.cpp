@@ -49,6 +49,20 @@ bool is_outvoted(const partition_map& map, node_id self, const std::set<node_id>
   return 2 * against > all || (is_about_self && against > 0 && against + 1 == all);
 }
 
+bool strand_watch::look(const partition_map& map, const std::set<partition_id>& leaderless, const std::set<node_id>& connected,
+                        const std::set<node_id>& ready, duration election_timeout, instant now) {
+  if (leaderless.empty()) {
+    since_.reset();
+    return false;
+  }
+  if (!since_) since_ = now;
+  if (now - *since_ < std::max<duration>(wait_min, 3 * election_timeout)) return false;
+  const auto is_led_elsewhere = [&](partition_id partition) {
+    return std::ranges::any_of(map.placements.at(partition.value).voters, [&](node_id node) { return ready.contains(node); });
+  };
+  return 2 * (connected.size() + 1) <= active_members(map).size() || std::ranges::any_of(leaderless, is_led_elsewhere);
+}
+
 readiness_verdict readiness::judge(const readiness_view& view) {
   const auto& map = view.map;
   const auto* own = find_member(map, self_);

@@ -61,6 +61,22 @@ class readiness {
   bool got_more_ = false;
 };
 
+// Decides whether a node is *stranded*: it has lacked the leader of a partition for longer than an election takes, and another
+// node may serve its clients better. That is so if it reaches no majority of the members, or if a node that votes in that
+// partition is ready. A partition that has lost its quorum thus strands no node that can still serve the other partitions.
+class strand_watch {
+ public:
+  // Nodes repeat their reports every second, so a shorter wait would judge by those from before an election.
+  static constexpr std::chrono::seconds wait_min{2};
+
+  // `ready`: the connected nodes that report to be ready.
+  bool look(const partition_map& map, const std::set<partition_id>& leaderless, const std::set<node_id>& connected,
+            const std::set<node_id>& ready, duration election_timeout, instant now);
+
+ private:
+  std::optional<instant> since_;
+};
+
 // Makes the nodes of a new cluster wait for its format level: earlier writes are in no history, and watches do not report them.
 // The wait is short, since founders of an older release keep the level low.
 class level_wait {

@@ -163,6 +163,32 @@ CAF_TEST(an added node is ready when it has its share or there is none for it) {
   CAF_CHECK_EQUAL(held_up.reason(), "");
 }
 
+CAF_TEST(a node is stranded only after an election and only if another node may do better) {
+  using namespace std::chrono_literals;
+  const auto map = of(3, 4);
+  const std::set<partition_id> one{partition_id{2}};
+  const std::set<node_id> others{node_id{2}, node_id{3}}, second{node_id{2}};
+  const auto is_stranded = [&](const std::set<node_id>& connected, const std::set<node_id>& ready, duration after,
+                               duration election_timeout = 300ms) {
+    strand_watch watch;
+    CAF_CHECK(!watch.look(map, one, connected, ready, election_timeout, instant(1h)));
+    const bool verdict = watch.look(map, one, connected, ready, election_timeout, instant(1h) + after);
+    // The next election has its own time.
+    CAF_CHECK(!watch.look(map, {}, connected, ready, election_timeout, instant(2h)));
+    CAF_CHECK(!watch.look(map, one, connected, ready, election_timeout, instant(3h)));
+    return verdict;
+  };
+  CAF_CHECK(!is_stranded({}, {}, 1900ms));
+  CAF_CHECK(is_stranded({}, {}, 2s));
+  CAF_CHECK(!is_stranded({}, {}, 8s, 3s));
+  CAF_CHECK(is_stranded({}, {}, 9s, 3s));
+  // Only the link to the leader is cut.
+  CAF_CHECK(is_stranded(second, second, 2s));
+  // No node has a leader of this partition.
+  CAF_CHECK(!is_stranded(others, {}, 1min));
+  CAF_CHECK(!is_stranded(second, {}, 1min));
+}
+
 CAF_TEST(one foreign node at the address of a member does not outvote this node) {
   const auto is_out = [](const partition_map& map, std::set<std::uint32_t> refusing, bool is_about_self = false) {
     std::set<node_id> nodes;
