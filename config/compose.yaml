@@ -5,6 +5,7 @@ name: kahuna
 x-environment: &environment
   KAHUNA_LISTEN: 0.0.0.0:4870
   KAHUNA_HTTP: 0.0.0.0:4871
+  KAHUNA_REDIS: 0.0.0.0:6379
   KAHUNA_HTTP_SERVES: all
   KAHUNA_INITIAL_CLUSTER: n1=n1:4870,n2=n2:4870,n3=n3:4870
 
@@ -40,5 +41,15 @@ services:
     environment: { <<: *environment, KAHUNA_NODE_ID: n3 }
     ports: ["127.0.0.1:4874:4870", "127.0.0.1:4875:4871"]
     volumes: ["n3:/var/lib/kahuna"]
+  kahuna-redis:                     # one address for the Redis ports of all nodes
+    image: docker.io/library/haproxy:2.6
+    restart: on-failure
+    environment: { BIND: "0.0.0.0:6379" }
+    ports: ["127.0.0.1:4876:6379"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    depends_on:                     # it looks the names up when it starts
+      n1: { condition: service_healthy }
+      n2: { condition: service_healthy }
+      n3: { condition: service_healthy }
 
 volumes: { n1: {}, n2: {}, n3: {} }

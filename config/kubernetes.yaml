@@ -1,8 +1,8 @@
 # A secured cluster of three nodes in Kubernetes, in the image `kahuna`. Each node needs a certificate of its own, in a secret that
 # has the node's name. docs/operate/installing.md says how to make these, how to grow and shrink, and how to replace a lost volume.
 #
-# Without KAHUNA_CERTS, the volume `certs` and `scheme: HTTPS` it is an open cluster: what reaches port 4870 may read and change
-# everything then, and a NetworkPolicy of yours says what does.
+# Without KAHUNA_CERTS, KAHUNA_REDIS, the volume `certs` and `scheme: HTTPS` it is an open cluster: what reaches port 4870 may read
+# and change everything then, and a NetworkPolicy of yours says what does.
 apiVersion: v1
 kind: Service
 metadata: { name: kahuna }
@@ -11,6 +11,13 @@ spec:
   publishNotReadyAddresses: true    # nodes must find each other before they are ready
   selector: { app: kahuna }
   ports: [{ name: kahuna, port: 4870 }, { name: http, port: 4871 }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: kahuna-redis }    # one address for clients of Redis, which leads only to ready nodes
+spec:
+  selector: { app: kahuna }
+  ports: [{ name: redis, port: 6379 }]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -24,6 +31,7 @@ spec:
     metadata: { labels: { app: kahuna } }
     spec:
       terminationGracePeriodSeconds: 10
+      enableServiceLinks: false     # their variables, such as KAHUNA_REDIS_PORT, would look like options
       securityContext: { runAsUser: 4870, runAsGroup: 4870, fsGroup: 4870 }
       containers:
         - name: kahuna
@@ -32,6 +40,7 @@ spec:
             - { name: KAHUNA_NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: KAHUNA_LISTEN, value: "0.0.0.0:4870" }
             - { name: KAHUNA_HTTP, value: "0.0.0.0:4871" }
+            - { name: KAHUNA_REDIS, value: "0.0.0.0:6379" }
             # Names, because addresses change with each start; they are looked up each time.
             - name: KAHUNA_INITIAL_CLUSTER
               value: kahuna-0=kahuna-0.kahuna:4870,kahuna-1=kahuna-1.kahuna:4870,kahuna-2=kahuna-2.kahuna:4870
@@ -40,8 +49,8 @@ spec:
           envFrom: [{ configMapRef: { name: kahuna-rejoin, optional: true } }]
           # The node takes 80% of the limit as its memory budget (docs/operate/memory.md). A limit on the CPU would delay heartbeats.
           resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 1Gi } }
-          # So updates go on only when the next node may be stopped.
-          readinessProbe: { httpGet: { path: /ready, port: 4871, scheme: HTTPS } }
+          # So updates go on only when the next node may be stopped, and kahuna-redis avoids a node that cannot serve.
+          readinessProbe: { httpGet: { path: /ready, port: 4871, scheme: HTTPS }, periodSeconds: 1 }
           livenessProbe: { httpGet: { path: /health, port: 4871, scheme: HTTPS }, initialDelaySeconds: 60 }
           volumeMounts:
             - { name: data, mountPath: /var/lib/kahuna }

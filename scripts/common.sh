@@ -77,6 +77,25 @@ install_script_languages() {
   command -v npm >/dev/null || install_packages npm
 }
 
+# unpack PACKAGE PROGRAM: these packages would start a server, so they are only unpacked, into build/PACKAGE.
+unpack() {
+  [[ -x /$2 || -x build/$1/$2 ]] && return
+  say "unpacking $1 in build/$1"
+  mkdir -p "build/$1"
+  (cd "build/$1" && { apt-get download -q "$1" || { apt_as_root update && apt-get download -q "$1"; }; } >&2 && dpkg-deb -x "$1"_*.deb .) ||
+    die 1 "$1 could not be fetched; install it: apt-get install $1"
+}
+
+# Installs Django, Express and HAProxy for tests/redis/libraries_test.py.
+install_web_sites() {
+  local needed
+  unpack haproxy usr/sbin/haproxy
+  mapfile -t needed < <(apt-cache depends haproxy | sed -n 's/.* |\?Depends: \(lib\)/\1/p')
+  install_packages python3-django-redis "${needed[@]}"
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefer-offline --prefix build/redis-clients \
+    redis@6 express@5 express-session@1 connect-redis@9 || die 1 "npm could not install Express"
+}
+
 # configure PRESET [CMAKE ARGUMENT…]: into build/PRESET, quietly unless it fails.
 configure() {
   local preset=$1 output

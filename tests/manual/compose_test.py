@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import re
 import shlex
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
@@ -40,11 +42,25 @@ class Service:
         command = json.loads(entry.replace("/etc/kahuna/kahuna-node", self._name))
         self.node = Background(self._name, shlex.join(self.inside(*command)))
 
+    def start_balancer(self) -> None:
+        ((file, mount, _),) = (one.split(":") for one in self._settings["volumes"])
+        assert mount == "/usr/local/etc/haproxy/haproxy.cfg", "the image reads another file"
+        program = shutil.which("haproxy", path=f"/usr/sbin:{SOURCE}/build/haproxy/usr/sbin")
+        assert program, "haproxy is missing; scripts/test fetches it"
+        Background(self._name, shlex.join(self.inside(program, "-f", str(FILE.parent / file))))
+
     def inside(self, *command: str) -> list[str]:
         return [*self.enter, "env", *(f"{name}={value}" for name, value in self._settings["environment"].items()), *command]
 
     def is_healthy(self) -> bool:
         return subprocess.run(self.inside(*self._settings["healthcheck"]["test"][1:]), capture_output=True).returncode == 0
+
+
+def ask_redis(*words: str) -> str:
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", 4876), 10) as connection:
+        connection.sendall("".join([f"*{len(words)}\r\n", *(f"${len(word)}\r\n{word}\r\n" for word in words)]).encode())
+        return connection.recv(100).decode().strip()
+    return ""
 
 
 def main() -> None:
@@ -55,10 +71,13 @@ def main() -> None:
     bash("""mount -t tmpfs run /run
             ip link add name services address 02:00:00:00:00:01 up type bridge; ip address add 10.78.0.1/24 dev services""")
     described = yaml.safe_load(FILE.read_text())["services"]
-    first, second, third = services = [Service(name, number, described[name]) for number, name in enumerate(described, 2)]
+    *services, balancer = [Service(name, number, described[name]) for number, name in enumerate(described, 2)]
+    first, second, third = services
     for service in services:
         service.start()
     wait_until("all are healthy", lambda: all(service.is_healthy() for service in services))
+    balancer.start_balancer()
+    wait_until("the balancer serves", lambda: ask_redis("SET", "session", "ann") == "+OK")
 
     commands = blocks_under("installing.md", "Compose")[1].text
     assert bash(commands.replace("docker compose -f config/compose.yaml exec n1", shlex.join(first.inside()))).endswith("hello")
@@ -67,6 +86,7 @@ def main() -> None:
     first.node.kill()
     assert bash("kahuna-cli -c 127.0.0.1:4870,127.0.0.1:4872 --timeout 60s --raw get greeting").strip() == "hello"
     wait_until("two are healthy", lambda: [service.is_healthy() for service in services] == [False, True, True])
+    wait_until("the balancer avoids the dead node", lambda: all(ask_redis("EXISTS", "session") == ":1" for _ in range(6)))
     second.node.kill()
     wait_until("a node without a quorum is unhealthy", lambda: not third.is_healthy())
     first.start()

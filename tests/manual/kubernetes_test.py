@@ -3,8 +3,11 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
+import socket
+import ssl
 import sys
 import tempfile
 from pathlib import Path
@@ -53,6 +56,19 @@ class Operator:
             with kahuna.connect(f"https://{host}:4871", ca="certs/admin/ca.crt", cert=("certs/admin/tls.crt", "certs/admin/tls.key"),
                                 timeout=60) as db:
                 assert [db.add(f"bucket{number}/count") for number in range(4)] == [self._count] * 4, host
+        self.check_redis()
+
+    def check_redis(self) -> None:
+        """Every pod that the Service selects serves Redis's protocol under the Service's names."""
+        (service,) = (one["spec"] for one in self.kubernetes.services if one["metadata"]["name"] == "kahuna-redis")
+        assert service["selector"] == self.kubernetes.services[0]["spec"]["selector"] and "publishNotReadyAddresses" not in service
+        tls = ssl.create_default_context(cafile="certs/admin/ca.crt")
+        tls.load_cert_chain("certs/admin/tls.crt", "certs/admin/tls.key")
+        for pod, host in itertools.product(self.kubernetes.pods.values(), ("kahuna-redis", "kahuna-redis.default")):
+            pod.wait_until_ready()
+            with tls.wrap_socket(socket.create_connection((pod.address, service["ports"][0]["port"]), 60), server_hostname=host) as client:
+                client.sendall(b"*2\r\n$6\r\nEXISTS\r\n$1\r\nk\r\n")
+                assert client.recv(100) == b":0\r\n", pod.name
 
 
 def main(operator: Operator) -> None:

@@ -95,7 +95,8 @@ class Pod:
 class Kubernetes:
     def __init__(self) -> None:
         self.pods: dict[str, Pod] = {}
-        self._objects: dict[str, Any] = {}  # by kind
+        self._objects: dict[str, Any] = {}  # by kind; the Service is the first one
+        self.services: list[dict[str, Any]] = []
         self._secrets: dict[str, dict[str, bytes]] = {}
         self._config_maps: dict[str, dict[str, str]] = {}
         self._deleted_claims: set[str] = set()
@@ -118,7 +119,9 @@ class Kubernetes:
         elif found := re.fullmatch(r"delete pod (\S+)", call):
             self.pods.pop(found[1]).delete()
         elif found := re.fullmatch(r"apply -f (\S+)", call):
-            self._objects = {one["kind"]: one for one in yaml.safe_load_all(Path(found[1]).read_text())}
+            objects = list(yaml.safe_load_all(Path(found[1]).read_text()))
+            self._objects = {one["kind"]: one for one in reversed(objects)}
+            self.services = [one for one in objects if one["kind"] == "Service"]
         else:
             assert call == f"rollout status statefulset/{self._objects['StatefulSet']['metadata']['name']}", f"not imitated: {call}"
             self._roll_out()

@@ -7,33 +7,48 @@ from __future__ import annotations
 
 import contextlib
 import os
+import signal
 import socket
+import ssl
 import subprocess
 import sys
 import threading
 import time
 import unittest
+import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from servers import PATIENCE_SECONDS, end_with_parent, leader_of, start_cluster, wait_for
+from servers import PATIENCE_SECONDS, SOURCE, Cluster, Node, end_with_parent, leader_of, start_cluster, wait_for
 from cluster import free_ports
+from links import Links
 from resp import OK, Connection
+from wire import connect
 
 PROGRAMS = Path(__file__).resolve().parent / "libraries"
 USERS = 20
+# The balancer takes a node back within this time.
+CHECKS_SECONDS = 1.5
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as trial:
+        return trial.connect_ex(("127.0.0.1", port)) == 0
 
 
 class WithCluster(unittest.TestCase):
+    relay = None
+
     def setUp(self) -> None:
-        self.cluster = self.enterContext(start_cluster(3))
+        self.cluster = self.enterContext(start_cluster(3, relay=self.relay))
         self.leader = leader_of(self.cluster)
         self.follower = next(node for node in self.cluster.nodes if node is not self.leader)
-        self.port = free_ports(1)[0]
+        self.port, self.redis_port = free_ports(1)[0], self.follower.redis_port
 
     def start(self, interpreter: str, name: str, *arguments: str) -> subprocess.Popen:
-        environment = {**os.environ, "REDIS_URL": f"redis://127.0.0.1:{self.follower.redis_port}/1", "PORT": str(self.port)}
+        environment = {**os.environ, "REDIS_URL": f"redis://127.0.0.1:{self.redis_port}/1", "PORT": str(self.port),
+                       "NODE_PATH": str(SOURCE / "build/redis-clients/node_modules")}
         with open(self.cluster.folder / "output", "wb") as output:
             process = self.enterContext(subprocess.Popen([interpreter, PROGRAMS / name, *arguments], cwd=self.cluster.folder,
                                                          env=environment, stdout=output, stderr=output, preexec_fn=end_with_parent))
@@ -102,32 +117,34 @@ class Imitations(WithCluster):
         self.assertEqual([(is_allowed, round(float(seconds), -2)) for is_allowed, seconds in replies], [(1, 1800), (1, 3600), (0, 5400)])
 
 
-class Sites(WithCluster):
+class WithSite(WithCluster):
+    def open_site(self, *command: str) -> None:
+        """Starts the site, and logs all users in."""
+        site = self.start(*command)
+        self.browsers = [urllib.request.build_opener(urllib.request.HTTPCookieProcessor()) for _ in range(USERS)]
+        wait_for("the site", lambda: self.assertIsNone(site.poll(), self.output()) or is_listening(self.port))
+        for user in range(USERS):
+            self.assertEqual(self.page(user, f"login/user{user}"), "welcome")
+
+    def page(self, user: int, path: str) -> str:
+        with self.browsers[user].open(f"http://127.0.0.1:{self.port}/{path}", timeout=PATIENCE_SECONDS) as answer:
+            return answer.read().decode()
+
+
+class Sites(WithSite):
     def keeps_its_users(self, *command: str) -> None:
-        site, is_over, visits = self.start(*command), threading.Event(), [0] * USERS
-        browsers = [urllib.request.build_opener(urllib.request.HTTPCookieProcessor()) for _ in visits]
-
-        def is_listening() -> bool:
-            self.assertIsNone(site.poll(), self.output())
-            with socket.socket() as trial:
-                return trial.connect_ex(("127.0.0.1", self.port)) == 0
-
-        def page(user: int, path: str) -> str:
-            with browsers[user].open(f"http://127.0.0.1:{self.port}/{path}", timeout=PATIENCE_SECONDS) as answer:
-                return answer.read().decode()
+        is_over, visits = threading.Event(), [0] * USERS
 
         def browse(user: int) -> None:
             while not is_over.wait(0.02):
-                self.assertEqual(page(user, "visit"), f"user{user} {visits[user] + 1}")
+                self.assertEqual(self.page(user, "visit"), f"user{user} {visits[user] + 1}")
                 visits[user] += 1
 
         def wait_for_visits() -> None:
             goal = max(visits) + 10
             wait_for("all users to go on", lambda: min(visits) >= goal or any(user.done() for user in browsing))
 
-        wait_for("the site", is_listening)
-        for user in range(USERS):
-            self.assertEqual(page(user, f"login/user{user}"), "welcome")
+        self.open_site(*command)
         with ThreadPoolExecutor(USERS) as pool, contextlib.ExitStack() as stack:
             stack.callback(is_over.set)
             browsing = [pool.submit(browse, user) for user in range(USERS)]
@@ -137,13 +154,109 @@ class Sites(WithCluster):
             wait_for_visits()
         for user in browsing:
             user.result()
-        self.assertEqual([page(0, "logout"), page(0, "visit")], ["goodbye", "nobody"])
+        self.assertEqual([self.page(0, "logout"), self.page(0, "visit")], ["goodbye", "nobody"])
 
     def test_django_while_the_leader_is_killed(self) -> None:
         self.keeps_its_users(sys.executable, "django_site.py")
 
     def test_express_while_the_leader_is_killed(self) -> None:
         self.keeps_its_users("node", "express_site.cjs")
+
+
+def start_balancer(test: unittest.TestCase, cluster: Cluster, nodes: list[Node], **variables: str) -> int:
+    """Runs config/haproxy.cfg with the addresses of these nodes, and returns its port once every node has passed some checks."""
+    port, config = free_ports(1)[0], (SOURCE / "config/haproxy.cfg").read_text()
+    for number, node in enumerate(nodes, 1):
+        config = config.replace(f"n{number}:6379", f"127.0.0.1:{node.redis_port} port {node.http_port}")
+    (cluster.folder / "haproxy.cfg").write_text(config)
+    balancer = test.enterContext(subprocess.Popen(["haproxy", "-f", cluster.folder / "haproxy.cfg"], preexec_fn=end_with_parent, env={
+        "PATH": f"/usr/sbin:{SOURCE}/build/haproxy/usr/sbin", "BIND": f"127.0.0.1:{port}", **variables}))
+    test.addCleanup(balancer.kill)
+    wait_for("the balancer", lambda: any(f":{port:04X} 00000000:0000 0A" in line for line in tcp_sockets()))
+    time.sleep(CHECKS_SECONDS)
+    return port
+
+
+def tcp_sockets() -> list[str]:
+    return Path("/proc/net/tcp").read_text().splitlines()
+
+
+class BehindBalancer(WithSite):
+    """The users take turns, so the site has one connection, and thus one node that it uses."""
+
+    def setUp(self) -> None:
+        self.links = self.enterContext(contextlib.closing(Links()))
+        self.relay = self.links.relay
+        super().setUp()
+        # The first connection goes to the first node.
+        self.redis_port = start_balancer(self, self.cluster, sorted(self.cluster.nodes, key=lambda node: node is not self.follower))
+        self.visits = [0] * USERS
+
+    def connection(self) -> tuple[Node, str]:
+        """Returns the node that the site uses, and the address from which the balancer is connected to it."""
+        (only,) = ((node, line.split()[1]) for line in tcp_sockets() for node in self.cluster.nodes
+                   if line.split()[2:4] == [f"0100007F:{node.redis_port:04X}", "01"])
+        return only
+
+    def serve_all(self) -> float:
+        """Has every user served once, and returns how long that took."""
+        began = time.monotonic()
+        for user in range(USERS):
+            # A visit whose page has failed may have been counted.
+            for attempts in range(1, 100):
+                with contextlib.suppress(urllib.error.HTTPError):
+                    name, _, count = self.page(user, "visit").partition(" ")
+                    break
+                time.sleep(0.1)
+            else:
+                self.fail(self.output())
+            self.assertEqual(name, f"user{user}")
+            self.assertIn(int(count) - self.visits[user], range(1, attempts + 1))
+            self.visits[user] = int(count)
+        return time.monotonic() - began
+
+    def heal(self, node: Node) -> None:
+        node.start() if node.process.poll() is not None else node.process.send_signal(signal.SIGCONT)
+        wait_for("all nodes to be ready", lambda: all(node.is_ready() for node in self.cluster.nodes))
+        time.sleep(CHECKS_SECONDS)
+        self.serve_all()
+
+    def keeps_its_users(self, *command: str) -> None:
+        self.open_site(*command)
+        before = self.connection()
+        self.assertIs(before[0], self.follower)
+        self.leader.end()
+        self.serve_all()
+        self.heal(self.leader)
+        self.assertEqual(self.connection(), before, "an election has ended the connection to another node")
+
+        def cut_off(node: Node) -> None:
+            self.links.cut([link for other in self.cluster.nodes if other is not node for link in ((node, other), (other, node))])
+
+        for name, fault in (("killed", Node.end), ("frozen", lambda node: node.process.send_signal(signal.SIGSTOP)), ("cut off", cut_off)):
+            used, _ = self.connection()
+            fault(used)
+            seconds = self.serve_all()
+            print(f"{name}: all users were served after {seconds:.1f} s")
+            self.assertLess(seconds, 5, name)
+            if fault is not cut_off:
+                self.heal(used)
+        self.assertEqual([self.page(0, "logout"), self.page(0, "visit")], ["goodbye", "nobody"])
+
+    def test_django(self) -> None:
+        self.keeps_its_users(sys.executable, "django_site.py")
+
+    def test_express(self) -> None:
+        self.keeps_its_users("node", "express_site.cjs")
+
+
+class SecuredBalancer(unittest.TestCase):
+    def test_checks_and_clients_use_tls(self) -> None:
+        cluster = self.enterContext(start_cluster(is_secured=True))
+        authority = str(cluster.folder / "certs/admin/ca.crt")
+        port = start_balancer(self, cluster, cluster.nodes[:1] * 3, CA_FILE=authority)
+        with Connection(ssl.create_default_context(cafile=authority).wrap_socket(connect(port), server_hostname="127.0.0.1")) as client:
+            self.assertEqual(client.ask_all([["AUTH", "shop", cluster.add_user("shop")], ["INCR", "k"]]), [OK, 1])
 
 
 if __name__ == "__main__":

@@ -1,16 +1,22 @@
 """A Django application with the pages that libraries_test.py describes. Its users are in a file in the working directory."""
 
 import os
+from pathlib import Path
 
 import django
+import redis.backoff
+import redis.retry
 from django.conf import settings
 from django.contrib import auth
 from django.core.management import call_command
 from django.http import HttpResponse
 from django.urls import path
 
+manual = (Path(__file__).resolve().parents[3] / "docs/operate/proxy.md").read_text()
+options = eval("{" + manual.split("```python\n")[1].split("```")[0] + "}", {"redis": redis})
+
 settings.configure(
-    CACHES={"default": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": os.environ["REDIS_URL"]}},
+    CACHES={"default": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": os.environ["REDIS_URL"], "OPTIONS": options}},
     SESSION_ENGINE="django.contrib.sessions.backends.cache",
     DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "users.sqlite3"}},
     INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes"],
