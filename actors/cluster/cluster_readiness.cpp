@@ -123,10 +123,7 @@ void cluster_readiness::watch_leaders() {
   const bool is_stranded =
       strand_.look(state.members->map(), leaderless, state.peers.connected(), ready, election_timeout, now_of(*self_));
   if (state.settings.http->note_stranded(is_stranded) == is_stranded) return;
-  if (is_stranded)
-    state.settings.events->write(severity::warn, "sending clients away", {{"reason", "this node reaches no leader"}});
-  else
-    state.settings.events->write(severity::info, "keeping clients again", {});
+  state.settings.events->write(severity::info, is_stranded ? "sending clients away" : "keeping clients again", {});
 }
 
 void cluster_readiness::on_unreached(const peer_unreached& news) {

@@ -60,7 +60,7 @@ bool strand_watch::look(const partition_map& map, const std::set<partition_id>& 
   const auto is_led_elsewhere = [&](partition_id partition) {
     return std::ranges::any_of(map.placements.at(partition.value).voters, [&](node_id node) { return ready.contains(node); });
   };
-  return 2 * (connected.size() + 1) <= active_members(map).size() || std::ranges::any_of(leaderless, is_led_elsewhere);
+  return 2 * (connected.size() + 1) < active_members(map).size() || std::ranges::any_of(leaderless, is_led_elsewhere);
 }
 
 readiness_verdict readiness::judge(const readiness_view& view) {

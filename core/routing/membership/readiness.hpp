@@ -62,7 +62,7 @@ class readiness {
 };
 
 // Decides whether a node is *stranded*: it has lacked the leader of a partition for longer than an election takes, and another
-// node may serve its clients better. That is so if it reaches no majority of the members, or if a node that votes in that
+// node may serve its clients better. That is so if it misses a majority of the members, or if a node that votes in that
 // partition is ready. A partition that has lost its quorum thus strands no node that can still serve the other partitions.
 class strand_watch {
  public:
