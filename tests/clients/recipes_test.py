@@ -153,6 +153,28 @@ class Recipes(unittest.TestCase):
             self.assertEqual([finish_next() for _ in batch], batch)
         self.assertRaises(kahuna.ScriptThrown, run, "put", job="post/jobs/999", task="x")
 
+    def test_many_workers_hold_large_tasks_at_once(self):
+        def run(name, **parameters):
+            return self.db.script(SCRIPTS[name].replace("mail/", "film/"), parameters)
+
+        def take(worker):
+            job, task = run("take", claim=f"film/claims/{worker}", time="1h")
+            self.assertEqual(task, job[-2:] * 500_000)
+            return int(job[-2:])
+
+        # Together, these tasks exceed the memory of a script.
+        for number in range(20, 40):
+            run("put", job=f"film/jobs/{number}", task=str(number) * 500_000)
+        self.assertEqual([take(number) for number in range(20, 40)], list(range(20, 40)))
+        self.assertIsNone(run("take", claim="film/claims/idle", time="1h"))
+        # Two workers die, the job of a third is cancelled, and a job arrives late.
+        for key in ("claims/38", "claims/21", "claims/30", "jobs/30"):
+            self.db.delete(f"film/{key}")
+        run("put", job="film/jobs/10", task="10" * 500_000)
+        self.assertEqual([take(worker) for worker in "abc"], [10, 21, 38])
+        self.assertIsNone(run("take", claim="film/claims/idle", time="1h"))
+        self.assertRaises(kahuna.ScriptThrown, run, "put", job="film/jobs/50", task="x" * 1_000_001)
+
     def restart_leader(self):
         leader = None
         while leader is None:
