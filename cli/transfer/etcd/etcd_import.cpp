@@ -31,7 +31,7 @@ constexpr int import_rounds_max = 8;
 class etcd_import {
  public:
   etcd_import(client::client& connection, const etcd_import_command& order, std::string password)
-      : connection_(connection), order_(order), server_(order.server, order.user, std::move(password)) {}
+      : connection_(connection), order_(order), server_(order.server, std::move(password)) {}
 
   transfer_report run() {
     const auto first = server_.present();
@@ -204,7 +204,7 @@ class etcd_import {
 
 transfer_report import_etcd(client::client& connection, const etcd_import_command& order) {
   const char* password = std::getenv("ETCDCTL_PASSWORD");
-  if (!order.user.empty() && password == nullptr)
+  if (!order.server.user.empty() && password == nullptr)
     return {"the password of etcd's user is missing; set ETCDCTL_PASSWORD", false};
   return etcd_import(connection, order, password != nullptr ? password : "").run();
 }

@@ -7,14 +7,13 @@
 #include <variant>
 #include <vector>
 
-#include "cli/transfer/etcd/grpc_channel.hpp"
+#include "cli/transfer/remote/server_address.hpp"
 #include "cli/transfer/transfer_keys.hpp"
 
 namespace kahuna::cli {
 
 struct etcd_import_command {
-  grpc_address server{};
-  std::string user{};            // etcd's; the password is in ETCDCTL_PASSWORD
+  server_address server{};       // the password of its user is in ETCDCTL_PASSWORD
   bool accepts_changes = false;  // `anyway`: one revision is copied although etcd is still being written
 };
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "cli/transfer/etcd/etcd_import.hpp"
 #include "client/shell/output/output.hpp"
@@ -12,14 +13,14 @@ namespace {
 
 constexpr std::size_t url_word = 3;
 
-std::optional<grpc_address> address_in(std::string_view url) {
+std::optional<server_address> address_in(std::string_view url) {
   const bool has_tls = url.starts_with("https://");
   if (!has_tls && !url.starts_with("http://")) return std::nullopt;
   url.remove_prefix(url.find("//") + 2);
   if (url.ends_with('/')) url.remove_suffix(1);
   const auto endpoint = routing::parse_endpoint(std::string(url));
   if (!endpoint) return std::nullopt;
-  return grpc_address{endpoint->host, endpoint->text(), has_tls};
+  return server_address{"http", endpoint->host, endpoint->text(), has_tls};
 }
 
 }  // namespace
@@ -35,26 +36,13 @@ std::variant<etcd_import_command, std::string> read_etcd_import(const std::vecto
     return "expected the URL of one etcd server after from, such as https://10.0.0.1:2379, found " +
            escape_text(words[url_word]);
   etcd_import_command order{*address};
-  auto& server = order.server;
   for (auto at = url_word + 1; at < words.size(); ++at) {
-    const auto& word = words[at];
-    if (word == "anyway") {
+    if (words[at] == "anyway")
       order.accepts_changes = true;
-      continue;
-    }
-    auto* value = word == "cacert" ? &server.authority_file
-                  : word == "cert" ? &server.certificate_file
-                  : word == "key"  ? &server.key_file
-                  : word == "user" ? &order.user
-                                   : nullptr;
-    if (value == nullptr) return "expected cacert FILE, cert FILE, key FILE, user NAME or anyway, found " + escape_text(word);
-    if (++at == words.size() || words[at].empty())
-      return "expected a " + std::string(word == "user" ? "name" : "file") + " after " + word;
-    *value = words[at];
+    else if (auto wrong = read_server_option(words, at, order.server, " or anyway"))
+      return std::move(*wrong);
   }
-  if (server.certificate_file.empty() != server.key_file.empty()) return std::string("cert and key belong together; give both");
-  if (!server.has_tls && (!server.authority_file.empty() || !server.certificate_file.empty()))
-    return std::string("certificates are used only with TLS; write https:// in the URL");
+  if (auto wrong = why_unusable(order.server)) return std::move(*wrong);
   return order;
 }
 

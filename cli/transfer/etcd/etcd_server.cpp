@@ -68,8 +68,9 @@ result<std::string> etcd_server::call(const std::string& path, const std::string
     if (!opened) return opened.error();
     channel_ = std::move(*opened);
   }
-  if (!user_.empty() && token_.empty()) {
-    const auto answer = channel_->call("/etcdserverpb.Auth/Authenticate", protobuf::encode(etcd_login{user_, password_}), {});
+  if (!address_.user.empty() && token_.empty()) {
+    const auto answer =
+        channel_->call("/etcdserverpb.Auth/Authenticate", protobuf::encode(etcd_login{address_.user, password_}), {});
     if (!answer) return answer.error();
     token_ = protobuf::decode<etcd_token>(*answer).value_or(etcd_token{}).token;
   }

@@ -17,9 +17,8 @@ namespace kahuna::cli {
 
 class etcd_server {
  public:
-  // `user` empty: the server has no logins, or knows the caller by its certificate.
-  etcd_server(grpc_address address, std::string user, std::string password)
-      : address_(std::move(address)), user_(std::move(user)), password_(std::move(password)) {}
+  // If the address names no user, the server has no logins, or knows the caller by its certificate.
+  etcd_server(server_address address, std::string password) : address_(std::move(address)), password_(std::move(password)) {}
 
   struct state {
     std::int64_t revision = 0;
@@ -48,8 +47,7 @@ class etcd_server {
   // 0: the lease has ended.
   result<std::int64_t> ttl_of(std::int64_t lease);
 
-  const grpc_address address_;
-  const std::string user_;
+  const server_address address_;
   const std::string password_;
   std::unique_ptr<grpc_channel> channel_;
   std::string token_;

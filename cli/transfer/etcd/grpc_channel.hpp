@@ -1,5 +1,4 @@
-// A connection to a gRPC server, for one call at a time. It blocks. nghttp2 does HTTP/2, and OpenSSL does
-// the socket and TLS.
+// A connection to a gRPC server, for one call at a time. It blocks. nghttp2 does HTTP/2.
 #pragma once
 
 #include <functional>
@@ -7,23 +6,15 @@
 #include <string>
 #include <string_view>
 
+#include "cli/transfer/remote/server_address.hpp"
 #include "core/base/errc.hpp"
 
 namespace kahuna::cli {
 
-struct grpc_address {
-  std::string host{};
-  std::string authority{};  // HOST:PORT
-  bool has_tls = false;
-  std::string authority_file{};  // of the certificate authorities; empty: those of the system
-  std::string certificate_file{};
-  std::string key_file{};
-};
-
 class grpc_channel {
  public:
   // Errors: invalid_argument (a file or the server's certificate is not accepted), unavailable.
-  static result<std::unique_ptr<grpc_channel>> open(const grpc_address& to);
+  static result<std::unique_ptr<grpc_channel>> open(const server_address& to);
   grpc_channel(const grpc_channel&) = delete;
   grpc_channel& operator=(const grpc_channel&) = delete;
   ~grpc_channel();
@@ -38,11 +29,10 @@ class grpc_channel {
                            const stream_reader& wants_more = {});
 
   // Asks the same port by HTTP/1. Returns the beginning of the answer, from its status line on; empty: there is none.
-  static std::string peek_at_page(const grpc_address& to, std::string_view path);
+  static std::string peek_at_page(const server_address& to, std::string_view path);
 
  private:
   struct state;
-  static result<std::unique_ptr<state>> connect(const grpc_address& to, bool offers_http2);
   explicit grpc_channel(std::unique_ptr<state> opened);
 
   std::unique_ptr<state> state_;
