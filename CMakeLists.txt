@@ -77,7 +77,7 @@ kahuna_library(config DIRECTORY config DEPENDS core_base core_routing LINK Boost
 set_source_files_properties(config/version.cpp PROPERTIES COMPILE_DEFINITIONS KAHUNA_VERSION="${KAHUNA_PROGRAM_VERSION}")
 kahuna_library(json DIRECTORY messages/json DEPENDS core_api core_routing core_access LINK nlohmann_json PLANTED)
 kahuna_library(backup DIRECTORY persistence/backup DEPENDS core_access codec json LINK zstd PLANTED)
-kahuna_library(shell DIRECTORY client/shell SUBFOLDERS language output DEPENDS client json backup LINK nlohmann_json PRECOMPILE client)
+kahuna_library(shell DIRECTORY client/shell SUBFOLDERS language output DEPENDS client json backup core_redis LINK nlohmann_json PRECOMPILE client)
 
 kahuna_library(ports DIRECTORY ports DEPENDS connection json LINK CAF::io boost_beast nghttp2 PRECOMPILE caf)
 include(${kahuna_cmake}/console.cmake)

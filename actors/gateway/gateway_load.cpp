@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "actors/gateway/gateway_parts.hpp"
+#include "core/redis/folders.hpp"
 
 namespace kahuna::actors {
 
@@ -19,6 +20,11 @@ constexpr std::size_t delayed_refusals_max = 32'768;
 bool is_overloaded(const kv::operation_response& response) {
   const auto* failure = std::get_if<error>(&response);
   return failure != nullptr && failure->code == errc::overloaded;
+}
+
+// Most keys of the Redis port are in no bucket, so they count under their folders.
+std::string_view row_of(const kv::copied_subject& subject) {
+  return subject.bucket().empty() ? redis::top_folder_of(subject.name()) : subject.bucket();
 }
 
 std::string_view qualifier_of(kv::durability space) {
@@ -72,7 +78,7 @@ void note_refused(gateway_pointer self, gateway_connection& connection, const me
   const auto space = kv::space_of(request.op);
   self->state.settings.metrics->operation_answered(request.op.index(), space, why, duration{});
   if (!summary.subject.name().empty())
-    self->state.load->meter.count(access::load_kind::bucket, summary.subject.bucket(), qualifier_of(space), one, now_of(*self));
+    self->state.load->meter.count(access::load_kind::bucket, row_of(summary.subject), qualifier_of(space), one, now_of(*self));
 }
 
 void note_answered(gateway_state& state, gateway_connection* connection, const gateway_request& request,
@@ -81,7 +87,7 @@ void note_answered(gateway_state& state, gateway_connection* connection, const g
   const access::load_count one{request.operations, request.bytes + answer_bytes,
                                is_overloaded(response) ? request.operations : 0};
   if (!request.subject.name().empty())
-    load.meter.count(access::load_kind::bucket, request.subject.bucket(), qualifier_of(request.space), one, now);
+    load.meter.count(access::load_kind::bucket, row_of(request.subject), qualifier_of(request.space), one, now);
   if (connection == nullptr) return;
   connection->load += one;
   if (const auto* client = answer_bytes != 0 ? rights_of(state, *connection) : nullptr;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/many_deletions.hpp"
+#include "core/redis/folders.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::cli {
@@ -23,6 +24,7 @@ struct names_reading : std::enable_shared_from_this<names_reading> {
   client::key_list names;
   std::shared_ptr<result_meter> meter;
   std::map<std::string, bucket_size, std::less<>> buckets;
+  std::map<std::string, bucket_size, std::less<>> folders;
   std::uint64_t count = 0;
 
   void go_on() {
@@ -52,10 +54,16 @@ struct names_reading : std::enable_shared_from_this<names_reading> {
 
   std::optional<error> note_bucket(const kv::listed_key& key) {
     const auto name = routing::bucket_of(key.key);
-    auto known = buckets.find(name);
-    if (known == buckets.end()) {
+    if (const auto folder = name.empty() ? redis::top_folder_of(key.key) : std::string_view(); !folder.empty())
+      if (auto why = note_in(folders, folder, key)) return why;
+    return note_in(buckets, name, key);
+  }
+
+  std::optional<error> note_in(decltype(buckets)& sizes, std::string_view name, const kv::listed_key& key) const {
+    auto known = sizes.find(name);
+    if (known == sizes.end()) {
       if (auto why = count_row(name)) return why;
-      known = buckets.emplace(name, bucket_size{}).first;
+      known = sizes.emplace(name, bucket_size{}).first;
     }
     ++known->second.keys;
     known->second.bytes += key.key.size() + key.value_bytes();
@@ -66,6 +74,7 @@ struct names_reading : std::enable_shared_from_this<names_reading> {
     if (wanted.content == kv::list_content::keys) return names_answer{std::move(names)};
     if (wanted.content == kv::list_content::count) return count_answer{count};
     buckets_answer found;
+    found.folders.assign(folders.begin(), folders.end());
     for (auto& [name, size] : buckets) {
       if (name.empty())
         found.in_none = size;

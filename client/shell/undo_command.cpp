@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/shell/output/value_text.hpp"
 #include "core/base/text/moment.hpp"
 #include "messages/json/answers.hpp"
 
@@ -18,13 +19,15 @@ constexpr std::size_t value_bytes_shown = 60;
 
 // Returns a value for display in one line; a long one is cut between characters.
 std::string shown_value(const kv::listed_key& key) {
-  auto text = key.value.view();
+  const auto fields = hash_text(key.value);
+  auto text = fields ? std::string_view(*fields) : key.value.view();
   const bool is_cut = text.size() > value_bytes_shown;
   if (is_cut) {
     auto end = value_bytes_shown;
     while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
     text = text.substr(0, end);
   }
+  if (fields) return std::string(text) + (is_cut ? "…" : "");
   return '"' + escape_text(text) + (is_cut ? "…" : "") + '"';
 }
 

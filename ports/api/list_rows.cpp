@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/api/validation.hpp"
+#include "core/redis/folders.hpp"
 #include "messages/json/answers.hpp"
 
 namespace kahuna::web::api {
@@ -12,11 +13,15 @@ std::string past_all_of(std::string prefix) {
   return prefix;
 }
 
-// Returns the key up to the first '/' after the prefix; empty: it is not in a folder.
+std::string_view list_form::separators_in(std::string_view name) const {
+  return with_colons && kahuna::redis::is_in_database(name) ? "/:" : "/";
+}
+
+// Returns the key up to the first separator after the prefix; empty: it is not in a folder.
 std::string list_rows::folder_of(const std::string& key) const {
   if (!form_.with_folders) return {};
-  const auto slash = key.find('/', form_.prefix.size());
-  return slash == key.npos ? std::string() : key.substr(0, slash + 1);
+  const auto end = key.find_first_of(form_.separators_in(key), form_.prefix.size());
+  return end == key.npos ? std::string() : key.substr(0, end + 1);
 }
 
 std::vector<std::string> list_rows::take(const std::vector<kv::listed_key>& keys) {

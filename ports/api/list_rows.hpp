@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/api/operation.hpp"
@@ -15,7 +16,11 @@ struct list_form {
   std::string contains{};  // only keys with this in their names
   bool with_folders = false;
   bool names_only = false;
-  std::uint32_t limit = 0;  // 0: none
+  std::uint32_t limit = 0;   // 0: none
+  bool with_colons = false;  // in the keys of the Redis port, ':' also ends a folder
+
+  // Returns the characters that end a folder in this key or folder.
+  std::string_view separators_in(std::string_view name) const;
 };
 
 class list_rows {

@@ -166,10 +166,13 @@ void serve_list(const call_pointer& call) {
   const bool is_reversed = call->flag("reverse");
   form.contains = call->text("contains");
   form.with_folders = call->flag("folders");
+  form.with_colons = call->flag("colons");
   form.names_only = call->flag("names");
   form.limit = static_cast<std::uint32_t>(std::min<std::int64_t>(call->number("limit", 1, 0), ~std::uint32_t{0}));
   if (call->has("bucket") && (call->has("prefix") || form.with_folders))
     call->wrong({errc::invalid_argument, "bucket: cannot be combined with prefix or folders"});
+  if (form.with_colons && !form.with_folders)
+    call->wrong({errc::invalid_argument, "colons: applies only to folders; give both"});
   if (call->is_refused()) return;
   const auto list = std::make_shared<listing>(call, form);
   list->is_lines = call->accepts("application/x-ndjson");
@@ -190,7 +193,8 @@ void serve_list(const call_pointer& call) {
         [call](kv::operation op, auto done) { call->submit(std::move(op), std::move(done)); }, first);
   } else {
     const bool is_after_folder = form.with_folders && form.after.starts_with(form.prefix) &&
-                                 form.after.size() > form.prefix.size() && form.after.ends_with('/');
+                                 form.after.size() > form.prefix.size() &&
+                                 form.separators_in(form.after).find(form.after.back()) != std::string_view::npos;
     list->options = {.space = call->space(),
                      .limit = wanted,
                      .after = is_after_folder ? past_all_of(form.after) : form.after,

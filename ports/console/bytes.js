@@ -30,6 +30,13 @@ export const isSame = (one, other) => one.length === other.length && one.every((
 /** @param {Uint8Array} bytes @param {string} prefix @returns {string} Each byte as the prefix and two hexadecimal digits. */
 export const hexOf = (bytes, prefix) => Array.from(bytes, byte => prefix + byte.toString(16).padStart(2, '0')).join('');
 
+/** @param {Uint8Array} bytes @returns {string} Lines of 16 bytes, in hexadecimal and as ASCII characters. */
+export const hexLines = bytes => Array.from({ length: Math.ceil(bytes.length / 16) }, (_, line) => {
+  const part = bytes.subarray(line * 16, line * 16 + 16);
+  const letters = String.fromCharCode(...part).replace(/[^ -~]/g, '.');
+  return `${hexOf(part, ' ').slice(1).padEnd(47)}  ${letters}\n`;
+}).join('');
+
 // Control characters, and characters that are invisible, look like a blank or reorder the text around them.
 const unprintable = /(?! )[\p{C}\p{Z}]/gu;
 const shortEscapes = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };

@@ -7,10 +7,11 @@ import { Load, loaded } from './load.js';
 import { byOwnClock, readKey, writeKey } from './one_key.js';
 import { allowChanges, focus, foldersOf, link, moment, nameOf, preview, problem, table, timeLeft, timeOf } from './parts.js';
 import { Question } from './question.js';
+import { partsOf } from './redis.js';
 import { db, explain, state, tell } from './server.js';
 import { commandIn, inSpace, ownerIn } from './spaces.js';
 import { Undo } from './undo.js';
-import { Value, shownMax } from './value.js';
+import { Value, inLines, shownMax } from './value.js';
 
 /** @typedef {import('./one_key.js').Entry} Entry */
 
@@ -185,7 +186,7 @@ const KeyPage = {
       ]))),
       compared && [
         m('p', `From revision ${compared.revision} to the present value:`),
-        differences(readable(compared.value), own.entry.data ? readable(own.entry.data.value) : ''),
+        differences(inLines(compared.value), own.entry.data ? inLines(own.entry.data.value) : ''),
       ],
     ]);
   },
@@ -194,7 +195,7 @@ const KeyPage = {
     const { name, space } = own.place;
     const hasHistory = space !== 'ephemeral';
     return [
-      m('.row.between', [m('h1', [foldersOf(name, space), nameOf(name.split('/').at(-1))]), allowChanges()]),
+      m('.row.between', [m('h1', [foldersOf(name, space), nameOf(partsOf(name).at(-1))]), allowChanges()]),
       problem(own.error),
       own.question.view(),
       own.outcome && this.outcomeView(own),

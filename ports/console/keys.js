@@ -8,6 +8,7 @@ import {
   addressOf, allowChanges, bound, foldersOf, linkToKey, moment, nameOf, preview, problem, submits, table, timeLeft, timeOf,
 } from './parts.js';
 import { Question } from './question.js';
+import { partsOf } from './redis.js';
 import { ask, explain, read, run, state, tell } from './server.js';
 import { choice, commandIn, inSpace, ownerIn } from './spaces.js';
 import { Undo } from './undo.js';
@@ -21,7 +22,7 @@ let lists = 0;
  * @returns {Promise<{id: number, items: object[], more?: boolean}>}
  */
 async function nextPage({ prefix, contains, space }, { id, items } = { id: ++lists, items: [] }) {
-  const query = { limit: pageSize, prefix, contains, folders: !contains, after: items.at(-1)?.name, ...inSpace(space) };
+  const query = { limit: pageSize, prefix, contains, folders: !contains, colons: !contains, after: items.at(-1)?.name, ...inSpace(space) };
   const answer = await ask('v1/keys', { query });
   const added = answer.items.map(item => {
     const folder = fieldOf(item, 'folder');
@@ -71,7 +72,7 @@ export const Keys = {
   row(attrs, item) {
     if (!item.isFolder) {
       return m('tr', { key: item.id }, [
-        m('td.name', linkToKey(item.name, attrs.space, attrs.prefix?.slice(0, attrs.prefix.lastIndexOf('/') + 1))),
+        m('td.name', linkToKey(item.name, attrs.space, partsOf(attrs.prefix ?? '').slice(0, -1).join(''))),
         m('td.cut.mono', item.value),
         m('td', item.revision),
         m('td', moment(timeOf(item.modified))),
@@ -102,7 +103,7 @@ export const Keys = {
     const { prefix = '', space } = attrs;
     return [
       m('.row.between', [
-        m('h1', [foldersOf(prefix, space), nameOf(prefix.split('/').at(-1))]),
+        m('h1', [foldersOf(prefix, space), nameOf(partsOf(prefix).at(-1))]),
         m('.row', [choice(space, chosen => this.go(attrs, { space: chosen, prefix: '' })), allowChanges()]),
       ]),
       m('form.row', submits(() => this.go(attrs, { contains: own.contains })), [

@@ -1,6 +1,7 @@
 // Pieces that several views share.
 
 import { escaped, textOf } from './bytes.js';
+import { fieldText, fieldsOf, partsOf } from './redis.js';
 import { state } from './server.js';
 
 export const problem = text => (text ? m('.sheet.error', { role: 'alert' }, text) : null);
@@ -55,8 +56,14 @@ export function shortened(name) {
 /** @param {string} name @returns {object} The shortened name. Its tooltip has all of it. */
 export const nameOf = name => m('span', { title: name }, shortened(name));
 
+const previewMax = 200;
+
 /** @param {Uint8Array | null} value @returns {string} The beginning of a value, for a table. */
-export const preview = value => (value === null ? '' : (textOf(value) ?? escaped(value.subarray(0, 200))).slice(0, 200));
+export function preview(value) {
+  if (value === null) return '';
+  const fields = fieldsOf(value)?.slice(0, previewMax).map(field => fieldText(field.map(bytes => bytes.subarray(0, previewMax))));
+  return (fields ? `hash {${fields.join(', ')}}` : textOf(value) ?? escaped(value.subarray(0, previewMax))).slice(0, previewMax);
+}
 
 /** @param {string} path @param {Record<string, string | undefined>} parameters @returns {string} The address of a view. */
 export function addressOf(path, parameters) {
@@ -79,9 +86,10 @@ export function linkToKey(key, space, folder = '') {
 
 /** The folders above a key or a prefix. */
 export function foldersOf(name, space) {
-  const parts = name.split('/').slice(0, -1);
-  const up = [['all keys', ''], ...parts.map((part, i) => [part || '(empty)', `${parts.slice(0, i + 1).join('/')}/`])];
-  return up.map(([text, prefix]) => [link(addressOf('/keys', { prefix, space }), shortened(text)), ' / ']);
+  const parts = partsOf(name).slice(0, -1);
+  const up = [['all keys/', ''], ...parts.map((part, i) => [part, parts.slice(0, i + 1).join('')])];
+  return up.map(([part, prefix]) =>
+    [link(addressOf('/keys', { prefix, space }), shortened(part.slice(0, -1) || '(empty)')), ` ${part.at(-1)} `]);
 }
 
 /** @param {{dom: HTMLElement}} created An element that takes the keyboard focus when it appears. */

@@ -7,6 +7,7 @@
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/output/coordination_report.hpp"
 #include "client/shell/output/script_report.hpp"
+#include "client/shell/output/value_text.hpp"
 #include "client/shell/undo_command.hpp"
 #include "core/base/text/moment.hpp"
 #include "core/base/text/units.hpp"
@@ -82,7 +83,7 @@ struct console_writer {
   }
   std::string operator()(const kv::get_response& r) const {
     if (is_alone(r.is_found)) return alone(r.value.str());
-    return line(r.revision, r.is_found ? escape_text(r.value.view()) : "not found");
+    return line(r.revision, r.is_found ? value_text(r.value) : "not found");
   }
 
   std::string operator()(const begun_answer&) const { return "begun " + elapsed() + "\n"; }
@@ -114,7 +115,7 @@ struct console_writer {
       const auto key = escape_text(item.key);
       const auto width = columns_of(key);
       text += revision_column(item.revision, revision_width) + key + std::string(std::max(key_width, width) - width + 1, ' ') +
-              escape_text(item.value.view()) + "\n";
+              value_text(item.value) + "\n";
     }
     return text + closing_count(list.items.size(), list.has_more);
   }
@@ -189,7 +190,9 @@ struct console_writer {
   std::string operator()(const buckets_answer& b) const {
     std::vector<std::vector<cell>> rows;
     std::string text;
-    for (const auto& [name, size] : b.buckets) {
+    auto listed = b.buckets;
+    listed.insert(listed.end(), b.folders.begin(), b.folders.end());
+    for (const auto& [name, size] : listed) {
       // Programs take the last word of a line for the number of keys.
       if (style.is_for_terminal)
         rows.push_back({{escape_text(name)}, {std::to_string(size.keys)}, {format_bytes(size.bytes)}});
@@ -213,14 +216,14 @@ struct console_writer {
   std::string operator()(const several_answer& s) const {
     std::string text;
     for (const auto& [key, got] : s.keys)
-      text += revision_column(got.revision) + escape_text(key) + " " + (got.is_found ? escape_text(got.value.view()) : "not found") + "\n";
+      text += revision_column(got.revision) + escape_text(key) + " " + (got.is_found ? value_text(got.value) : "not found") + "\n";
     return text + closing_count(s.found(), false);
   }
   std::string operator()(const history_answer& h) const {
     std::string text;
     for (const auto& change : h.changes) {
       text += revision_column(change.revision) + in(write_date(unix_ms(change.modified)), tone::faint) + " " + std::string(json::word_of(change.kind));
-      if (change.kind == kv::change_kind::set) text += " " + escape_text(change.value.view());
+      if (change.kind == kv::change_kind::set) text += " " + value_text(change.value);
       text += "\n";
     }
     const auto count = std::to_string(h.changes.size()) + (h.changes.size() == 1 ? " change " : " changes ");
@@ -254,10 +257,10 @@ struct console_writer {
   std::string operator()(const changed_answer& c) const {
     const auto& change = c.change;
     auto text = revision_column(change.revision) + std::string(json::word_of(change.kind)) + " " + escape_text(change.key);
-    if (change.kind == kv::change_kind::set || change.kind == kv::change_kind::present) text += " " + escape_text(change.value.view());
+    if (change.kind == kv::change_kind::set || change.kind == kv::change_kind::present) text += " " + value_text(change.value);
     if (change.previous) {
       text += " " + in("was r" + std::to_string(change.previous->revision), tone::faint);
-      if (change.previous->value) text += " " + escape_text(change.previous->value->view());
+      if (change.previous->value) text += " " + value_text(*change.previous->value);
     }
     return text + "\n";
   }
@@ -399,15 +402,19 @@ struct json_writer {
   void operator()(const buckets_answer& b) const {
     object["status"] = "found";
     object["count"] = b.buckets.size();
-    json::value items = json::value::array();
-    for (const auto& [name, size] : b.buckets) {
-      json::value row;
-      json::put_bytes(row, "bucket", name);
-      row["keys"] = size.keys;
-      row["bytes"] = size.bytes;
-      items.push_back(std::move(row));
-    }
-    object["items"] = std::move(items);
+    const auto rows_of_sizes = [](const auto& sizes, const std::string& field) {
+      json::value items = json::value::array();
+      for (const auto& [name, size] : sizes) {
+        json::value row;
+        json::put_bytes(row, field, name);
+        row["keys"] = size.keys;
+        row["bytes"] = size.bytes;
+        items.push_back(std::move(row));
+      }
+      return items;
+    };
+    object["items"] = rows_of_sizes(b.buckets, "bucket");
+    if (!b.folders.empty()) object["folders"] = rows_of_sizes(b.folders, "folder");
     object["keys_in_none"] = b.in_none.keys;
     object["bytes_in_none"] = b.in_none.bytes;
   }

@@ -120,6 +120,7 @@ struct bucket_size {
 struct buckets_answer {
   std::vector<std::pair<std::string, bucket_size>> buckets;  // by name
   bucket_size in_none{};
+  std::vector<std::pair<std::string, bucket_size>> folders{};  // those keys of `in_none` that belong to the Redis port
 };
 
 struct count_answer {

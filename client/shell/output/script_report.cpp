@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/shell/output/cluster_report.hpp"
+#include "client/shell/output/value_text.hpp"
 #include "messages/json/transactions.hpp"
 
 namespace kahuna::cli {
@@ -20,9 +21,7 @@ std::string text_of_scalar(const kv::script_value& part) {
   if (part.type == kv::script_type::integer) return std::to_string(part.number);
   if (part.type == kv::script_type::floating) return json::to_line(part.floating());
   if (part.type != kv::script_type::string) return "null";
-  std::string written = "\"";
-  for (const char c : escape_text(part.text.view())) written += c == '"' ? "\\\"" : std::string(1, c);
-  return written + '"';
+  return quoted_text(part.text.view());
 }
 
 std::string text_of_result(const std::vector<kv::script_value>& result) {
@@ -42,7 +41,7 @@ std::string text_of_result(const std::vector<kv::script_value>& result) {
 }
 
 struct step_words {
-  std::string operator()(const kv::get_response& r) const { return r.is_found ? escape_text(r.value.view()) : "not found"; }
+  std::string operator()(const kv::get_response& r) const { return r.is_found ? value_text(r.value) : "not found"; }
   std::string operator()(const kv::add_response& r) const { return std::string(r.status()) + ' ' + std::to_string(r.number); }
   template <class Response>
   std::string operator()(const Response& r) const {

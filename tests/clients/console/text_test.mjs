@@ -4,10 +4,11 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 
-import { bytesOf, escaped, fieldOf, readable, textOf } from '../../../ports/console/bytes.js';
+import { bytesOf, escaped, fieldOf, hexLines, readable, textOf } from '../../../ports/console/bytes.js';
 import { argumentsOf, wordsOf } from '../../../ports/console/command_line.js';
 import { indented } from '../../../ports/console/json.js';
 import { editable, withLineEnds } from '../../../ports/console/line_ends.js';
+import { fieldText, fieldsOf, partsOf } from '../../../ports/console/redis.js';
 import { parametersIn, placeIn } from '../../../ports/console/script_text.js';
 import { quoted } from './quoted.mjs';
 
@@ -43,6 +44,23 @@ test('bytes are shown without loss', () => {
   assert.equal(escaped(bytesOf('a b\u00a0')), 'a b\\xc2\\xa0');
   assert.deepEqual([fieldOf({ key_base64: '/w==' }, 'key'), fieldOf({ key: '' }, 'key'), fieldOf({}, 'key')],
     [Uint8Array.of(0xff), Uint8Array.of(), null]);
+});
+
+test('hexadecimal lines have their characters in one column', () => {
+  assert.equal(hexLines(Uint8Array.of(...bytesOf('0123456789abcde\n~'), 0x7f, 0xff)),
+    `30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 0a  0123456789abcde.\n7e 7f ff${' '.repeat(41)}~..\n`);
+});
+
+test('a colon ends a folder only in the keys of the Redis port', () => {
+  assert.deepEqual(['', 'a:b/c', '/a/', 'redis0:', 'redis115::1:v/p', 'redis16:a', 'redis01:a'].map(partsOf),
+    [[''], ['a:b/', 'c'], ['/', 'a/', ''], ['redis0:', ''], ['redis115:', ':', '1:', 'v/', 'p'], ['redis16:a'], ['redis01:a']]);
+});
+
+test('the fields of a hash are read, and a damaged hash is none', () => {
+  const fieldsIn = text => fieldsOf(Uint8Array.of(0xff, ...bytesOf(`KAHUNA${text}`)))?.map(fieldText) ?? null;
+  assert.deepEqual(fieldsIn('\x010:3:1:"4:name4:Zoë'), ['"": "1:\\""', '"name": "Zoë"']);
+  for (const text of ['', '\x021:a1:b', '\x011:a', '\x011:a2:b', '\x011:a1', '\x01-1:a1:b', '\x0101:a1:b', '\x01:1:b'])
+    assert.equal(fieldsIn(text), null, text);
 });
 
 test('indenting keeps numbers, escapes and repeated names', () => {

@@ -97,8 +97,22 @@ export default {
   async 'JSON is indented without rounding its numbers'() {
     await set('player', '{"id":76561198000000000123}');
     const page = await open(keyView('player'));
-    await button(page, 'json').click();
     await sees(page, '"id": 76561198000000000123');
+    await button(page, 'hex').click();
+    await sees(page, '{"id":7656119800');
+  },
+
+  async 'the keys of the Redis port are in folders, and a hash shows its fields'() {
+    await command('set', 'redis3:user:7', Buffer.from('\xffKAHUNA\x014:plan7:premium', 'latin1'));
+    await set('redis3:user:8', 'v');
+    const page = await open('/keys');
+    await button(page, 'redis3:').click();
+    await page.locator('tbody tr').filter({ hasText: /^user:2 keys$/ }).getByRole('button').click();
+    await sees(page, 'hash {"plan": "premium"}');
+    await page.getByRole('link', { name: '7', exact: true }).click();
+    await page.getByRole('cell', { name: 'premium', exact: true }).waitFor();
+    await page.getByRole('link', { name: 'redis3', exact: true }).click();
+    await button(page, 'user:').waitFor();
   },
 
   async 'any name can be opened and edited'() {
