@@ -142,6 +142,7 @@ struct transfer_runner {
     return cli::import_keys(connection, order);
   }
   cli::transfer_report operator()(const cli::etcd_import_command& order) const { return cli::import_etcd(connection, order); }
+  cli::transfer_report operator()(const cli::redis_import_command& order) const { return cli::import_redis(connection, order); }
   cli::transfer_report operator()(cli::backup_command& order) const {
     order.program = KAHUNA_VERSION;
     return cli::run_backup(connection, order);

@@ -365,6 +365,13 @@ class reader {
       chosen.transfer = std::get<etcd_import_command>(std::move(order));
       return;
     }
+    if (is_redis_import(words)) {
+      if (!chosen.commands.empty()) throw usage_failure("import and -e exclude each other; give one of them");
+      auto order = read_redis_import(words);
+      if (const auto* wrong = std::get_if<std::string>(&order)) throw usage_failure(*wrong);
+      chosen.transfer = std::get<redis_import_command>(std::move(order));
+      return;
+    }
     if (is_transfer(words)) {
       if (!chosen.commands.empty()) throw usage_failure(words.front() + " and -e exclude each other; give one of them");
       auto order = read_transfer(words);

@@ -14,6 +14,7 @@
 #include "cli/session.hpp"
 #include "client/shell/language/shell_language.hpp"
 #include "cli/transfer/etcd/etcd_import.hpp"
+#include "cli/transfer/redis/redis_import.hpp"
 #include "cli/transfer/transfer_keys.hpp"
 #include "cli/web_console.hpp"
 
@@ -27,7 +28,7 @@ struct options {
   std::chrono::milliseconds timeout{5000};
   std::vector<std::string> commands{};        // of -e, in their order; empty where there is a one-shot
   std::optional<request> one_shot{};          // named as its command is: --set with --ephemeral is "eset"
-  std::optional<std::variant<export_command, import_command, backup_command, restore_command, etcd_import_command, move_command>> transfer{};
+  std::optional<std::variant<export_command, import_command, backup_command, restore_command, etcd_import_command, redis_import_command, move_command>> transfer{};
   std::optional<console_command> console{};     // the web console is served here
   std::optional<program_command> program{};     // what is run under a lock, or for each change
   bool is_value_from_input = false;           // the one-shot set's value is still to be read from standard input

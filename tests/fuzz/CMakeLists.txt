@@ -30,7 +30,7 @@ set(fuzz_target_names
   etcd_message etcd_request etcd_json http2
   backup import_file
   script
-  resp lua)
+  resp lua redis_replies)
 set_property(TARGET fuzz_targets PROPERTY TARGET_NAMES ${fuzz_target_names})
 
 if(KAHUNA_FUZZ)

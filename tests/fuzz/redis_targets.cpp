@@ -1,7 +1,9 @@
-// The Redis port: its reader of commands, their evaluation, and the Lua runner.
+// The Redis port: its reader of commands, their evaluation, and the Lua runner. Also the import's reader of replies.
 #include <string>
 
+#include "cli/transfer/redis/redis_replies.hpp"
 #include "core/base/check.hpp"
+#include "core/redis/storage.hpp"
 #include "core/redis/words.hpp"
 #include "ports/redis/command_reader.hpp"
 #include "tests/fuzz/fuzz_target.hpp"
@@ -91,6 +93,40 @@ std::vector<std::string> resp_seeds() {
   return seeds;
 }
 
+// Returns each reply, encoded again.
+std::vector<std::string> read_redis_replies(std::string_view input, std::size_t piece_bytes) {
+  constexpr std::size_t bytes_max = 2048;
+  cli::reply_reader reader(
+      [&]() -> result<std::string> {
+        if (input.empty()) return error{errc::unavailable, "the connection was closed"};
+        const auto piece = input.substr(0, piece_bytes);
+        input.remove_prefix(piece.size());
+        return std::string(piece);
+      },
+      bytes_max);
+  std::vector<std::string> all;
+  for (auto next = reader.next(); next; next = reader.next()) {
+    KAHUNA_CHECK(redis::bytes_of(*next) <= bytes_max);
+    cli::overview_in(next->text.view());
+    const auto stored = cli::stored_form_of(*next);
+    KAHUNA_CHECK(!stored ||
+                 (next->items.empty() ? redis::string_in(*stored) == next->text : redis::hash_in(*stored).has_value()));
+    all.push_back(redis::encode(*next, false));
+  }
+  return all;
+}
+
+void fuzz_redis_replies(std::string_view input) {
+  KAHUNA_CHECK(read_redis_replies(input, input.size()) == read_redis_replies(input, 1 + input.size() % 7));
+}
+
+std::vector<std::string> redis_reply_seeds() {
+  const std::string info = "cluster_enabled:1\r\n# Keyspace\r\ndb0:keys=2,expires=1,subexpiry=1\r\ndb12:keys=7\r\n";
+  return {"+OK\r\n-WRONGTYPE no\r\n:-2\r\n$-1\r\n*-1\r\n$0\r\n\r\n$9\r\n\xffKAHUNA\x01x\r\n",
+          "*2\r\n$2\r\n17\r\n*2\r\n$1\r\na\r\n$2\r\n\r\n\r\n*4\r\n$1\r\nz\r\n$1\r\n1\r\n$1\r\na\r\n$0\r\n\r\n",
+          redis::encode(redis::bulk(info), false), redis::encode(redis::bulk(std::string(2000, 'x')), false) + ":1\r\n"};
+}
+
 void fuzz_lua(std::string_view input) {
   testing::redis_driver node;
   run_redis_command(node, {"EVAL", std::string(input), "2", "a", "h", "5", std::string(3000, 'x')});
@@ -109,6 +145,9 @@ std::vector<std::string> lua_seeds() {
 
 }  // namespace
 
-std::vector<fuzz_target> redis_targets() { return {{"resp", fuzz_resp, resp_seeds}, {"lua", fuzz_lua, lua_seeds}}; }
+std::vector<fuzz_target> redis_targets() {
+  return {
+      {"resp", fuzz_resp, resp_seeds}, {"lua", fuzz_lua, lua_seeds}, {"redis_replies", fuzz_redis_replies, redis_reply_seeds}};
+}
 
 }  // namespace kahuna::fuzz

@@ -26,6 +26,7 @@ redis_test(redis_balancer libraries_test.py BehindBalancer SecuredBalancer)
 # It measures how long a failover takes.
 set_tests_properties(redis_balancer PROPERTIES RUN_SERIAL TRUE)
 redis_test(redis_stranded faults_test.py Stranded)
+redis_test(redis_tools tools_test.py)
 redis_test(redis_lost_answers faults_test.py Unknown Planted)
 redis_test(redis_lost_answers_five_nodes faults_test.py Unknown)
 foreach(shape "" _five_nodes)

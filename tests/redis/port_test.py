@@ -187,8 +187,8 @@ class Keys(WithCluster):
         self.assertEqual(self.client.scan("MATCH", f"{self.key}:*"), keys)
         self.assertEqual(self.client.ask("EVALSHA", self.client.ask("SCRIPT", "LOAD", "return 7"), 0), 7)
 
-    def test_the_script_of_the_manual_copies_them(self) -> None:
-        script = re.search(r"`from_redis.py`.*?```python\n(.*?)```", (SOURCE / "docs/migrate/redis.md").read_text(), re.DOTALL)[1]
+    def test_the_script_of_a_released_manual_copies_them(self) -> None:
+        script = (SOURCE / "tests/redis/from_redis.py").read_text()
         with RealServer(debians_server()) as real, real.connect() as source:
             source.ask_all([["SET", "plain", b"\0\xff"], ["HSET", "hash", "f", "v"], ["EXPIRE", "hash", 3600], ["LPUSH", "queue", "job"]])
             done = subprocess.run([sys.executable, "-c", script, f"unix://{real.path}", f"redis://127.0.0.1:{self.node.redis_port}/7"],

@@ -36,9 +36,9 @@ command_row import_row() {
        {"from", "N", "continue an interrupted import at this line or key"},
        {"exact", "", "also delete the keys that the file does not have; the file must be a complete export"},
        {"yes", "", "with exact, do not ask for confirmation"}},
-      "To read standard input, write - for FILE. To copy a running etcd for its own clients, write: etcd import from URL, "
-      "followed as "
-      "needed by cacert FILE, cert FILE, key FILE, user NAME and anyway.",
+      "To read standard input, write - for FILE. To copy a running Redis, write: import from redis://HOST:PORT/DATABASE, "
+      "followed as needed by preview, prefix PREFIX, into DATABASE and without unsupported. To copy a running etcd for its own "
+      "clients, write: etcd import from URL. Both take cacert FILE, cert FILE, key FILE, user NAME and anyway.",
       "kahuna-cli import app.env under app/ preview");
 }
 
