@@ -180,7 +180,9 @@ void start_names(client::client& connection, const kv::list_command& wanted, std
                                                                     .as_of = wanted.as_of,
                                                                     .is_as_of_now = is_now,
                                                                     .before = wanted.before,
-.is_reversed = wanted.is_reversed, .omits_values = true, .resumes = true});
+                                                                    .is_reversed = wanted.is_reversed,
+                                                                    .omits_values = true,
+                                                                    .resumes = true});
   names->wanted = wanted;
   names->done = std::move(done);
   names->go_on();

@@ -177,7 +177,7 @@ class redis_import {
   std::optional<error> read_copy(const redis_selection& from, copy_comparison& keys) {
     const auto of_port = redis::stored_key(from.into, "") + std::string(routing::reserved_prefix);
     const auto reading = connection_.read_prefix(redis::stored_key(from.into, from.prefix),
-                                                 {.space = redis::space_of(from.into), .is_as_of_now = true});
+                                                 {.space = redis::space_of(from.into), .is_as_of_now = true, .resumes = true});
     progress shown("read back", total_of(from));
     for (std::uint64_t count = 0; !signals_.is_raised(); shown.update(count, count)) {
       const auto batch =

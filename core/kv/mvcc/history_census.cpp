@@ -80,10 +80,12 @@ std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size
   std::uint64_t live_bytes = 0;
   std::uint64_t live_keys = 0;
   std::string last;
+  std::size_t omitted_bytes = 0;
   const auto work_max = work + census_step_records;
   const auto count = [&](std::string_view key, const version* newest) {
-    const auto value_bytes = newest != nullptr ? newest->value.size() : 0;
-    work += 1 + value_bytes / bytes_of_a_record;
+    const auto read_bytes = newest != nullptr ? newest->value.size() : 0;
+    const auto value_bytes = read_bytes + omitted_bytes;
+    work += 1 + read_bytes / bytes_of_a_record;
     if (newest != nullptr && newest->is_live(now_ms)) {
       live_bytes += key.size() + value_bytes;
       ++live_keys;
@@ -93,7 +95,12 @@ std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size
     last = key;
     return version_reader::step{version_reader::walk::stop, {}};
   };
-  const key_walk asked{.range = piece.range, .visible = store_.applied_stamp(), .live_at_ms = now_ms, .cut = &last};
+  const key_walk asked{.range = piece.range,
+                       .visible = store_.applied_stamp(),
+                       .live_at_ms = now_ms,
+                       .cut = &last,
+                       .omits_values = true,
+                       .omitted_bytes = &omitted_bytes};
   if (auto damage = store_.walk_range(asked, count)) return damage;
   if (last.empty()) {
     // A seek costs as much as several records.

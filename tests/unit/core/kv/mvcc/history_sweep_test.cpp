@@ -424,7 +424,8 @@ CAF_TEST(a step is bounded by the bytes that it looks at and that it finds) {
   history_sweep long_keys(*store, {0, 1});
   std::size_t of_keys = 0;
   for (int steps = 0; steps < 10 && of_keys == 0; ++steps) of_keys = step(long_keys, 1'000'000);
-  CAF_CHECK(of_keys >= 60 && of_keys <= 70);
+  CAF_CHECK_GREATER_OR_EQUAL(of_keys, 60U);
+  CAF_CHECK_LESS_OR_EQUAL(of_keys, 70U);
 }
 
 // --- rules ----------------------------------------------------------------------------------------------------------
