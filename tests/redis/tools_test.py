@@ -226,7 +226,13 @@ class Shown(unittest.TestCase):
 
     def test_people_see_the_fields_of_a_hash_and_programs_its_bytes(self) -> None:
         for command in ("get redis0:user", "get redis0:user a:b", "scan by prefix redis0:u", "history redis0:user"):
-            self.assertIn(r'hash {"id": "\xff", "name": "Zoë \"Z\""}', self.cluster.run("-e", command))
+            ours, theirs = os.openpty()
+            self.addCleanup(os.close, ours)
+            self.addCleanup(os.close, theirs)
+            subprocess.run([*self.cluster.command("kahuna-cli"), "-e", command], stdin=subprocess.DEVNULL, stdout=theirs, check=True,
+                           env={**os.environ, "KAHUNA_PAGER": ""})
+            self.assertIn(r'hash {"id": "\xff", "name": "Zoë \"Z\""}', os.read(ours, 4096).decode())
+            self.assertIn(r"\xffKAHUNA\x012:id", self.cluster.run("-e", command))
         raw = subprocess.run([*self.cluster.command("kahuna-cli"), "get", "redis0:user", "--raw"], capture_output=True, check=True).stdout
         self.assertEqual(raw, b"\xffKAHUNA\x012:id1:\xff4:name8:" + 'Zoë "Z"'.encode())
         self.assertTrue(self.cluster.ask("get", "redis0:user")["value_base64"].startswith("/0tBSFVOQQ"))

@@ -67,6 +67,12 @@ struct console_writer {
     return value;
   }
 
+  // Programs read the stored form of a hash.
+  std::string shown(const shared_bytes& value) const {
+    auto fields = style.is_for_terminal ? hash_text(value) : std::nullopt;
+    return fields ? std::move(*fields) : escape_text(value.view());
+  }
+
   std::string operator()(const error& e) const {
     return toned("error: " + std::string(to_string(e.code)) + ": " + escape_text(e.message, backslash::kept), tone::bad,
                  style.are_errors_coloured) +
@@ -83,7 +89,7 @@ struct console_writer {
   }
   std::string operator()(const kv::get_response& r) const {
     if (is_alone(r.is_found)) return alone(r.value.str());
-    return line(r.revision, r.is_found ? value_text(r.value) : "not found");
+    return line(r.revision, r.is_found ? shown(r.value) : "not found");
   }
 
   std::string operator()(const begun_answer&) const { return "begun " + elapsed() + "\n"; }
@@ -115,7 +121,7 @@ struct console_writer {
       const auto key = escape_text(item.key);
       const auto width = columns_of(key);
       text += revision_column(item.revision, revision_width) + key + std::string(std::max(key_width, width) - width + 1, ' ') +
-              value_text(item.value) + "\n";
+              shown(item.value) + "\n";
     }
     return text + closing_count(list.items.size(), list.has_more);
   }
@@ -216,14 +222,14 @@ struct console_writer {
   std::string operator()(const several_answer& s) const {
     std::string text;
     for (const auto& [key, got] : s.keys)
-      text += revision_column(got.revision) + escape_text(key) + " " + (got.is_found ? value_text(got.value) : "not found") + "\n";
+      text += revision_column(got.revision) + escape_text(key) + " " + (got.is_found ? shown(got.value) : "not found") + "\n";
     return text + closing_count(s.found(), false);
   }
   std::string operator()(const history_answer& h) const {
     std::string text;
     for (const auto& change : h.changes) {
       text += revision_column(change.revision) + in(write_date(unix_ms(change.modified)), tone::faint) + " " + std::string(json::word_of(change.kind));
-      if (change.kind == kv::change_kind::set) text += " " + value_text(change.value);
+      if (change.kind == kv::change_kind::set) text += " " + shown(change.value);
       text += "\n";
     }
     const auto count = std::to_string(h.changes.size()) + (h.changes.size() == 1 ? " change " : " changes ");
@@ -257,10 +263,10 @@ struct console_writer {
   std::string operator()(const changed_answer& c) const {
     const auto& change = c.change;
     auto text = revision_column(change.revision) + std::string(json::word_of(change.kind)) + " " + escape_text(change.key);
-    if (change.kind == kv::change_kind::set || change.kind == kv::change_kind::present) text += " " + value_text(change.value);
+    if (change.kind == kv::change_kind::set || change.kind == kv::change_kind::present) text += " " + shown(change.value);
     if (change.previous) {
       text += " " + in("was r" + std::to_string(change.previous->revision), tone::faint);
-      if (change.previous->value) text += " " + value_text(*change.previous->value);
+      if (change.previous->value) text += " " + shown(*change.previous->value);
     }
     return text + "\n";
   }

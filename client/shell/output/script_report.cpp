@@ -41,7 +41,7 @@ std::string text_of_result(const std::vector<kv::script_value>& result) {
 }
 
 struct step_words {
-  std::string operator()(const kv::get_response& r) const { return r.is_found ? value_text(r.value) : "not found"; }
+  std::string operator()(const kv::get_response& r) const { return r.is_found ? escape_text(r.value.view()) : "not found"; }
   std::string operator()(const kv::add_response& r) const { return std::string(r.status()) + ' ' + std::to_string(r.number); }
   template <class Response>
   std::string operator()(const Response& r) const {

@@ -23,9 +23,4 @@ std::optional<std::string> hash_text(const shared_bytes& value) {
   return "hash {" + joined(pairs) + "}";
 }
 
-std::string value_text(const shared_bytes& value) {
-  auto fields = hash_text(value);
-  return fields ? std::move(*fields) : escape_text(value.view());
-}
-
 }  // namespace kahuna::cli

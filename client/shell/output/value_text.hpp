@@ -15,7 +15,4 @@ std::string quoted_text(std::string_view bytes);
 // Returns `hash {"name": "Ann", "plan": "premium"}`. nullopt: the value is no hash of the Redis port.
 std::optional<std::string> hash_text(const shared_bytes& value);
 
-// Returns the fields of a hash, and any other value with escapes.
-std::string value_text(const shared_bytes& value);
-
 }  // namespace kahuna::cli
