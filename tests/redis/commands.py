@@ -42,7 +42,7 @@ LUA_NUMBERS = ["0", "1", "-5", "10/2", "1/4", "-1.5", "2^10", "1e3", "1234567890
                "table.maxn({[2.5]=1,[-3]=1,n=9})", "table.maxn({})", "next({6/2})"]
 LUA_USES_OF_NUMBERS = ["@", "tostring(@)", "tostring((@)/3)", "redis.call('ECHO',@)", "string.len(@)", "string.sub(@,-3)", "'n'..(@)",
                        "'n'.. @ .. @", "@ ..[[..]]", "'a..\\'' .. --[=[ ]] .. ]=] @ -- ..\n", "({@})[1] .. ({v=@}).v == ''",
-                       "(function(...) local s = ... .. 4/2 (type)(s) return s .. -... end)(@)", "('x'):len()/1 .. ('x' .. @):sub(2)"]
+                       "(function(...) local s = ... .. 4/2 (type)(s) return s .. -1-... end)(@)", "('x'):len()/1 .. ('x' .. @):sub(2)"]
 LUA_FAILURES = ["return (", "return nosuch", "nosuch = 1", "error('failed')", "error({err='MINE failed'})", "return nil + 1", "return #5",
                 "return {} .. 'a'", "return 1 < 'a'", "local t; return t.x", "return redis.call()", "return redis.call('NOSUCH')",
                 "return redis.call('SET',KEYS[1],true)", "return redis.call('SET',KEYS[1],nil)", "return redis.call('WATCH',KEYS[1])",

@@ -92,6 +92,7 @@ DIFFERENCES = [
     Difference("Errors may differ after their first word.", [lua("return redis.pcall('get').err")],
                lambda text: text.startswith(b"ERR Wrong"), b"ERR wrong number of arguments for 'get' command"),
     Difference("Arithmetic on integers is exact up to 64 bits.", [lua("return 9007199254740993 % 2")], 0, 1),
+    Difference("The integer 0 has no sign.", [lua("local zero = #KEYS return tostring(-zero)")], b"-0", b"0"),
     Difference("Integers wrap around.", [lua("return 9223372036854775807 + 1 > 0")], 1, None),
 ]
 

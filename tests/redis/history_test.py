@@ -76,7 +76,7 @@ class Rules(unittest.TestCase):
         with Connection(self.cluster.nodes[0].redis_port) as client:
             self.assertEqual(client.ask_all([["SELECT", 15], ["SET", "k", "v" * 1000]]), [OK, OK])
         self.do("cluster set history config/ revisions 5 no backups")
-        status = wait_for("the bytes under a rule", lambda: "live" in (text := self.said("status")) and text, REMOVAL_SECONDS)
+        status = wait_for("the bytes under a rule", lambda: " live, " in (text := self.said("status")) and text, REMOVAL_SECONDS)
         self.assertRegex(status, r"history +redis0: to redis15: kept for 1h; \S+ live")
         self.assertRegex(status, "history +config/ kept for ever; at most 5 revisions of a key; no backups")
         self.assertIn("healthy", status)
