@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/rate_limited.hpp"
 #include "core/access/rate_limiter.hpp"
 #include "core/routing/hash_slices.hpp"
 
@@ -24,7 +25,7 @@ struct deletion : std::enable_shared_from_this<deletion> {
   client& connection;
   std::shared_ptr<prefix_reading> reading;
   std::string bucket;  // not empty: only this bucket's keys, not those of buckets below it
-  std::string spared;
+  deletion_bounds bounds;
   kv::durability space = kv::durability::persistent;
   std::function<void(result<std::uint64_t>)> done;
 
@@ -33,6 +34,7 @@ struct deletion : std::enable_shared_from_this<deletion> {
   std::size_t next = 0;
   std::size_t under_way = 0;
   std::size_t window = under_way_max;  // shrinks while a rate limit refuses deletions
+  submit_options how;
   deletion_tally all;
 
   void go_on() {
@@ -50,7 +52,8 @@ struct deletion : std::enable_shared_from_this<deletion> {
     std::unique_lock guard(mutex);
     --under_way;
     if (access::is_over_limit(response)) {
-      found.push_back({std::move(key)});
+      found[--next].key = std::move(key);
+      how.timeout = timeout_under_limit;
       window = std::max<std::size_t>(window - 1, 1);
     } else {
       all.take(response);
@@ -60,12 +63,14 @@ struct deletion : std::enable_shared_from_this<deletion> {
   }
 
   void delete_some(std::unique_lock<std::recursive_mutex> held) {
+    if (!all.failure && bounds.owner && bounds.owner->expired()) all.failure = error{errc::aborted, "the caller has gone"};
     while (next < found.size() && under_way < window && !all.failure) {
       auto key = std::move(found[next++].key);
-      if ((!bucket.empty() && routing::bucket_of(key) != bucket) || (!spared.empty() && key.starts_with(spared))) continue;
+      if ((!bucket.empty() && routing::bucket_of(key) != bucket) || (!bounds.spared.empty() && key.starts_with(bounds.spared)))
+        continue;
       ++under_way;
       connection.submit(
-          kv::delete_request{key, space},
+          kv::delete_request{key, space}, how,
           [self = shared_from_this(), key](const kv::operation_response& response) { self->on_answer(key, response); });
     }
     if (under_way != 0 || (next < found.size() && !all.failure)) return;
@@ -104,7 +109,7 @@ result<std::uint64_t> deletion_tally::outcome() const {
 }
 
 void submit_deletions(client& connection, list_query query, std::function<void(result<std::uint64_t>)> done,
-                      std::string spared) {
+                      deletion_bounds bounds) {
   auto prefix = std::move(query.argument);
   const auto deleting = std::make_shared<deletion>(connection, std::move(done));
   if (query.kind == list_kind::bucket) {
@@ -114,7 +119,7 @@ void submit_deletions(client& connection, list_query query, std::function<void(r
     prefix += '/';
   }
   deleting->space = query.options.space;
-  deleting->spared = std::move(spared);
+  deleting->bounds = std::move(bounds);
   deleting->reading = connection.read_prefix(
       std::move(prefix), {.space = query.options.space, .limit = query.options.limit, .omits_values = true, .resumes = true});
   deleting->go_on();

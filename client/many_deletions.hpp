@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -24,10 +25,15 @@ struct deletion_tally {
   result<std::uint64_t> outcome() const;
 };
 
-// An empty prefix stands for all keys. Of the query's options only the space counts, and the limit as the size of a page. Keys
-// that begin with `spared` stay, unless that is empty. The deletion waits for as long as a rate limit refuses it. `done` runs
-// once, on a thread of the client's or before this returns, and must not block. The client must outlive the deletion.
+struct deletion_bounds {
+  std::string spared{};                        // not empty: keys with this prefix stay
+  std::optional<std::weak_ptr<void>> owner{};  // the deletion stops once this has expired
+};
+
+// An empty prefix stands for all keys. Of the query's options only the space counts, and the limit as the size of a page. The
+// deletion waits for as long as a rate limit refuses it. `done` runs once, on a thread of the client's or before this returns,
+// and must not block. The client must outlive the deletion.
 void submit_deletions(client& connection, list_query query, std::function<void(result<std::uint64_t>)> done,
-                      std::string spared = {});
+                      deletion_bounds bounds = {});
 
 }  // namespace kahuna::client

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/rate_limited.hpp"
 #include "core/access/rate_limiter.hpp"
+#include "core/api/collected_history.hpp"
 #include "core/api/validation.hpp"
 #include "core/routing/partition_map.hpp"
 
@@ -35,7 +37,7 @@ struct patient_asker {
 
   void operator()(const kv::operation& op, std::chrono::milliseconds timeout, client_channel::answered done) const {
     ask(op, timeout, [again = *this, op, timeout, done = std::move(done)](kv::operation_response response) {
-      access::is_over_limit(response) ? again(op, timeout, done) : done(std::move(response));
+      access::is_over_limit(response) ? again(op, std::max(timeout, timeout_under_limit), done) : done(std::move(response));
     });
   }
 };
@@ -189,7 +191,9 @@ void prefix_reading::take_page(std::size_t number, kv::operation_response respon
     if (options_.resumes && options_.as_of == timestamp{} && failure->code == errc::unavailable &&
         std::exchange(p.view, {}).visible != timestamp{})
       return ask_page(number);
-    failure_ = *failure;
+    // A rule for a longer prefix is met only by a page. Beginning again helps only if that chooses a new moment.
+    const bool is_final = options_.as_of != timestamp{} && !options_.is_as_of_now && kv::is_view_collected(*failure);
+    failure_ = is_final ? kv::moment_collected(0) : *failure;
     return finish(*failure_);
   }
   if (std::holds_alternative<kv::exists_response>(response)) {

@@ -196,7 +196,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
   serving.is_stranded = [places = http_places] { return places->is_stranded(); };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(*listening, serving, std::move(doors));
-  const auto figures = [this] { return figures_for_redis(memory.total, *evictions); };
+  const auto figures = [this] { return figures_for_redis(memory.total, evictions->value()); };
   if (options.redis) http->serve_also(*redis, web::redis::make_port(fronts, {options.redis_lua, config::version, figures}));
   return std::nullopt;
 }

@@ -154,7 +154,7 @@ struct running_node::implementation {
   prometheus_metrics metrics;
   config::memory_plan memory;
   std::optional<kv::ephemeral_memory> ephemeral_budget;
-  std::shared_ptr<std::atomic<std::uint64_t>> evictions = std::make_shared<std::atomic<std::uint64_t>>(0);  // for INFO
+  std::shared_ptr<kv::shared_count> evictions = kv::make_shared_count<std::atomic<std::size_t>>();  // for INFO
   std::shared_ptr<actors::shared_memory_budget> partition_budget;
   std::shared_ptr<actors::shared_memory_budget> transaction_budget;
   std::shared_ptr<actors::shared_memory_budget> http_budget;

@@ -80,6 +80,8 @@ std::optional<start_failure> running_node::implementation::start() {
   ephemeral_budget.emplace(share_of_keys(memory.unshared_ephemeral_keys)).evictions = evictions;
   for (const auto& [prefix, bytes] : options.ephemeral_shares)
     ephemeral_budget->shares.push_back({prefix, share_of_keys(bytes)});
+  for (auto& share : ephemeral_budget->shares)
+    for (auto* count : {&share.dead_values, &share.dead_records}) *count = kv::make_shared_count<std::atomic<std::size_t>>();
   if (auto failure = bind_ports()) return failure;
   if (member.is_new && member.is_founder)
     if (const auto refusal =

@@ -18,10 +18,6 @@ namespace kahuna::persistence {
 
 namespace {
 
-using change_rows::block_kind;
-using change_rows::row_kind;
-using change_rows::row_suffix_bytes;
-
 constexpr char start_kind = 'S';
 constexpr char looked_upto_kind = 'V';
 constexpr char older_upto_kind = 'O';
@@ -92,7 +88,7 @@ class change_list::block_reader {
     return !rest_.empty();
   }
 
-  bool take_row() { return change_rows::take(rest_, row_) || fail("a block ends within a row"); }
+  bool take_row() { return take_change_row(rest_, row_) || fail("a block ends within a row"); }
 
   bool fail(const std::string& what) {
     damage_ = damaged_list(what);
@@ -115,8 +111,8 @@ class change_list::block_reader {
 class change_list::row_reader {
  public:
   // `range`: of stored keys.
-  row_reader(const change_list& list, const key_range& range, reading how = reading::often)
-      : prefix_(list.prefix_ + row_kind), cursor_(list.unwritten_.cursor(family::change, range, how)) {
+  row_reader(const change_list& list, const key_range& range, reading how = reading::often, stepping steps = stepping::whole)
+      : prefix_(list.prefix_ + row_kind), cursor_(list.unwritten_.cursor(family::change, range, how, steps)) {
     cursor_->seek(range.from);
     take();
   }
@@ -138,8 +134,11 @@ class change_list::row_reader {
       return;
     }
     const auto key = cursor_->key();
-    const auto kind = static_cast<std::uint8_t>(key.back());
-    const auto revision = decode_record<std::int64_t>(key, cursor_->value());
+    // A gap reads as an extension without a revision.
+    const bool is_gap = cursor_->is_at_gap();
+    const auto kind =
+        is_gap ? static_cast<std::uint8_t>(kv::change_row::kind::extended) : static_cast<std::uint8_t>(key.back());
+    const auto revision = is_gap ? result<std::int64_t>(kv::no_revision) : decode_record<std::int64_t>(key, cursor_->value());
     if (!revision || key.size() <= prefix_.size() + sizeof(timestamp) + row_suffix_bytes ||
         kind > static_cast<std::uint8_t>(kv::change_row::kind::extended)) {
       damage_ = damaged_list(revision ? "no row is stored under " + printable(key) : revision.error().message);
@@ -196,7 +195,7 @@ std::optional<error> change_list::open(std::string prefix, timestamp applied) {
   if (looked) looked_upto_ = noted_looked_upto_ = std::move(*looked);
   if (auto damage = read(older_upto_kind, has_older_upto_)) return damage;
   std::optional<kv::history_scopes> erased;
-  if (auto damage = read(change_rows::erased_kind, erased)) return damage;
+  if (auto damage = read(erased_kind, erased)) return damage;
   if (erased && !erased->empty()) erased_ = std::move(*erased);
 
   const auto batch = store_.make_batch();
@@ -271,8 +270,8 @@ void change_list::append(const std::vector<kv::mutation>& mutations, timestamp b
   if (!is_in_order) std::stable_sort(ordered_.begin(), ordered_.end(), comes_before);
   for (const auto* mutation : ordered_) {
     const auto& version = mutation->version;
-    change_rows::append(block_, last_,
-                        {version.created, version.is_tombstone ? kind::deleted : kind::set, mutation->key, version.revision});
+    append_change_row(block_, last_,
+                      {version.created, version.is_tombstone ? kind::deleted : kind::set, mutation->key, version.revision});
   }
   if (block_.size() >= block_bytes_max) close_block();
 }
@@ -310,7 +309,7 @@ void change_list::put_expiry(timestamp stamp, const std::string& key, std::int64
 void change_list::checkpoint() {
   close_block();
   if (!std::exchange(is_erased_noted_, true)) {
-    const auto key = prefix_ + change_rows::erased_kind;
+    const auto key = prefix_ + erased_kind;
     unwritten_.put(family::change, key, encode_record(key, erased_));
   }
   if (looked_upto_ == noted_looked_upto_) return;
@@ -358,7 +357,8 @@ void change_list::erase_void(timestamp applied, const expiry_judge& judge) {
 
 std::optional<error> change_list::walk_rows(timestamp from, const std::string& key,
                                             const kv::partition_store::change_visitor& visit) const {
-  row_reader rows(*this, {key_of(row_kind, from) + key, range_of_prefix(prefix_ + row_kind).to});
+  row_reader rows(*this, {key_of(row_kind, from) + key, range_of_prefix(prefix_ + row_kind).to}, reading::often,
+                  stepping::with_gaps);
   while (rows.row() != nullptr && visit(*rows.row())) rows.next();
   return rows.damage();
 }

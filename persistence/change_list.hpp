@@ -84,7 +84,8 @@ class change_list {
   // See kv::partition_store.
   std::optional<error> walk(timestamp after, timestamp upto, const kv::partition_store::change_visitor& visit,
                             std::string_view after_key) const;
-  // Visits the rows outside of blocks, among which are all expiries, from this stamp and key on.
+  // Visits the rows outside of blocks, among which are all expiries, from this stamp and key on. A long run of erased rows
+  // is interrupted by made-up extensions, so that the visitor can stop.
   std::optional<error> walk_rows(timestamp from, const std::string& key,
                                  const kv::partition_store::change_visitor& visit) const;
   // Requires that the list has begun. Later changes are complete, except collected ones.

@@ -58,8 +58,8 @@ void change_list::begin_erasing() {
   // Closed later, the block would lie behind this walk.
   if (last_ < to) close_block();
   erasing_->goal = kept_;
-  erasing_->blocks = {key_of(change_rows::block_kind, from), key_of(change_rows::block_kind, to)};
-  erasing_->rows = {key_of(change_rows::row_kind, from), key_of(change_rows::row_kind, to)};
+  erasing_->blocks = {key_of(block_kind, from), key_of(block_kind, to)};
+  erasing_->rows = {key_of(row_kind, from), key_of(row_kind, to)};
 }
 
 void change_list::erase_old(std::uint64_t needed_from_ms) {
@@ -85,8 +85,8 @@ bool change_list::erase_old_blocks() {
       std::string kept;
       timestamp last;
       bool is_whole = true;
-      for (kv::change_row row; !rest.empty() && (is_whole = change_rows::take(rest, row));)
-        if (is_kept(row.stamp, row.key)) change_rows::append(kept, last, row);
+      for (kv::change_row row; !rest.empty() && (is_whole = take_change_row(rest, row));)
+        if (is_kept(row.stamp, row.key)) append_change_row(kept, last, row);
       if (is_whole && kept != *block) shortened.emplace_back(cursor->key(), std::move(kept));
     }
     range.from = cursor->is_valid() ? std::string(cursor->key()) : range.to;
@@ -106,10 +106,9 @@ bool change_list::erase_old_rows() {
     cursor->seek(range.from);
     for (std::size_t steps = 0; cursor->is_valid() && steps < erased_rows_max; cursor->next(), ++steps) {
       const auto stored = cursor->key();
-      if (cursor->is_at_gap() || stored.size() <= head_bytes + change_rows::row_suffix_bytes) continue;
+      if (cursor->is_at_gap() || stored.size() <= head_bytes + row_suffix_bytes) continue;
       const timestamp stamp{read_be64(stored.data() + head_bytes - sizeof(timestamp))};
-      if (!is_kept(stamp, stored.substr(head_bytes, stored.size() - head_bytes - change_rows::row_suffix_bytes)))
-        gone.emplace_back(stored);
+      if (!is_kept(stamp, stored.substr(head_bytes, stored.size() - head_bytes - row_suffix_bytes))) gone.emplace_back(stored);
     }
     range.from = cursor->is_valid() ? std::string(cursor->key()) : range.to;
   }

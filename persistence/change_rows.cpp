@@ -5,7 +5,7 @@
 
 #include "core/base/protobuf.hpp"
 
-namespace kahuna::persistence::change_rows {
+namespace kahuna::persistence {
 
 namespace {
 
@@ -20,7 +20,7 @@ char* put_varint(char* out, std::uint64_t n) {
 
 }  // namespace
 
-void append(std::string& block, timestamp& last, const kv::change_row& row) {
+void append_change_row(std::string& block, timestamp& last, const kv::change_row& row) {
   std::array<char, 3 * varint_bytes_max> numbers;
   auto* end = put_varint(numbers.data(), row.stamp.value - (block.empty() ? 0 : last.value));
   end = put_varint(end, static_cast<std::uint64_t>(row.revision) << 1 | (row.what == kv::change_row::kind::deleted ? 1 : 0));
@@ -29,7 +29,7 @@ void append(std::string& block, timestamp& last, const kv::change_row& row) {
   last = row.stamp;
 }
 
-bool take(std::string_view& rest, kv::change_row& row) {
+bool take_change_row(std::string_view& rest, kv::change_row& row) {
   constexpr auto take_varint = protobuf::field_reader::take_varint;
   std::uint64_t later = 0, revision = 0, size = 0;
   if (!take_varint(rest, later) || !take_varint(rest, revision) || !take_varint(rest, size) || size > rest.size()) return false;
@@ -41,4 +41,4 @@ bool take(std::string_view& rest, kv::change_row& row) {
   return true;
 }
 
-}  // namespace kahuna::persistence::change_rows
+}  // namespace kahuna::persistence

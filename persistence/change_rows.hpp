@@ -11,7 +11,7 @@
 
 #include "core/kv/mvcc/partition_store.hpp"
 
-namespace kahuna::persistence::change_rows {
+namespace kahuna::persistence {
 
 inline constexpr char block_kind = 'B';
 inline constexpr char row_kind = 'R';
@@ -21,9 +21,9 @@ inline constexpr char erased_kind = 'E';
 inline constexpr std::size_t row_suffix_bytes = 2;
 
 // Appends a set or a deletion to a block. `last` is the stamp of the block's last row, and is moved.
-void append(std::string& block, timestamp& last, const kv::change_row& row);
+void append_change_row(std::string& block, timestamp& last, const kv::change_row& row);
 
 // Takes the first row of `rest`. `row` must hold the stamp of the row before it, or 0. Returns false if the bytes are damaged.
-bool take(std::string_view& rest, kv::change_row& row);
+bool take_change_row(std::string_view& rest, kv::change_row& row);
 
-}  // namespace kahuna::persistence::change_rows
+}  // namespace kahuna::persistence

@@ -5,7 +5,7 @@
 // knew when it wrote them, so versions are decoded first, and only the names of transactions count.
 //
 // Each replica builds and cleans its index of present keys at its own pace. So the index is compared with the replica's own
-// versions, and only its faults enter the digest.
+// versions, and a fault replaces the digest.
 #include <array>
 #include <utility>
 
@@ -38,47 +38,43 @@ class index_audit {
   }
 
   // A row that is passed has no version.
-  std::optional<error> pass(kv::replica_digest& digest) {
+  std::optional<error> pass() {
     if (!rows_->is_at_gap()) {
       if (const auto row = decode_index_row(rows_->key(), rows_->value()); !row) return row.error();
-      add_fault(digest, row_name());
+      is_wrong_ = true;
     }
     rows_->next();
     return damage();
   }
 
   // To be called for each version. Requires !lags(name).
-  std::optional<error> compare(kv::replica_digest& digest, std::string_view name, const kv::version& version) {
+  std::optional<error> compare(std::string_view name, const kv::version& version) {
     if (name == compared_) return std::nullopt;
     compared_ = name;
     if (!rows_->is_valid() || row_name() != name) {
       const bool is_built = !built_upto_ || name.substr(0, name.size() - 1) <= *built_upto_;
-      if (is_built && version.is_live(applied_ms_)) add_fault(digest, name);
+      if (is_built && version.is_live(applied_ms_)) is_wrong_ = true;
       return damage();
     }
     const auto row = decode_index_row(rows_->key(), rows_->value());
     if (!row) return row.error();
-    if (*row != index_row_of(version)) add_fault(digest, name);
+    if (*row != index_row_of(version)) is_wrong_ = true;
     rows_->next();
     return damage();
   }
 
   std::optional<error> damage() const { return rows_->is_valid() ? std::nullopt : rows_->damage(); }
+  bool is_wrong() const { return is_wrong_; }
 
  private:
   std::string_view row_name() const { return rows_->key().substr(name_start_); }
-
-  static void add_fault(kv::replica_digest& digest, std::string_view name) {
-    kv::answer_digest sum(digest.value, 0, routing::stable_hash);
-    sum& routing::stable_hash(name);
-    digest.value = sum.value();
-  }
 
   const std::size_t name_start_;
   const std::optional<std::string> built_upto_;
   const std::uint64_t applied_ms_;
   const std::unique_ptr<store_cursor> rows_;
   std::string compared_;  // the name of the last version; a key's newest one comes first
+  bool is_wrong_ = false;
 };
 
 std::string_view name_in(std::string_view stored_version) {
@@ -104,7 +100,7 @@ class stored_digest final : public kv::digest_view {
       while (cursor.is_valid() || is_audit_behind(cursor)) {
         if (records++ >= records_max || bytes >= bytes_max) return std::nullopt;
         if (is_audit_behind(cursor)) {
-          if (const auto damage = audit_.pass(digest)) return damaged(*damage);
+          if (const auto damage = audit_.pass()) return damaged(*damage);
           continue;
         }
         bytes += cursor.is_at_gap() ? gap_bytes : cursor.key().size() + cursor.value().size();
@@ -115,6 +111,7 @@ class stored_digest final : public kv::digest_view {
       if (const auto damage = cursor.damage()) return damaged(*damage);
     }
     if (const auto damage = audit_.damage()) return damaged(*damage);
+    if (audit_.is_wrong()) digest.value = digest_of_wrong_index;
     digest.is_done = true;
     return std::nullopt;
   }
@@ -135,7 +132,7 @@ class stored_digest final : public kv::digest_view {
       if (!version) return version.error();
       sum&* version;
       digest.value = sum.value();
-      if (auto damage = audit_.compare(digest, name_in(key), *version)) return damage;
+      if (auto damage = audit_.compare(name_in(key), *version)) return damage;
     } else {
       const auto body = unseal(key, record);
       if (!body) return body.error();

@@ -100,7 +100,9 @@ void data_store::apply(const kv::applied_effects& effects) {
   if (effects.scopes != nullptr) applied_.scopes = *effects.scopes;
   if (std::exchange(applied_.collected_below_ms, effects.collected_below_ms) != effects.collected_below_ms || effects.scopes != nullptr)
     changes_.keep_from(applied_.collected_below_ms, applied_.scopes);
-  index_.keep_pace(applied_.stamp, applied_.collected_below_ms);
+  auto unlisted_below_ms = applied_.collected_below_ms;
+  for (const auto& scope : applied_.scopes) unlisted_below_ms = std::max(unlisted_below_ms, scope.unlisted_below_ms);
+  index_.keep_pace(applied_.stamp, unlisted_below_ms);
   changes_.erase_old(index_.needs_expiries_from_ms());
   if (changes_.is_void_due()) erase_void_expiries();
   unwritten_.keep_pace();
@@ -238,6 +240,7 @@ timestamp data_store::changes_since() const {
 void data_store::checkpoint(const kv::window_changes& windows) {
   erase_void_expiries();
   changes_.checkpoint();
+  index_.checkpoint(applied_.stamp);
   for (const auto& window : windows.replaced) {
     auto key = window_key(window.client);
     // A digest in the log proves that the cluster has its level, though this node may not have heard of that yet. Without its

@@ -50,6 +50,10 @@ void present_index::store_progress(timestamp applied) {
   unwritten_.put(family::index, progress_key_, encode_record(progress_key_, *progress_, format_level_of_index));
 }
 
+void present_index::checkpoint(timestamp applied) {
+  if (has_begun()) store_progress(applied);
+}
+
 std::string present_index::stored_key(std::string_view key) const {
   std::string stored;
   stored.reserve(rows_prefix_.size() + key.size() + 1);
@@ -147,9 +151,9 @@ void present_index::note_written(std::span<const kv::mutation> mutations) {
   }
 }
 
-void present_index::keep_pace(timestamp applied, std::uint64_t collected_below_ms) {
+void present_index::keep_pace(timestamp applied, std::uint64_t unlisted_below_ms) {
   if (!has_begun()) return;
-  const bool is_awaited = needs_expiries_from_ms() < collected_below_ms;
+  const bool is_awaited = needs_expiries_from_ms() < unlisted_below_ms;
   if (next_expiry_ <= applied && !is_awaited && expiries_due_ * due_part_of_slice < limits_.slice_keys) return;
   // Damage is reported by the next step in the background.
   static_cast<void>(erase_expired(applied, is_awaited ? limits_.slice_keys : std::min(expiries_due_, limits_.slice_keys)));

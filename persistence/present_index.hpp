@@ -79,7 +79,9 @@ class present_index {
   void note_written(std::span<const kv::mutation> mutations);
   // Erases expired rows as fast as entries write such rows, and before the list of changes is collected over them. Requires
   // that the list has the entry's rows.
-  void keep_pace(timestamp applied, std::uint64_t collected_below_ms);
+  void keep_pace(timestamp applied, std::uint64_t unlisted_below_ms);
+  // Stores how far the expiries are checked, so that a restart reads little of the list of changes again.
+  void checkpoint(timestamp applied);
   // Erases a slice of the expired rows. Error: data_corrupted.
   std::optional<error> erase_expired(timestamp applied) { return erase_expired(applied, limits_.slice_keys); }
 

@@ -9,6 +9,7 @@
 
 #include "client/shell/cluster_mode.hpp"
 #include "client/shell/language/text_lists.hpp"
+#include "persistence/index_row.hpp"
 
 namespace kahuna::cli {
 
@@ -109,7 +110,7 @@ class cluster_verification {
     replicas_ += found.agreeing.size();
     records_ += found.records;
     if (found.agreeing.size() == 1) ++not_compared_;
-    is_data_wrong_ |= !found.differing.empty() || !found.damaged.empty();
+    is_data_wrong_ |= !found.differing_numbers.empty() || !found.damaged.empty();
     if (is_undecided(found))
       add(joined(found.differing) + " differ, and a replica that was not compared has to show which is right");
     else if (found.agreeing.empty() && !found.differing.empty())
@@ -119,6 +120,10 @@ class cluster_verification {
       for (const auto& node : found.differing)
         add(node + " differs from " + joined(found.agreeing) + "; stop " + node +
             ", move its data directory away, and start it with --rejoin");
+    for (const auto& node : found.wrongly_indexed)
+      add(node + " has a wrong index of its keys; " +
+          (found.agreeing.empty() ? "stop the nodes, and rescue their data into a new cluster"
+                                  : "stop " + node + ", move its data directory away, and start it with --rejoin"));
     for (const auto& node : found.damaged)
       add(node + " has damaged data; repeat the command once it has replaced its data, or see \"status\" for why it can't");
     for (const auto* nodes : {&found.awaited, &found.missed})
@@ -145,6 +150,9 @@ replica_comparison compare_replicas(const client::partition_overview& partition,
     const auto digest = replica.state ? replica.state->digest : kv::replica_digest{};
     if (digest.is_damaged) {
       found.damaged.push_back(replica.node);
+    } else if (digest.of == verification && digest.is_done && digest.value == persistence::digest_of_wrong_index) {
+      found.wrongly_indexed.push_back(replica.node);
+      found.differing_numbers.push_back(node_id{replica.number});
     } else if (digest.of == verification && digest.is_done) {
       done.push_back(&replica);
     } else if (digest.of != verification && digest.asked >= verification) {

@@ -20,8 +20,9 @@ struct replica_comparison {
   std::vector<std::string> damaged{};
   std::vector<std::string> agreeing{};   // more than half of those that have finished, or none
   std::vector<std::string> differing{};  // the others that have finished
-  std::vector<node_id> differing_numbers{};
-  std::uint64_t records = 0;  // in a replica that agrees
+  std::vector<std::string> wrongly_indexed{};
+  std::vector<node_id> differing_numbers{};  // of both
+  std::uint64_t records = 0;                 // in a replica that agrees
   // Of each awaited replica: whether it has begun, and its records so far or else its applied index.
   std::map<std::string, std::pair<bool, std::uint64_t>> progress{};
 };

@@ -14,6 +14,7 @@
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/api/collected_history.hpp"
 #include "core/base/protobuf.hpp"
 #include "core/base/refusals.hpp"
 #include "core/routing/history_rules.hpp"
@@ -250,8 +251,7 @@ range_set keys_around(const key_selection& range) {
 }
 
 bool is_history_gone(const error& why) {
-  return why.code == errc::view_lost || why.code == errc::history_collected ||
-         (why.code == errc::invalid_argument && why.message.find("has been collected") != std::string::npos);
+  return why.code == errc::view_lost || why.code == errc::history_collected || kv::is_moment_collected(why);
 }
 
 error blame_rules(client::client& connection, const key_selection& range, const range_set& unread, timestamp moment, error why,
@@ -276,7 +276,7 @@ error blame_rules(client::client& connection, const key_selection& range, const 
   }
   if (blamed.empty()) return why;
   return {errc::invalid_argument,
-          "the history of that moment has been collected under the " + std::string(blamed.size() == 1 ? "rule " : "rules ") +
+          std::string(kv::moment_collected_text) + " under the " + std::string(blamed.size() == 1 ? "rule " : "rules ") +
               joined(blamed) +
               (may_except ? "; leave those keys out by adding:" + exceptions : "; choose a later moment, or use a backup")};
 }

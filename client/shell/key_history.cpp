@@ -125,6 +125,38 @@ result<std::vector<kv::key_change>> read_part(client::client& connection, const 
   return std::move(changes.all);
 }
 
+// A key may have kept revisions from before its partition's changes are complete. Appends those to the changes, which are
+// newest first.
+outcome with_older_revisions(client::client& connection, const kv::history_command& wanted, history_answer told,
+                             result_meter* meter) {
+  std::int64_t next = kv::no_revision;
+  if (!told.changes.empty()) {
+    next = told.changes.back().revision - (told.changes.back().kind == kv::change_kind::set ? 1 : 0);
+  } else {
+    const auto now = connection.exists({.key = wanted.key});
+    if (!now) return now.error();
+    if (now->is_found || wanted.before) next = now->is_found ? now->revision : *wanted.before;
+    if (wanted.before) next = std::min(next, *wanted.before - 1);
+  }
+  for (told.has_more = false; next >= 0; --next) {
+    auto found = connection.get({.key = wanted.key, .at_revision = next});
+    if (!found) return found.error();
+    if (!found->is_found) break;
+    told.has_more = told.changes.size() == wanted.limit;
+    if (told.has_more) break;
+    if (meter != nullptr)
+      if (auto why = meter->add(wanted.key, found->value.view())) return std::move(*why);
+    auto& change = told.changes.emplace_back();
+    change.kind = kv::change_kind::set;
+    change.key = wanted.key;
+    change.revision = next;
+    change.value = std::move(found->value);
+    change.expires_at_ms = found->expires_at_ms;
+    change.modified = found->modified;
+  }
+  return told;
+}
+
 // Keys of etcd's clients have the revisions of their whole key space. A read at such a revision finds the key's last change up
 // to it.
 outcome read_history_in_etcd(client::client& connection, const kv::history_command& wanted, result_meter* meter) {
@@ -157,20 +189,21 @@ outcome read_history(client::client& connection, const kv::history_command& want
   auto found = find_part(connection, wanted);
   if (!found) return found.error();
   if (found->is_empty) return history_answer{};
-  for (;;) {
+  for (bool is_collected = false;; is_collected = true) {
     auto changes = read_part(connection, wanted.key, *found, meter);
     if (changes) {
       if (wanted.before) std::erase_if(*changes, [&](const auto& change) { return change.revision >= *wanted.before; });
       const bool is_cut = changes->size() > wanted.limit;
       if (is_cut) changes->erase(changes->begin(), changes->end() - static_cast<std::ptrdiff_t>(wanted.limit));
       std::reverse(changes->begin(), changes->end());
+      if (is_collected && !is_cut) return with_older_revisions(connection, wanted, {std::move(*changes)}, meter);
       const bool has_more = !changes->empty() && (is_cut || found->after != beginning);
       return history_answer{std::move(*changes), has_more};
     }
     const auto oldest = changes.error().code == errc::history_collected ? oldest_position_in(changes.error()) : timestamp{};
     if (oldest <= found->after) return changes.error();
     found->after = oldest;
-    if (found->until != timestamp{} && found->until <= found->after) return history_answer{};
+    if (found->until != timestamp{} && found->until <= found->after) return with_older_revisions(connection, wanted, {}, meter);
   }
 }
 

@@ -201,8 +201,9 @@ struct change {
     if (!can_coexist(changed.login, what.login))
       return wrong_command("the secret of " + what.name + " was replaced meanwhile: repeat the command");
     changed.old_secret = changed.login;
-    changed.old_secret_since_ms = changed.login_since_ms;
+    const auto old_since_ms = changed.login_since_ms;
     begin_login(changed, what.login);
+    changed.old_secret_since_ms = old_since_ms;
     return std::nullopt;
   }
 
@@ -212,9 +213,10 @@ struct change {
     auto& changed = **found;
     if (changed.old_secret && !what.is_old) {
       changed.login = changed.old_secret;
-      changed.login_since_ms = changed.old_secret_since_ms;
+      // The revoked time stays known, so that no later secret gets it and revives its sessions.
+      std::swap(changed.login_since_ms, changed.old_secret_since_ms);
     }
-    drop_old_secret(changed);
+    changed.old_secret.reset();
     return std::nullopt;
   }
 

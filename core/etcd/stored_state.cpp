@@ -57,7 +57,7 @@ std::optional<error> stored_state::walk_stamped(std::string_view first, std::str
   // These keys have no expiry.
   const kv::key_walk asked{.range = stored_range(first, end),
                            .visible = visible_,
-                           .live_at_ms = UINT64_MAX,
+                           .live_at_ms = may_use_index_ ? std::optional(UINT64_MAX) : std::nullopt,
                            .cut = cut != nullptr ? &passed : nullptr};
   std::optional<error> damage;
   const auto unread = versions_.walk_range(asked, [&](std::string_view name, const kv::version* newest) {

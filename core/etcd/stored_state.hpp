@@ -20,7 +20,8 @@ inline constexpr timestamp any_time{~std::uint64_t{0}};
 class stored_state final : public key_state {
  public:
   // `versions` must outlive this.
-  stored_state(const kv::version_reader& versions, timestamp visible) : versions_(versions), visible_(visible) {}
+  stored_state(const kv::version_reader& versions, timestamp visible, bool may_use_index = true)
+      : versions_(versions), visible_(visible), may_use_index_(may_use_index) {}
 
   result<std::optional<key_value>> find(std::string_view key) const override;
   using key_state::walk;
@@ -36,6 +37,7 @@ class stored_state final : public key_state {
  private:
   const kv::version_reader& versions_;
   timestamp visible_;
+  bool may_use_index_;
 };
 
 // The keys that each revision changed. Records follow each other without gaps.

@@ -162,7 +162,8 @@ result<stopped_node::etcd_keys> stopped_node::read_etcd() const {
                                key.lease, lease != leases.end() ? lease->second : 0, modified.value});
       return true;
     };
-    damage = etcd::stored_state(store, etcd::any_time).walk_stamped({}, {}, add_key, nullptr);
+    // The index may be the damaged part.
+    damage = etcd::stored_state(store, etcd::any_time, false).walk_stamped({}, {}, add_key, nullptr);
     if (damage) return std::move(*damage);
   }
   return found;

@@ -16,6 +16,7 @@ std::string list_prefixes(const range_set& keys) {
     text += (text.empty() ? "" : ", ") + shown_bound(first->from);
     const auto whole = range_of_prefix(first->from);
     const auto last = std::find_if(first, keys.end(), [&](const key_range& range) { return range.to == whole.to; });
+    if (first->is_one_key()) continue;
     if (last == keys.end()) {
       text += first->to.empty() ? " and all after it" : " and up to " + printable(first->to);
     } else if (last != first) {

@@ -121,6 +121,7 @@ void session::detach() {
   pause_.reset();
   output_taken_ = nullptr;
   parts_.reset();
+  attached_.reset();
   guarded_.reset();
   left_claim_.force(held_bytes());
 }

@@ -238,7 +238,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   bool is_ending_ = false;
   std::optional<messages::act_for> login_;  // an idle session keeps this instead of its client, since those are limited
   common::login_guard::ticket guarded_;
-  bool has_sent_password_ = false;  // its certificate does not count then
+  std::shared_ptr<void> attached_ = std::make_shared<bool>();  // expires with the connection
+  bool has_sent_password_ = false;                             // its certificate does not count then
   bool is_resp3_ = false;
   std::uint8_t database_ = 0;
   bool is_continued_ = false;  // the reader will return another part of `command_`

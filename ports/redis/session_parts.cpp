@@ -16,7 +16,9 @@ constexpr std::size_t part_keys_max = 1'000;
 
 void session::serve_in_parts(const command_row& row) {
   if (multi_) return refuse(failure("ERR the command is too large for a transaction; split it, or send it outside MULTI"));
-  // A value that is refused after other keys were written could only close the connection.
+  // A key or value that is refused after other keys were written could only close the connection.
+  for (std::size_t place = 1; place < words().size(); place += row.words_of_key())
+    if (const auto wrong = check_key(command_.database, words()[place].view())) return refuse(*wrong);
   for (std::size_t place = 2; row.layout == key_layout::pairs && place < words().size(); place += 2)
     if (const auto wrong = kv::validate_value(stored_string(words()[place]), "value", bounds())) return fail(*wrong);
   const auto keys = (words().size() - 1) / row.words_of_key();
@@ -35,7 +37,7 @@ void session::send_part(const command_row& row, std::size_t place, std::size_t k
   send_step({.commands = {std::move(part)}}, {&row},
             [=, this, &row, next = place + taken.size()](const auto& step, const result<kv::redis_response>& ran) {
               if (ran) {
-                if (take_part(*ran)) send_part(row, next, keys_max);
+                if (take_part(*ran)) send_part(row, next, std::min(part_keys_max, 2 * keys_max));
                 return;
               }
               const auto& why = ran.error();

@@ -210,11 +210,11 @@ void session::serve_dbsize() { begin_scan(std::make_shared<scan>(scan_pass::dbsi
 void session::serve_flushdb() {
   if (words().size() > 2 || (words().size() == 2 && !is_word(words()[1], "sync") && !is_word(words()[1], "async")))
     return answer(failure(syntax_error));
-  // The deletion goes on if the connection closes, so it keeps its client.
+  // The deletion ends a while after the connection, so it keeps its client.
   auto then = await<result<std::uint64_t>>(
       [this, by = by_](const result<std::uint64_t>& deleted) { deleted ? answer(ok()) : fail(deleted.error(), true); });
   client::submit_deletions(cluster(), {client::list_kind::scan, stored_key(database_, ""), walk_options(database_)},
-                           std::move(then), hidden_prefix(database_));
+                           std::move(then), {hidden_prefix(database_), attached_});
 }
 
 }  // namespace kahuna::web::redis

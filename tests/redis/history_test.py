@@ -120,6 +120,21 @@ class Rules(unittest.TestCase):
         values = {key: value for key, (value, _) in keys_of(self.cluster).items()}
         self.assertEqual([values[key] for key in ("config/x", "redis0;", "redis0:changed")], ["two", "edge", "3"])
 
+    def test_a_rule_for_a_longer_prefix_is_named_and_kept_revisions_are_shown(self) -> None:
+        self.do("cluster set history app/tmp/ 1s", "cluster set history count/ revisions 3", "set app/tmp/x 1",
+                *(f"set count/quiet {number}" for number in range(6)))
+        moment = self.cluster.ask("set", "app/config", "good")["modified"]
+        self.do("set app/config bad", "set app/tmp/x 2", *(f"set count/busy {number}" for number in range(6)))
+        for key in ("app/tmp/x", "count/busy"):
+            self.wait_for_removal("get", key, "as", "of", moment)
+        self.assertIn("invalid_argument: the history of that moment", self.said("count", "app/", "as", "of", moment, status=1))
+        undo = f"undo by prefix app/ as of {moment}"
+        self.assertIn("under the rule app/tmp/ 1s", self.said("-e", undo, status=1))
+        self.assertIn("0 restored, 1 changed", self.said("-e", f"{undo} except prefix app/tmp/ yes"))
+        self.assertEqual([item["value"] for item in self.cluster.ask("history", "count/quiet")["items"]], ["5", "4", "3"])
+        self.assertTrue(self.cluster.ask("history", "count/quiet", "limit", "2")["more"])
+        self.assertEqual([item["value"] for item in self.cluster.ask("history", "app/tmp/x")["items"]], ["2"])
+
     def test_a_long_rule_keeps_its_moments_although_all_other_history_is_short(self) -> None:
         self.do("cluster set history-max-age 1s", "cluster set history config/ forever", "set config/x one", "set other 1",
                 "etcd set changed 1", "etcd set deleted 1")

@@ -42,7 +42,8 @@ class Parts(WithCluster):
     def test_an_error_means_that_no_part_was_applied(self) -> None:
         keys = [self.key, *range(50_000)]
         self.assertEqual(self.client.ask("SET", self.key, "v"), OK)
-        for command in (["DEL", "__kahuna:k", *keys], ["MSET", *keys], ["MSET", self.key, "new", "a", bytes(MIB + 1), "b", bytes(MIB)]):
+        for command in (["DEL", "__kahuna:k", *keys], ["MSET", *keys], ["MSET", self.key, "new", "a", bytes(MIB + 1), "b", bytes(MIB)],
+                        ["MSET", self.key, "new", *range(19_000), "k" * 5000, "v"]):
             refusal, value = self.client.ask_all([command, ["GET", self.key]])
             self.refused(refusal, "ERR")
             self.assertEqual(value, b"v")

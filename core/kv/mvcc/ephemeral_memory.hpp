@@ -4,10 +4,8 @@
 // by these may be a moment old.
 #pragma once
 
-#include <atomic>
 #include <concepts>
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -17,17 +15,37 @@
 
 namespace kahuna::kv {
 
-// The parts of a budget's use that are neither live keys nor read by a list.
-struct dead_bytes {
-  std::atomic<std::size_t> values{0};   // of versions that were replaced or deleted, or have expired
-  std::atomic<std::size_t> records{0};  // of absent keys, without those values
+// A number that the stores of all partitions change.
+class shared_count {
+ public:
+  virtual ~shared_count() = default;
+  // Wraps around, so that a difference may be negative.
+  virtual void add(std::size_t more) = 0;
+  virtual std::size_t value() const = 0;
 };
+
+// Stores on several threads need an atomic `Number`.
+template <class Number = std::size_t>
+std::shared_ptr<shared_count> make_shared_count() {
+  class count final : public shared_count {
+   public:
+    void add(std::size_t more) override { number_ += more; }
+    std::size_t value() const override { return number_; }
+
+   private:
+    Number number_{0};
+  };
+  return std::make_shared<count>();
+}
 
 // A key counts toward the share with the longest prefix that it has.
 struct ephemeral_share {
   std::string prefix;
   std::shared_ptr<memory_budget> budget;
-  std::shared_ptr<dead_bytes> dead = std::make_shared<dead_bytes>();
+  // The parts of the budget's use that are neither live keys nor read by a list.
+  std::shared_ptr<shared_count> dead_values =
+      make_shared_count();  // of versions that were replaced or deleted, or have expired
+  std::shared_ptr<shared_count> dead_records = make_shared_count();  // of absent keys, without those values
 };
 
 struct ephemeral_memory {
@@ -42,7 +60,7 @@ struct ephemeral_memory {
   }
 
   std::vector<ephemeral_share> shares;
-  std::shared_ptr<std::atomic<std::uint64_t>> evictions = std::make_shared<std::atomic<std::uint64_t>>(0);
+  std::shared_ptr<shared_count> evictions = make_shared_count();
 };
 
 }  // namespace kahuna::kv

@@ -172,8 +172,8 @@ void ephemeral_store::count(record& r, weight now) {
   bytes_ += now.bytes - before.bytes;
   r.of->bytes += now.bytes - before.bytes;
   r.of->absent_bytes += now.absent - before.absent;
-  if (now.dead != before.dead) share.dead->values += now.dead - before.dead;
-  if (now.absent != before.absent) share.dead->records += now.absent - before.absent;
+  if (now.dead != before.dead) share.dead_values->add(now.dead - before.dead);
+  if (now.absent != before.absent) share.dead_records->add(now.absent - before.absent);
   if (now.bytes > before.bytes)
     share.budget->take(now.bytes - before.bytes);
   else
@@ -248,14 +248,13 @@ bool ephemeral_store::evict_one(pool& from) {
     return true;
   }
   // The other partitions drop what is dead at their next write or sweep.
-  const auto& dead = *from.share.dead;
   const auto reserve = budget.bytes_max() / parts_per_reserve;
-  const auto spare = dead.values + (std::max(dead.records.load(), reserve) - reserve);
+  const auto spare = from.share.dead_values->value() + (std::max(from.share.dead_records->value(), reserve) - reserve);
   if (from.live.empty() || !budget.is_over(from.bytes) || budget.used() <= budget.bytes_max() + spare) return false;
   if (from.live.size() > 1) {
     forget(from.live.back());
     ++evictions_;
-    ++*node_evictions_;
+    node_evictions_->add(1);
     return true;
   }
   // One key is left, and with its history takes more than there is: memory comes before views.
@@ -325,7 +324,7 @@ void ephemeral_store::check_invariants() const {
   }
   std::size_t queued = 0;
   for (const auto& p : pools_) {
-    KAHUNA_CHECK(p.share.budget->used() >= p.bytes && p.share.dead->records.load() >= p.absent_bytes, p.share.prefix, p.bytes);
+    KAHUNA_CHECK(p.share.budget->used() >= p.bytes && p.share.dead_records->value() >= p.absent_bytes, p.share.prefix, p.bytes);
     queued += p.live.size() + p.absent.size();
   }
   KAHUNA_CHECK(queued == records_.size() && by_key_.size() == records_.size(), queued, by_key_.size(), records_.size());

@@ -113,8 +113,8 @@ class ephemeral_store final : public version_reader {
   };
   struct weight {
     std::size_t bytes = 0;
-    std::size_t dead = 0;    // the part for dead_bytes::values
-    std::size_t absent = 0;  // the part for dead_bytes::records
+    std::size_t dead = 0;    // the part for ephemeral_share::dead_values
+    std::size_t absent = 0;  // the part for ephemeral_share::dead_records
   };
   struct record {
     std::vector<version> versions{};  // oldest first; a tombstone after the version that it deleted
@@ -150,7 +150,7 @@ class ephemeral_store final : public version_reader {
   bool evict_one(pool& from);
 
   std::vector<pool> pools_;  // the longest prefix first
-  std::shared_ptr<std::atomic<std::uint64_t>> node_evictions_;
+  std::shared_ptr<shared_count> node_evictions_;
   records records_;
   std::unordered_map<std::string_view, records::iterator> by_key_;  // all of them: what most operations ask for is one key
   std::set<std::pair<std::uint64_t, std::string_view>> forget_at_;  // (Unix ms, key) of the keys that will be absent

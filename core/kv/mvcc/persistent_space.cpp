@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/api/collected_history.hpp"
 #include "core/base/check.hpp"
 
 namespace kahuna::kv {
@@ -78,7 +79,7 @@ result<read_view> persistent_space::open_view(std::string_view prefix, const rea
 
 std::optional<error> persistent_space::why_view_is_lost(const read_keys& keys, const read_view& view) const {
   if (needed_from_ms(view) >= held_.readable_from_ms(store_, keys)) return std::nullopt;
-  return error{errc::view_lost, "versions that the list needs were collected while it was read; begin it again"};
+  return view_collected();
 }
 
 std::optional<error> persistent_space::keep_view(std::string_view, std::string_view, const read_view& view, std::uint64_t) {

@@ -338,11 +338,12 @@ void partition_core::sweep(timestamp stamp, instant now) {
   etcd_->sweep(unix_ms(clock_.last()), now);
   if (fault_) return;
   ephemeral_.store().sweep(unix_ms(clock_.last()), keys_forgotten_per_sweep_max);
+  sweep_history();
+  if (fault_) return;
   // Expired keys leave the index only after an entry with a later stamp, which an idle partition would never have.
   const auto expiry = store_.next_indexed_expiry();
   if (expiry > store_.applied_stamp() && unix_ms(expiry) + idle_expiry_delay_ms <= unix_ms(clock_.last()))
     proposals_.reach(expiry, clock_.last());
-  sweep_history();
   wake(now);
 }
 

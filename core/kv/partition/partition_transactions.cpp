@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/api/collected_history.hpp"
 #include "core/base/refusals.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/etcd/state_machine.hpp"
@@ -189,11 +190,7 @@ void partition_core::evaluate_as_of(partition_request request, timestamp moment,
   const auto* bucket = std::get_if<get_by_bucket_request>(&request.op);
   const auto kept_from_ms = held_.readable_from_ms(
       store_, bucket != nullptr ? keys_read_by(*bucket) : read_keys{range_of_key(prefix_of_keys(request.op))});
-  if (unix_ms(moment) < kept_from_ms)
-    return reply_now(request.origin, error{errc::invalid_argument,
-                                           "the history of that moment has been collected; the oldest that can be "
-                                           "read is " +
-                                               std::to_string(kept_from_ms) + " (Unix ms)"});
+  if (unix_ms(moment) < kept_from_ms) return reply_now(request.origin, moment_collected(kept_from_ms));
   held_.hold(unix_ms(moment));
   if (moment > settled_stamp()) {
     if (awaits_moment(request, moment, now)) return;

@@ -64,7 +64,9 @@ CAF_TEST(a part is due for merging when much of it was erased and it is idle) {
   space.note({"aaaa1", "aaaa2"}, 10 * mib, at(10));
   space.note({"aaaa5", "aaaa7"}, 15 * mib, at(20));
   CAF_CHECK(!space.has_due(all_take(100 * mib), merging::where_due, at(22)));
-  CAF_CHECK(!space.has_due(all_take(100 * mib), merging::where_due_when_pressed, at(22)));
+  // A short disk does not wait for the rest, unless the share is smaller.
+  CAF_CHECK(space.has_due(all_take(100 * mib), merging::where_due_when_pressed, at(22)));
+  CAF_CHECK(!space.has_due(all_take(101 * mib), merging::where_due_when_pressed, at(22)));
   CAF_CHECK(space.has_due(all_take(101 * mib), merging::at_once, at(20)));
   CAF_CHECK(!space.has_due(all_take(101 * mib), merging::where_due, at(23)));
   CAF_CHECK(space.has_due(all_take(101 * mib), merging::where_due_when_pressed, at(23)));
@@ -78,7 +80,7 @@ CAF_TEST(a part is due for merging when much of it was erased and it is idle) {
 CAF_TEST(a busy part is due after a minute and a small one never) {
   tombstone_space space;
   for (int second = 0; second <= 60; ++second) {
-    CAF_CHECK_EQUAL(space.has_due(all_take(0), merging::where_due_when_pressed, at(second)), second == 60);
+    CAF_CHECK_EQUAL(space.has_due(all_take(0), merging::where_due, at(second)), second == 60);
     space.note({"aaaa", "aaab"}, mib, at(second));
     space.note({"bbbb", "bbbc"}, 100, at(second));
   }

@@ -271,10 +271,10 @@ CAF_TEST(a verification finds a row that is missing or wrong or has no version) 
   const auto healthy = older.digest();
   auto row = index_row_of(sets_at(1'000, 1).mutations.front().version);
   CAF_CHECK_EQUAL(digest_after("k/5", row), healthy);
-  CAF_CHECK_NOT_EQUAL(digest_after("k/5", std::nullopt), healthy);
-  for (const auto* stray : {"a", "k/55", "z"}) CAF_CHECK_NOT_EQUAL(digest_after(stray, row), healthy);
+  CAF_CHECK_EQUAL(digest_after("k/5", std::nullopt), digest_of_wrong_index);
+  for (const auto* stray : {"a", "k/55", "z"}) CAF_CHECK_EQUAL(digest_after(stray, row), digest_of_wrong_index);
   ++row.value_bytes;
-  CAF_CHECK_NOT_EQUAL(digest_after("k/5", row), healthy);
+  CAF_CHECK_EQUAL(digest_after("k/5", row), digest_of_wrong_index);
 }
 
 CAF_TEST(a row has all fields and notices damage) {

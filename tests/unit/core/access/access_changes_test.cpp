@@ -316,6 +316,10 @@ CAF_TEST(a user has two secrets until one is revoked or the login is replaced) {
   };
   CAF_CHECK(after(revoke_secret{"shop", true}) == std::pair(false, true) && b.of("shop").login == second);
   CAF_CHECK(after(revoke_secret{"shop", false}) == std::pair(true, false) && b.of("shop").login == first);
+  // A clock that is behind must not give the next secret the time of the revoked one.
+  b.now_ms = 0;
+  CAF_CHECK(b.does(add_secret{"shop", third}).empty() && b.of("shop").login_since_ms > second_ms);
+  CAF_CHECK(valid() == std::pair(true, false));
   CAF_CHECK(after(set_login{"shop", third}) == std::pair(false, false));
   CAF_CHECK(after(restore_access{both}) == std::pair(true, true));
   book empty;

@@ -188,7 +188,7 @@ CAF_TEST(keys evict only those of their own share) {
   for (const std::string prefix : {"ab", "a", "c"})
     for (int i = 0; i < 9; ++i) put(prefix + std::to_string(i), 0, std::string(4000, 'x'));
   for (const auto* key : {"ab7", "ab8", "a7", "a8", "c7", "c8"}) CAF_CHECK(store->latest(key)->has_value());
-  CAF_CHECK_EQUAL(memory.evictions->load(), 21u);
+  CAF_CHECK_EQUAL(memory.evictions->value(), 21u);
   store->clear();
   CAF_CHECK_EQUAL(memory.used(), 0u);
 }

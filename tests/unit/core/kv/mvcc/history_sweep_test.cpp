@@ -81,6 +81,7 @@ struct fixture {
     const auto found = sweep.step({now_ms, [&](std::uint64_t) { return held_from_ms; }, &transactions, [&](std::string_view key) { return in_use.contains(std::string(key)); }, &usage});
     CAF_REQUIRE(found.has_value());
     if (*found) apply(**found);
+    CAF_REQUIRE(!store->tend_index());
     store->erase_old_changes();
     return *found ? (*found)->removals.size() : 0;
   }
@@ -423,7 +424,7 @@ CAF_TEST(a step is bounded by the bytes that it looks at and that it finds) {
   for (int i = 0; i < 1000; ++i) write(std::string(4000, 'k') + std::to_string(i), 0, 1000, 2000);
   history_sweep long_keys(*store, {0, 1});
   std::size_t of_keys = 0;
-  for (int steps = 0; steps < 10 && of_keys == 0; ++steps) of_keys = step(long_keys, 1'000'000);
+  for (int steps = 0; steps < 20; ++steps) of_keys = std::max(of_keys, step(long_keys, 1'000'000));
   CAF_CHECK_GREATER_OR_EQUAL(of_keys, 60U);
   CAF_CHECK_LESS_OR_EQUAL(of_keys, 70U);
 }

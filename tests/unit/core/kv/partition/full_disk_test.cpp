@@ -21,7 +21,8 @@ struct fixture : partition_fixture {
   std::string done(operation op, std::uint64_t sequence = 0, std::uint32_t attempt = 1) {
     const auto asked = ask(std::move(op), 1, sequence, 0, attempt);
     commit();
-    return answer(asked);
+    const auto* extended = is_answered(asked) ? std::get_if<extend_response>(&replies.at(asked)) : nullptr;
+    return extended != nullptr ? std::string(extended->status()) + " r" + std::to_string(extended->revision) : answer(asked);
   }
 
   static operation removing(const std::string& key) {
