@@ -11,6 +11,7 @@
 
 #include "core/api/answer_digest.hpp"
 #include "core/base/check.hpp"
+#include "core/base/wrong_index.hpp"
 #include "core/routing/hash_slices.hpp"
 #include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
@@ -111,7 +112,7 @@ class stored_digest final : public kv::digest_view {
       if (const auto damage = cursor.damage()) return damaged(*damage);
     }
     if (const auto damage = audit_.damage()) return damaged(*damage);
-    if (audit_.is_wrong()) digest.value = digest_of_wrong_index;
+    if (audit_.is_wrong()) digest.value = kv::digest_of_wrong_index;
     digest.is_done = true;
     return std::nullopt;
   }

@@ -24,10 +24,6 @@ struct index_row {
   friend bool operator==(const index_row&, const index_row&) = default;
 };
 
-// A replica whose index does not match its versions reports this instead of its digest. Equal faults must not look like
-// agreement.
-inline constexpr std::uint64_t digest_of_wrong_index = 0x1dec'5bad'1dec'5bad;
-
 index_row index_row_of(const kv::version& version);
 
 // Requires that the version is no tombstone.

@@ -9,7 +9,7 @@
 
 #include "client/shell/cluster_mode.hpp"
 #include "client/shell/language/text_lists.hpp"
-#include "persistence/index_row.hpp"
+#include "core/base/wrong_index.hpp"
 
 namespace kahuna::cli {
 
@@ -150,7 +150,7 @@ replica_comparison compare_replicas(const client::partition_overview& partition,
     const auto digest = replica.state ? replica.state->digest : kv::replica_digest{};
     if (digest.is_damaged) {
       found.damaged.push_back(replica.node);
-    } else if (digest.of == verification && digest.is_done && digest.value == persistence::digest_of_wrong_index) {
+    } else if (digest.of == verification && digest.is_done && digest.value == kv::digest_of_wrong_index) {
       found.wrongly_indexed.push_back(replica.node);
       found.differing_numbers.push_back(node_id{replica.number});
     } else if (digest.of == verification && digest.is_done) {

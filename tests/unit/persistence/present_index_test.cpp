@@ -7,6 +7,7 @@
 
 #include "caf/test/unit_test.hpp"
 #include "core/base/prng.hpp"
+#include "core/base/wrong_index.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 #include "tests/support/index_checks.hpp"
@@ -271,10 +272,10 @@ CAF_TEST(a verification finds a row that is missing or wrong or has no version) 
   const auto healthy = older.digest();
   auto row = index_row_of(sets_at(1'000, 1).mutations.front().version);
   CAF_CHECK_EQUAL(digest_after("k/5", row), healthy);
-  CAF_CHECK_EQUAL(digest_after("k/5", std::nullopt), digest_of_wrong_index);
-  for (const auto* stray : {"a", "k/55", "z"}) CAF_CHECK_EQUAL(digest_after(stray, row), digest_of_wrong_index);
+  CAF_CHECK_EQUAL(digest_after("k/5", std::nullopt), kv::digest_of_wrong_index);
+  for (const auto* stray : {"a", "k/55", "z"}) CAF_CHECK_EQUAL(digest_after(stray, row), kv::digest_of_wrong_index);
   ++row.value_bytes;
-  CAF_CHECK_EQUAL(digest_after("k/5", row), digest_of_wrong_index);
+  CAF_CHECK_EQUAL(digest_after("k/5", row), kv::digest_of_wrong_index);
 }
 
 CAF_TEST(a row has all fields and notices damage) {

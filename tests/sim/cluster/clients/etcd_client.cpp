@@ -28,8 +28,31 @@ kv::operation etcd_read(kv::etcd_method method, const Message& message) {
 
 }  // namespace
 
+// Joins the pages of a range, as the port does. If a later page fails, the range has no answer.
+void etcd_client::ask_pages(const kv::operation& op, std::string earlier, outcome_handler then) {
+  ask(op, timeout_of_etcd_us, [this, op, earlier = std::move(earlier), then = std::move(then)](outcome o) {
+    const auto* read = std::get_if<kv::etcd_read_request>(&op);
+    if (read == nullptr || read->method != kv::etcd_method::range) return then(o);
+    auto* told = o.response ? std::get_if<kv::etcd_response>(&*o.response) : nullptr;
+    if (told == nullptr) {
+      if (!read->after.empty()) o.response.reset();
+      return then(o);
+    }
+    auto pages = earlier + told->message.str();
+    if (!told->next.empty())
+      return ask_pages(
+          kv::etcd_read_request{read->method, read->message, read->after.empty() ? told->revision : read->revision, told->next},
+          std::move(pages), then);
+    if (!read->after.empty()) {
+      told->message = protobuf::encode(protobuf::decode<etcd::range_response>(pages).value());
+      told->revision = read->revision;
+    }
+    then(o);
+  });
+}
+
 void etcd_client::call(kv::operation op, outcome_handler then) {
-  ask(op, timeout_of_etcd_us, [this, op, began = board_.w.now(), then = std::move(then)](const outcome& o) {
+  ask_pages(op, {}, [this, op, began = board_.w.now(), then = std::move(then)](const outcome& o) {
     told_.take_call({"client " + std::to_string(id_), op, o.response, began, board_.w.now()});
     if (const auto* told = o.response ? std::get_if<kv::etcd_response>(&*o.response) : nullptr)
       board_.w.note(static_cast<std::uint64_t>(told->revision));

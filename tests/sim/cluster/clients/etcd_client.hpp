@@ -25,6 +25,8 @@ class etcd_client : public client {
   etcd_checker& told_;
 
  private:
+  void ask_pages(const kv::operation& op, std::string earlier, outcome_handler then);
+
   std::uint64_t values_ = 0;
 };
 

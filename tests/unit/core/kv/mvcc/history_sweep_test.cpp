@@ -456,6 +456,10 @@ CAF_TEST(a watch is refused only for the keys that have lost history and the lis
     write("s:" + std::to_string(i), 0, 1000 + i, 5000 + i);
     if (i % 100 == 0) write("config", i / 100, 1000 + i);
   }
+  // Rows of expiries stay until the index has checked them, which needs an entry with a later stamp.
+  write_batch later;
+  later.stamp = timestamp_at(99'000);
+  apply(later);
   settle({}, 100'000, {{"s:", 0, 20'000}});
   restart();
   CAF_CHECK_EQUAL(rows_of("s:"), 0u);
