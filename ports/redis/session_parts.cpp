@@ -2,6 +2,7 @@
 // fit into one. A very long one is also read in parts (command_reader.hpp), and each of those is served before the next is
 // read.
 #include <algorithm>
+#include <span>
 
 #include "ports/redis/session.hpp"
 

@@ -101,7 +101,6 @@ REFUSALS = {
     "Watched keys": ["at most 10000 keys"],
     "Names of watched keys": ["1 MiB of names"],
     "Reply to a command or `EXEC`": ["at most 2097152 bytes"],
-    "Reply to `KEYS`": ["64 MiB"],
     "Pattern": ["at most 256 bytes"],
     "Hash": ["at most 1048576"],
     "Fields of a hash": ["at most 10000 fields"],

@@ -12,7 +12,9 @@ import unittest
 from servers import PATIENCE_SECONDS, Cluster, end_with_parent, start_cluster, wait_for
 from resp import OK, Connection
 
-# Programs without test hooks ignore this, and protect all history for three minutes.
+# Programs without test hooks ignore this limit, and make each case wait for three minutes.
+if with_hooks := os.environ.get("KAHUNA_BIN_WITH_HOOKS"):
+    os.environ["KAHUNA_BIN"] = with_hooks
 os.environ["KAHUNA_HISTORY_HELD_MS"] = "200"
 REMOVAL_SECONDS = 300
 
