@@ -65,10 +65,12 @@ class Threads(unittest.TestCase):
     def test_wrong_passwords_count_for_the_node(self) -> None:
         cluster = self.start(is_secured=True)
         for user, failures in (("ann", 9), ("bob", 10)):
-            secret = cluster.add_user(user)
-            for _ in range(failures):
-                self.assertFalse(Http(cluster).log_in(user, "wrong").is_ok)
-            self.assertEqual(Http(cluster).log_in(user, secret).is_ok, failures < 10)
+            password = "the right password"
+            subprocess.run([*cluster.command("kahuna-cli"), "user", "add", user, "with", "password"], input=password + "\n", text=True,
+                           stdout=subprocess.DEVNULL, check=True)
+            for number in range(failures):
+                self.assertFalse(Http(cluster).log_in(user, f"wrong password {number}").is_ok)
+            self.assertEqual(Http(cluster).log_in(user, password).is_ok, failures < 10)
 
     def test_a_revoked_right_ends_on_all_threads(self) -> None:
         cluster = self.start(is_secured=True)
