@@ -16,6 +16,7 @@
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/support/process.hpp"
 #include "tests/support/rocksdb_cache.hpp"
 
@@ -170,11 +171,10 @@ CAF_TEST(the first list after a start meets neither dead keys nor their erased r
     data.store = *data_store::open(data.disk, partition_id{1}, [](const error& e) { CAF_FAIL(e.message); });
     return data.cost_of([&] { CAF_REQUIRE_EQUAL(data.list(data.now_ms, is_reversed), std::vector{item(dead / 2) + "+"}); });
   };
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  while (first_list_costs(false).internal_delete_skipped_count != 0 && std::chrono::steady_clock::now() < deadline) {
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(60), [&] {
     data.disk->compact_what_fits();
-    std::this_thread::sleep_for(std::chrono::milliseconds(250));
-  }
+    return first_list_costs(false).internal_delete_skipped_count == 0;
+  }));
   for (const bool is_reversed : {false, true}) {
     const auto cost = first_list_costs(is_reversed);
     CAF_CHECK_EQUAL(cost.internal_delete_skipped_count, 0u);
