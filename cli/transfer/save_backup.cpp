@@ -118,7 +118,7 @@ class saver {
   }
 
   // Notes in the head under which rules the changes are no longer kept. Returns false if it has found none, or if a file of
-  // changes would only keep the moments of Redis's databases, which nobody has asked for.
+  // changes would only keep the moments of Redis's databases, which no operator has asked for.
   result<bool> compare_keys_without_history(file_head& head, const file_head& before) {
     const auto known = union_of(head.omitted, head.compared);
     auto rules = head.history.rules;

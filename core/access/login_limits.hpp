@@ -1,5 +1,5 @@
 // Limits password guessing without locking users out: after ten failures for a user within a minute, only addresses from which
-// that user logged in lately may try. It is not used for secrets, which nobody can guess.
+// that user logged in lately may try. It is not used for secrets, which cannot be guessed.
 //
 // Pure; each node counts for itself. Unknown names count too, while there is room, so that answers do not reveal which users
 // exist.

@@ -42,7 +42,7 @@ std::optional<refusal> accepted_login::take(const frame& received, const login_j
   return refuse();
 }
 
-// Nobody can guess a secret, so a limit could only lock out its owner.
+// A secret cannot be guessed, so a limit could only lock out its owner.
 bool accepted_login::is_heard(const login_judges& by) const {
   return known_.cost == 0 || by.limits.is_heard(user_, address_, by.now);
 }

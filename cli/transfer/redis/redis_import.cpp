@@ -1,5 +1,5 @@
 // The import reads Redis three times: to check all keys before it writes any, to copy them, and to compare the copy. Reading
-// takes little time beside writing, and nothing has to be kept in between.
+// takes little time compared with writing, and nothing has to be kept in between.
 #include "cli/transfer/redis/redis_import.hpp"
 
 #include <algorithm>
