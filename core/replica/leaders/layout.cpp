@@ -115,7 +115,7 @@ std::optional<layout> plan_layout(const routing::partition_map& map) {
   if (!std::ranges::all_of(map.placements, &routing::placement::is_settled) || routing::next_step(map, active))
     return std::nullopt;
   layout plan;
-  if (active.size() < 2 || !is_to_gather(map, active.size())) plan.leaders = planner(map).plan();
+  if (!is_to_gather(map, active.size())) plan.leaders = planner(map).plan();
   std::map<std::pair<node_id, std::vector<node_id>>, partition_id> first_with;
   for (partition_id p{0}; p.value < map.partitions; ++p) {
     const auto leader = plan.is_gathered() ? no_node : plan.leaders[p.value];
@@ -123,7 +123,7 @@ std::optional<layout> plan_layout(const routing::partition_map& map) {
   }
   // An older leader of partition 0 would take these logs apart again.
   const bool is_too_early = !plan.is_gathered() && active.size() <= map.replication_factor && map.level < layout::level_min;
-  if (first_with.size() == map.partitions || active.size() < 2 || is_too_early) plan.hosts.clear();
+  if (first_with.size() == map.partitions || is_too_early) plan.hosts.clear();
   return plan;
 }
 

@@ -160,7 +160,12 @@ CAF_TEST(three nodes have one log and one leader or three of each) {
   three.next_map().leaders.choice = leader_choice::gather;
   CAF_CHECK_EQUAL(three.settle(), (std::vector{16, 0, 0}));
   CAF_CHECK_EQUAL(three.logs(), 1);
-  CAF_CHECK(plan_layout(placed_cluster(1).map).value().hosts.empty());
+}
+
+CAF_TEST(a single node has one log) {
+  placed_cluster single(1);
+  CAF_CHECK_EQUAL(single.settle(), std::vector{16});
+  CAF_CHECK_EQUAL(single.logs(), 1);
 }
 
 CAF_TEST(the plan agrees with older members) {
