@@ -177,7 +177,7 @@ void replica::strike_where_old_entries_reach_a_majority() {
   if (matches.empty()) return;
   std::sort(matches.begin(), matches.end());
   // With the leader itself that is a majority.
-  const auto agreed = matches[matches.size() - matches.size() / 2];
+  const auto agreed = matches[matches.size() / 2];
   if (agreed <= committed_at_election_ || agreed <= log_.start.index || log_.term_at(agreed) == raft_->term()) return;
   struck_in_ = raft_->term();
   host_.has_old_entries_at_a_majority();
