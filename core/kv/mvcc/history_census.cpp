@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/range_set.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::kv {
@@ -32,10 +33,9 @@ void history_census::begin() {
   parts_.clear();
   counted_.assign(rules_.size(), {});
   const std::vector own_keys{range_of_prefix(std::string(routing::reserved_prefix))};
-  for (std::size_t rule = 0; rule < rules_.size(); ++rule) {
-    for (auto& range : ranges_of(rules_, rule))
-      for (auto& rest : without(std::move(range), own_keys)) parts_.push_back({.rule = rule, .range = std::move(rest)});
-  }
+  for (std::size_t rule = 0; rule < rules_.size(); ++rule)
+    for (auto& range : difference_of(ranges_of(rules_, rule), own_keys))
+      parts_.push_back({.rule = rule, .range = std::move(range)});
   work_ = 0;
   next_expiry_ms_ = std::numeric_limits<std::uint64_t>::max();
   is_changed_ = false;

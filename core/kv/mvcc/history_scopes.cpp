@@ -1,8 +1,8 @@
 #include "core/kv/mvcc/history_scopes.hpp"
 
 #include <algorithm>
-#include <utility>
 
+#include "core/base/range_set.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/hash_slices.hpp"
 #include "core/routing/history_setting.hpp"
@@ -15,25 +15,13 @@ std::size_t scope_of(const history_scopes& scopes, std::string_view key) {
   return static_cast<std::size_t>(routing::longest_match(scopes, key) - scopes.begin());
 }
 
-std::vector<key_range> without(key_range range, const std::vector<key_range>& holes) {
-  std::vector<key_range> parts;
-  for (const auto& hole : holes) {
-    if (!range.to.empty() && hole.from >= range.to) break;
-    if (hole.from > range.from) parts.push_back({range.from, hole.from});
-    if (hole.to.empty()) return parts;
-    range.from = std::max(range.from, hole.to);
-  }
-  if (range.to.empty() || range.from < range.to) parts.push_back(std::move(range));
-  return parts;
-}
-
 std::vector<key_range> ranges_of(const history_scopes& scopes, std::size_t place) {
   const auto& prefix = scopes[place].prefix;
   std::vector<key_range> holes{range_of_prefix(std::string(place == 0 ? routing::etcd_prefix : routing::reserved_prefix))};
   for (auto inner = place + 1; inner < scopes.size() && scopes[inner].prefix.starts_with(prefix); ++inner)
     holes.push_back(range_of_prefix(scopes[inner].prefix));
   std::ranges::sort(holes, {}, &key_range::from);
-  return without(range_of_prefix(prefix), holes);
+  return difference_of({range_of_prefix(prefix)}, holes);
 }
 
 // The scope of a key changes only where a prefix begins or ends.

@@ -44,9 +44,6 @@ std::size_t scope_of(const history_scopes& scopes, std::string_view key);
 // Returns the keys of the scope at this place, in rising order. Of the cluster's own keys, those of etcd are in no range.
 std::vector<key_range> ranges_of(const history_scopes& scopes, std::size_t place);
 
-// Returns the parts of `range` that are outside of `holes`. Requires that the holes are sorted by their beginnings.
-std::vector<key_range> without(key_range range, const std::vector<key_range>& holes);
-
 // The keys that a request reads.
 struct read_keys {
   key_range range{};

@@ -7,6 +7,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "core/base/range_set.hpp"
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/lock_record.hpp"
@@ -34,7 +35,7 @@ std::vector<read_keys> keys_watched_by(const changes_request& range) {
   if (range.kind != watched_kind::prefix)
     return {{range_of_key(range.kind == watched_kind::lock ? lock_key(range.name) : range.name)}};
   std::vector<read_keys> parts;
-  for (auto& part : without(range_of_prefix(range.name), range.except)) parts.push_back({std::move(part)});
+  for (auto& part : difference_of({range_of_prefix(range.name)}, range.except)) parts.push_back({std::move(part)});
   return parts;
 }
 
