@@ -72,6 +72,9 @@ class Comparison:
         if asked.judged_as in ("TTL", "PTTL") and isinstance(expected, int) and isinstance(got, int) and expected > 0:
             # The two sides have set the expiry within one round, and have read it within another.
             is_same = abs(expected - got) <= (2 * self._slowest_ms + 10) / (1 if asked.judged_as == "PTTL" else 1000) + 1
+        elif asked.judged_as == "HSCAN" and isinstance(expected, list) and isinstance(got, list) and expected[0] != b"0":
+            # Redis has returned one page of a large hash, whereas Kahuna returns all fields (differences.py).
+            is_same = got[0] == b"0" and set(pairs_of(expected[1])) <= set(pairs_of(got[1]))
         else:
             is_same = expected == got or essence(expected, asked.judged_as) == essence(got, asked.judged_as)
         if not is_same:
