@@ -59,6 +59,8 @@ class import_reader {
     // Any other word may be a file name, as in older releases.
     if (at_ < words_.size() && words_[at_] != "from" && words_[at_] != "nx") order_.path = words_[at_++];
     if (order_.path == "-") order_.path.clear();
+    if (order_.path.starts_with("redis://") || order_.path.starts_with("rediss://"))
+      return std::string("that is a URL, not a file; to copy a running Redis, write: import from redis://HOST");
     while (at_ < words_.size())
       if (auto wrong = read_option(words_[at_++])) return std::move(*wrong);
     if (auto wrong = check_reading()) return std::move(*wrong);

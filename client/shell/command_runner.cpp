@@ -25,6 +25,7 @@
 #include "client/access.hpp"
 #include "client/internal/answers.hpp"
 #include "core/base/check.hpp"
+#include "core/routing/history_rules.hpp"
 #include "messages/security/scram.hpp"
 #include "messages/wall_clock.hpp"
 
@@ -87,7 +88,6 @@ routing::membership_command setting_of(const operator_command& command) {
   if (command.leaders) return routing::set_leaders{*command.leaders};
   if (command.leader_zone) return routing::set_leader_zone{*command.leader_zone};
   if (command.replication_factor != 0) return routing::set_replication_factor{command.replication_factor};
-  if (!command.removed_rule.empty()) return routing::set_history{{}, {command.removed_rule}};
   return routing::set_history{command.history};
 }
 
@@ -115,6 +115,16 @@ change_answer changed(const operator_command& command, const client::cluster_ove
 
 settings_answer settings_after(const operator_command& command, const client::cluster_overview& overview) {
   return {overview.history, true, overview.leaders, overview.replication_factor, command.replication_factor != 0 ? note_on_few_replicas(overview) : ""};
+}
+
+// The cluster accepts the removal of a rule that it lacks, because a request may be repeated. A mistyped prefix is caught here.
+outcome remove_rule(client::client& connection, const operator_command& command) {
+  const auto before = connection.inspect_cluster();
+  if (!before) return before.error();
+  if (routing::find_rule(before->history.rules, command.removed_rule) == nullptr)
+    return error{errc::invalid_argument, "no rule has exactly this prefix; cluster set lists the rules"};
+  const auto after = connection.change_members(routing::set_history{{}, {command.removed_rule}});
+  return after ? outcome(settings_after(command, *after)) : outcome(after.error());
 }
 
 }  // namespace
@@ -318,6 +328,8 @@ void command_runner::start(const request& asked, done_function done) {
     return connection_.submit_drain(command.node, std::chrono::milliseconds(command.wait_ms), notice_, [command, done = std::move(done)](result<client::cluster_overview> overview) {
       done(overview ? outcome(drain_answer{command.node}) : outcome(overview.error()));
     });
+  if (!command.removed_rule.empty())
+    return locks_.run_aside([this, command] { return remove_rule(connection_, command); }, std::move(done));
   if (command.what == inspection::set) {
     return connection_.submit_change(setting_of(command), tell, [command, done = std::move(done)](result<client::cluster_overview> overview) {
       done(overview ? outcome(settings_after(command, *overview)) : outcome(overview.error()));

@@ -50,7 +50,7 @@ class open_hash {
     }
     if (hash_->size() + added > hash_fields_max)
       refuse("ERR a hash has at most " + std::to_string(hash_fields_max) + " fields; use several keys");
-    call_.check_size(bytes);
+    call_.check_size(bytes, "the whole hash");
     for (const auto& [name, value] : given) hash_->put(name, value);
     call_.store(key_, hash_);
     call_.steps += steps_of_change * given.size();

@@ -36,7 +36,7 @@ class invocation {
   // Returns a Unix time in milliseconds, which may have passed.
   std::int64_t time_at(std::size_t place, time_unit unit, bool must_be_positive) const;
   void require_arity(bool is_right) const;
-  void check_size(std::size_t stored_bytes) const;
+  void check_size(std::size_t stored_bytes, const char* what = "value") const;
   // Counts the steps of going through all fields.
   void count_all_of(const hash_value& hash) const;
   // Keeps the key's value in its parsed form for later commands. This is no change.

@@ -87,6 +87,11 @@ class Rules(unittest.TestCase):
         self.assertGreater(node.metric('kahuna_live_bytes{prefix="redis15:"}'), 1000)
         self.assertNotIn("history has no limit", node.log.read_text())
 
+    def test_only_a_rule_that_exists_can_be_removed(self) -> None:
+        self.assertIn("no rule has exactly this prefix", self.said("-e", "cluster set history redis3 off", status=1))
+        self.do("cluster set history redis3: off")
+        self.assertEqual(len(rules_of(self.cluster)), 15)
+
     def test_a_short_rule_costs_other_keys_no_moment(self) -> None:
         # The second rule covers the names with which a scan waits for its moment.
         self.do("cluster set history redis0: 1s", "cluster set history m 1s", "set config/x one", "set redis0:changed 1",

@@ -150,12 +150,15 @@ class Import(WithSource):
                                       ([self.url, "nx"], 2, "without unsupported or anyway"),
                                       ([self.url, "prefix"], 2, "an empty prefix"), ([self.url, "user", "u"], 1, "set REDISCLI_AUTH"),
                                       ([f"{self.url}-absent"], 1, "check the URL"), ([self.url], 0, "0 keys found in Redis"),
+                                      (["redis://127.0.0.1:1"], 1, "accepted no connection"),
                                       ([f"redis://127.0.0.1:{self.cluster.nodes[0].http_port}"], 1, "check the URL")):
             with self.subTest(words):
                 found = run_import(self.cluster, *words)
                 self.assertEqual(found[0], status)
                 self.assertIn(advice, found[1])
                 self.assertNotIn("s3cret", found[1])
+        done = subprocess.run([*self.cluster.command("kahuna-cli"), "import", "redis://127.0.0.1:1"], capture_output=True, text=True)
+        self.assertIn("write: import from redis://", done.stderr)
 
 
 class SecuredImport(WithSource):

@@ -74,6 +74,11 @@ std::optional<error> server_link::connect_by_tcp(bool offers_http2) {
   BIO_ctrl(stream_.get(), BIO_C_SET_CONNECT, 0, to_.authority.data());
   BIO_set_conn_mode(stream_.get(), BIO_SOCK_NODELAY);
   if (BIO_do_connect_retry(stream_.get(), connect_seconds, 100) > 0) return std::nullopt;
+  // OpenSSL retries a refused connection, and then reports only its own timeout.
+  if (ERR_GET_REASON(ERR_peek_error()) == BIO_R_CONNECT_TIMEOUT) {
+    ERR_clear_error();
+    return lost("it has accepted no connection in " + std::to_string(connect_seconds) + " s");
+  }
   if (tls == nullptr || SSL_get_verify_result(tls) == X509_V_OK) return lost(openssl_reason("it cannot be reached"));
   ERR_clear_error();
   return error{errc::invalid_argument, "the certificate of " + to_.authority +
