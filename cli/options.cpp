@@ -12,6 +12,7 @@
 
 #include "client/shell/language/command_help.hpp"
 #include "client/shell/output/conditions.hpp"
+#include "client/shell/output/output.hpp"
 #include "cli/transfer/transfer_arguments.hpp"
 #include "client/shell/language/command_arguments.hpp"
 #include "core/base/text/misspelt_variables.hpp"
@@ -518,7 +519,7 @@ class reader {
 
 namespace {
 
-// The longest beginning of a command that help knows.
+// The longest beginning of a command or a topic that help knows.
 std::string help_topic(const std::vector<std::string>& words, std::size_t first) {
   std::string known;
   std::string topic;
@@ -546,7 +547,11 @@ parsed_options parse_options(const std::vector<std::string>& arguments, const op
     if (given.count("version")) return version_request{};
     const auto words = given.count(words_name) ? given[words_name].as<std::vector<std::string>>() : std::vector<std::string>();
     if (given.count("help")) return help_request{help_topic(words, 0)};
-    if (!words.empty() && words.front() == "help") return help_request{help_topic(words, 1)};
+    if (!words.empty() && words.front() == "help") {
+      auto topic = help_topic(words, 1);
+      if (topic.empty() && words.size() > 1) return usage_error{"there is no command or topic " + escape_text(shown(words[1]))};
+      return help_request{std::move(topic)};
+    }
     const reader reading(given, variables);
     try {
       return reading.read();
@@ -587,7 +592,7 @@ std::string help_text() {
           "Description:\n"
           "kahuna-cli runs commands on a Kahuna cluster. Without a command, it opens a\n"
           "shell at a terminal, and otherwise reads commands from standard input. To learn\n"
-          "about one command, run kahuna-cli help COMMAND.\n\n"
+          "about a command or a topic, run kahuna-cli help TOPIC.\n\n"
        << describe_general() << '\n'
        << describe_one_shot()
        << "\nCommands:\n"

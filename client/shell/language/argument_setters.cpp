@@ -253,7 +253,7 @@ bool take_topic(argument_reader& in, command_draft& draft) {
     if (!(is_quoted ? in.take_text("a command", word) : in.take_raw("a command", word))) return false;
     topic += (topic.empty() ? "" : " ") + to_lower(word);
   }
-  return !help_on(topic).empty() || in.fail(column, "there is no command " + shown_raw(topic) + "; help lists all");
+  return !help_on(topic).empty() || in.fail(column, "there is no command or topic " + shown_raw(topic) + "; help lists all");
 }
 
 }  // namespace kahuna::cli

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/shell/language/command_table.hpp"
+#include "client/shell/language/help_topics.hpp"
 #include "client/shell/language/program_commands.hpp"
 #include "client/shell/output/cluster_report.hpp"
 
@@ -71,6 +72,11 @@ std::string help_of(const command_row& row, const std::string& usage) {
   return text;
 }
 
+std::string help_of(const help_topic_row& row) {
+  const std::string_view pointer = row.name == "manual" ? "" : " (see help manual)";
+  return wrapped(row.text, 0, 0) + wrapped("In the manual: " + std::string(row.page) + std::string(pointer), 0, indent);
+}
+
 std::string overview_of(const command_row& row) {
   constexpr std::size_t width = 24;
   std::string form = row.name;
@@ -112,7 +118,9 @@ std::string help_overview() {
         "Write times with a unit, as in 60s, because a plain number means milliseconds. A # begins a comment. Keywords are not "
         "case-sensitive."})
     text += "\n" + wrapped(paragraph, 0, 0);
-  return text;
+  std::string topics;
+  for (const auto& row : help_topics()) topics += (topics.empty() ? "" : ", ") + std::string(row.name);
+  return text + "\n" + wrapped("help also explains these topics, and names their pages in the manual: " + topics + ".", 0, 0);
 }
 
 std::string help_on(std::string_view topic) {
@@ -131,6 +139,7 @@ std::string help_on(std::string_view topic) {
         matches(row.name) || (has_twin && wanted == "etcd " + row.name) || (wanted == "verify" && row.name == "backup verify");
     if (is_meant) text += (text.empty() ? "" : "\n") + help_of(row, "kahuna-cli " + row.usage() + std::string(after));
   }
+  if (const auto* row = find_help_topic(wanted)) text += (text.empty() ? "" : "\n") + help_of(*row);
   return text;
 }
 

@@ -1,4 +1,4 @@
-// The texts of `help`, from the command table. Pure.
+// The texts of `help`, from the command table and the topics. Pure.
 #pragma once
 
 #include <string>
@@ -9,7 +9,8 @@ namespace kahuna::cli {
 // One line per command, by groups.
 std::string help_overview();
 
-// Describes all commands whose name is `topic` or begins with it, in any case; empty: there are none.
+// Describes all commands whose name is `topic` or begins with it, in any case, and then the topic of that name; empty: there
+// is neither.
 std::string help_on(std::string_view topic);
 
 }  // namespace kahuna::cli

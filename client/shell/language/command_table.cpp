@@ -325,7 +325,7 @@ std::vector<command_row> make_table() {
       {"revoke operate", group::access, {}, {{"from"}, {"WHO"}}, {}, "revoke the right to change members, leaders and settings"},
       {"revoke admin", group::access, {}, {{"from"}, {"WHO"}}, {}, "revoke the right to manage users and rights"},
       {"revoke role", group::access, {}, {{"ROLE"}, {"from"}, {"USER"}}, {}, "take a role from a user"},
-      {"help", group::shell, blank(shell_action::help), {{"[COMMAND]", take_topic}}, {}, "list the commands, or explain one of them", "help set"},
+      {"help", group::shell, blank(shell_action::help), {{"[TOPIC]", take_topic}}, {}, "list the commands, or explain a command or a topic", "help set"},
       {"clear", group::shell, blank(shell_action::clear), {}, {}, "clear the screen"},
       {"exit", group::shell, blank(shell_action::exit), {}, {}, "exit the shell, as Ctrl-D does"},
       {"quit", group::shell, blank(shell_action::exit), {}, {}, "exit the shell"},

@@ -6,6 +6,7 @@
 
 #include "client/shell/language/command_lexer.hpp"
 #include "client/shell/language/command_table.hpp"
+#include "client/shell/language/help_topics.hpp"
 
 namespace kahuna::cli {
 
@@ -179,6 +180,7 @@ std::vector<std::string> completions(std::string_view line) {
     words.erase(words.begin());
     for (const auto& row : all_commands())
       if (row.is_offered) offer_next_word(words_of(row.name), words, found);
+    for (const auto& topic : help_topics()) offer_next_word(words_of(topic.name), words, found);
   }
   std::erase_if(found, [&](const std::string& word) { return !word.starts_with(typed->partial); });
   return {found.begin(), found.end()};

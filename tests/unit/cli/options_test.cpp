@@ -169,6 +169,8 @@ CAF_TEST(every command may stand there as plain words) {
   CAF_REQUIRE(std::holds_alternative<help_request>(help));
   CAF_CHECK_EQUAL(std::get<help_request>(help).topic, "set");
   CAF_CHECK(std::get<help_request>(parse_options({"help", "get", "by"})).topic == "get by");
+  CAF_CHECK(std::get<help_request>(parse_options({"help", "replace", "a", "node"})).topic == "replace");
+  CAF_CHECK(std::get<usage_error>(parse_options({"help", "nonsense"})).message == "there is no command or topic nonsense");
 }
 
 // Where the system's shell has taken the quotes away.

@@ -4,6 +4,7 @@
 #include "caf/test/unit_test.hpp"
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/language/command_help.hpp"
+#include "client/shell/language/help_topics.hpp"
 #include "client/shell/language/command_table.hpp"
 #include "client/shell/language/shell_language.hpp"
 
@@ -31,7 +32,7 @@ std::string example_of(std::string_view argument) {
   if (argument == "KEY" || argument == "BUCKET" || argument == "PREFIX" || argument == "[PREFIX]") return "k";
   if (argument == "RATE") return "1/s";
   if (argument == "[RATE]") return "1MiB/s";
-  if (argument == "[COMMAND]") return "get";
+  if (argument == "[TOPIC]") return "get";
   if (argument == "COMMAND...") return "\"get k\"";
   if (argument == "[NAME=VALUE...]") return "n=1";
   if (argument == "VALUE") return "\"v\"";
@@ -47,7 +48,7 @@ std::string example_of(std::string_view argument) {
 
 CAF_TEST(completion goes by position) {
   const std::vector<std::pair<std::string, std::string>> table{
-      {"s", "scan session sessions set status"},
+      {"s", "scan scripts security session sessions set standby status"},
       {"SE", "session sessions set"},
       {"  cl", "clear cluster"},
       {"set", "set"},
@@ -112,7 +113,7 @@ CAF_TEST(completion goes by position) {
       {"end ", "session"},
       {"describe ", "partition"},
       {"describe partition ", ""},
-      {"help s", "scan session sessions set status"},
+      {"help s", "scan scripts security session sessions set standby status"},
       {"help get ", "by"},
       {"help get by ", "bucket"},
       {"help set ", ""},
@@ -187,6 +188,19 @@ CAF_TEST(help tells of every command and option) {
   CAF_CHECK_EQUAL(help_on("eset"), help_on("set"));
   CAF_CHECK_EQUAL(help_on("nonsense"), "");
   CAF_CHECK_EQUAL(help_on(""), "");
+}
+
+CAF_TEST(help explains each topic and names its page) {
+  for (const auto& row : help_topics()) {
+    const std::string name(row.name);
+    CAF_CHECK(find_help_topic(name) == &row);
+    CAF_CHECK(help_on(name).find("In the manual: " + std::string(row.page)) != std::string::npos);
+    CAF_CHECK(std::holds_alternative<shell_command>(parse_input("help " + name)));
+  }
+  CAF_CHECK_EQUAL(help_on("Zone"), help_on("zones"));
+  CAF_CHECK_EQUAL(help_on("regions"), help_on("zones"));
+  CAF_CHECK(help_on("backup").ends_with("\n" + help_on("backups")));
+  CAF_CHECK_EQUAL(help_on("s"), "");
 }
 
 CAF_TEST(help explains the commands that are only arguments of the program) {

@@ -149,8 +149,8 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("describe partition -1", 20, "number -1 is out of range; it must be 0 to 4294967295");
   check_wrong("describe partition 4294967296", 20, "number 4294967296 is out of range; it must be 0 to 4294967295");
   check_wrong("describe partition 1 2", 22, "expected verbose or end of line, found 2");
-  check_wrong("help nonsense", 6, "there is no command nonsense; help lists all");
-  check_wrong("help \x1b[2J", 6, "there is no command \\x1b[2j; help lists all");
+  check_wrong("help nonsense", 6, "there is no command or topic nonsense; help lists all");
+  check_wrong("help \x1b[2J", 6, "there is no command or topic \\x1b[2j; help lists all");
   check_wrong("clusters", 1, "unknown command clusters; did you mean cluster?");
   check_wrong("gte a", 1, "unknown command gte; did you mean get?");
   check_wrong("PUT a 1", 1, "unknown command PUT; to set a key: set KEY VALUE");
