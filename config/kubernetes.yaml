@@ -1,5 +1,5 @@
 # A secured cluster of three nodes in Kubernetes, in the image `kahuna`. Each node needs a certificate of its own, in a secret that
-# has the node's name. docs/operate/installing.md says how to make these, how to grow and shrink, and how to replace a lost volume.
+# has the node's name. docs/operate/kubernetes.md says how to make these, how to grow and shrink, and how to replace a lost volume.
 #
 # Without KAHUNA_CERTS, KAHUNA_REDIS, the volume `certs` and `scheme: HTTPS` it is an open cluster: what reaches port 4870 may read
 # and change everything then, and a NetworkPolicy of yours says what does.

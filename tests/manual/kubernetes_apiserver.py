@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Gives the manifests and kubectl commands of the manual's section on Kubernetes to a real control plane.
+"""Gives the manifests and kubectl commands of the manual's page on Kubernetes to a real control plane.
 
 There is no kubelet, so pods are created but never run. kubernetes_test.py runs them.
 """
@@ -38,7 +38,7 @@ def follow(heading: str, pods: int) -> None:
 
 
 def main() -> None:
-    follow("Kubernetes", pods=3)
+    follow("Starting the cluster", pods=3)
     assert get("pods", "spec.subdomain") == ["kahuna"] * 3
     assert get("pods", "spec.containers[0].resources.requests.cpu") == ["1"] * 3
     assert get("pods", "spec.volumes[?(@.name==\"certs\")].projected.defaultMode") == [str(0o440)] * 3

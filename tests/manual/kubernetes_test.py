@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Follows the manual's section on Kubernetes with imitated pods: the first start, lost volumes, growing and shrinking."""
+"""Follows the manual's page on Kubernetes with imitated pods: the first start, lost volumes, growing and shrinking."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ class Operator:
 
 def main(operator: Operator) -> None:
     pods = operator.kubernetes.pods
-    operator.follow("Kubernetes", pods=3)
+    operator.follow("Starting the cluster", pods=3)
 
     operator.type("kubectl delete pvc data-kahuna-0 --wait=false; kubectl delete pod kahuna-0")
     assert pods["kahuna-0"].process.wait(PATIENCE_SECONDS) == 2 and "--rejoin" in pods["kahuna-0"].log.read_text()

@@ -40,7 +40,7 @@ def kubernetes_commands(heading: str) -> Iterator[str]:
     if not manifest.exists():
         manifest.parent.mkdir()
         manifest.write_text((SOURCE / manifest).read_text())
-    for block in blocks_under("installing.md", heading):
+    for block in blocks_under("kubernetes.md", heading):
         if block.language == "diff":
             apply_diff(block, manifest)
         else:
