@@ -3,6 +3,7 @@
 // readline's headers use FILE without including it.
 #include <cstdio>
 
+#include <fcntl.h>
 #include <readline/history.h>
 #include <readline/readline.h>
 #include <signal.h>
@@ -12,12 +13,32 @@
 #include <clocale>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <optional>
 #include <utility>
 
 #include "core/base/check.hpp"
 
 namespace kahuna::cli {
+
+namespace {
+
+// glibc reads even C.UTF-8 from a file, which a system with another C library lacks. The archive has that file in lib/locale.
+// Only LOCPATH can name the folder. It is set just for this call, because the programs that the shell starts would inherit it.
+void use_locale_of_archive() {
+  std::error_code failure;
+  const auto folder = std::filesystem::read_symlink("/proc/self/exe", failure).parent_path() / "../lib/locale";
+  if (failure || std::getenv("LOCPATH") != nullptr) return;
+  // The folder's own path may contain a colon, which separates the entries of LOCPATH.
+  const int descriptor = ::open(folder.c_str(), O_PATH | O_CLOEXEC);
+  if (descriptor < 0) return;
+  ::setenv("LOCPATH", ("/proc/self/fd/" + std::to_string(descriptor)).c_str(), 1);
+  std::setlocale(LC_CTYPE, "C.utf8");
+  ::unsetenv("LOCPATH");
+  ::close(descriptor);
+}
+
+}  // namespace
 
 struct line_editor::implementation {
   completer complete;
@@ -92,6 +113,7 @@ line_editor::line_editor(completer complete, hinter hint) : implementation_(std:
   // Without a locale of its own a machine still has terminals that speak UTF-8.
   std::setlocale(LC_CTYPE, "");
   if (MB_CUR_MAX == 1) std::setlocale(LC_CTYPE, "C.UTF-8");
+  if (MB_CUR_MAX == 1) use_locale_of_archive();
   rl_readline_name = "kahuna-cli";
   rl_catch_signals = 0;
   rl_catch_sigwinch = 0;
