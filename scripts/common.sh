@@ -16,6 +16,10 @@ packages=(
   liblua5.4-dev node-mithril node-diff
 )
 
+# What scripts/manual needs.
+# shellcheck disable=SC2034  # The other scripts use it.
+manual_packages=(python3 python3-markdown-it python3-pygments libjs-lunr)
+
 # The exit status of a script or test that can't run on this machine. CTest and `scripts/test everything` report it as skipped.
 # shellcheck disable=SC2034  # The other scripts use it.
 status_skipped=77

@@ -34,6 +34,10 @@ export default [
     languageOptions: { globals: { ...globals.browser, m: 'readonly', Diff: 'readonly' } },
   },
   {
+    files: ['site/*.js'],
+    languageOptions: { sourceType: 'script', globals: globals.browser },
+  },
+  {
     // These tests pass functions to the browser.
     files: ['tests/clients/console/**/*.mjs'],
     languageOptions: { globals: globals.browser },

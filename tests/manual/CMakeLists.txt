@@ -6,9 +6,11 @@ endif()
 set(in_python ${Python3_EXECUTABLE} -B)
 
 add_test(NAME manual_links COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/links.py ${PROJECT_SOURCE_DIR})
+add_test(NAME manual_site COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/site_test.py)
 add_test(NAME manual_chart COMMAND ${in_python} ${PROJECT_SOURCE_DIR}/cli/bench/chart.py --check)
 add_test(NAME manual_scale_out COMMAND ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/scale_out_test.py)
 set_tests_properties(manual_links manual_chart manual_scale_out PROPERTIES LABELS unit TIMEOUT 60)
+set_tests_properties(manual_site PROPERTIES LABELS unit TIMEOUT 300)
 
 file(GLOB pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/start/*.md ${PROJECT_SOURCE_DIR}/docs/guides/*.md
   ${PROJECT_SOURCE_DIR}/docs/reference/errors.md)

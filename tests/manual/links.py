@@ -2,6 +2,8 @@
 """Checks the links and anchors of all Markdown files, in the repository and as each Debian package installs them.
 
 Usage: links.py SOURCE
+
+site_test.py checks the links of the manual's site with the functions of this file.
 """
 
 from __future__ import annotations
@@ -11,6 +13,7 @@ import re
 import shutil
 import sys
 import tempfile
+from html.parser import HTMLParser
 from pathlib import Path
 from typing import Iterator
 from urllib.parse import unquote
@@ -26,20 +29,55 @@ def pages_in(root: Path) -> Iterator[Path]:
         yield from (Path(folder, name) for name in sorted(files) if name.endswith(".md"))
 
 
+def faults_of_link(root: Path, page: Path, line: int, link: str, anchors: dict[Path, set[str]]) -> Iterator[str]:
+    name, _, anchor = unquote(link).partition("#")
+    target = Path(os.path.normpath(page.parent / name)) if name else page
+    place = f"{page.relative_to(root)}:{line}: {link}"
+    if not link or not target.is_relative_to(root) or not target.exists():
+        yield f"{place}: there is no such file"
+    elif anchor and anchor not in anchors.get(target, ()):
+        yield f"{place}: there is no such heading"
+
+
 def broken_links(root: Path) -> Iterator[str]:
     pages = {path: read_page(path) for path in pages_in(root)}
     anchors = {path: anchors_of(page) for path, page in pages.items()}
     for path, page in pages.items():
         for line, link in links_of(page):
-            if re.match(r"[a-z]+:", link):
-                continue
-            name, _, anchor = unquote(link).partition("#")
-            target = Path(os.path.normpath(path.parent / name)) if name else path
-            place = f"{path.relative_to(root)}:{line}: {link}"
-            if not link or not target.is_relative_to(root) or not target.exists():
-                yield f"{place}: there is no such file"
-            elif anchor and anchor not in anchors.get(target, ()):
-                yield f"{place}: there is no such heading"
+            if not re.match(r"[a-z]+:", link):
+                yield from faults_of_link(root, path, line, link, anchors)
+
+
+class SitePage(HTMLParser):
+    """What a browser finds in a page. `links` lacks the links to other sites, but has whatever the page would load from them."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__()
+        self.anchors: set[str] = set()
+        self.links: list[tuple[int, str]] = []
+        self.text = ""
+        self.feed(path.read_text(encoding="utf-8"))
+
+    def handle_starttag(self, tag: str, attributes: list[tuple[str, str | None]]) -> None:
+        for name, value in attributes:
+            if name == "id":
+                self.anchors.add(value or "")
+            elif name in ("href", "src", "data-results") and not (tag == "a" and re.match(r"https?:", value or "")):
+                self.links.append((self.getpos()[0], value or ""))
+
+    def handle_data(self, data: str) -> None:
+        self.text += data
+
+
+def read_site(root: Path) -> dict[Path, SitePage]:
+    return {path: SitePage(path) for path in sorted(root.rglob("*.html"))}
+
+
+def broken_site_links(root: Path, pages: dict[Path, SitePage]) -> Iterator[str]:
+    anchors = {path: page.anchors for path, page in pages.items()}
+    for path, page in pages.items():
+        for line, link in page.links:
+            yield from faults_of_link(root, path, line, link, anchors)
 
 
 def install(source: Path, listing: Path, destination: Path) -> None:

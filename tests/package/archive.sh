@@ -52,6 +52,7 @@ say "unpacking it in a folder with an awkward name"
 install -m 644 "$archive" "$archive.sha256" "$home"
 as_user 'sha256sum -c ./*.sha256; tar -xzf ./*.tar.gz; mv kahuna-*/ "a b:c"; mkdir bin; ln -s "/tmp/a b:c"/bin/* bin'
 for package in libc6 librocksdb-dev common-licenses/GPL-3; do [[ -s "$home/a b:c/licenses/$package" ]]; done
+for file in share/doc/kahuna/html/{index.html,lunr.min.js} lib/locale/C.utf8/LC_CTYPE; do [[ -s "$home/a b:c/$file" ]]; done
 prints "kahuna-cli $(scripts/version)" 'cd a*/bin; ./kahuna-cli --version'
 
 say "starting three nodes with one command"

@@ -127,6 +127,7 @@ data_is_the_nodes_alone() { [[ $(in_root stat -c '%U %G %a' /var/lib/kahuna) == 
 all_pages_are_there() {
   local page
   for page in README operate/security reference/coordination internals/clocks; do [[ -e $root/usr/share/doc/kahuna-server/$page.md && -e $root/usr/share/doc/kahuna-client/$page.md ]] || return; done
+  for page in index.html operate/security.html sections.js lunr.min.js; do [[ -s $root/usr/share/doc/kahuna/html/$page ]] || return; done
 }
 knows_its_version() { [[ $(in_root kahuna-node --version) == "kahuna-node $(dpkg-deb -f "$root"/packages/kahuna-server_*.deb Version)" ]]; }
 # A program that records a profile contains the names of its files.
