@@ -9,12 +9,14 @@ const excerptLength = 220;
 
 // Usual words, and those that the manual has for the same thing.
 const synonyms = {
-  corrupt: 'damaged', crash: 'down', dead: 'down', disaster: 'standby', drift: 'wrong', ip: 'address', k8s: 'kubernetes', oom: 'memory',
-  rotate: 'renew or change', shard: 'partition', skew: 'wrong', ssl: 'securing', tls: 'securing',
+  add: 'adding', corrupt: 'damaged', crash: 'down', dead: 'down', disaster: 'standby', drift: 'wrong', ip: 'address', k8s: 'kubernetes',
+  oom: 'memory', rotate: 'renew or change', shard: 'partition', skew: 'wrong', ssl: 'securing', tls: 'securing',
 };
 
 // Words are also split at underscores and hyphens, so `max-age` finds `--history-max-age`.
 lunr.tokenizer.separator = /[^\p{L}\p{N}]+/u;
+
+const wordsOf = (text) => ` ${text.toLowerCase().split(lunr.tokenizer.separator).join(' ').trim()} `;
 
 // The stems of the words that carry meaning.
 function stemsOf(text) {
@@ -49,10 +51,16 @@ function search(question) {
       if (!isKnown && stem.length > 4) query.term(stem, { usePipeline: false, editDistance: 1 });
     }
   });
-  // A section with all the words comes before one that only repeats some of them.
+  // A section with all the words comes before one that only repeats some of them. One that has the very phrase, such as the
+  // text of an error message, comes before both.
+  const phrase = wordsOf(question).replace(/^ (a|an|the) /, ' ');
   const ranked = matches.map(({ ref, score, matchData }) => {
     const found = Object.keys(matchData.metadata);
-    return { ...manualSections[ref], stems: found, score: score * Math.min(found.length / asked.length, 1) ** 2 };
+    const section = manualSections[ref];
+    const share = Math.min(found.length / asked.length, 1);
+    const hasPhrase = share === 1 && phrase.trim().includes(' ') &&
+      [section.heading, section.citations, section.text].some((text) => wordsOf(text).includes(phrase));
+    return { ...section, stems: found, score: score * share ** 2 * (hasPhrase ? 4 : 1) };
   }).sort((a, b) => b.score - a.score);
   const pages = new Map();
   for (const section of ranked) pages.set(section.page, [...pages.get(section.page) ?? [], section]);

@@ -30,6 +30,7 @@ QUESTIONS = {
     "survive the loss of a zone": "operate/zones.html",
     "load balancer for Redis": "operate/proxy.html",
     "Prometheus alerts": "operate/monitoring.html",
+    "the port is in use": "operate/troubleshooting.html",
     "corrupted data": "operate/failures.html",
     "--election-timeout": "operate/running.html",
     "kahuna_disk_free_bytes": "reference/metrics.html",
