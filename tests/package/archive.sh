@@ -94,6 +94,7 @@ for name in a1 a2; do start_node "$root" /tmp/bin/kahuna-node "$name" "${members
 for name in p1 a1 a2; do await_node "$name"; done
 settings+=' export KAHUNA_CERTS=certs/admin KAHUNA_CONNECT=p1.example:4870;'
 prints 'r0 set' 'kahuna-cli set greeting hello'
+KAHUNA_CERTS=certs/admin KAHUNA_CONNECT=p1.example:4870 python3 -B tests/package/backspace.py "$home/outside/kahuna-cli"
 prints secured 'kahuna-cli -c a1.example:4870 status'
 as_user 'kahuna-bench --certs certs/admin -c a2.example:4870 --workload set --duration 1 --warmup 0 --key-space 100'
 [[ $(<"/proc/${pids[a1]}/comm") == kahuna-node ]]
