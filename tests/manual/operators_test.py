@@ -56,7 +56,7 @@ async def main() -> None:
     await shell.run(commands_under("security.md", "Securing a new cluster").replace("10.0.0.3", f"10.0.0.3 also {SHARED_NAME}"))
     first = await start_site("n", "10.0.0.", "certs")
     await shell.run(commands_under("security.md", "Securing a new cluster", 3), "secured")
-    await shell.run(commands_under("security.md", "Users and rights"), "shop comes in by secret")
+    await shell.run(commands_under("security.md", "Users and rights"), "granted")
     # The programs trust the standby's authority from their start.
     await shell.run(commands_under("standby.md", "Addresses and certificates"))
     await programs.start({"user": "shop", "password": Path("shop.secret").read_text().strip(), "ca": "public/ca.crt"})
