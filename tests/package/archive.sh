@@ -52,6 +52,7 @@ say "unpacking it in a folder with an awkward name"
 install -m 644 "$archive" "$archive.sha256" "$home"
 as_user 'sha256sum -c ./*.sha256; tar -xzf ./*.tar.gz; mv kahuna-*/ "a b:c"; mkdir bin; ln -s "/tmp/a b:c"/bin/* bin'
 for package in libc6 librocksdb-dev common-licenses/GPL-3; do [[ -s "$home/a b:c/licenses/$package" ]]; done
+for file in share/doc/kahuna/html/{index.html,lunr.min.js} lib/locale/C.utf8/LC_CTYPE; do [[ -s "$home/a b:c/$file" ]]; done
 prints "kahuna-cli $(scripts/version)" 'cd a*/bin; ./kahuna-cli --version'
 
 say "starting three nodes with one command"
@@ -93,6 +94,7 @@ for name in a1 a2; do start_node "$root" /tmp/bin/kahuna-node "$name" "${members
 for name in p1 a1 a2; do await_node "$name"; done
 settings+=' export KAHUNA_CERTS=certs/admin KAHUNA_CONNECT=p1.example:4870;'
 prints 'r0 set' 'kahuna-cli set greeting hello'
+KAHUNA_CERTS=certs/admin KAHUNA_CONNECT=p1.example:4870 python3 -B tests/package/backspace.py "$home/outside/kahuna-cli"
 prints secured 'kahuna-cli -c a1.example:4870 status'
 as_user 'kahuna-bench --certs certs/admin -c a2.example:4870 --workload set --duration 1 --warmup 0 --key-space 100'
 [[ $(<"/proc/${pids[a1]}/comm") == kahuna-node ]]
