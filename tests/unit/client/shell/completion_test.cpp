@@ -48,7 +48,7 @@ std::string example_of(std::string_view argument) {
 
 CAF_TEST(completion goes by position) {
   const std::vector<std::pair<std::string, std::string>> table{
-      {"s", "scan scripts security session sessions set standby status"},
+      {"s", "scan session sessions set status"},
       {"SE", "session sessions set"},
       {"  cl", "clear cluster"},
       {"set", "set"},
