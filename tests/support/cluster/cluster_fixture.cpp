@@ -377,7 +377,7 @@ bool cluster::is_to_settle() const {
   const auto factor = option_value("--replication-factor");
   const bool has_each_node_all = size() <= (factor.empty() ? 3 : std::stoi(factor));
   const auto is_usual = [](const member& one) { return one.is_founder && one.program.empty(); };
-  return size() > 1 && has_each_node_all && std::all_of(members_.begin(), members_.end(), is_usual);
+  return has_each_node_all && std::all_of(members_.begin(), members_.end(), is_usual);
 }
 
 // Only the plan itself is at rest: leaders may be even, and still on their way.

@@ -170,6 +170,8 @@ CAF_TEST(what one reader saw expired nobody sees live again whoever leads) {
 }
 
 CAF_TEST(history gives way where it has an age and where its revisions are limited) {
+  // The move to the shared log counts as a change of leader, after which history is held.
+  const environment_setting briefly("KAHUNA_HISTORY_HELD_MS", "1000");
   // Old versions stay for 15 s whatever the limits are: both clusters are waited for at once.
   cluster counted({.nodes = 1, .node_arguments = {"--history-max-revisions", "3"}});
   counted.start_all_and_wait();
