@@ -89,6 +89,12 @@ void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   settings.audited = &secured.auditor();
   settings.replica_states = replica_states;
   settings.http_load = http_load;
+  settings.resources = [this, started_at = std::chrono::steady_clock::now()] {
+    const auto space = disk->last().space;
+    const auto uptime = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() - started_at);
+    return messages::node_resources{space.total_bytes, space.free_bytes, read_own_process().resident_bytes, memory.total,
+                                    static_cast<std::uint64_t>(uptime.count())};
+  };
   settings.request_bytes_max = memory.native_requests;
   settings.unread_bytes_max = std::min(settings.unread_bytes_max, memory.native_answers / 2);
   settings.connection_unread_bytes_max = std::min(settings.connection_unread_bytes_max, memory.native_answers / 3);

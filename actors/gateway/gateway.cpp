@@ -129,6 +129,7 @@ void on_tick(gateway_pointer self) {
   tick_access(self);
   tick_orders(self);
   tick_load(self);
+  tick_reports(self);
 }
 
 // --- the end ------------------------------------------------------------------------------------------------------
@@ -147,6 +148,7 @@ void on_stop(gateway_pointer self) {
   for (const auto& request : state.requests->those([](const gateway_request&) { return true; }))
     answer_lost(self, request, errc::unavailable, "this node is stopping; ask another");
   tick_load(self);
+  tick_reports(self);
   state.outbox->drain();
   if (state.connections->unread_bytes() == 0) return leave(self);
   post_to_self<gateway_message>(self, stop{}, state.settings.farewell_timeout);
@@ -176,7 +178,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
   const auto now = now_of(*self);
   state.routes = gateway_routes(settings.map.partitions);
   state.outbox = std::make_unique<gateway_outbox>(self);
-  state.load = std::make_unique<gateway_load>(now);
+  state.load = std::make_unique<gateway_load>(settings.first_token, now);
   state.settings = std::move(settings);
   state.cluster = std::move(cluster);
   state.log = std::make_unique<rate_limited_log>(*state.settings.events);

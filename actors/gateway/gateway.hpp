@@ -22,6 +22,7 @@
 //   gateway_orders       operators' orders, for this node or for another one
 //   gateway_access       who clients are, and what they may do
 //   gateway_load         who causes load, and the limits of users
+//   gateway_reports      this node's resources and the cluster's activity, for the overview
 //   gateway_routes       where partitions are: replicas here, links to other nodes, and leaders
 //   gateway_outbox       what has collected for others, to be sent at the next drain
 //   clock_monitor        how far this machine's clock is off

@@ -92,6 +92,7 @@ struct gateway_connection {
   std::size_t access_requests = 0;   // those about users and rights
   bool is_leaving = false;           // logged out: only gets the answers to those
   bool is_renewed = false;           // a node replaced it within a second of its last bytes: most likely on purpose
+  bool has_got_activity = false;     // of a node: it was sent the history, and now gets only new shares
   messages::client_replies replies;  // collected until the next drain
   // The last order for each partition.
   std::map<partition_id, transfer_order> transfers;

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/gateway/counted_operations.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "core/redis/folders.hpp"
 
@@ -77,6 +78,8 @@ void note_refused(gateway_pointer self, gateway_connection& connection, const me
   connection.load += one;
   const auto space = kv::space_of(request.op);
   self->state.settings.metrics->operation_answered(request.op.index(), space, why, duration{});
+  self->state.load->activity.count(operations_failed(operations_asked(request.op, summary), why.code, request.attempt),
+                                   std::nullopt);
   if (!summary.subject.name().empty())
     self->state.load->meter.count(access::load_kind::bucket, row_of(summary.subject), qualifier_of(space), one, now_of(*self));
 }
@@ -88,6 +91,9 @@ void note_answered(gateway_state& state, gateway_connection* connection, const g
                                is_overloaded(response) ? request.operations : 0};
   if (!request.subject.name().empty())
     load.meter.count(access::load_kind::bucket, row_of(request.subject), qualifier_of(request.space), one, now);
+  const auto done = operations_answered(request.asked, response, request.identity.attempt);
+  const bool is_timed = !request.is_waiting && done.reads + done.writes != 0;
+  load.activity.count(done, is_timed ? std::optional<duration>(now - request.arrived_at) : std::nullopt);
   if (connection == nullptr) return;
   connection->load += one;
   if (const auto* client = answer_bytes != 0 ? rights_of(state, *connection) : nullptr;

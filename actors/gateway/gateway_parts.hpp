@@ -92,6 +92,14 @@ void tick_load(gateway_pointer self);
 // Includes the http port.
 kv::load_report report_load(gateway_pointer self);
 
+// --- gateway_reports.cpp
+
+void tick_reports(gateway_pointer self);
+// Another node has sent this reply without being asked.
+void on_report(gateway_pointer self, const messages::cluster_reply& reply);
+// Returns the field `load` for a client that has not asked for the load.
+std::optional<kv::load_report> report_node(const gateway_state& state);
+
 // --- gateway_requests.cpp
 
 // Sends a request to its partition, and the answer back to `from`. `client`: the client that it is for; 0: none.

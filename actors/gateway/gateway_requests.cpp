@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "actors/gateway/counted_operations.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "core/api/request_route.hpp"
 #include "core/base/refusals.hpp"
@@ -214,6 +215,7 @@ void route(gateway_pointer self, const requester& from, std::uint64_t client, me
   if (const auto* asking = std::get_if<client_connection>(&from)) {
     entry->subject = summary->subject;
     entry->operations = summary->operations;
+    entry->asked = operations_asked(request.op, *summary);
     if (state.settings.audited->takes_writes() &&
         (entry->is_write || kv::is_claim(request.op) || std::holds_alternative<kv::transaction_request>(request.op)))
       entry->audited = std::make_shared<const audited_write>(

@@ -16,6 +16,7 @@
 
 #include "actors/interfaces.hpp"
 #include "core/api/request_summary.hpp"
+#include "core/base/activity.hpp"
 #include "core/base/audit.hpp"
 #include "core/base/clocks/deadline_wheel.hpp"
 #include "core/base/ids.hpp"
@@ -69,6 +70,7 @@ struct gateway_request {
   std::size_t bytes = 0;                           // of its keys and values
   std::size_t operations = 1;                      // of a client's request
   kv::copied_subject subject{};                    // of a client's request
+  operation_counts asked{};                        // of a client's request
 };
 
 class gateway_requests {

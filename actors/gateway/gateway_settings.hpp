@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "core/base/ids.hpp"
 #include "core/base/time.hpp"
 #include "core/routing/partition_map.hpp"
+#include "messages/codec/node_report.hpp"
 #include "messages/codec/shared_format_level.hpp"
 #include "messages/connection/gateway_inbox.hpp"
 #include "messages/security/certificate_files.hpp"
@@ -48,6 +50,8 @@ struct gateway_settings {
   std::shared_ptr<const shared_replica_states> replica_states =
       std::make_shared<shared_replica_states>();   // of the replicas here
   std::shared_ptr<shared_load_meter> http_load{};  // nullptr: there is no http port
+  // Must not block. Without it, the node sends no reports.
+  std::function<messages::node_resources()> resources{};
 
   std::size_t connections_max = 4096;
   std::size_t handshakes_max = 1024;                 // connections that have not said an accepted hello

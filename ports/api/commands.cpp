@@ -4,6 +4,7 @@
 
 #include "client/shell/key_history.hpp"
 #include "client/shell/output/output.hpp"
+#include "client/shell/output/overview_report.hpp"
 #include "client/shell/single_command.hpp"
 #include "ports/api/answers.hpp"
 #include "ports/api/services.hpp"
@@ -60,7 +61,9 @@ void serve_command(const call_pointer& call) {
 
 void serve_status(const call_pointer& call) {
   using overview = result<client::cluster_overview>;
-  call->cluster().submit_inspection(std::nullopt, call->here<overview>([call](const overview& seen) {
+  const bool has_activity = call->flag("activity");
+  if (call->is_refused()) return;
+  call->cluster().submit_inspection(std::nullopt, call->here<overview>([call, has_activity](const overview& seen) {
     if (!seen) return call->fail(seen.error());
     auto object = json_of_outcome(cli::status_answer{*seen});
     auto cluster = json_of_outcome(cli::cluster_answer{*seen});
@@ -74,6 +77,8 @@ void serve_status(const call_pointer& call) {
       members[i]["errors"] = member.answered.errors;
     }
     object["cluster"] = std::move(cluster);
+    cli::put_status_lines(object, *seen);
+    if (has_activity) cli::put_activity(object, *seen);
     call->answer(200, object);
   }));
 }

@@ -224,7 +224,7 @@ const std::vector<route>& routes() {
        "observe",
        "200",
        body_kind::none,
-       {},
+       {{"activity", flag, "with the reads, writes, errors and latency of the last hour"}},
        serve_status},
       {"GET", "/v1/nodes", "Where each node serves this API", "nothing", "200", body_kind::none, {}, nullptr},
       {"POST", "/v1/login", "Returns a token for a name and password", "nothing", "200", body_kind::json, {}, nullptr},

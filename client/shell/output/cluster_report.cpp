@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <map>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "client/shell/output/cluster_verdict.hpp"
 #include "client/shell/output/history_report.hpp"
 #include "client/shell/output/output.hpp"
+#include "client/shell/output/overview_report.hpp"
 
 namespace kahuna::cli {
 
@@ -203,6 +205,22 @@ cell leader_cell(const client::partition_overview& partition) {
   return partition.leader ? cell{*partition.leader} : cell{"none", tone::bad};
 }
 
+// Members stand by zone, and those without one come last.
+std::vector<std::vector<cell>> member_rows(const client::cluster_overview& overview) {
+  const bool has_zones = !zones_of(overview).empty(), is_reported = has_resources(overview);
+  std::vector<std::vector<cell>> rows{heading({"node", "address", "state", "leads", "holds", "version"})};
+  if (is_reported) std::ranges::move(resource_heading(), std::back_inserter(rows.back()));
+  if (has_zones) rows.back().push_back({"zone", tone::heading});
+  auto members = overview.members;
+  std::ranges::stable_sort(members, {}, [](const auto& member) { return std::pair(member.zone.empty(), member.zone); });
+  for (const auto& member : members) {
+    rows.push_back({{shown_name(overview, member.name, member.number)}, {member.address}, state_cell(member), {decimal(member.partitions_led)}, {decimal(member.replicas)}, {member.version.empty() ? "?" : member.version}});
+    if (is_reported) std::ranges::move(resource_cells(member), std::back_inserter(rows.back()));
+    if (has_zones) rows.back().push_back(zone_cell(member.zone));
+  }
+  return rows;
+}
+
 json::member told_member(const client::member_overview& member) {
   return {member.name, member.address, member.is_alive, member.number, member.state, member.partitions_led, member.replicas, {}, member.certificate_until_ms, member.version, member.zone};
 }
@@ -274,13 +292,6 @@ std::optional<admission> admission_of(const client::cluster_overview& overview) 
 }
 
 std::string cluster_tables(const client::cluster_overview& overview, bool is_coloured) {
-  std::vector<std::vector<cell>> members{heading({"node", "address", "state", "leads", "holds", "version"})};
-  const bool has_zones = !zones_of(overview).empty();
-  if (has_zones) members.back().push_back({"zone", tone::heading});
-  for (const auto& member : overview.members) {
-    members.push_back({{shown_name(overview, member.name, member.number)}, {member.address}, state_cell(member), {decimal(member.partitions_led)}, {decimal(member.replicas)}, {member.version.empty() ? "?" : member.version}});
-    if (has_zones) members.back().push_back(zone_cell(member.zone));
-  }
   std::vector<std::vector<cell>> partitions{heading({"partition", "leader", "term", "committed", "replicas", "lag"})};
   for (const auto& partition : overview.partitions) {
     const auto* leading = partition.leading();
@@ -294,10 +305,10 @@ std::string cluster_tables(const client::cluster_overview& overview, bool is_col
                           {std::move(replicas)},
                           {lags(partition)}});
   }
-  return table(members, is_coloured) + "\n" + table(partitions, is_coloured);
+  return table(member_rows(overview), is_coloured) + "\n" + table(partitions, is_coloured);
 }
 
-std::string status_lines(const client::cluster_overview& overview, bool is_coloured) {
+std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overview) {
   const auto down = down_members(overview);
   const auto leaderless = partitions_without_leader(overview);
   const auto awaited = awaited_members(overview);
@@ -330,8 +341,10 @@ std::string status_lines(const client::cluster_overview& overview, bool is_colou
   if (auto warning = warning_on_backups(overview); !warning.empty()) rows.push_back({{"backups", tone::faint}, {std::move(warning), tone::warning}});
   if (const auto verified = verified_ms(overview); verified != 0) rows.push_back({{"last verify", tone::faint}, {date_of(verified)}});
   for (const auto& trouble : troubles_of(overview)) rows.push_back({{"trouble", tone::faint}, {trouble, tone::warning}});
-  return table(rows, is_coloured);
+  return rows;
 }
+
+std::string status_lines(const client::cluster_overview& overview, bool is_coloured) { return table(status_rows(overview), is_coloured); }
 
 std::string settings_table(const routing::history_setting& history, const routing::leader_setting& leaders, std::uint32_t replication_factor,
                            bool is_coloured) {
@@ -377,6 +390,7 @@ void put_cluster(json::value& object, const client::cluster_overview& overview) 
   for (const auto& member : overview.members) told.members.push_back(told_member(member));
   for (const auto& partition : overview.partitions) told.partitions.push_back(told_partition(partition));
   json::put_cluster(object, told, json::teller::shell);
+  for (std::size_t i = 0; i < overview.members.size(); ++i) put_resources(object["members"][i], overview.members[i]);
 }
 
 void put_status(json::value& object, const client::cluster_overview& overview) {

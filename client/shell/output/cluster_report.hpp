@@ -46,6 +46,9 @@ struct admission {
 // Nothing for an open cluster that only this machine reaches, as released programs know it, and where nodes don't say.
 std::optional<admission> admission_of(const client::cluster_overview& overview);
 
+// The lines of `status`: each has a name and a text.
+std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overview);
+
 // Lines without the closing one, which carries the time.
 std::string cluster_tables(const client::cluster_overview& overview, bool is_coloured);
 std::string status_lines(const client::cluster_overview& overview, bool is_coloured);

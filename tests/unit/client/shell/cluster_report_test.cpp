@@ -6,7 +6,9 @@
 
 #include "caf/test/unit_test.hpp"
 #include "client/shell/output/output.hpp"
+#include "client/shell/output/overview_report.hpp"
 #include "core/routing/history_rules.hpp"
+#include "messages/codec/node_report.hpp"
 
 using namespace kahuna;
 using namespace kahuna::cli;
@@ -290,8 +292,8 @@ CAF_TEST(zones are the last column) {
   auto overview = two_nodes(true, false);
   overview.members[1].zone = overview.partitions[0].replicas[1].zone = "b";
   CAF_CHECK(cluster_tables(overview, false).starts_with("node  address         state  leads  holds  version  zone\n"
-                                                        "n1    127.0.0.1:4870  alive  1      2      ?        -\n"
-                                                        "n2    10.0.0.2:4870   down   0      2      ?        b\n"));
+                                                        "n2    10.0.0.2:4870   down   0      2      ?        b\n"
+                                                        "n1    127.0.0.1:4870  alive  1      2      ?        -\n"));
   CAF_CHECK_EQUAL(partition_table(overview.partitions[0], false, false),
                   "replica  role             term  committed  applied  lag  zone\n"
                   "n1       leader           4     1200       1200     0    -\n"
@@ -512,4 +514,36 @@ CAF_TEST(status warns if backups are further apart than the history reaches) {
   CAF_CHECK(warns(hour_ms, std::nullopt, last_ms + 1));
   CAF_CHECK(!warns(hour_ms / 2, hour_ms, last_ms - hour_ms));
   CAF_CHECK(!warns(24 * hour_ms, 0, 0));
+}
+
+CAF_TEST(members stand by zone with their disk and memory and uptime) {
+  auto overview = two_nodes(false, false);
+  overview.members[0].zone = "b";
+  overview.members[1].zone = "a";
+  overview.members[0].load = messages::pack_report({{100ull << 30, 58ull << 30, 90 << 20, 256 << 20, 100'000'000}});
+  CAF_CHECK(cluster_tables(overview, false)
+                .starts_with("node  address         state  leads  holds  version  disk  free   memory  uptime  zone\n"
+                             "n2    10.0.0.2:4870   alive  0      2      ?        ?     ?      ?       ?       a\n"
+                             "n1    127.0.0.1:4870  alive  1      2      ?        42%   58GiB  90MiB   1d3h    b\n"));
+  json::value cluster;
+  put_cluster(cluster, overview);
+  CAF_CHECK(cluster["members"][0].dump().ends_with(R"("disk_bytes":107374182400,"disk_free_bytes":62277025792,)"
+                                                   R"("memory_bytes":94371840,"memory_budget_bytes":268435456,"uptime_ms":100000000})"));
+  CAF_CHECK(!cluster["members"][1].contains("uptime_ms"));
+}
+
+CAF_TEST(the activity has a number for each interval and names the older nodes) {
+  auto overview = two_nodes(false, false);
+  overview.members[0].load = messages::pack_report({.activity = {5, 7, {{6, {30, 20, 1}, 500, 2500}}}});
+  json::value status;
+  put_activity(status, overview);
+  CAF_CHECK_EQUAL(status["activity"].dump(), R"({"from":50000,"interval_ms":10000,"reads":[0,30],"writes":[0,20],"errors":[0,1],)"
+                                             R"("retries":[0,0],"median_ms":[null,0.5],"p99_ms":[null,2.5],"missing":["n2"]})");
+}
+
+CAF_TEST(the lines of status say which of them warn) {
+  json::value status;
+  put_status_lines(status, two_nodes(true, false));
+  CAF_CHECK_EQUAL(status["lines"][2].dump(), R"({"name":"nodes","text":"1 of 2 alive, down: n2","warns":true})");
+  CAF_CHECK_EQUAL(status["lines"][3].dump(), R"({"name":"partitions","text":"1, 0 without a leader","warns":false})");
 }

@@ -1,0 +1,104 @@
+#include "client/shell/output/overview_report.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/shell/output/output.hpp"
+#include "core/access/activity_history.hpp"
+#include "core/base/text/units.hpp"
+#include "messages/codec/node_report.hpp"
+
+namespace kahuna::cli {
+
+namespace {
+
+std::optional<messages::node_resources> resources_of(const client::member_overview& member) {
+  const auto report = messages::unpack_report(member.load);
+  return report ? std::optional(report->resources) : std::nullopt;
+}
+
+std::string percent_used(const messages::node_resources& node) {
+  const auto used = node.disk_bytes - std::min(node.disk_bytes, node.disk_free_bytes);
+  return std::to_string(std::lround(100 * static_cast<double>(used) / static_cast<double>(node.disk_bytes))) + '%';
+}
+
+// "3d4h": a cell has no blanks, so that programs can split the line.
+std::string format_uptime(std::uint64_t ms) {
+  auto text = ms < 60'000 ? std::to_string(ms / 1000) + 's' : format_duration(ms);
+  std::erase(text, ' ');
+  return text;
+}
+
+}  // namespace
+
+bool has_resources(const client::cluster_overview& overview) {
+  return std::ranges::any_of(overview.members, [](const auto& member) { return resources_of(member).has_value(); });
+}
+
+std::vector<cell> resource_heading() { return heading({"disk", "free", "memory", "uptime"}); }
+
+std::vector<cell> resource_cells(const client::member_overview& member) {
+  const auto node = resources_of(member);
+  if (!node) return std::vector<cell>(resource_heading().size(), {"?"});
+  const bool has_disk = node->disk_bytes != 0;
+  return {{has_disk ? percent_used(*node) : "?"},
+          {has_disk ? format_bytes(node->disk_free_bytes) : "?"},
+          {format_bytes(node->memory_bytes)},
+          {format_uptime(node->uptime_ms)}};
+}
+
+void put_resources(json::value& row, const client::member_overview& member) {
+  const auto node = resources_of(member);
+  if (!node) return;
+  if (node->disk_bytes != 0) {
+    row["disk_bytes"] = node->disk_bytes;
+    row["disk_free_bytes"] = node->disk_free_bytes;
+  }
+  row["memory_bytes"] = node->memory_bytes;
+  if (node->memory_bytes_max != 0) row["memory_budget_bytes"] = node->memory_bytes_max;
+  row["uptime_ms"] = node->uptime_ms;
+}
+
+void put_activity(json::value& object, const client::cluster_overview& overview) {
+  std::vector<activity_series> known;
+  auto missing = json::value::array();
+  for (const auto& member : overview.members) {
+    if (auto report = messages::unpack_report(member.load))
+      known.push_back(std::move(report->activity));
+    else if (member.is_alive)
+      missing.push_back(member.name);
+  }
+  const auto series = access::join_series(known);
+  std::vector<activity_sample> samples(series.end - series.first);
+  for (const auto& sample : series.samples) samples[sample.interval - series.first] = sample;
+
+  json::value activity{{"from", series.first * activity_interval_ms}, {"interval_ms", activity_interval_ms}};
+  const auto put = [&](const char* name, const auto& value_of) {
+    auto values = json::value::array();
+    for (const auto& sample : samples) values.push_back(value_of(sample));
+    activity[name] = std::move(values);
+  };
+  const auto latency = [](std::uint64_t us) { return us == 0 ? json::value() : json::value(static_cast<double>(us) / 1000); };
+  put("reads", [](const auto& sample) { return sample.counts.reads; });
+  put("writes", [](const auto& sample) { return sample.counts.writes; });
+  put("errors", [](const auto& sample) { return sample.counts.errors; });
+  put("retries", [](const auto& sample) { return sample.counts.retries; });
+  put("median_ms", [&](const auto& sample) { return latency(sample.median_us); });
+  put("p99_ms", [&](const auto& sample) { return latency(sample.p99_us); });
+  activity["missing"] = std::move(missing);
+  object["activity"] = std::move(activity);
+}
+
+void put_status_lines(json::value& object, const client::cluster_overview& overview) {
+  auto& lines = object["lines"] = json::value::array();
+  for (const auto& row : status_rows(overview)) {
+    const auto& said = row.back();
+    lines.push_back(
+        {{"name", row.front().text}, {"text", said.text}, {"warns", said.t == tone::warning || said.t == tone::bad}});
+  }
+}
+
+}  // namespace kahuna::cli
