@@ -15,6 +15,7 @@
 #include "messages/security/scram.hpp"
 #include "ports/api/api_door.hpp"
 #include "ports/files_door.hpp"
+#include "ports/manual_door.hpp"
 #include "ports/web_system.hpp"
 
 namespace kahuna::cli {
@@ -66,6 +67,7 @@ std::optional<error> serve_console(client::client connection, const console_comm
     doors.push_back(
         std::make_unique<web::api::api_door>(std::make_shared<web::common::front>(std::move(settings), http.thread())));
     doors.push_back(std::make_unique<web::files_door>("console", web::console_files()));
+    doors.push_back(std::make_unique<web::manual_door>(http.thread(), web::installed_manual()));
     http.serve(*listening, {}, std::move(doors));
     output << "the console is at http://127.0.0.1:" << port << "/#key=" << key << "\nCtrl-C ends it" << std::endl;
     wait_for_signal(signals);

@@ -12,6 +12,7 @@
 #include "ports/api/api_door.hpp"
 #include "ports/etcd/etcd_door.hpp"
 #include "ports/files_door.hpp"
+#include "ports/manual_door.hpp"
 #include "ports/origin_rules.hpp"
 #include "ports/original/original_door.hpp"
 #include "ports/redis/redis_port.hpp"
@@ -167,6 +168,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
       doors[i].push_back(std::make_unique<web::api::api_door>(fronts[i]));
       doors[i].push_back(std::make_unique<web::etcd::etcd_door>(fronts[i], etcd_node()));
       doors[i].push_back(std::make_unique<web::files_door>("console", web::console_files()));
+      doors[i].push_back(std::make_unique<web::manual_door>(http->thread(i), web::installed_manual()));
     }
     if (!options.anonymous_user.empty())
       events->write(severity::info, "etcd's clients need no login", {{"user", options.anonymous_user}});

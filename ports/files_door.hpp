@@ -18,6 +18,17 @@ struct embedded_file {
 // The files of ports/console, embedded by the build.
 std::vector<embedded_file> console_files();
 
+struct served_file {
+  std::string_view type;
+  std::string_view bytes;
+  std::string tag;  // of the content, for ETag
+};
+
+std::string_view type_of_file(std::string_view path);
+std::string tag_of_file(std::string_view bytes);
+// Answers 304 if the browser has the file already. `policy` is the Content-Security-Policy.
+void answer_file(exchange& asking, const served_file& file, std::string_view policy);
+
 class files_door final : public door {
  public:
   // `name` and the files' contents must last as long as the program.
@@ -32,14 +43,8 @@ class files_door final : public door {
   void serve(std::shared_ptr<exchange> asking) override;
 
  private:
-  struct served {
-    std::string_view type;
-    std::string_view bytes;
-    std::string tag;  // of the content, for ETag
-  };
-
   const std::string_view name_;
-  std::map<std::string, served, std::less<>> files_;  // by path
+  std::map<std::string, served_file, std::less<>> files_;  // by path
 };
 
 }  // namespace kahuna::web
