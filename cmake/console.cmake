@@ -1,13 +1,14 @@
-# Builds the console into kahuna-node: ports/console, the JavaScript client, and two libraries from Debian packages.
+# Builds the console into kahuna-node: ports/console, the JavaScript client, and three libraries from Debian packages.
 find_file(MITHRIL_FILE mithril.js PATHS /usr/lib/nodejs/mithril /usr/share/nodejs/mithril NO_DEFAULT_PATH)
 find_file(DIFF_FILE index.mjs PATHS /usr/share/nodejs/diff/lib NO_DEFAULT_PATH)
-if(NOT MITHRIL_FILE OR NOT DIFF_FILE)
-  message(FATAL_ERROR "The console needs Debian's packages node-mithril and node-diff: apt-get install node-mithril node-diff")
+find_file(CHART_FILE chart.min.js PATHS /usr/share/javascript/chart.js NO_DEFAULT_PATH)
+if(NOT MITHRIL_FILE OR NOT DIFF_FILE OR NOT CHART_FILE)
+  message(FATAL_ERROR "The console needs three of Debian's packages: apt-get install node-mithril node-diff libjs-chart.js")
 endif()
 
 # PATH=FILE: the served path and its file.
-set(console_entries lib/mithril.js=${MITHRIL_FILE} lib/diff.js=${DIFF_FILE})
-set(console_files ${MITHRIL_FILE} ${DIFF_FILE})
+set(console_entries lib/mithril.js=${MITHRIL_FILE} lib/diff.js=${DIFF_FILE} lib/chart.js=${CHART_FILE})
+set(console_files ${MITHRIL_FILE} ${DIFF_FILE} ${CHART_FILE})
 foreach(folder ports/console client/javascript)
   file(GLOB files CONFIGURE_DEPENDS ${folder}/*.js ${folder}/*.html ${folder}/*.css ${folder}/*.svg)
   foreach(file ${files})

@@ -13,7 +13,7 @@ packages=(
   g++ bison cmake ninja-build mold ccache iproute2
   libcaf-dev libssl-dev openssl librocksdb-dev libisal-dev libboost-serialization-dev libboost-program-options-dev libxxhash-dev libzstd-dev
   nlohmann-json3-dev libnghttp2-dev libspdlog-dev libreadline-dev prometheus-cpp-dev libjemalloc-dev libabsl-dev
-  liblua5.4-dev node-mithril node-diff
+  liblua5.4-dev node-mithril node-diff libjs-chart.js
 )
 
 # The exit status of a script or test that can't run on this machine. CTest and `scripts/test everything` report it as skipped.
@@ -40,7 +40,7 @@ On another system, install these yourself, and run this command again:
   - gcc 12 or later, CMake 3.25 or later, and Ninja
   - CAF (the C++ Actor Framework) 0.17.6, RocksDB 7.8 to 9.10 (but not 8.1 to 8.6), Boost 1.74 or later, and OpenSSL 3
   - Abseil, ISA-L, jemalloc, Lua 5.4 compiled as C++, nghttp2, nlohmann's JSON, prometheus-cpp, readline, spdlog, xxHash and zstd
-  - the JavaScript libraries mithril 1 and diff 5; cmake/console.cmake says where they are looked for
+  - the JavaScript libraries mithril 1, diff 5 and Chart.js 3; cmake/console.cmake says where they are looked for
 Or run these commands in a container of Debian 13:
   podman run --rm -it -v "$PWD":/kahuna -w /kahuna debian:13 scripts/run
 The Containerfile makes an image of a node.

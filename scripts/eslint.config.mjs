@@ -29,9 +29,9 @@ export default [
     languageOptions: { globals: globals.nodeBuiltin },
   },
   {
-    // The page loads Mithril and jsdiff as plain scripts.
+    // The page loads Mithril, jsdiff and Chart.js as plain scripts.
     files: ['ports/console/*.js'],
-    languageOptions: { globals: { ...globals.browser, m: 'readonly', Diff: 'readonly' } },
+    languageOptions: { globals: { ...globals.browser, m: 'readonly', Diff: 'readonly', Chart: 'readonly' } },
   },
   {
     // These tests pass functions to the browser.

@@ -1,28 +1,22 @@
 // The state of the cluster, which all views share.
 
+import { InvalidArgument } from './client/errors.js';
 import { contact } from './contact.js';
 import { Load } from './load.js';
 import { ask, read } from './server.js';
 
-const historyMs = 10 * 60_000;
+/** @param {boolean} activity @returns {Promise<object>} Behind a proxy, an older node may answer, which refuses the parameter. */
+const readStatus = activity => ask('v1/status', { query: { activity } })
+  .catch(error => (activity && error instanceof InvalidArgument ? ask('v1/status') : Promise.reject(error)));
 
 export const health = {
   load: new Load(),
   caller: new Load(), // the answer to whoami
-  rates: [], // {at, writes} per second
-  seen: null,
+  wantsActivity: false, // whether the charts are shown
 
   async look() {
     const known = this.caller.readAt !== null && !this.load.error;
-    await Promise.all([this.load.run(() => ask('v1/status')), known || this.caller.run(() => read(['whoami']))]);
-    if (this.load.error || !this.load.data) return;
-    // Each write is an entry of its partition's log.
-    const entries = this.load.data.cluster.partitions.reduce((sum, partition) => sum + (partition.commit_index ?? 0), 0);
-    const at = Date.now();
-    if (this.seen && at > this.seen.at && entries >= this.seen.entries)
-      this.rates.push({ at, writes: ((entries - this.seen.entries) * 1000) / (at - this.seen.at) });
-    this.seen = { at, entries };
-    while (this.rates.length && this.rates[0].at < at - historyMs) this.rates.shift();
+    await Promise.all([this.load.run(() => readStatus(this.wantsActivity)), known || this.caller.run(() => read(['whoami']))]);
   },
 
   /** @returns {string} The title of the page, which shows in its tab whether the cluster needs a look. */

@@ -9,6 +9,7 @@ import { Key } from './key.js';
 import { Keys } from './keys.js';
 import { Live } from './live.js';
 import { Locks } from './locks.js';
+import { findManual, manualLink } from './manual.js';
 import { CommandLine, bound, focus, link, problem, submits } from './parts.js';
 import { Script } from './script.js';
 import { isLoggedIn, login, logout, state } from './server.js';
@@ -72,6 +73,7 @@ const Page = {
       m('nav', { 'aria-label': 'views' }, [
         m('.name', [m('img', { src: 'icon.svg', alt: '' }), m('span', 'Kahuna')]),
         views.map(([path, name]) => link(path, name, path === at ? { 'aria-current': 'page' } : {})),
+        manualLink(),
         m('.who', isLoggedIn() ? m('button.link', { onclick: () => editor.leave() && logout() }, 'Log out') : node && `node ${node}`),
       ]),
       m('main', [silenceNotice(node), m('div', { class: contact.silence ? 'stale' : '' }, children), m(CommandLine)]),
@@ -98,5 +100,6 @@ const inPage = View => ({
 
 m.route.prefix('#');
 m.route(document.body, '/cluster', Object.fromEntries([...views.map(([path, , View]) => [path, inPage(View)]), ['/key', inPage(Key)]]));
+findManual();
 repeat(() => contact.probe());
 repeat(() => health.look());

@@ -130,6 +130,14 @@ class Cluster:
         process.send_signal(signal.SIGKILL)
         process.wait()
 
+    def replace(self, number: int) -> None:
+        """Puts a new node in the place of one that was killed."""
+        new = self.plan_node()
+        order = ("cluster", "replace", f"n{number + 1}", f"n{new + 1}={self.native_addresses[new]}")
+        subprocess.run(self.shell_command("--timeout", "30s", *order), check=True, stdout=subprocess.DEVNULL)
+        self.start(new)
+        self.wait_until_ready(new)
+
     def wait_until_ready(self, number: int, seconds: float = 60.0) -> None:
         deadline = time.monotonic() + seconds
         while True:

@@ -1,4 +1,4 @@
-"""Runs a test in node against real nodes, and kills or starts these when it asks for it.
+"""Runs a test in node against real nodes, and kills, starts or replaces these when it asks for it.
 
 Arguments: the folders of the source and of the programs, node, the test, and what else it takes after the nodes' addresses.
 """
@@ -33,6 +33,8 @@ try:
             elif word == "start":
                 nodes.start(int(number))
                 nodes.wait_until_ready(int(number))
+            elif word == "replace":
+                nodes.replace(int(number))
             else:
                 continue
             running.stdin.write("done\n")

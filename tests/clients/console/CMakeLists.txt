@@ -1,5 +1,6 @@
 add_test(NAME console_text COMMAND ${NODE_PROGRAM} ${CMAKE_CURRENT_SOURCE_DIR}/text_test.mjs)
-set_tests_properties(console_text PROPERTIES LABELS unit TIMEOUT 60)
+add_test(NAME console_remedies COMMAND ${NODE_PROGRAM} ${CMAKE_CURRENT_SOURCE_DIR}/remedies_test.mjs)
+set_tests_properties(console_text console_remedies PROPERTIES LABELS unit TIMEOUT 60)
 
 client_test(console_command_lines system 300 2 ${in_node} ${CMAKE_CURRENT_SOURCE_DIR}/command_lines_test.mjs ${PROJECT_BINARY_DIR}/bin)
 

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 
 import { browser, closePages, openPages, scriptErrors } from './browser.mjs';
 
-// The last subject kills nodes.
-const subjects = ['views', 'editing', 'allow_changes', 'shell_lines', 'scripts', 'behind_a_proxy', 'lost_node'];
+// The last three subjects kill nodes, and the very last replaces one.
+const subjects = ['views', 'editing', 'allow_changes', 'shell_lines', 'scripts', 'behind_a_proxy', 'lost_node', 'overview', 'charts'];
 const wanted = new RegExp(process.env.CONSOLE_TESTS ?? '');
 const outcomes = [];
 

@@ -8,7 +8,7 @@ export const addresses = process.argv[2].split(',');
 export const [address] = addresses;
 const answers = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 
-/** Has the program that started this one kill or start a node. */
+/** Has the program that started this one kill, start or replace a node. */
 export async function order(line) {
   console.log(line);
   await answers.next();
@@ -27,6 +27,17 @@ export function http(method, path, body) {
 export const set = (key, value, query = '') => http('PUT', `keys/${encodeURIComponent(key)}?${query}`, value);
 export const entry = (key, query = '') => http('GET', `keys/${encodeURIComponent(key)}?${query}`);
 export const get = async (key, query) => (await entry(key, query)).value;
+
+/** Does something while nodes are down, and waits until the cluster is healthy again. */
+export async function without(nodes, work) {
+  for (const node of nodes) await order(`kill ${node}`);
+  try {
+    await work();
+  } finally {
+    for (const node of nodes) await order(`start ${node}`);
+    await eventually(async () => assert.equal((await http('GET', 'status')).health, 'healthy'));
+  }
+}
 
 /** Runs a command, whose words may be Buffers. */
 export const command = (...words) => http('POST', 'command',

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 
 import { keyView, open, pictures, sees } from '../browser.mjs';
-import { address, addresses, eventually, http, order, set } from '../nodes.mjs';
+import { address, addresses, eventually, http, set, without } from '../nodes.mjs';
 import { startProxy } from '../proxy.mjs';
 
 const silence = /No answer since \d/;
@@ -13,17 +13,6 @@ const isGrey = locator => locator.first().evaluate(element => {
   const parts = getComputedStyle(element).color.match(/\d+/g).map(Number);
   return Math.max(...parts) - Math.min(...parts) < 20 && Math.min(...parts) > 80;
 });
-
-/** Does something while nodes are down, and waits until the cluster is healthy again. */
-async function without(nodes, work) {
-  for (const node of nodes) await order(`kill ${node}`);
-  try {
-    await work();
-  } finally {
-    for (const node of nodes) await order(`start ${node}`);
-    await eventually(async () => assert.equal((await http('GET', 'status')).health, 'healthy'));
-  }
-}
 
 export default {
   async 'every view says that its node is gone, and recovers'() {

@@ -1,0 +1,42 @@
+// The first page answers whether the cluster is healthy, how much may fail, and how full it is.
+
+import assert from 'node:assert/strict';
+
+import { open, sees } from '../browser.mjs';
+import { eventually, without } from '../nodes.mjs';
+
+const tileSays = (page, name, text) => page.getByRole('group', { name }).getByText(text).waitFor();
+const replicas = (page, name) => page.getByRole('table', { name: 'replicas' }).getByRole('cell', { name });
+const warning = (page, text) => page.getByRole('list', { name: 'warnings' }).getByRole('listitem').filter({ hasText: text });
+
+export default {
+  async 'each node has its disk, memory and uptime, and each partition its replicas'() {
+    const page = await open('/cluster');
+    await tileSays(page, 'May fail now', '1 node');
+    await tileSays(page, 'Fullest disk', /^\d+%$/);
+    assert.equal(await page.getByRole('row', { name: /^n\d alive \d+% [\d.]+ \w+ free [\d.]+ MiB \d+ (ms|s|min)/ }).count(), 3);
+    await eventually(async () => {
+      assert.equal(await replicas(page, /: leader$/).count(), 4);
+      assert.equal(await replicas(page, /: up to date$/).count(), 8);
+    });
+  },
+
+  async 'a warning has its remedy, and links to the manual only if that is installed'() {
+    const page = await open('/cluster');
+    await sees(page, 'Manual: docs/README.md');
+    await without([2], async () => {
+      const down = warning(page, 'down: n3');
+      await down.getByText('or replace it. See docs/operate/failures.md#a-node-is-down.').waitFor();
+      assert.equal(await down.getByRole('link').count(), 0);
+      await tileSays(page, 'May fail now', 'no node');
+      await tileSays(page, 'Partitions with a leader', '4 with missing replicas');
+      assert.equal(await replicas(page, /on n3: no answer$/).count(), 4);
+
+      await page.route('**/manual/', route => route.fulfill({ headers: { 'Content-Security-Policy': "default-src 'self'" } }));
+      await page.reload();
+      assert.equal(await down.getByRole('link').getAttribute('href'), 'manual/operate/failures.html#a-node-is-down');
+      assert.equal(await page.getByRole('link', { name: 'Manual', exact: true }).getAttribute('href'), 'manual/');
+      await page.unroute('**/manual/');
+    });
+  },
+};
