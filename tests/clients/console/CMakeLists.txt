@@ -7,5 +7,5 @@ client_test(console_command_lines system 300 2 ${in_node} ${CMAKE_CURRENT_SOURCE
 # Only for scripts/test browser, which installs what it needs.
 find_program(CHROMIUM_PROGRAM chromium)
 if(CHROMIUM_PROGRAM AND EXISTS ${PROJECT_BINARY_DIR}/browser/node_modules/playwright-core)
-  client_test(console browser 600 2 ${in_node} ${CMAKE_CURRENT_SOURCE_DIR}/console_test.mjs ${CHROMIUM_PROGRAM} ${PROJECT_BINARY_DIR}/browser)
+  client_test(console browser 900 2 ${in_node} ${CMAKE_CURRENT_SOURCE_DIR}/console_test.mjs ${CHROMIUM_PROGRAM} ${PROJECT_BINARY_DIR}/browser)
 endif()

@@ -71,7 +71,7 @@ export default {
     await sees(live, 'Nothing has changed yet.');
     await sees(locks, 'last-holder');
     await without([1, 2], async () => {
-      await cluster.getByRole('row', { name: /n2.*no answer/ }).waitFor();
+      await cluster.getByRole('row', { name: /^n2 no answer/ }).waitFor();
       await sees(live, 'The watch has been cut off since');
       await sees(locks, 'What is shown in grey was read at');
       assert.ok(await isGrey(locks.getByText('last-holder')));
