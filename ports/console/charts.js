@@ -12,6 +12,9 @@ const shownMsMin = 2 * minuteMs;
 /** @param {number} amount @returns {string} Two significant digits, or the whole number. */
 const rounded = amount => amount.toLocaleString('en', amount < 10 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 });
 
+/** @param {number} amount @returns {string} "150K", so that it fits beside the axis. */
+const tickText = amount => amount.toLocaleString('en', { notation: 'compact', maximumSignificantDigits: 3 });
+
 /** @param {number} rate @param {string} thing @returns {string} "1,200 writes per second" */
 function rateText(rate, thing) {
   if (rate > 0 && rate < 0.5) return `less than 1 ${thing} per second`;
@@ -39,7 +42,7 @@ const optionsOf = unit => ({
   interaction: { mode: 'index', intersect: false },
   scales: {
     x: { type: 'linear', afterBuildTicks: placeTicks, ticks: { callback: ms => clockTime(ms), maxRotation: 0 } },
-    y: { min: 0, suggestedMax: 1, ticks: { callback: rounded, maxTicksLimit: 5 }, afterFit: axis => { axis.width = 52; } },
+    y: { min: 0, suggestedMax: 1, ticks: { callback: tickText, maxTicksLimit: 5 }, afterFit: axis => { axis.width = 52; } },
   },
   plugins: {
     legend: { display: false },

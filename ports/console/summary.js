@@ -48,11 +48,13 @@ function tilesView(status) {
 
 /** @param {object} status @param {Date | null} staleSince When the status was read, if it is out of date. @returns {object[]} */
 export function summaryView(status, staleSince) {
-  if (staleSince) return [m('.sheet', m('.verdict', ['The present state is unknown. At ', moment(staleSince), ` the cluster was ${status.health}.`]))];
+  if (staleSince)
+    return [m('.sheet', m('.verdict', ['The present state is unknown. At ', moment(staleSince), ` the cluster was ${status.health}.`]))];
+  const look = { healthy: 'good', degraded: 'warn', impaired: 'bad' }[status.health];
   const warnings = warningsOf(status).map(({ texts, remedy, page }) => m('li', [texts.map(text => m('.warn', text)), remedy, ' ', pageLink(page)]));
   return [
     m('.sheet', [
-      m('.verdict', { class: { healthy: 'good', degraded: 'warn', impaired: 'bad' }[status.health] }, status.verdict.replace('see above', 'see below')),
+      m('.verdict', { class: look }, status.verdict.replace('see above', 'see below')),
       warnings.length > 0 ? m('ul.warnings', { 'aria-label': 'warnings' }, warnings) : null,
     ]),
     tilesView(status),
