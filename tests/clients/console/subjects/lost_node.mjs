@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 
 import { keyView, open, pictures, sees } from '../browser.mjs';
-import { address, addresses, eventually, http, order, set } from '../nodes.mjs';
+import { address, addresses, eventually, http, set, without } from '../nodes.mjs';
 import { startProxy } from '../proxy.mjs';
 
 const silence = /No answer since \d/;
@@ -13,17 +13,6 @@ const isGrey = locator => locator.first().evaluate(element => {
   const parts = getComputedStyle(element).color.match(/\d+/g).map(Number);
   return Math.max(...parts) - Math.min(...parts) < 20 && Math.min(...parts) > 80;
 });
-
-/** Does something while nodes are down, and waits until the cluster is healthy again. */
-async function without(nodes, work) {
-  for (const node of nodes) await order(`kill ${node}`);
-  try {
-    await work();
-  } finally {
-    for (const node of nodes) await order(`start ${node}`);
-    await eventually(async () => assert.equal((await http('GET', 'status')).health, 'healthy'));
-  }
-}
 
 export default {
   async 'every view says that its node is gone, and recovers'() {
@@ -82,7 +71,7 @@ export default {
     await sees(live, 'Nothing has changed yet.');
     await sees(locks, 'last-holder');
     await without([1, 2], async () => {
-      await cluster.getByRole('row', { name: /n2.*no answer/ }).waitFor();
+      await cluster.getByRole('row', { name: /^n2 no answer/ }).waitFor();
       await sees(live, 'The watch has been cut off since');
       await sees(locks, 'What is shown in grey was read at');
       assert.ok(await isGrey(locks.getByText('last-holder')));
