@@ -8,6 +8,7 @@ import sys
 import tempfile
 import time
 import unittest
+import urllib.request
 
 from cluster import programs_or
 
@@ -44,6 +45,12 @@ class Temporary(unittest.TestCase):
             node.terminate()
             self.assertEqual(node.wait(), 0)
         self.assertEqual(os.listdir(self.place), [])
+
+    def test_its_partitions_never_change_their_logs(self):
+        url = json.loads(self.start().stdout.readline())["url"]
+        time.sleep(2)
+        with urllib.request.urlopen(f"{url}/v1/status") as answer:
+            self.assertEqual({(one["term"], one.get("log")) for one in json.load(answer)["cluster"]["partitions"]}, {(1, None)})
 
     def test_an_import_fails_if_its_input_breaks(self):
         command = [f"{PROGRAMS}/kahuna-cli", "-c", json.loads(self.start().stdout.readline())["endpoint"], "import"]
