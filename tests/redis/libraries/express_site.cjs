@@ -13,7 +13,12 @@ app.get('/login/:name', (request, response) => {
   Object.assign(request.session, { user: request.params.name, visits: 0 });
   response.send('welcome');
 });
-app.get('/visit', ({ session: state }, response) => response.send(state.user ? `${state.user} ${++state.visits}` : 'nobody'));
+app.get('/visit', ({ session: state }, response, next) => {
+  if (!state.user) return response.send('nobody');
+  ++state.visits;
+  // By itself, express-session sends the page even if it cannot save the session.
+  state.save((error) => (error ? next(error) : response.send(`${state.user} ${state.visits}`)));
+});
 app.get('/logout', (request, response) => request.session.destroy(() => response.send('goodbye')));
 
 client.connect().then(() => app.listen(Number(process.env.PORT), '127.0.0.1'));
