@@ -32,8 +32,8 @@ void invocation::require_arity(bool is_right) const {
 
 void invocation::check_size(std::size_t stored_bytes, const char* what) const {
   if (const auto bytes_max = keys_.bounds.value_bytes_max; stored_bytes > bytes_max)
-    refuse("ERR " + std::string(what) + " has " + std::to_string(stored_bytes) + " bytes; at most " + std::to_string(bytes_max) +
-           " are allowed");
+    refuse("ERR " + std::string(what) + " has " + std::to_string(stored_bytes) + " bytes; at most " +
+           std::to_string(bytes_max) + " are allowed");
 }
 
 void invocation::count_all_of(const hash_value& hash) const {
