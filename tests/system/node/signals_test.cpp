@@ -41,7 +41,8 @@ CAF_TEST(a signal that was ignored at the start does not stop a node) {
 }
 
 CAF_TEST(a failed internal check ends a node with status 3) {
-  cluster nodes(one_node());
+  // The fault point below is in a commit over several logs.
+  cluster nodes({.nodes = 1, .node_arguments = {"--logs", "own"}});
   nodes.start_all_and_wait();
   CAF_REQUIRE_EQUAL(::kill(nodes.process_id(1), SIGABRT), 0);  // like a library's failed check
   const auto ended = nodes.wait_for_end(1, timeout);
