@@ -59,7 +59,7 @@ def first_list_ms(cluster: Kahuna) -> float:
     """Restarts the cluster, and lists all sessions."""
     cluster.restart()
     # The first command waits for the leaders and the connections, and passes no session.
-    done = cluster.ask("kahuna-cli", "--format", "json", "-e", "get by prefix compare/", "-e", "get by prefix sessions/")
+    done = cluster.ask("kahuna-cli", "--format", "json", "-e", "scan by prefix compare/", "-e", "scan by prefix sessions/")
     must(done)
     answer = report_of(done)
     if len(answer["items"]) != LASTING_KEYS:
