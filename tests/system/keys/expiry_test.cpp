@@ -170,10 +170,9 @@ CAF_TEST(what one reader saw expired nobody sees live again whoever leads) {
 }
 
 CAF_TEST(history gives way where it has an age and where its revisions are limited) {
-  // The move to the shared log counts as a change of leader, after which history is held.
-  const environment_setting briefly("KAHUNA_HISTORY_HELD_MS", "1000");
+  // A move to the shared log would count as a change of leader, after which all history is held for minutes.
   // Old versions stay for 15 s whatever the limits are: both clusters are waited for at once.
-  cluster counted({.nodes = 1, .node_arguments = {"--history-max-revisions", "3"}});
+  cluster counted({.nodes = 1, .node_arguments = {"--history-max-revisions", "3", "--logs", "own"}});
   counted.start_all_and_wait();
   auto counting = connect_to(counted.endpoints());
   for (int i = 0; i < 10; ++i) CAF_REQUIRE(counting.set(expiring("k", 0)).has_value());
@@ -182,7 +181,7 @@ CAF_TEST(history gives way where it has an age and where its revisions are limit
 
   // Expired keys give back memory and disk.
   const int keys = is_full() ? 1'000'000 : 50'000;
-  cluster nodes({.nodes = 1, .node_arguments = {"--history-max-age", "1000ms"}});
+  cluster nodes({.nodes = 1, .node_arguments = {"--history-max-age", "1000ms", "--logs", "own"}});
   nodes.start_all_and_wait();
   auto connection = connect_to(nodes.endpoints());
   CAF_REQUIRE(connection.set(expiring("m/7/stays", 0)).has_value());
