@@ -90,6 +90,12 @@ struct carried_operations {
 // An actor's note to itself: its long work may go on.
 struct pause_ended {};
 
+// A reading thread → the log that has given a fetch_order for this partition: it has ended.
+struct order_fetched {
+  partition_id partition;
+  std::uint64_t number = 0;
+};
+
 // gateway → partition: these requesters are gone, or may not hear the answer any more. What waits there for a change or a lock on
 // their behalf is dropped.
 struct requesters_gone {
@@ -548,6 +554,7 @@ class partition_message : public std::variant<
     client_operations,   // evaluates them, if it leads; every one is answered to the gateway
     carried_operations,  // takes each as client_operations
     pause_ended,         // those that take long have waited
+    order_fetched,       // and so have those that read from the disk
     requesters_gone,     // but for those that waited for them
     raft_events,         // applies what is committed, follows changes of leadership
     reads_judged,        // answers them, or asks its raft_peer

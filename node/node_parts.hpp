@@ -30,6 +30,7 @@
 #include "actors/disk/data_keeper_actor.hpp"
 #include "actors/disk/disk_monitor.hpp"
 #include "actors/disk/log_writer_actor.hpp"
+#include "actors/disk/reading_threads.hpp"
 #include "actors/fatal.hpp"
 #include "actors/gateway/gateway.hpp"
 #include "actors/link_actor.hpp"
@@ -61,6 +62,7 @@
 #include "ports/web_system.hpp"
 
 namespace kahuna::kv {
+class node_cache;
 class time_budget;
 }
 
@@ -79,6 +81,9 @@ inline constexpr int out_of_room = static_cast<int>(actors::fatal_status::out_of
 
 // Snapshots sent at a time: each may put up to 1 MiB ahead of the heartbeats on its link.
 inline constexpr int snapshots_sent_max = 2;
+
+// Reads from disk at a time. Solid-state disks reach their highest rate with about so many.
+inline constexpr std::size_t reading_threads_max = 64;
 
 struct system_config : messages::network_config {
   explicit system_config(std::uint32_t partition_threads) {
@@ -161,6 +166,8 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_load_meter> http_load = std::make_shared<actors::shared_load_meter>();
   std::shared_ptr<actors::shared_replica_states> replica_states = std::make_shared<actors::shared_replica_states>();
   std::shared_ptr<actors::thread_load> threads = std::make_shared<actors::thread_load>();
+  std::shared_ptr<kv::node_cache> cache;
+  std::shared_ptr<actors::reading_threads> reading = std::make_shared<actors::reading_threads>(reading_threads_max);
   std::shared_ptr<kv::time_budget> network_time;  // of the partitions on the network's thread
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);
   system_config config;

@@ -1,15 +1,35 @@
 #include <algorithm>
 #include <cstdlib>
 #include <future>
+#include <mutex>
 #include <utility>
+#include <vector>
 
 #include "actors/partition/partition_actor.hpp"
+#include "core/kv/mvcc/node_cache.hpp"
 #include "core/kv/partition/admission_queue.hpp"
 #include "core/replica/logs/epoch.hpp"
 #include "node/node_parts.hpp"
 #include "node/recovery/damaged_data.hpp"
 
 namespace kahuna::node {
+
+namespace {
+
+// One shard for each partition thread.
+class cache_locks final : public kv::node_cache::locks {
+ public:
+  explicit cache_locks(std::size_t threads) : mutexes_(threads) {}
+
+  std::size_t size() const override { return mutexes_.size(); }
+  void lock(std::size_t shard) override { mutexes_[shard].lock(); }
+  void unlock(std::size_t shard) override { mutexes_[shard].unlock(); }
+
+ private:
+  std::vector<std::mutex> mutexes_;
+};
+
+}  // namespace
 
 // Also called by the replica_host for new replicas. `founders`: empty if the group's members must be learned first.
 std::variant<actors::hosted_replica, start_failure> running_node::implementation::open_replica(partition_id id,
@@ -48,6 +68,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.raft.is_left = is_left;
   settings.raft.metrics = &metrics;
   settings.raft.replica_states = replica_states;
+  settings.raft.reading = reading;
   settings.metrics = &metrics;
   settings.raft.elections = elections.get();
   settings.pressure = [data = directory->data().get()] { return data->write_pressure(); };
@@ -57,7 +78,10 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.options.self = member.self;
   settings.options.bounds.value_bytes_max = options.max_value_size;
   settings.options.bounds.is_lua_allowed = options.redis_lua;
-  settings.options.cache_bytes_max = share_of(memory.version_cache, partitions);
+  if (cache == nullptr)
+    cache = std::make_shared<kv::node_cache>(memory.version_cache,
+                                             partition_threads != 0 ? std::make_unique<cache_locks>(partition_threads) : nullptr);
+  settings.options.cache = cache;
   settings.options.request_budget = partition_budget;
   settings.options.pending_bytes_max =
       std::min(settings.options.pending_bytes_max, std::max<std::size_t>(budget.pending_bytes_max / partitions, 1 << 20));

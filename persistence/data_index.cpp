@@ -17,6 +17,7 @@ constexpr std::size_t value_bytes_a_key = 512;
 void data_store::begin_index_if_due() {
   if (index_.has_begun() || !changes_.has_begun() || level_->get() < format_level_of_index) return;
   const auto is_empty = [&] {
+    const waiting_reads waiting;
     const auto cursor = unwritten_.cursor(family::main, range_of_prefix(prefix()), reading::once, stepping::with_gaps);
     cursor->seek(prefix());
     return !cursor->is_valid() && !cursor->damage();
@@ -31,7 +32,9 @@ std::optional<error> data_store::tend_index() {
   if (auto damage = index_.erase_expired(applied_.stamp))
     return error{damage->code, "partition " + std::to_string(partition_.value) + ": " + damage->message};
   if (auto damage = has_expiries && index_.built_upto() ? build_index() : std::nullopt) return damage;
-  unwritten_.keep_pace();
+  // An idle partition would keep the erasures here, and the store would first see them at the next stop.
+  const bool is_idle = std::exchange(tended_at_, applied_.index) == applied_.index;
+  is_idle && index_.take_has_erased() ? unwritten_.write_all() : unwritten_.keep_pace();
   return std::nullopt;
 }
 

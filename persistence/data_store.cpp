@@ -192,6 +192,7 @@ bool data_store::begin_list_at_rest() {
 // its members is written first. What was there and was collected is known by its time.
 void data_store::begin_list() {
   const auto is_missing_some = [&] {
+    const waiting_reads waiting;
     const auto all = prefix();
     const auto own = all + std::string(routing::reserved_prefix);
     const auto cursor = unwritten_.cursor(family::main, range_of_prefix(all), reading::once);

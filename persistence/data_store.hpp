@@ -40,6 +40,7 @@
 #include "messages/codec/growth.hpp"
 #include "messages/codec/shared_format_level.hpp"
 #include "persistence/change_list.hpp"
+#include "persistence/cold_reads.hpp"
 #include "persistence/fatal_handler.hpp"
 #include "persistence/ordered_store.hpp"
 #include "persistence/present_index.hpp"
@@ -108,6 +109,7 @@ class data_store final : public kv::partition_store {
   // Holds up the pieces of a snapshot while this returns true. It is asked before each piece.
   void hold_up_while(std::function<bool()> lacks_room) { lacks_room_ = std::move(lacks_room); }
 
+  read_attempt* attempt_reads(read_attempt* attempt) const override { return exchange_attempt(attempt); }
   result<std::optional<kv::version>> latest(std::string_view key) const override;
   result<std::optional<kv::version>> at_revision(std::string_view key, std::int64_t revision) const override;
   std::optional<error> walk_range(const kv::key_walk& asked, const visitor& visit) const override;
@@ -209,6 +211,7 @@ class data_store final : public kv::partition_store {
   write_behind unwritten_;
   change_list changes_;
   present_index index_{unwritten_, changes_};
+  log_index tended_at_;          // the applied index at the last tend_index()
   std::size_t older_bytes_max_;  // read in a piece while older expiries are listed
   key_range erased_;                // that the store does not know of yet
   std::uint64_t erased_bytes_ = 0;  // in its files, about

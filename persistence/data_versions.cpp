@@ -28,6 +28,8 @@ constexpr std::size_t linear_bytes_max = 1 << 10;
 constexpr int history_steps_max = 2'000 * linear_steps_max;
 // A walk by the index looks up so many values singly, before it tries whether a cursor finds them by steps.
 constexpr std::size_t lookups_min = 16;
+// About one page of a list.
+constexpr std::size_t looked_ahead_bytes_max = 1 << 20;
 
 void append_version(std::string& key, std::int64_t revision, bool is_tombstone) {
   append_be64(key, ~static_cast<std::uint64_t>(revision));
@@ -239,14 +241,16 @@ class data_store::walker {
   std::optional<error> run(const visitor& visit) {
     while (keys_.to.empty() || keys_.from < keys_.to) {
       const auto seen = indexed_ ? read_indexed() : read_next();
+      if (!seen && indexed_ && current_attempt() != nullptr) look_ahead();
       if (!seen) return seen.error();
       if (!*seen) break;
+      ++keys_read_;
       const auto& [version, has_newer] = **seen;
       const auto next = version || has_newer ? visit(key(), version ? &*version : nullptr) : step{};
       if (next.what == walk::stop) break;
       const bool is_history = !has_newer && !(version && version->is_live(unix_ms(store_.applied_.stamp)));
       if (asked_.live_at_ms && is_history) history_steps_ += linear_steps_max;
-      asked_.is_reversed ? keys_.to.assign(key()) : keys_.from.assign(key()) += '\x01';
+      pass(key());
       if (next.what == walk::skip_to) skip_to(bound_of(next.target));
       if (asked_.cut != nullptr && is_spent()) {
         KAHUNA_SOMETIMES("store.walk_cut");
@@ -262,6 +266,7 @@ class data_store::walker {
     return std::string_view(versions_).substr(partition_bytes, versions_.size() - partition_bytes - 1);
   }
   void set_key(std::string_view key) { versions_.assign(prefix_).append(key).push_back('\0'); }
+  void pass(std::string_view key) { asked_.is_reversed ? keys_.to.assign(key) : keys_.from.assign(key) += '\x01'; }
   void skip_to(const std::string& bound) {
     if (asked_.is_reversed)
       keys_.to = std::clamp(bound, behind(""), keys_.to);  // an empty end would be no bound
@@ -298,6 +303,22 @@ class data_store::walker {
     if (!version) return version.error();
     if (!*version) return store_.damaged(key(), "the index of present keys names a version that is not stored");
     return std::optional(seen_version{std::move(*version)});
+  }
+
+  // After a miss, this tries the values of as many keys again, so that they are fetched together.
+  void look_ahead() {
+    if (versions_.empty() || asked_.omits_values) return;
+    pass(key());
+    std::size_t bytes = 0;
+    for (auto left = std::max(keys_read_, current_attempt()->records_ahead); left != 0 && bytes < looked_ahead_bytes_max; --left) {
+      const auto found = keys_.to.empty() || keys_.from < keys_.to ? indexed_->next(keys_) : nullptr;
+      if (!found || *found == nullptr) return;
+      if (const auto& row = (*found)->row) {
+        static_cast<void>(store_.at_revision((*found)->key, row->version.revision));
+        bytes += row->value_bytes;
+      }
+      pass((*found)->key);
+    }
   }
 
   void note_omitted(std::size_t bytes) const {
@@ -380,6 +401,7 @@ class data_store::walker {
   std::unique_ptr<store_cursor> cursor_;  // made when it is first needed
   std::string versions_;                  // versions_key() of the present key
   std::int64_t history_steps_ = 0;
+  std::size_t keys_read_ = 0;
   std::optional<present_index::reader> indexed_;
   std::size_t lookups_ = lookups_min;  // before the cursor is tried
   std::size_t values_read_ = 0;        // since it has last failed

@@ -65,7 +65,13 @@ class disk_calls {
             duration(static_cast<duration::rep>(sync_us_.load(std::memory_order_relaxed)))};
   }
 
+  // The calling thread only fetches. Such threads may be many, so they all share one place.
+  static void share_place_of_fetches() { place_of_thread() = fetching_place; }
+
  private:
+  static constexpr std::size_t fetching_place = std::tuple_size_v<disk_places> - 2;
+  static constexpr std::size_t no_place = SIZE_MAX;
+
   // On separate cache lines, since they are written constantly.
   struct alignas(64) place {
     std::atomic<std::uint64_t> state{0};
@@ -76,11 +82,16 @@ class disk_calls {
            static_cast<std::uint64_t>(what);
   }
 
+  static std::size_t& place_of_thread() {
+    thread_local std::size_t mine = no_place;
+    return mine;
+  }
+
   // The last place is for note_full().
   static std::size_t own_place() {
     static std::atomic<std::size_t> threads{0};
-    thread_local const std::size_t mine =
-        threads.fetch_add(1, std::memory_order_relaxed) % (std::tuple_size_v<disk_places> - 1);
+    auto& mine = place_of_thread();
+    if (mine == no_place) mine = threads.fetch_add(1, std::memory_order_relaxed) % fetching_place;
     return mine;
   }
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "persistence/cold_reads.hpp"
+
 namespace kahuna::persistence {
 
 namespace {
@@ -54,21 +56,25 @@ class memory_batch final : public store_batch {
 class memory_cursor final : public store_cursor {
  public:
   // `gaps_max`: 0 hides the gaps.
-  memory_cursor(std::shared_ptr<const family_contents> contents, key_range range, std::size_t gaps_max)
-      : contents_(std::move(contents)), range_(std::move(range)), gaps_max_(gaps_max), place_(contents_->end()) {}
+  memory_cursor(const memory_store& store, cursor_trail trail, std::shared_ptr<const family_contents> contents, key_range range,
+                std::size_t gaps_max)
+      : store_(store), trail_(std::move(trail)), contents_(std::move(contents)), range_(std::move(range)), gaps_max_(gaps_max), place_(contents_->end()) {}
 
   void seek(std::string_view key) override {
+    trail_.note_seek(key, false);
     place_ = contents_->lower_bound(std::max<std::string_view>(key, range_.from));
     while (is_hidden()) ++place_;
     settle();
   }
   void seek_before(std::string_view key) override {
+    trail_.note_seek(key, true);
     place_ = contents_->lower_bound(range_.to.empty() ? key : std::min<std::string_view>(key, range_.to));
     do place_ = place_ == contents_->begin() ? contents_->end() : std::prev(place_);
     while (is_hidden());
     settle();
   }
   void next() override {
+    trail_.note_next();
     do ++place_;
     while (is_hidden());
     settle();
@@ -78,15 +84,25 @@ class memory_cursor final : public store_cursor {
   std::string_view value() const override { return place_->second.value(); }
   bool is_at_gap() const override { return !place_->second; }
   bool is_spent() const override { return gaps_max_ != 0 && gaps_ >= gaps_max_; }
-  std::optional<error> damage() const override { return std::nullopt; }
+  std::optional<error> damage() const override {
+    return has_missed_ ? std::optional(error{errc::data_corrupted, std::string(not_in_memory)}) : std::nullopt;
+  }
 
  private:
   bool is_hidden() const { return gaps_max_ == 0 && is_valid() && is_at_gap() && range_.contains(key()); }
   void settle() {
     if (is_valid() && !range_.contains(key())) place_ = contents_->end();
+    if (!has_missed_ && is_valid() && store_.misses(key())) {
+      trail_.note_miss(range_, false);
+      has_missed_ = true;
+    }
+    if (has_missed_) place_ = contents_->end();
     if (is_valid() && is_at_gap()) ++gaps_;
   }
 
+  const memory_store& store_;
+  cursor_trail trail_;
+  bool has_missed_ = false;
   std::shared_ptr<const family_contents> contents_;
   key_range range_;
   std::size_t gaps_max_;
@@ -111,14 +127,25 @@ std::optional<error> memory_store::write(store_batch& batch, sync s) {
   return std::nullopt;
 }
 
+bool memory_store::misses(std::string_view key) const {
+  if (cold_one_in_ == 0 || (std::hash<std::string_view>()(key) + flushes_) % cold_one_in_ != 0) return false;
+  if (current_attempt() == nullptr) warm_.emplace(key);
+  return !warm_.contains(key);
+}
+
 result<std::optional<std::string>> memory_store::get(family f, std::string_view key) const {
+  if (misses(key)) {
+    note_missed_get(*this, f, key);
+    return error{errc::data_corrupted, std::string(not_in_memory)};
+  }
   const auto& contents = *now_[static_cast<std::size_t>(f)];
   const auto found = contents.find(key);
   return found == contents.end() ? std::nullopt : found->second;
 }
 
 std::unique_ptr<store_cursor> memory_store::cursor(family f, key_range range, reading, stepping steps) const {
-  return std::make_unique<memory_cursor>(now_[static_cast<std::size_t>(f)], std::move(range), steps == stepping::with_gaps ? gaps_max_ : 0);
+  return std::make_unique<memory_cursor>(*this, cursor_trail(*this, f, steps), now_[static_cast<std::size_t>(f)], std::move(range),
+                                         steps == stepping::with_gaps ? gaps_max_ : 0);
 }
 
 std::optional<error> memory_store::flush() {
@@ -126,6 +153,8 @@ std::optional<error> memory_store::flush() {
   for (std::size_t f = 0; f < family_count && gaps_max_ != 0; ++f)
     if (std::ranges::any_of(*now_[f], is_gap)) std::erase_if(to_be_written(now_, static_cast<family>(f)), is_gap);
   durable_ = now_;
+  ++flushes_;
+  warm_.clear();
   return std::nullopt;
 }
 

@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "persistence/ordered_store.hpp"
@@ -29,6 +30,11 @@ class memory_store final : public ordered_store {
   // As if the disk did not keep pace.
   void press(store_pressure now) { pressure_ = now; }
 
+  // About one key in so many is then on disk alone, until a read waits for it. A flush chooses anew. 0: all are in memory.
+  void cool(std::size_t one_in) { cold_one_in_ = one_in; }
+  // Returns whether a read of this key misses in the thread's read_attempt.
+  bool misses(std::string_view key) const;
+
   // As if the machine had lost power: back to the last synced write or flush.
   void lose_unsynced();
 
@@ -41,6 +47,9 @@ class memory_store final : public ordered_store {
   contents now_ = empty_contents();
   contents durable_ = now_;
   std::size_t gaps_max_;
+  std::size_t cold_one_in_ = 0;
+  std::size_t flushes_ = 0;
+  mutable std::set<std::string, std::less<>> warm_;
   store_pressure pressure_ = store_pressure::none;
 };
 

@@ -88,6 +88,7 @@ enum class stepping : std::uint8_t { whole, with_gaps };
 enum class merging : std::uint8_t { where_due, where_due_when_pressed, at_once, everything };
 
 // A cursor and a get see every write that returned before them. Writes come from one thread at a time.
+// Reads heed the thread's read_attempt (cold_reads.hpp).
 class ordered_store {
  public:
   virtual ~ordered_store() = default;

@@ -111,6 +111,7 @@ void present_index::put(std::string_view key, const index_row& row) {
 
 void present_index::erase(std::string_view key, const kv::version& last) {
   unwritten_.erase(family::index, stored_key(key));
+  has_erased_ = true;
   const auto absent_from = last.is_tombstone ? last.created : std::max(last.created, timestamp_at(last.expires_at_ms));
   if (absent_from <= forgotten_upto_ || kv::is_without_history(key) || KAHUNA_PLANTED("index.departed_key_forgotten")) return;
   departed_.push_back({std::string(key), absent_from});
@@ -166,25 +167,31 @@ std::optional<error> present_index::erase_expired(timestamp applied, std::size_t
   std::vector<std::pair<std::string, kv::version>> expired;
   std::optional<std::pair<timestamp, std::string>> rest;  // the first row that is due and was not checked
   std::size_t rows = 0;
+  std::optional<error> unread;
   if (next_expiry_ <= applied) {
     auto next = never;
-    std::optional<error> unread;
+    const auto stop_at = [&](const kv::change_row& change) {
+      if (rest) return;
+      next = change.stamp;
+      if (change.stamp <= applied) rest.emplace(change.stamp, change.key);
+    };
     const auto check = [&](const kv::change_row& change) {
       if (change.stamp > applied || rows == rows_max) {
-        next = change.stamp;
-        if (change.stamp <= applied) rest.emplace(change.stamp, change.key);
+        stop_at(change);
         return false;
       }
       ++rows;
       if (change.what != kv::change_row::kind::expires) return true;
       const auto row = find(change.key);
-      if (!row) unread = row.error();
-      if (row && *row && (!(*row)->version.is_live(unix_ms(change.stamp)) || KAHUNA_PLANTED("index.void_expiry_believed")))
+      // The rest of the slice is still tried, so that a read_attempt collects its misses together.
+      if (!row && !unread) unread = row.error();
+      if (unread)
+        stop_at(change);
+      else if (*row && (!(*row)->version.is_live(unix_ms(change.stamp)) || KAHUNA_PLANTED("index.void_expiry_believed")))
         expired.emplace_back(change.key, (*row)->version);
-      return !unread;
+      return true;
     };
     if (auto damage = changes_.walk_rows(progress_->expiry_stamp, progress_->expiry_key, check)) return damage;
-    if (unread) return unread;
     next_expiry_ = next;
   }
   expiries_due_ = rest ? expiries_due_ - std::min(expiries_due_, rows) : 0;
@@ -195,7 +202,7 @@ std::optional<error> present_index::erase_expired(timestamp applied, std::size_t
   if (!expired.empty()) KAHUNA_SOMETIMES("index.expired_row_erased");
   for (const auto& [key, last] : expired) erase(key, last);
   if (rows != 0) store_progress(applied);
-  return std::nullopt;
+  return unread;
 }
 
 // --- reading ------------------------------------------------------------------------------------------------------

@@ -85,6 +85,9 @@ class present_index {
   // Erases a slice of the expired rows. Error: data_corrupted.
   std::optional<error> erase_expired(timestamp applied) { return erase_expired(applied, limits_.slice_keys); }
 
+  // Returns whether a row was erased since the last call.
+  bool take_has_erased() { return std::exchange(has_erased_, false); }
+
   // The list of changes has to keep its expiries from this Unix time on.
   std::uint64_t needs_expiries_from_ms() const {
     return has_begun() ? unix_ms(std::max(progress_->expiry_stamp, next_expiry_)) : UINT64_MAX;
@@ -132,6 +135,7 @@ class present_index {
   std::size_t departed_bytes_ = 0;
   timestamp departed_upto_;  // the latest `absent_from` so far
   timestamp forgotten_upto_;
+  bool has_erased_ = false;
   mutable erased_runs erased_;
 };
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "messages/codec/portable_archive.hpp"
+#include "persistence/cold_reads.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {
@@ -188,6 +189,8 @@ class raft_log_store::partition_reader final : public raft::log_reader {
     for (auto index = from; index < to && (entries.empty() || bytes < bytes_max); ++index, cursor->next()) {
       const auto key = entry_key(partition_, index);
       if (!cursor->is_valid() || cursor->key() != key) {
+        const auto* attempt = current_attempt();
+        if (attempt != nullptr && attempt->has_missed()) break;
         if (const auto damage = cursor->damage()) fatal_(damaged_entry(partition_, index, damage->message));
         break;
       }
@@ -201,6 +204,8 @@ class raft_log_store::partition_reader final : public raft::log_reader {
     }
     return entries;
   }
+
+  read_attempt* attempt_reads(read_attempt* attempt) const override { return exchange_attempt(attempt); }
 
   term_id term_at(log_index index) const override {
     const auto key = entry_key(partition_, index);

@@ -110,6 +110,10 @@ void honour(self_pointer self, replica::driver_outputs outputs) {
                reads_to_confirm{{{log, state.driver->role().term}, std::exchange(outputs.raft.reads, {})}, partition_handle(self)});
   if (!outputs.raft.is_empty()) post(self, state.raft_peer, std::move(outputs.raft));
   if (!outputs.questions.empty()) post(self, state.gateway, manager_requests{std::move(outputs.questions), partition_handle(self)});
+  for (auto& [partition, order] : outputs.fetches) {
+    const order_fetched done{partition, order.number};
+    state.settings.raft.reading->run(std::move(order), [to = partition_handle(self), done] { post(to, done); });
+  }
   for (auto& [partition, news] : outputs.managers) {
     post(self, partition == log ? state.transaction_manager : state.homes.at(partition).manager, manager_update{std::move(news)});
   }
@@ -333,6 +337,10 @@ partition_handle::behavior_type partition_actor(self_pointer self, partition_set
       },
       [=](const manager_answers& answers) {
         self->state.driver->on_read_indexes(answers.replies, now_of(*self));
+        settle(self);
+      },
+      [=](const order_fetched& done) {
+        self->state.driver->on_fetched(done.partition, done.number, self->state.settings.clock->now(), now_of(*self));
         settle(self);
       },
       [=](const pause_ended&) {

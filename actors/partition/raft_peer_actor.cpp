@@ -62,6 +62,10 @@ void honour(self_pointer self, raft::ready ready) {
   if (outputs.leader && !state.exit.is_left()) post(self, state.cluster, leaders_changed{{*outputs.leader}});
   if (!outputs.events.is_empty()) post(self, state.partition, std::move(outputs.events));
   if (!outputs.snapshots.is_empty()) post(self, state.partition, std::move(outputs.snapshots));
+  for (auto& order : outputs.fetches) {
+    const raft::fetched done{order.number};
+    state.settings.reading->run(std::move(order), [to = raft_peer_handle(self), done] { post(to, raft_inputs{{done}}); });
+  }
 }
 
 void honour_all(self_pointer self) {

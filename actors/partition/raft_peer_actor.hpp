@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 
+#include "actors/disk/reading_threads.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/network_thread.hpp"
 #include "actors/node_metrics.hpp"
@@ -28,6 +29,7 @@ struct raft_peer_settings {
   event_log* elections = &silent_log();  // never blocks; outlives the actor
   node_metrics* metrics = &silent_metrics();  // outlives the actor
   std::shared_ptr<shared_replica_states> replica_states = std::make_shared<shared_replica_states>();
+  std::shared_ptr<reading_threads> reading = std::make_shared<reading_threads>();  // also for the partition
 };
 
 // The instant that an actor's clock shows: the steady clock in the product, virtual time under the test coordinator.

@@ -8,11 +8,12 @@
 
 namespace kahuna {
 
-enum class thread_role : std::uint8_t { compaction, http, http_worker };
+enum class thread_role : std::uint8_t { compaction, reading, http, http_worker };
 
 constexpr int niceness_of(thread_role role) {
   switch (role) {
     case thread_role::compaction:
+    case thread_role::reading:
     case thread_role::http:
       return 5;
     case thread_role::http_worker:

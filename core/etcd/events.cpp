@@ -33,7 +33,13 @@ class page_writer {
           message_.resize(bytes_before);
         return std::nullopt;
       }
-      if (auto damage = add(revision, change)) return damage;
+      // An error may be a miss of a read_attempt. So as many events again are tried, to have their versions fetched together.
+      if (auto damage = add(revision, change); damage && !damage_) {
+        damage_ = std::move(damage);
+        tries_left_ = events_ + 1;
+      } else if (damage_ && --tries_left_ == 0) {
+        return damage_;
+      }
     }
     page_.upto = revision;
     return std::nullopt;
@@ -43,7 +49,8 @@ class page_writer {
 
   bool is_cut() const { return page_.is_cut; }
 
-  events_page take() {
+  result<events_page> take() {
+    if (damage_) return *damage_;
     page_.message = std::move(message_);
     return std::move(page_);
   }
@@ -85,6 +92,8 @@ class page_writer {
   std::string message_;
   std::size_t events_ = 0;
   std::size_t previous_bytes_ = 0;
+  std::optional<error> damage_;
+  std::size_t tries_left_ = 0;  // after an error
 };
 
 result<events_page> events_between(const kv::partition_store& store, const kv::etcd_watch_request& asked, std::int64_t from,
@@ -101,7 +110,7 @@ result<events_page> events_between(const kv::partition_store& store, const kv::e
     for (; revision < (*record)->next() && revision <= upto; ++revision, ++looked_at) {
       if (page.is_full() || looked_at == revisions_looked_at_max) {
         auto cut = page.take();
-        cut.is_cut = true;
+        if (cut) cut->is_cut = true;
         return cut;
       }
       if (const auto damage = page.add(revision, (*record)->revisions[static_cast<std::size_t>(revision - (*record)->first)]))
@@ -111,7 +120,7 @@ result<events_page> events_between(const kv::partition_store& store, const kv::e
     if (revision <= upto) record = log.beginning_at(revision);
   }
   auto whole = page.take();
-  whole.upto = std::max(upto, from - 1);
+  if (whole) whole->upto = std::max(upto, from - 1);
   return whole;
 }
 

@@ -36,6 +36,7 @@ struct progress {
   log_index match_index;
   log_index next_index;
   bool is_probe_under_way = false;  // until its answer, or the next heartbeat, which repeats it
+  bool awaits_fetch = false;        // its next entries are being read from the disk
   std::uint64_t acked_round = 0;
   // The last round that was opened before it was taken in. What answers that, or an older one, may come of a replica that this node had
   // before, in the same term, and dropped.

@@ -69,6 +69,7 @@ void raft_core::step(raft_input input, instant now) {
                  [&](const transfer_leadership& transfer) { take_transfer(transfer); },
                  [&](const epoch_ended& ended) { epoch_ended_at_ = ended.last; },
                  [&](const known_committed& known) { take_known_committed(known.at); },
+                 [&](const fetched& done) { take_fetched(done); },
                  [&](const take_over&) { take_over_leadership(); },
                  [&](const handover_prepared& prepared) { take_handover_prepared(prepared); },
                  [&](change_configuration& change) { take_change(change); },

@@ -286,6 +286,8 @@ class raft_core {
   duration patience_for(std::size_t bytes) const {
     return options_.election_timeout + std::chrono::milliseconds(bytes / options_.bytes_per_ms_min);
   }
+  std::vector<log_entry> next_entries(ready& out, node_id peer, progress& follower);
+  void take_fetched(const fetched& done);
   bool has_entries_for(const progress& follower) const;
   void build_appends(ready& out);
   void build_append(ready& out, node_id peer, progress& follower);

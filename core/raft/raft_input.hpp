@@ -9,6 +9,7 @@
 
 #include "core/base/role_kind.hpp"
 #include "core/base/time.hpp"
+#include "core/base/read_attempt.hpp"
 #include "core/raft/raft_types.hpp"
 
 namespace kahuna::raft {
@@ -141,8 +142,13 @@ struct read {
   std::uint64_t read_id = 0;
 };
 
+// A fetch_order has ended. Its number is the follower that waits for the entries.
+struct fetched {
+  std::uint64_t number = 0;
+};
+
 using raft_input = std::variant<tick, receive, propose, persisted, applied, flushed, read, snapshot_opened, snapshot_read,
-                                snapshot_stored, snapshot_installed, connection_lost, transfer_leadership, epoch_ended, take_over, handover_prepared, change_configuration, storage_state, known_committed>;
+                                snapshot_stored, snapshot_installed, connection_lost, transfer_leadership, epoch_ended, take_over, handover_prepared, change_configuration, storage_state, known_committed, fetched>;
 
 // --- outputs ------------------------------------------------------------------------------------------------------
 
@@ -262,10 +268,12 @@ struct ready {
   std::vector<change_answer> changes;
   std::vector<snapshot_order> snapshot_orders;
   std::vector<snapshot_piece> snapshot_pieces;
+  // Old entries for followers that lag. To be run on other threads; then `fetched`.
+  std::vector<fetch_order> fetches{};
 
   bool is_empty() const {
     return !role && !lease && !handover && !write && messages.empty() && committed.empty() && reads.empty() && !configuration &&
-           changes.empty() && snapshot_orders.empty() && snapshot_pieces.empty();
+           changes.empty() && snapshot_orders.empty() && snapshot_pieces.empty() && fetches.empty();
   }
 };
 

@@ -49,12 +49,19 @@ log_index raft_log::last_index_with_term_at_most(term_id term, log_index from) c
   return low;
 }
 
-std::vector<log_entry> raft_log::entries_from(log_index from, log_index upto, std::size_t bytes_max) const {
+std::vector<log_entry> raft_log::entries_from(log_index from, log_index upto, std::size_t bytes_max,
+                                              std::vector<fetch>* missed) const {
   KAHUNA_CHECK(from > start_.index && upto <= last_index_, from, upto, start_.index, last_index_);
   std::vector<log_entry> entries;
   if (from > upto) return entries;
   if (from < first_cached_) {
+    std::optional<read_attempt> attempt;
+    if (missed != nullptr) attempt.emplace(reader_, read_attempt::ahead::many);
     entries = reader_.read(from, std::min(upto + 1, first_cached_), bytes_max);
+    if (attempt && attempt->has_missed()) {
+      *missed = std::move(attempt->missed);
+      return entries;
+    }
     KAHUNA_CHECK(!entries.empty() && entries.front().index == from, from, upto, first_cached_);
     if (entries.back().index + 1 < first_cached_ || entries.back().index == upto) return entries;
   }

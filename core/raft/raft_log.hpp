@@ -15,21 +15,26 @@
 #include <optional>
 #include <vector>
 
+#include "core/base/read_attempt.hpp"
 #include "core/raft/raft_types.hpp"
 
 namespace kahuna::raft {
 
 // Reads entries that are no longer in memory. Given at construction; must answer for every index that was persisted
 // and not truncated, after the start of the log that was written last.
-class log_reader {
+class log_reader : public attemptable {
  public:
   virtual ~log_reader() = default;
 
-  // Entries [from, to) until `bytes_max` is passed, at least one; empty where `from` is not there.
+  // Entries [from, to) until `bytes_max` is passed, at least one; empty where `from` is not there. In a read_attempt they end
+  // before the first one that is missed.
   virtual std::vector<log_entry> read(log_index from, log_index to, std::size_t bytes_max) const = 0;
 
   // The term of the entry at `index`; term_id{} where it is not there.
   virtual term_id term_at(log_index index) const = 0;
+
+  // A log in memory misses nothing.
+  read_attempt* attempt_reads(read_attempt*) const override { return nullptr; }
 };
 
 // What a replica finds on its disk when it starts.
@@ -65,7 +70,9 @@ class raft_log {
   log_index last_index_with_term_at_most(term_id term, log_index from) const;
 
   // Entries [from, last_index] until `bytes_max` is passed, at least one where there is one.
-  std::vector<log_entry> entries_from(log_index from, log_index upto, std::size_t bytes_max) const;
+  // With `missed`, it does not wait for the disk. It then may return none, and stores there the fetches for the next ones.
+  std::vector<log_entry> entries_from(log_index from, log_index upto, std::size_t bytes_max,
+                                      std::vector<fetch>* missed = nullptr) const;
 
   // Requires entry.index == last_index + 1.
   void append(log_entry entry);

@@ -232,7 +232,25 @@ void raft_core::take_lost_follower(node_id peer) {
 // For a follower in mode `replicate`.
 bool raft_core::has_entries_for(const progress& follower) const {
   return follower.next_index <= log_.last_index() && follower.window.size() < options_.inflight_appends_max &&
-         follower.window_bytes < options_.inflight_bytes_max && !std::get<leader_state>(role_).paused_at;
+         follower.window_bytes < options_.inflight_bytes_max && !std::get<leader_state>(role_).paused_at && !follower.awaits_fetch;
+}
+
+// Returns those that are in memory, and has the following ones fetched.
+std::vector<log_entry> raft_core::next_entries(ready& out, node_id peer, progress& follower) {
+  if (follower.awaits_fetch) return {};
+  std::vector<fetch> missed;
+  auto entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max, &missed);
+  follower.awaits_fetch = !missed.empty();
+  if (!follower.awaits_fetch) return entries;
+  KAHUNA_SOMETIMES("raft.entries_fetched");
+  out.fetches.push_back({peer.value, std::move(missed), true});
+  return entries;
+}
+
+void raft_core::take_fetched(const fetched& done) {
+  if (auto* leading = std::get_if<leader_state>(&role_))
+    for (auto& [node, follower] : leading->followers)
+      if (node.value == done.number) follower.awaits_fetch = false;
 }
 
 void raft_core::build_appends(ready& out) {
@@ -272,8 +290,10 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
     // Only its answers may be lost, and the entry that ended the log is all that it needs. So that is sent from where no answer is needed.
     const bool is_told_the_end = is_silent && has_epoch_ended() && follower.match_index < epoch_ended_at_ && !KAHUNA_PLANTED("raft.end_not_told_to_the_silent");
     if (is_told_the_end) follower.next_index = epoch_ended_at_;
-    if (is_told_the_end || (!is_repeated && !is_silent))
+    if (is_told_the_end)
       entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max);
+    else if (!is_repeated && !is_silent)
+      entries = next_entries(out, peer, follower);
     const auto prev = follower.next_index - 1;
     // A large entry takes a while. It counts as under way, so that it is not sent again when a heartbeat is answered before it.
     if (const auto bytes = bytes_of(entries); bytes > options_.append_bytes_max) follower.sent(entries.back().index, bytes);
@@ -282,7 +302,8 @@ void raft_core::build_append(ready& out, node_id peer, progress& follower) {
   }
   bool is_sent = false;
   while (has_entries_for(follower)) {
-    auto entries = log_.entries_from(follower.next_index, log_.last_index(), options_.append_bytes_max);
+    auto entries = next_entries(out, peer, follower);
+    if (entries.empty()) break;
     const auto prev = follower.next_index - 1;
     follower.next_index = entries.back().index + 1;
     follower.sent(entries.back().index, bytes_of(entries));

@@ -9,6 +9,7 @@ raft_outputs sort_out(partition_id partition, raft::ready ready) {
   if (ready.role) sorted.leader = routing::partition_leader{partition, ready.role->term, ready.role->leader};
   sorted.events = {ready.role, ready.lease, ready.handover, std::move(ready.committed), std::move(ready.reads), false};
   sorted.snapshots = {std::move(ready.snapshot_orders), std::move(ready.snapshot_pieces)};
+  sorted.fetches = std::move(ready.fetches);
   return sorted;
 }
 

@@ -47,6 +47,7 @@ struct raft_outputs {
   std::optional<routing::partition_leader> leader;              // for the node: a new leader is known
   raft_events events;                                           // to the partition
   snapshot_work snapshots;                                      // to the partition, after the events
+  std::vector<fetch_order> fetches;                             // to the reading threads
 };
 
 // Leaves out the group's members, which voter_changes::take_news takes first.

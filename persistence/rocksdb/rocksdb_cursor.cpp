@@ -8,6 +8,7 @@
 
 #include "core/base/check.hpp"
 #include "persistence/rocksdb/dropped_errors.hpp"
+#include "persistence/rocksdb/table_files.hpp"
 #include "persistence/steady_now.hpp"
 
 namespace kahuna::persistence {
@@ -26,8 +27,8 @@ constexpr std::chrono::milliseconds walking_time_max{5};
 class rocksdb_cursor final : public store_cursor {
  public:
   rocksdb_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb_settings& settings, key_range range,
-                 reading how, stepping steps)
-      : settings_(settings), range_(std::move(range)), from_(range_.from), to_(range_.to) {
+                 reading how, stepping steps, cursor_trail trail)
+      : settings_(settings), trail_(std::move(trail)), range_(std::move(range)), from_(range_.from), to_(range_.to) {
     if (family == nullptr || (!range_.to.empty() && range_.from >= range_.to)) return;
     rocksdb::ReadOptions options;
     options.fill_cache = how == reading::often;
@@ -41,11 +42,13 @@ class rocksdb_cursor final : public store_cursor {
   }
 
   void seek(std::string_view key) override {
+    trail_.note_seek(key, false);
     move_if(range_.to.empty() || key < range_.to, [&] { iterator_->Seek(std::max<std::string_view>(key, range_.from)); });
   }
   void seek_before(std::string_view key) override {
     // Before RocksDB 9.5, a backward seek can miss keys if it consults a partitioned filter.
     KAHUNA_CHECK(!uses_filters_, key);
+    trail_.note_seek(key, true);
     move_if(key > range_.from, [&] {
       iterator_->SeekForPrev(key);
       if (iterator_->Valid() && iterator_->key() == key) iterator_->Prev();
@@ -53,6 +56,7 @@ class rocksdb_cursor final : public store_cursor {
   }
   // The key of a gap is sought again: it may only have been written after the cursor was made, and have an older value.
   void next() override {
+    trail_.note_next();
     move_if(true, [this, is_gap = is_at_gap()] { is_gap ? iterator_->Seek(gap_) : iterator_->Next(); });
   }
   bool is_valid() const override { return place_ == place::key || place_ == place::gap; }
@@ -70,13 +74,22 @@ class rocksdb_cursor final : public store_cursor {
 
   template <class Move>
   void move_if(bool is_in_range, const Move& move) {
+    // RocksDB does not promise that an iterator recovers from an error.
+    if (has_missed_) return;
     place_ = place::end;
     if (!is_in_range || iterator_ == nullptr) return;
     const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
     {
       const dropped_errors dropped;
+      const table_call call;
       move();
       place_ = iterator_->Valid() && !dropped.has_any() ? place::key : place_of_stop(dropped);
+      has_missed_ = call.has_missed();
+      if (has_missed_) {
+        trail_.note_miss(range_, uses_filters_);
+        place_ = place::damage;
+        damage_ = not_in_memory;
+      }
     }
     if (place_ != place::gap && ++moves_ % moves_per_reading != 0) return;
     const auto now = steady_now();
@@ -96,6 +109,7 @@ class rocksdb_cursor final : public store_cursor {
   }
 
   const rocksdb_settings& settings_;
+  cursor_trail trail_;
   const key_range range_;
   const rocksdb::Slice from_, to_;  // the iterator points to them
   std::unique_ptr<rocksdb::Iterator> iterator_;
@@ -106,13 +120,15 @@ class rocksdb_cursor final : public store_cursor {
   std::uint64_t moves_ = 0;
   std::optional<instant> first_reading_;
   bool is_spent_ = false;
+  bool has_missed_ = false;
 };
 
 }  // namespace
 
 std::unique_ptr<store_cursor> open_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                                          const rocksdb_settings& settings, key_range range, reading how, stepping steps) {
-  return std::make_unique<rocksdb_cursor>(db, family, settings, std::move(range), how, steps);
+                                          const rocksdb_settings& settings, key_range range, reading how, stepping steps,
+                                          cursor_trail trail) {
+  return std::make_unique<rocksdb_cursor>(db, family, settings, std::move(range), how, steps, std::move(trail));
 }
 
 }  // namespace kahuna::persistence

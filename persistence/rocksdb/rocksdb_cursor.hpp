@@ -5,12 +5,14 @@
 
 #include <rocksdb/db.h>
 
+#include "persistence/cold_reads.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 
 namespace kahuna::persistence {
 
 // `settings` must outlive the cursor. `family`: nullptr if nothing was ever written there.
 std::unique_ptr<store_cursor> open_cursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                                          const rocksdb_settings& settings, key_range range, reading how, stepping steps);
+                                          const rocksdb_settings& settings, key_range range, reading how, stepping steps,
+                                          cursor_trail trail);
 
 }  // namespace kahuna::persistence

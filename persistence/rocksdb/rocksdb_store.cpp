@@ -30,7 +30,7 @@
 #include "core/base/check.hpp"
 #include "core/base/thread_role.hpp"
 #include "persistence/steady_now.hpp"
-#include "persistence/tombstone_space.hpp"
+#include "persistence/rocksdb/tombstone_space.hpp"
 #include "persistence/rocksdb/journal_files.hpp"
 #include "persistence/rocksdb/compaction_plan.hpp"
 #include "persistence/rocksdb/compaction_thread.hpp"
@@ -38,6 +38,7 @@
 #include "persistence/rocksdb/manifest_files.hpp"
 #include "persistence/rocksdb/info_log.hpp"
 #include "persistence/rocksdb/rocksdb_cursor.hpp"
+#include "persistence/rocksdb/table_files.hpp"
 #include "persistence/rocksdb/writeback.hpp"
 
 namespace kahuna::persistence {
@@ -317,14 +318,19 @@ class rocksdb_store final : public ordered_store {
     if (place == nullptr) return std::optional<std::string>();
     std::string value;
     const disk_calls::call waiting(settings_.calls, disk_calls::kind::brief);
+    const table_call call;
     const auto status = db_->Get(rocksdb::ReadOptions(), place, slice(key), &value);
+    if (call.has_missed()) {
+      note_missed_get(*this, f, key);
+      return error{errc::data_corrupted, std::string(not_in_memory)};
+    }
     if (status.IsNotFound()) return std::optional<std::string>();
     if (!status.ok()) return error{errc::data_corrupted, settings_.path + ": " + status.ToString()};
     return std::optional(std::move(value));
   }
 
   std::unique_ptr<store_cursor> cursor(family f, key_range range, reading how, stepping steps) const override {
-    return open_cursor(*db_, families_.find(f), settings_, std::move(range), how, steps);
+    return open_cursor(*db_, families_.find(f), settings_, std::move(range), how, steps, {*this, f, steps});
   }
 
   std::optional<error> flush() override {
@@ -338,7 +344,9 @@ class rocksdb_store final : public ordered_store {
   std::uint64_t file_bytes_of(const std::vector<key_range>& ranges) const override {
     const auto step = ranges.size() / ranges_measured + 1;
     std::uint64_t sum = 0;
+    const table_call call;
     for (std::size_t i = 0; i < ranges.size(); i += step) sum += bytes_of(ranges[i]) * step;
+    if (call.has_missed()) current_attempt()->missed.emplace_back([this, ranges] { file_bytes_of(ranges); });
     return sum;
   }
 
@@ -633,8 +641,8 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   const auto manifest_failed = [is_open, fatal = settings.fatal, path = settings.path](const error& why) {
     if (*is_open && fatal) fatal({why.code, path + ": the list of its files can't be written: " + why.message});
   };
-  auto environment = rocksdb::NewCompositeEnv(
-      manifest_file_system(settings.kept == journal::own ? journal_file_system() : rocksdb::FileSystem::Default(), manifest_failed));
+  const auto files = settings.kept == journal::own ? journal_file_system() : rocksdb::FileSystem::Default();
+  auto environment = rocksdb::NewCompositeEnv(manifest_file_system(table_file_system(files), manifest_failed));
   options.env = environment.get();
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {

@@ -10,6 +10,12 @@ std::vector<raft::log_entry> simulated_disk::read(log_index from, log_index to, 
   std::vector<raft::log_entry> found;
   std::size_t bytes = 0;
   for (auto index = from; index < to && index > start.index && index <= last_index() && (found.empty() || bytes < bytes_max); ++index) {
+    if (attempt_ != nullptr && cold_one_in != 0 && index.value % cold_one_in == 0 && !fetched_.contains(index)) {
+      attempt_->missed.emplace_back([this, index] {
+        for (std::uint64_t ahead = 0; ahead < 16; ++ahead) fetched_.insert(index + ahead);
+      });
+      break;
+    }
     found.push_back(entries[index - start.index - 1]);
     bytes += found.back().size_bytes();
   }

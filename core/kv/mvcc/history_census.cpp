@@ -42,7 +42,7 @@ void history_census::begin() {
 }
 
 std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms,
-                                          bool is_short) {
+                                          bool is_short, const read_attempt* attempt) {
   const bool has_become_short = !std::exchange(is_short_, is_short) && is_short;
   if (!is_short) has_news_ |= std::exchange(has_seen_shortage_, false);
   if (has_become_short || !has_rules(rules)) {
@@ -55,7 +55,9 @@ std::optional<error> history_census::step(const std::vector<routing::history_rul
   }
   std::size_t work = 0;
   while (!parts_.empty() && work < (is_short ? urgent_step_records : census_step_records)) {
-    if (auto damage = count_piece(now_ms, work)) return damage;
+    auto damage = count_piece(now_ms, work, attempt);
+    if (attempt != nullptr && attempt->has_missed()) break;
+    if (damage) return damage;
     if (parts_.empty()) finish(now_ms);
   }
   work_ += work;
@@ -75,7 +77,7 @@ void history_census::finish(std::uint64_t now_ms) {
   has_news_ = true;
 }
 
-std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size_t& work) {
+std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt) {
   auto piece = parts_.back();
   std::uint64_t live_bytes = 0;
   std::uint64_t live_keys = 0;
@@ -105,17 +107,24 @@ std::optional<error> history_census::count_piece(std::uint64_t now_ms, std::size
   if (last.empty()) {
     // A seek costs as much as several records.
     work += 8;
-    parts_.pop_back();
   } else {
     // The walk may have spent its time on records that it did not show.
     work = std::max(work, work_max);
-    piece.range.to = parts_.back().range.from = last + '\x01';
+    piece.range.to = last + '\x01';
   }
-  return add_history(piece, live_bytes, live_keys, work);
+  auto sums = counted_[piece.rule];
+  auto damage = add_history(piece, live_bytes, live_keys, work, sums);
+  if (damage || (attempt != nullptr && attempt->has_missed())) return damage;
+  counted_[piece.rule] = sums;
+  if (last.empty())
+    parts_.pop_back();
+  else
+    parts_.back().range.from = std::move(piece.range.to);
+  return std::nullopt;
 }
 
 std::optional<error> history_census::add_history(const part& piece, std::uint64_t live_bytes, std::uint64_t live_keys,
-                                                 std::size_t& work) {
+                                                 std::size_t& work, rule_sums& sums) const {
   std::uint64_t bytes = 0;
   std::uint64_t records = 0;
   std::optional<version_position> cut;
@@ -141,7 +150,6 @@ std::optional<error> history_census::add_history(const part& piece, std::uint64_
   // Live versions that are not in the files yet take nothing from the history of other pieces.
   const auto disk_bytes = in_files > 0 ? file_bytes - live * packing : std::max(file_bytes - live, 0.0);
 
-  auto& sums = counted_[piece.rule];
   sums.live_bytes += live_bytes;
   sums.disk_bytes += disk_bytes;
   const auto seen = static_cast<double>(bytes) - static_cast<double>(live_bytes);

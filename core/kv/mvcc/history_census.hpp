@@ -28,7 +28,9 @@ class history_census {
   explicit history_census(const partition_store& store) : store_(store) {}
 
   // `is_short`: the node's disk is short of space, so a census begins at once, and rests less. Error: data_corrupted.
-  std::optional<error> step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms, bool is_short);
+  // A piece in which `attempt` has missed something is counted again by the next step.
+  std::optional<error> step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms, bool is_short,
+                            const read_attempt* attempt = nullptr);
   void note_changed() { is_changed_ = true; }
 
   // By rising prefix; empty before the first census.
@@ -53,8 +55,9 @@ class history_census {
   bool has_rules(const std::vector<routing::history_rule>& rules) const;
   void begin();
   // Counts the first keys of the last part, and takes them out of it.
-  std::optional<error> count_piece(std::uint64_t now_ms, std::size_t& work);
-  std::optional<error> add_history(const part& piece, std::uint64_t live_bytes, std::uint64_t live_keys, std::size_t& work);
+  std::optional<error> count_piece(std::uint64_t now_ms, std::size_t& work, const read_attempt* attempt);
+  std::optional<error> add_history(const part& piece, std::uint64_t live_bytes, std::uint64_t live_keys, std::size_t& work,
+                                   rule_sums& sums) const;
   void finish(std::uint64_t now_ms);
   void note_losses();
 

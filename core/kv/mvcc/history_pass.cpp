@@ -11,6 +11,9 @@ namespace kahuna::kv {
 
 namespace {
 
+// Trying so many keys takes a few milliseconds.
+constexpr std::size_t looked_ahead_keys = 256;
+
 constexpr std::uint64_t never_absent = std::numeric_limits<std::uint64_t>::max();
 
 // Returns the Unix time from which a key with this newest version is absent.
@@ -70,7 +73,9 @@ std::optional<error> history_pass::add_rows(const partition_store& store, remove
     add_row(row);
     return true;
   };
-  return store.walk_changes(span.after, timestamp_at(span.to_ms) - 1, add, span.after_key);
+  auto damage = store.walk_changes(span.after, timestamp_at(span.to_ms) - 1, add, span.after_key);
+  if (damage) rows_left_ = span;
+  return damage;
 }
 
 // Each set or deletion has replaced one version. So a key's rows name an unbroken part of its history.
@@ -139,8 +144,10 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
   out.kind = kind_;
   while (!is_done() && !out.is_full()) {
     if (tasks_.empty()) {
-      if (auto damage = rows_left_ ? add_rows(store, out) : add_keys(store, out)) return damage;
-      continue;
+      auto damage = rows_left_ ? add_rows(store, out) : add_keys(store, out);
+      if (!damage) continue;
+      tasks_.clear();
+      return damage;
     }
     const auto first = tasks_.begin();
     const auto is_over = run(store, first->first, first->second, is_in_use, out, left);
@@ -148,6 +155,16 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
     if (*is_over) tasks_.erase(first);
   }
   return std::nullopt;
+}
+
+void history_pass::look_ahead(const partition_store& store) const {
+  std::size_t keys = 0;
+  for (const auto& [key, todo] : tasks_) {
+    if (++keys > looked_ahead_keys) return;
+    if (kind_ != pass_kind::count) static_cast<void>(store.latest(key));
+    const auto stop = [](std::string_view, const version&) { return false; };
+    if (todo.after) static_cast<void>(store.walk_history({key, todo.after->revision, todo.after->is_tombstone}, stop));
+  }
 }
 
 result<bool> history_pass::run(const partition_store& store, const std::string& key, task& todo, const key_predicate& is_in_use,

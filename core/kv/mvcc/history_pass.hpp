@@ -83,8 +83,12 @@ class history_pass {
   void retry(const std::string& key) { tasks_.try_emplace(key); }
 
   // Adds to `out` until that is full or the pass is done. Absent keys that are in use go to `left`. Error: data_corrupted.
+  // What it has added before an error is valid, and the next step goes on from there.
   std::optional<error> step(const partition_store& store, const key_predicate& is_in_use, removed_history& out,
                             std::set<std::string>& left);
+
+  // Tries the reads for the next keys, so that a read_attempt collects their misses together.
+  void look_ahead(const partition_store& store) const;
 
   pass_kind kind() const { return kind_; }
   bool is_done() const { return tasks_.empty() && ranges_.empty() && !rows_left_; }

@@ -221,7 +221,12 @@ std::optional<error> history_sweep::run_passes(bool is_walk, const bounds& withi
       if (is_walk) walked_at_ms_ = within.now_ms;
     }
     if (!pass) break;
-    if (auto damage = pass->step(store_, within.is_in_use, found, left_)) return damage;
+    if (auto damage = pass->step(store_, within.is_in_use, found, left_)) {
+      if (within.attempt == nullptr || !within.attempt->has_missed()) return damage;
+      KAHUNA_SOMETIMES("history.pass_misses");
+      pass->look_ahead(store_);
+      break;
+    }
     if (pass->is_done()) end_pass(is_walk);
   }
   return std::nullopt;

@@ -56,6 +56,7 @@ class history_sweep {
     const replicated_transactions* transactions = nullptr;
     history_pass::key_predicate is_in_use = nullptr;
     const std::vector<routing::history_usage>* usage = nullptr;
+    const read_attempt* attempt = nullptr;  // the step ends at its first miss
   };
   // Fills in the removals, the mutations and what they do to the scopes. nullopt: there is nothing to propose. Requires that the
   // last batch was applied. Error: data_corrupted.

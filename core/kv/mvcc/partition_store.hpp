@@ -14,6 +14,7 @@
 
 #include "core/api/mode_operation.hpp"
 #include "core/base/errc.hpp"
+#include "core/base/read_attempt.hpp"
 #include "core/base/time.hpp"
 #include "core/kv/mvcc/replicated_transactions.hpp"
 #include "core/kv/mvcc/session_table.hpp"
@@ -89,7 +90,7 @@ class digest_view {
   virtual std::optional<error> add_to(replica_digest& digest, std::size_t records_max, std::size_t bytes_max) = 0;
 };
 
-class partition_store : public version_reader {
+class partition_store : public version_reader, public attemptable {
  public:
   // Calls `visit` for every stored version after `from` (of all keys where nothing is given), in key order and within a
   // key from the newest to the oldest, a tombstone before the version that it deleted; as long as visit returns true.
@@ -161,7 +162,8 @@ class partition_store : public version_reader {
   virtual timestamp applied_stamp() const = 0;
   virtual std::uint64_t collected_below_ms() const = 0;  // of all keys; a scope may have lost more
   virtual const history_scopes& scopes() const = 0;
-  // Returns about how much the versions of these keys take in the files, including removed ones that await a compaction.
+  // Returns about how much the versions of these keys take in the files, including removed ones that await a compaction. The
+  // result is void if a read_attempt has missed something by this call.
   virtual std::uint64_t file_bytes_of(const key_range& keys) const = 0;
   // At which the cluster writes its log and its data.
   virtual format_level level() const = 0;

@@ -1,6 +1,7 @@
 #include "core/kv/mvcc/persistent_space.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "core/api/collected_history.hpp"
@@ -15,14 +16,26 @@ std::uint64_t needed_from_ms(const read_view& view) { return std::min(unix_ms(vi
 }  // namespace
 
 result<std::optional<version>> persistent_space::applied(const std::string& key) {
-  if (const auto* cached = cache_.find(key)) {
-    ++cache_hits_;
-    return *cached;
+  if (std::optional<version> cached; cache_->find(owner_, key, loaded_ == 0, cached)) {
+    loaded_ == 0 ? ++cache_hits_ : --loaded_;
+    return cached;
   }
-  ++cache_misses_;
+  loaded_ == 0 ? ++cache_misses_ : --loaded_;
   auto stored = store_.latest(key);
-  if (stored) cache_.put(key, *stored);
+  if (stored) cache_->put(owner_, key, *stored);
   return stored;
+}
+
+// The key's next reader reports damage.
+void persistent_space::load(const std::string& key, std::vector<fetch>& missed) {
+  if (cache_->contains(owner_, key)) return;
+  read_attempt attempt(store_);
+  auto stored = store_.latest(key);
+  std::ranges::move(attempt.missed, std::back_inserter(missed));
+  if (!stored) return;
+  ++cache_misses_;
+  ++loaded_;
+  cache_->put(owner_, key, std::move(*stored));
 }
 
 result<written_version> persistent_space::written(const std::string& key) {
@@ -87,13 +100,13 @@ std::optional<error> persistent_space::keep_view(std::string_view, std::string_v
   return std::nullopt;
 }
 
-void persistent_space::on_applied(const write_batch& batch, bool is_leader) {
-  for (const auto& removal : batch.removals) cache_.drop(removal.key);
+void persistent_space::on_applied(const write_batch& batch, bool is_cached) {
+  for (const auto& removal : batch.removals) cache_->drop(owner_, removal.key);
   for (const auto& mutation : batch.mutations) {
-    if (is_leader)
-      cache_.put(mutation.key, mutation.version);
+    if (is_cached)
+      cache_->put(owner_, mutation.key, mutation.version);
     else
-      cache_.drop(mutation.key);
+      cache_->drop(owner_, mutation.key);
   }
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -14,16 +15,19 @@
 
 #include "core/kv/mvcc/history_hold.hpp"
 #include "core/kv/mvcc/key_space.hpp"
+#include "core/kv/mvcc/node_cache.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
-#include "core/kv/mvcc/version_cache.hpp"
 
 namespace kahuna::kv {
 
 class persistent_space final : public key_space {
  public:
   // `store` and `held` must outlive this.
-  persistent_space(const partition_store& store, std::size_t cache_bytes_max, history_hold& held)
-      : store_(store), held_(held), cache_(cache_bytes_max) {}
+  persistent_space(partition_id partition, const partition_store& store, std::shared_ptr<node_cache> cache, history_hold& held)
+      : store_(store), held_(held), cache_(std::move(cache)), owner_(cache_->open(partition)) {}
+
+  // Brings the key's applied version into the cache, unless that would wait for the disk. It then adds fetches to `missed`.
+  void load(const std::string& key, std::vector<fetch>& missed);
 
   result<written_version> written(const std::string& key) override;
   void write(const std::string& key, version newest, proposal_number proposal, std::uint64_t judged_ms) override;
@@ -37,8 +41,8 @@ class persistent_space final : public key_space {
                                  std::uint64_t now_ms) override;
   const version_reader& versions() const override { return store_; }
 
-  // To be called after the store has applied `batch`. Only a leader caches its versions: others are unlikely to read them soon.
-  void on_applied(const write_batch& batch, bool is_leader);
+  // To be called after the store has applied `batch`. Followers cache its versions too, since any may lead next.
+  void on_applied(const write_batch& batch, bool is_cached);
   // To be called then if `batch` was a proposal of this leader.
   void on_proposal_applied(const write_batch& batch, proposal_number proposal);
   // No proposal is under way any more.
@@ -46,7 +50,7 @@ class persistent_space final : public key_space {
 
   bool is_under_way(const std::string& key) const { return overlay_.contains(key); }
   std::size_t keys_under_way() const { return overlay_.size(); }
-  std::size_t cache_bytes() const { return cache_.bytes(); }
+  std::size_t cache_bytes() const { return cache_->bytes_of(owner_); }
   std::uint64_t cache_hits() const { return cache_hits_; }
   std::uint64_t cache_misses() const { return cache_misses_; }
   // Proposals `first` to `last` are under way.
@@ -64,10 +68,12 @@ class persistent_space final : public key_space {
 
   const partition_store& store_;
   history_hold& held_;
-  version_cache cache_;
+  const std::shared_ptr<node_cache> cache_;
+  const cache_owner owner_;
   absl::flat_hash_map<std::string, overlay_version> overlay_;
   std::uint64_t cache_hits_ = 0;
   std::uint64_t cache_misses_ = 0;
+  std::uint64_t loaded_ = 0;  // so many of the next hits belong to misses of load()
 };
 
 }  // namespace kahuna::kv

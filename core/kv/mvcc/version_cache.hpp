@@ -5,10 +5,13 @@
 // never set" is remembered too. Not thread safe.
 #pragma once
 
+#include <cstdint>
 #include <list>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include <absl/container/flat_hash_set.h>
 
@@ -16,33 +19,44 @@
 
 namespace kahuna::kv {
 
+// A replica of a partition for as long as its store is not replaced. Each one sees only its own versions.
+struct cache_owner {
+  std::uint32_t partition = 0;
+  std::uint32_t life = 0;
+
+  friend bool operator==(const cache_owner&, const cache_owner&) = default;
+};
+
 class version_cache {
  public:
   // 0 keeps nothing.
   explicit version_cache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
   // nullptr: not known. Good until the next call. An empty optional: known to have no version.
-  const std::optional<version>* find(std::string_view key);
+  // Only a use earns a second chance.
+  const std::optional<version>* find(std::string_view key, cache_owner owner = {}, bool is_use = true);
 
-  void put(std::string_view key, std::optional<version> newest);
-  void drop(std::string_view key);
-  void clear();
+  void put(std::string_view key, std::optional<version> newest, cache_owner owner = {});
+  void drop(std::string_view key, cache_owner owner = {});
 
   std::size_t bytes() const { return bytes_; }
+  std::size_t bytes_of(std::uint32_t partition) const { return partition < bytes_of_.size() ? bytes_of_[partition] : 0; }
 
  private:
   struct item {
     std::string key;
     std::optional<version> newest;
-    std::size_t bytes = 0;
+    cache_owner owner;
+    std::uint32_t bytes = 0;
     bool is_used = false;
   };
   using items = std::list<item>;
-  static std::string_view key_of(std::string_view key) { return key; }
-  static std::string_view key_of(items::iterator place) { return place->key; }
+  using name = std::pair<std::string_view, cache_owner>;
+  static name key_of(const name& given) { return given; }
+  static name key_of(items::iterator place) { return {place->key, place->owner}; }
   struct key_hash {
     using is_transparent = void;
-    std::size_t operator()(const auto& x) const { return absl::Hash<std::string_view>()(key_of(x)); }
+    std::size_t operator()(const auto& x) const { return absl::Hash<std::string_view>()(key_of(x).first); }
   };
   struct is_same_key {
     using is_transparent = void;
@@ -54,6 +68,7 @@ class version_cache {
 
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;
+  std::vector<std::size_t> bytes_of_;  // by partition
   items newest_first_;
   // Flat, so that a search reads hardly any other item than the one that it finds.
   absl::flat_hash_set<items::iterator, key_hash, is_same_key> by_key_;

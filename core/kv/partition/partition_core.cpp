@@ -24,7 +24,9 @@ constexpr std::uint64_t idle_expiry_delay_ms = 3'000;
 
 partition_core::partition_core(partition_id id, partition_options options, partition_store& store, batch_decoder decode)
     : id_(id), options_(options), store_(store), decode_(std::move(decode)), applied_index_(store.applied_index()),
-      held_(options.history_held_for), persistent_(store, options.cache_bytes_max, held_), kept_(options_, store), ephemeral_(id, clock_, options.ephemeral_budget), participant_(*this, transactions_),
+      held_(options.history_held_for),
+      persistent_(id, store, options.cache != nullptr ? options.cache : std::make_shared<node_cache>(options.cache_bytes_max), held_),
+      kept_(options_, store), ephemeral_(id, clock_, options.ephemeral_budget), participant_(*this, transactions_),
       session_manager_(*this, participant_, sessions_, options.slice_keys), feed_(*this, store, transactions_, ephemeral_, participant_, held_), modes_(store),
       history_(store, options.history), census_(store), memory_(options) {
   etcd_ = std::make_unique<etcd::state_machine>(static_cast<etcd::host&>(*this), store, persistent_);
@@ -72,16 +74,19 @@ void partition_core::step(partition_input input, instant now) {
   end_step(now);
 }
 
-partition_core::progress partition_core::take(std::span<partition_request> requests, timestamp stamp, instant now) {
+partition_core::progress partition_core::take(std::span<partition_request> requests, timestamp stamp, instant now,
+                                              partition_core* host) {
   const auto answered_bytes = [this] { return memory_.large_bytes_of_turn() + proposed_bytes(); };
   begin_step(now);
   clock_.observe(stamp);
+  host_ = host != this ? host : nullptr;
   progress done;
   while (done.taken < requests.size() && !done.is_last_large) {
     const auto before = answered_bytes();
     take_request(std::move(requests[done.taken++]), now);
     done.is_last_large = answered_bytes() > before + small_bytes_max;
   }
+  host_ = nullptr;
   wake(now);
   end_step(now);
   return done;
@@ -102,7 +107,7 @@ void partition_core::end_step(instant now) {
 
 void partition_core::resume(instant now) {
   if (is_serving() && !has_begun_serving_) begin_serving(now);
-  while (is_serving() && !waiting_for_no_op_.empty()) evaluate_first_waiting(now);
+  while (is_serving() && !waiting_for_no_op_.empty()) evaluate_without_waiting(take_first_waiting(), now);
   wake(now);
   if (!is_serving()) return;
   feed_.answer_due(now);
@@ -110,12 +115,12 @@ void partition_core::resume(instant now) {
   if (long_.is_sweep_missed) sweep(clock_.last(), now);
 }
 
-void partition_core::evaluate_first_waiting(instant now) {
+partition_request partition_core::take_first_waiting() {
   auto [request, bytes] = std::move(waiting_for_no_op_.front());
   waiting_for_no_op_.pop_front();
   memory_.let_go(bytes);
   stamp_ = clock_.last();
-  evaluate(std::move(request), now);
+  return std::move(request);
 }
 
 void partition_core::take_slice(timestamp stamp, instant now) {
@@ -124,7 +129,11 @@ void partition_core::take_slice(timestamp stamp, instant now) {
   stamp_ = clock_.last();
   expired_ms_ = 0;
   if (std::exchange(long_.is_unfinished, false)) {
-    if (!etcd_->go_on_ending_lease()) evaluate_first_waiting(now);
+    if (!etcd_->go_on_ending_lease()) {
+      // It waits for its reads, since a miss would make it begin again.
+      auto unfinished = take_first_waiting();
+      evaluate(unfinished, now);
+    }
   } else if (session_manager_.has_slice()) {
     session_manager_.take_slice(now);
   }
@@ -148,7 +157,7 @@ partition_ready partition_core::take_ready() {
 void partition_core::take_role(const raft::role_change& change, instant) {
   const bool is_same_leadership =
       is_leader() && change.role == raft::role_kind::leader && change.term == role_.term;
-  if (is_leader() && !is_same_leadership) drop_overlay();
+  if (!is_same_leadership) is_leader() ? drop_overlay() : refuse_cold_requests();
   role_ = change;
   is_handing_over_ = false;
   if (!is_same_leadership) answers_.set_lease(std::nullopt);
@@ -176,6 +185,7 @@ void partition_core::take_room(const routing::partition_room& room) {
 // What was proposed may still be committed by the next leader, which this one cannot know. The client finds out by repeating
 // the request under its identity.
 void partition_core::drop_overlay() {
+  refuse_cold_requests();
   for (auto& reply : answers_.take_unapplied()) release(reply, KAHUNA_PLANTED("partition.acknowledged_when_leadership_is_lost"));
   for (auto& reply : answers_.take_unconfirmed()) release(reply, false);
   for (auto& [request, bytes] : waiting_for_no_op_) {
@@ -283,8 +293,8 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
                 batch.scopes.empty() ? nullptr : &batch.scopes});
   kept_.on_entry_stored();
   // So many versions would only push others out of the cache.
-  persistent_.on_applied(batch, is_leader() && !is_stored);
-  versions_collected_ += batch.removals.size();
+  persistent_.on_applied(batch, !is_stored);
+  counted_.versions_collected += batch.removals.size();
   if (!batch.mutations.empty() || !batch.removals.empty()) census_.note_changed();
   applied_index_ = index;
   clock_.observe(stamp);
@@ -310,18 +320,16 @@ void partition_core::fail(error damage) {
 void partition_core::take_sweep(const kv::sweep& due, instant now) {
   history_.limit(due.history);
   etcd_->limit_history(limits_by(due.history, options_.history).age_ms_max);
-  if (!fault_ && !is_storing_ahead()) {
-    store_.erase_old_changes();
-    if (auto damage = census_.step(due.history.rules, unix_ms(due.stamp), room_.is_short_here)) fail(std::move(*damage));
-  }
+  if (!fault_ && !is_storing_ahead()) store_.erase_old_changes();
   sweep(due.stamp, now);
+  read_in_background(background_work::census, [&](const read_attempt& attempt) {
+    return census_.step(due.history.rules, unix_ms(due.stamp), room_.is_short_here, &attempt);
+  });
 }
 
 void partition_core::sweep(timestamp stamp, instant now) {
-  if (!fault_ && !is_storing_ahead())
-    if (auto damage = store_.list_older_expiries()) fail(std::move(*damage));
-  if (!fault_ && !is_storing_ahead())
-    if (auto damage = store_.tend_index()) fail(std::move(*damage));
+  read_in_background(background_work::expiries, [&](const read_attempt&) { return store_.list_older_expiries(); });
+  read_in_background(background_work::index, [&](const read_attempt&) { return store_.tend_index(); });
   if (auto damage = modes_.go_on_verifying()) fail(std::move(*damage));
   long_.is_sweep_missed = has_begun_serving_ && (is_busy() || is_storing_ahead());
   if (is_serving() || long_.is_sweep_missed) clock_.observe(stamp);
@@ -338,7 +346,7 @@ void partition_core::sweep(timestamp stamp, instant now) {
   etcd_->sweep(unix_ms(clock_.last()), now);
   if (fault_) return;
   ephemeral_.store().sweep(unix_ms(clock_.last()), keys_forgotten_per_sweep_max);
-  sweep_history();
+  read_in_background(background_work::history, [&](const read_attempt& attempt) { return sweep_history(attempt); });
   if (fault_) return;
   // Expired keys leave the index only after an entry with a later stamp, which an idle partition would never have.
   const auto expiry = store_.next_indexed_expiry();
@@ -347,7 +355,7 @@ void partition_core::sweep(timestamp stamp, instant now) {
   wake(now);
 }
 
-void partition_core::sweep_history() {
+std::optional<error> partition_core::sweep_history(const read_attempt& attempt) {
   const auto now_ms = unix_ms(clock_.last());
   // The last piece must be applied first, or its versions would be found again. The rows of a proposal that has waited long
   // would come to lie behind the cursors.
@@ -359,9 +367,10 @@ void partition_core::sweep_history() {
     const auto held_from_ms = [&](std::uint64_t lost_below_ms) {
       return std::min(held_.held_from_ms(is_disk_tight(), lost_below_ms), unix_ms(feed_.oldest_position()));
     };
-    auto found = history_.step({now_ms, held_from_ms, &transactions_, is_in_use, &census_.usage()});
-    if (!found) return fail(found.error());
-    if (!*found) return;
+    auto found = history_.step({now_ms, held_from_ms, &transactions_, is_in_use, &census_.usage(), &attempt});
+    attempt.end();
+    if (!found) return found.error();
+    if (!*found) return std::nullopt;
     // Gets an entry of its own: the bounds of a step fit one entry, but not with anything else in it.
     close_batch();
     auto& batch = open_batch();
@@ -372,6 +381,7 @@ void partition_core::sweep_history() {
     sweep_under_way_ = proposals_.last();
   }
   long_.is_sweep_missed |= history_.is_in_a_hurry();
+  return std::nullopt;
 }
 
 void partition_core::forget(const gone_requesters& gone) {
@@ -404,15 +414,15 @@ void partition_core::check_invariants() const {
   session_manager_.check_invariants();
   feed_.check_invariants();
   KAHUNA_CHECK(has_begun_serving_ || participant_.is_idle(), describe());
-  KAHUNA_CHECK(waiting_for_no_op_.size() + answers_.size() == memory_.requests(), describe());
+  KAHUNA_CHECK(waiting_for_no_op_.size() + answers_.size() + cold_.requests.size() == memory_.requests(), describe());
 }
 
 partition_core::figures partition_core::look() const {
   figures f;
   f.cache_hits = persistent_.cache_hits();
   f.cache_misses = persistent_.cache_misses();
-  f.follower_reads = follower_reads_;
-  f.versions_collected = versions_collected_;
+  f.follower_reads = counted_.follower_reads;
+  f.versions_collected = counted_.versions_collected;
   f.ephemeral_evictions = ephemeral_.store().evictions();
   f.ephemeral_keys = ephemeral_.store().keys();
   f.ephemeral_bytes = ephemeral_.store().bytes();

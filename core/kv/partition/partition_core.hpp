@@ -4,7 +4,7 @@
 // evaluates an operation once, against applied state overlaid with the writes that are in the log ahead of it.
 //
 // It joins parts that own their state and have invariants of their own: proposal_queue, waiting_answers, request_memory,
-// kept_answers and mode_keeper.
+// kept_answers, cold_requests and mode_keeper.
 //
 // Invariants:
 //   1. A reply leaves only when everything that it was computed from is committed and applied, and only while it was
@@ -43,6 +43,7 @@
 #include "core/kv/mvcc/history_sweep.hpp"
 #include "core/api/validation.hpp"
 #include "core/kv/coordination/change_feed.hpp"
+#include "core/kv/partition/cold_requests.hpp"
 #include "core/kv/partition/ephemeral_state.hpp"
 #include "core/kv/partition/kept_answers.hpp"
 #include "core/kv/partition/mode_keeper.hpp"
@@ -80,7 +81,10 @@ class partition_core final : private etcd::host {
     bool is_last_large = false;
   };
   // As a step with `operations`, but it ends after the first request with a large answer or effect.
-  progress take(std::span<partition_request> requests, timestamp stamp, instant now);
+  // `host`: the own partition of the log. It holds the answers to small reads, so that one confirmation serves the whole log.
+  progress take(std::span<partition_request> requests, timestamp stamp, instant now, partition_core* host = nullptr);
+  // Returns the requests that have waited for this fetch_order. They have to be admitted again.
+  std::vector<partition_request> take_fetched(std::uint64_t number);
   // Whether a step with `next_slice` is due.
   bool has_slice() const { return long_.is_unfinished ? may_evaluate() : is_serving() && (session_manager_.has_slice() || feed_.has_slice()); }
   // Stores a slice of the versions of the next entry, which is committed. Returns true once applying that entry is no long step.
@@ -169,6 +173,17 @@ class partition_core final : private etcd::host {
     bool is_sweep_missed = false;
   };
 
+  struct cold_work {
+    struct evaluation {
+      const read_attempt* attempt = nullptr;  // nullptr: the request at hand waits for its reads
+      std::uint64_t origin = 0;
+      bool is_abandoned = false;
+    };
+
+    cold_requests requests;
+    evaluation attempted{};
+  };
+
   static constexpr std::size_t request_overhead_bytes = 256;  // of one that waits, beside what it carries
 
   bool is_leader() const { return role_.role == raft::role_kind::leader; }
@@ -188,11 +203,11 @@ class partition_core final : private etcd::host {
   void end_step(instant now);
   // Goes on with what has waited while this replica did not serve.
   void resume(instant now);
-  void evaluate_first_waiting(instant now);
+  partition_request take_first_waiting();
   void take_slice(timestamp stamp, instant now);
   void sweep(timestamp stamp, instant now);
   void take_sweep(const kv::sweep& due, instant now);
-  void sweep_history();
+  std::optional<error> sweep_history(const read_attempt& attempt);
   void forget(const gone_requesters& gone);
 
   void apply(const raft::log_entry& entry, instant now);
@@ -204,13 +219,14 @@ class partition_core final : private etcd::host {
   void take_request(partition_request request, instant now);
   void wait_until_serving(partition_request request, bool is_first = false);
   // `holder`: the name under which it has waited for a transaction (participant::pass).
-  void evaluate(partition_request request, instant now, std::optional<txn::transaction_id> holder = std::nullopt);
+  // Moves from a request that it passes on.
+  void evaluate(partition_request& request, instant now, std::optional<txn::transaction_id> holder = std::nullopt);
   void hand_to_manager(partition_request request);
-  void evaluate_single(partition_request request, instant now);
+  void evaluate_single(const partition_request& request, instant now);
   operation_response evaluate_read(const operation& op);
   template <class Request>
   operation_response read(const Request& request);
-  void evaluate_write(partition_request request, instant now);
+  void evaluate_write(const partition_request& request, instant now);
   template <class Request>
   void evaluate_write(const partition_request& request, const Request& op, instant now);
   bool pass_persistent_write(const partition_request& request) override;
@@ -242,7 +258,19 @@ class partition_core final : private etcd::host {
   void make_room(std::size_t bytes) override;
   void close_batch() override;
 
+  // --- partition_cold_reads.cpp
+  static bool may_miss(const partition_request& request);
+  void load(const std::string& key, lacked_reads& lacked);
+  void await_fetches(partition_request request, lacked_reads lacked);
+  void evaluate_without_waiting(partition_request request, instant now);
+  // Returns true if the response is the error of a miss. It is not sent, and its request is evaluated again later.
+  bool abandons(std::uint64_t origin, const operation_response& response);
+  void refuse_cold_requests();
+  // `work` returns its damage, and has to be repeatable after a miss.
+  void read_in_background(background_work kind, const std::function<std::optional<error>(const read_attempt&)>& work);
+
   // --- partition_follower_reads.cpp. nullopt: only the leader can answer.
+  void answer_as_follower(const partition_request& request);
   std::optional<operation_response> read_as_follower(const partition_request& request);
   template <class Request>
   std::optional<operation_response> read_keys_as_follower(const Request& request, std::uint64_t now_ms);
@@ -262,6 +290,7 @@ class partition_core final : private etcd::host {
   void reply_when_certain(proposal_number rests_on, waiting_answer reply, instant now);
   // The reply was computed from applied state: it leaves under the lease, or once a read confirms the leadership.
   void reply_when_read_is_safe(waiting_answer reply, instant now);
+  bool has_room_for_guest() const;
   void reply_when_applied(proposal_number proposal, waiting_answer reply);
   void deliver(partition_reply reply);
   void release(waiting_answer& reply, bool is_certain = true);
@@ -272,7 +301,7 @@ class partition_core final : private etcd::host {
   void evaluate_participant(const partition_request& request, instant now);
   // Evaluates what waited for what has ended now.
   void wake(instant now);
-  void evaluate_as_of(partition_request request, timestamp moment, instant now);
+  void evaluate_as_of(const partition_request& request, timestamp moment, instant now);
   std::optional<error> why_not_yet(timestamp moment) const override;
   bool awaits_moment(const partition_request& request, timestamp moment, instant now) override;
   result<operation_response> answer_as_of(const operation& op, timestamp moment) const;
@@ -302,6 +331,8 @@ class partition_core final : private etcd::host {
   raft::role_change role_;
   bool is_handing_over_ = false;  // what comes waits: this leadership ends, or goes on, in a moment
   long_work long_;
+  cold_work cold_;
+  partition_core* host_ = nullptr;  // only during take()
   entry_ahead ahead_;
   log_index applied_index_;
   hlc clock_;
@@ -331,8 +362,10 @@ class partition_core final : private etcd::host {
   history_sweep history_;
   history_census census_;
   proposal_number sweep_under_way_ = 0;  // what the last sweep found, until it is applied
-  std::uint64_t versions_collected_ = 0;
-  std::uint64_t follower_reads_ = 0;
+  struct {
+    std::uint64_t versions_collected = 0;
+    std::uint64_t follower_reads = 0;
+  } counted_;
 
   std::deque<std::pair<partition_request, std::size_t>> waiting_for_no_op_;  // or for the end of a handover, or of long work
   proposal_queue proposals_;

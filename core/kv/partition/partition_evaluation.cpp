@@ -74,8 +74,8 @@ void partition_core::take_request(partition_request request, instant now) {
   if (!request.is_internal && request.digest == 0) request.digest = digest_of(request.op);
   if (fault_) return reply_now(request.origin, *fault_);
   if (!is_leader()) {
-    auto answer = read_as_follower(request);
-    return reply_now(request.origin, answer ? std::move(*answer) : not_leader_of(id_));
+    const bool may_read = request.read_index != log_index{} && request.read_index == applied_index_ && !is_storing_ahead();
+    return may_read ? evaluate_without_waiting(std::move(request), now) : answer_as_follower(request);
   }
   if (auto refusal = why_not_admitted(request)) return reply_now(request.origin, std::move(*refusal));
   // A client with a fast clock gains nothing. This comes before any wait, after which several claims would get the same time.
@@ -83,7 +83,7 @@ void partition_core::take_request(partition_request request, instant now) {
     claim->asked_at = claim->asked_at == timestamp{} ? clock_.last() : std::min(claim->asked_at, clock_.last());
   if (!is_serving()) return wait_until_serving(std::move(request));
   stamp_ = clock_.last();
-  evaluate(std::move(request), now);
+  evaluate_without_waiting(std::move(request), now);
 }
 
 void partition_core::wait_until_serving(partition_request request, bool is_first) {
@@ -139,7 +139,7 @@ std::optional<error> partition_core::why_not_written(const partition_request& re
   return disks_full(id_);
 }
 
-void partition_core::evaluate(partition_request request, instant now, std::optional<txn::transaction_id> holder) {
+void partition_core::evaluate(partition_request& request, instant now, std::optional<txn::transaction_id> holder) {
   expired_ms_ = 0;
   auto refusal = modes_.why_not_served(request);
   if (!refusal) refusal = why_not_recalled(request);
@@ -157,10 +157,10 @@ void partition_core::evaluate(partition_request request, instant now, std::optio
   if (std::holds_alternative<participant_request>(request.op)) return evaluate_participant(request, now);
   if (space_of(request.op) == durability::etcd) return etcd_->evaluate(request, now);
   if (std::holds_alternative<changes_request>(request.op)) return feed_.evaluate(request, now);
-  if (const auto moment = moment_of(request.op); moment != timestamp{}) return evaluate_as_of(std::move(request), moment, now);
+  if (const auto moment = moment_of(request.op); moment != timestamp{}) return evaluate_as_of(request, moment, now);
   if (!participant_.pass(request, holder, now)) return;
   allow_for_paused_clock(request.op, request.issued_at, stamp_);
-  evaluate_single(std::move(request), now);
+  evaluate_single(request, now);
   // It was in the lock table only to wait.
   if (holder) participant_.release(*holder);
 }
@@ -174,8 +174,8 @@ void partition_core::hand_to_manager(partition_request request) {
   ready_.manager.requests.push_back(std::move(request));
 }
 
-void partition_core::evaluate_single(partition_request request, instant now) {
-  if (is_write(request.op)) return evaluate_write(std::move(request), now);
+void partition_core::evaluate_single(const partition_request& request, instant now) {
+  if (is_write(request.op)) return evaluate_write(request, now);
   if (is_about_sessions(request.op)) {
     const bool is_told_again = has_kept_answer(request) && !KAHUNA_PLANTED("locks.repeated_unlock_evaluated");
     if (is_told_again && answer_repeated(request)) return;
@@ -223,7 +223,7 @@ operation_response partition_core::evaluate_read(const operation& op) {
       op);
 }
 
-void partition_core::evaluate_write(partition_request request, instant now) {
+void partition_core::evaluate_write(const partition_request& request, instant now) {
   const bool is_ephemeral = space_of(request.op) == durability::ephemeral;
   if (is_ephemeral ? !pass_ephemeral_write(request, now) : !pass_persistent_write(request)) return;
   std::visit(

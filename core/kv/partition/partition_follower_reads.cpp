@@ -54,6 +54,11 @@ std::optional<operation_response> partition_core::read_keys_as_follower(const Re
   return std::move(found.response);
 }
 
+void partition_core::answer_as_follower(const partition_request& request) {
+  auto answer = read_as_follower(request);
+  reply_now(request.origin, answer ? std::move(*answer) : not_leader_of(id_));
+}
+
 // A follower may be ahead of its leader's partition. It must not show a write that a later read at the leader would miss.
 std::optional<operation_response> partition_core::read_as_follower(const partition_request& request) {
   if (request.read_index == log_index{} || is_storing_ahead() || why_not_admitted(request)) return std::nullopt;
@@ -72,7 +77,7 @@ std::optional<operation_response> partition_core::read_as_follower(const partiti
   if (!answer) return answer;
   if (!memory_.keeps_answer(payload_bytes(*answer), request_memory::kind::other, held_elsewhere())) return std::nullopt;
   KAHUNA_SOMETIMES("follower.answers_a_read");
-  ++follower_reads_;
+  if (!std::holds_alternative<error>(*answer)) ++counted_.follower_reads;
   return answer;
 }
 

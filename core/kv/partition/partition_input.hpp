@@ -62,9 +62,12 @@ struct partition_ready {
   manager_news manager;
   // For whole_transaction_runner. A transaction that has waited here may be anchored at another partition of the log.
   std::vector<partition_request> whole;
+  // To be run on other threads. The end of each is reported by partition_core::take_fetched().
+  std::vector<fetch_order> fetches;
 
   bool is_empty() const {
-    return proposals.empty() && reads.empty() && !applied && replies.empty() && manager.is_empty() && whole.empty();
+    return proposals.empty() && reads.empty() && !applied && replies.empty() && manager.is_empty() && whole.empty() &&
+           fetches.empty();
   }
 };
 

@@ -41,11 +41,13 @@ void partition_core::deliver(partition_reply reply) {
 }
 
 void partition_core::reply_now(std::uint64_t origin, operation_response response) {
+  if (abandons(origin, response)) return;
   memory_.count_delivered(payload_bytes(response));
   deliver({origin, std::move(response)});
 }
 
 void partition_core::reply_when_certain(proposal_number rests_on, waiting_answer reply, instant now) {
+  if (abandons(reply.reply.origin, reply.reply.response)) return;
   if (reply.bytes > small_bytes_max && !reply.is_write && may_be_dropped(reply.reply.response) &&
       !memory_.keeps_answer(reply.bytes, kind_of(reply.reply.response), held_elsewhere()))
     return reply_now(reply.reply.origin, overloaded_here());
@@ -65,8 +67,16 @@ void partition_core::reply_when_read_is_safe(waiting_answer reply, instant now) 
     memory_.count_delivered(reply.bytes, kind_of(reply.reply.response));
     return deliver(std::move(reply.reply));
   }
-  memory_.hold(reply.bytes);
-  answers_.await_confirmation(std::move(reply));
+  // Whoever holds the answer, the same leadership of the same log has to be confirmed.
+  const bool is_small_read = !reply.is_write && reply.bytes <= small_bytes_max && !is_from_manager(reply.reply.origin);
+  auto& holder = is_small_read && host_ != nullptr && host_->has_room_for_guest() ? *host_ : *this;
+  holder.memory_.hold(reply.bytes);
+  holder.answers_.await_confirmation(std::move(reply));
+}
+
+// Half of the room stays for this partition's own requests.
+bool partition_core::has_room_for_guest() const {
+  return is_serving() && 2 * memory_.requests() < options_.pending_requests_max && 2 * memory_.bytes() < options_.pending_bytes_max;
 }
 
 void partition_core::reply_when_applied(proposal_number proposal, waiting_answer reply) {

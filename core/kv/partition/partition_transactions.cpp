@@ -73,7 +73,7 @@ void partition_core::wake(instant now) {
     for (auto& [request, holder] : due) {
       stamp_ = clock_.last();
       if (!is_busy()) {
-        evaluate(std::move(request), now, holder);
+        holder ? evaluate(request, now, holder) : evaluate_without_waiting(std::move(request), now);
         continue;
       }
       // An earlier one has begun long work.
@@ -120,6 +120,8 @@ timestamp partition_core::next_stamp(timestamp above) {
 void partition_core::note_expiry(std::uint64_t expired_ms) { expired_ms_ = std::max(expired_ms_, expired_ms); }
 
 participant_host::open_proposal partition_core::open_entry(std::size_t bytes) {
+  // An evaluation that writes can no longer be abandoned.
+  if (const auto* attempt = std::exchange(cold_.attempted.attempt, nullptr)) attempt->end();
   auto batch = proposals_.open(clock_.last());
   proposals_.count(bytes);
   return {std::move(batch), proposals_.last()};
@@ -185,7 +187,7 @@ std::optional<error> partition_core::why_not_yet(timestamp moment) const {
 
 // Waits first for an entry with a stamp at or above the moment, then for the outcome of an earlier promise that may write what
 // is read.
-void partition_core::evaluate_as_of(partition_request request, timestamp moment, instant now) {
+void partition_core::evaluate_as_of(const partition_request& request, timestamp moment, instant now) {
   if (auto early = why_not_yet(moment)) return reply_now(request.origin, std::move(*early));
   const auto* bucket = std::get_if<get_by_bucket_request>(&request.op);
   const auto kept_from_ms = held_.readable_from_ms(

@@ -98,6 +98,7 @@ bool whole_transaction_runner::try_to_run(partition_core& anchor, partition_requ
            part.second->room_.takes_data;
   };
   if (!std::ranges::all_of(all, is_plain)) return false;
+  if (!load(anchor, request, keys, all)) return true;
   if (whole.may_write()) {
     if (anchor.kept_.why_not_recalled(request.client)) return false;
     if (!KAHUNA_PLANTED("transaction.whole_applied_twice") && !anchor.pass_persistent_write(request)) return true;
@@ -158,6 +159,21 @@ bool whole_transaction_runner::find_parts(const partition_core& anchor, const wh
     keys.keys.emplace_hint(keys.keys.end(), name, working_key{.partition = partition, .lock = lock});
   }
   return true;
+}
+
+// False: it waits at the anchor for the disk. Only the anchor knows which keys are being fetched for it.
+bool whole_transaction_runner::load(partition_core& anchor, partition_request& request, const working_set& keys,
+                                    const parts& all) {
+  if (!partition_core::may_miss(request)) return true;
+  lacked_reads lacked;
+  for (const auto& [name, entry] : keys.keys) {
+    auto& core = *all.at(entry.partition);
+    &core == &anchor ? anchor.load(name.second, lacked) : core.persistent_.load(name.second, lacked.missed);
+  }
+  if (lacked.is_empty()) return true;
+  KAHUNA_SOMETIMES("cold.transaction_waits");
+  anchor.await_fetches(std::move(request), std::move(lacked));
+  return false;
 }
 
 // False: it waits at one of the partitions, as a single operation does. If it took locks instead, each later transaction on a

@@ -34,6 +34,7 @@ struct partition_request : request_identity {
   // Of a whole transaction, set by the partition.
   std::int64_t clock_lag_ms = 0;  // see paused_clock.hpp
   std::uint32_t waits = 0;        // how often it has waited for another transaction; of any request
+  std::uint8_t misses = 0;        // how often it has waited for a fetch; of any request
   bool may_promise = false;       // only the logs of its keys have kept it from running in one turn
   std::size_t commands_max = redis_commands_max;  // a pipeline ends after so many
   format_level level = format_level_first;        // the cluster's; set for every step of a transaction

@@ -525,6 +525,7 @@ void log_driver::collect(partition_id partition, kv::partition_ready& ready) {
   pending_.replies.insert(pending_.replies.end(), std::make_move_iterator(ready.replies.begin()),
                           std::make_move_iterator(ready.replies.end()));
   if (!ready.manager.is_empty()) pending_.managers.emplace_back(partition, std::move(ready.manager));
+  for (auto& order : ready.fetches) pending_.fetches.emplace_back(partition, std::move(order));
   std::ranges::move(ready.whole, std::back_inserter(whole_));
 }
 

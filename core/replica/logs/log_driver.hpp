@@ -102,10 +102,11 @@ struct driver_outputs {
   std::vector<routing::partition_leader> leaders;  // as this log's replica knows them now
   kv::transaction_counts transactions;             // that were run in one turn, for metrics
   std::vector<kv::remote_request> questions;       // for leaders; the answers go to on_read_indexes()
+  std::vector<std::pair<partition_id, fetch_order>> fetches;  // for reading threads; their ends go to on_fetched()
 
   bool is_empty() const {
     return raft.is_empty() && replies.empty() && managers.empty() && inputs.empty() && installed.empty() && moving.empty() &&
-           leaders.empty() && questions.empty();
+           leaders.empty() && questions.empty() && fetches.empty();
   }
 };
 
@@ -154,6 +155,8 @@ class log_driver {
   // Confirms reads that were evaluated before the node was found to lead.
   void take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now);
   void on_read_indexes(const std::vector<kv::partition_reply>& answers, instant now);
+  // Admits again the requests that have waited for this order.
+  void on_fetched(partition_id partition, std::uint64_t number, timestamp stamp, instant now);
   driver_outputs take_ready();
 
   // Ends a turn, in place of take_ready(). It goes on with entries and requests that have waited. It commits these

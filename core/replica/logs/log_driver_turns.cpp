@@ -34,7 +34,7 @@ class log_driver::admitting final : public kv::admission_queue::host {
     return core != nullptr && (core->is_serving() || core->leading_term() == term_id{});
   }
   kv::partition_core::progress evaluate(partition_id partition, std::span<kv::partition_request> requests) override {
-    return driver_.find(partition)->take(requests, stamp_, now_);
+    return driver_.find(partition)->take(requests, stamp_, now_, driver_.find(driver_.settings_.log));
   }
   bool has_slice() override {
     return std::ranges::any_of(driver_.carried_, [](const auto& c) { return c.second.core->has_slice(); });
@@ -66,6 +66,10 @@ void log_driver::admit(partition_id partition, std::vector<kv::partition_request
     ++kept;
   }
   evaluate_in_turn(partition, {requests.begin(), kept}, held, stamp, now);
+}
+
+void log_driver::on_fetched(partition_id partition, std::uint64_t number, timestamp stamp, instant now) {
+  if (auto* core = find(partition)) admit(partition, core->take_fetched(number), nullptr, stamp, now);
 }
 
 void log_driver::evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,

@@ -65,6 +65,8 @@ void node::start() {
   members_ = std::make_unique<node_members>(*this, remembered_);
   // The stores of the simulation write at the newest level. This leaves the data as a release without the index would.
   if (program < 2 && life_ > 1) erase_index(*data_);
+  data_->cool(static_cast<std::size_t>(board_.w.options.cold_one_in));
+  cache_ = std::make_shared<kv::node_cache>(board_.w.options.cold_one_in != 0 ? 1'000 : 8 << 20);
   open_replicas();
   // There may be something to do at once: the last life ended before it was done.
   if (board_.w.options.has_members()) take_map(remembered_);

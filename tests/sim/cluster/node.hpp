@@ -95,6 +95,7 @@ class node {
   coordination_history& coordination();
   log_disk& log() { return log_; }
   std::shared_ptr<persistence::memory_store> make_data() { return std::make_shared<persistence::memory_store>(shared_world().options.slice_keys); }
+  const std::shared_ptr<kv::node_cache>& cache() const { return cache_; }
   std::shared_ptr<persistence::memory_store> data() { return data_; }
   // As actors/shared_replica_states.hpp and confirmer_actor.cpp do it.
   void take_replica_state(partition_id partition, const raft::ready& news) { replica_states_.take(partition, news); }
@@ -214,6 +215,7 @@ class node {
   log_disk log_;
   bool is_disk_full_ = false;
   bool is_disk_slow_ = false;
+  std::shared_ptr<kv::node_cache> cache_;
   std::shared_ptr<persistence::memory_store> data_ = make_data();
   std::map<partition_id, log_index> highest_applied_;
   std::uint64_t directories_;  // that it has had; 0: it has that of a former cluster

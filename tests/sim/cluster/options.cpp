@@ -58,6 +58,7 @@ class option_drawer {
     o_.checkpoint_entries = choose_.has("checkpoints", 2, 3) ? choose_.number("checkpoints", 2, 40) : 1 << 10;
     o_.unwritten_bytes = choose_.has("unwritten", 3, 4) ? choose_.number("unwritten", 1, 4'000) : 64 << 10;
     o_.slice_keys = choose_.sometimes("slices", {1, 2}, 1, 3);
+    o_.cold_one_in = choose_.sometimes("cold", unless(is_plain_, {1, 2}), 1, 4);
   }
 
   void draw_clients() {
@@ -249,7 +250,7 @@ std::string cluster_options::describe() const {
   std::ostringstream out;
   out << "seed " << seed << ": " << nodes << " nodes, " << partitions << " partitions, reads by "
       << (reads == raft::read_mode::lease ? "lease" : "read-index") << ", tick " << tick_ms << " ms, small bounds " << has_small_bounds
-      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes, slices of " << slice_keys << "; clients " << register_clients << '+' << append_clients << '+' << whole_clients << (has_redis ? " with Redis" : "") << " keys " << keys
+      << ", checkpoint every " << checkpoint_entries << " unwritten " << unwritten_bytes << " bytes, slices of " << slice_keys << ", cold " << cold_one_in << "; clients " << register_clients << '+' << append_clients << '+' << whole_clients << (has_redis ? " with Redis" : "") << " keys " << keys
       << " ephemeral " << ephemeral_percent << "% optimistic " << optimistic_percent << "% think " << think_ms_max << " ms attempts " << attempt_ms << " ms through one node "
       << one_node_percent << "% short timeouts " << short_timeout_percent << "% reads at followers " << follower_percent << "% expiries " << expiry_clients << "; delay "
       << delay_ms_max << " ms loss " << loss_percent << "% doubled " << double_percent << "% late " << late_percent << "% slow links "

@@ -26,6 +26,7 @@ struct cluster_options {
   int checkpoint_entries = 16;
   int unwritten_bytes = 500;  // that gather before they go to the store, in slices of a fifth of it
   int slice_keys = 0;         // not 0: work is done in so small slices and takes time, cursors stop at gaps, and stores lag
+  int cold_one_in = 0;        // not 0: one record in so many is not in memory, and the cache holds only a few keys
 
   // --- clients
   int register_clients = 4;

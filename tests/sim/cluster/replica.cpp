@@ -66,6 +66,7 @@ replica::replica(node& host, partition_id id, raft::configuration founders)
   exit_ = kahuna::replica::log_exit(kahuna::replica::is_shared_epoch(kahuna::replica::epoch_of(store_->applied_index())));
   disk.applied_index = exit_.is_left() ? disk.start.index : store_->applied_index();
   disk.snapshot = exit_.is_left() ? raft::log_start{} : store_->snapshot();
+  disk.cold_one_in = static_cast<std::uint64_t>(options.cold_one_in);
   log_ = disk;
   if (founders.voters.empty() && disk.last_index() == log_index{}) promised_before_ = disk.state.term;
   raft_ = std::make_unique<raft::raft_core>(host.id(), std::move(founders), options_of(options), disk.found(), disk, prng(world_.dice.next()),
@@ -79,6 +80,16 @@ void replica::send(channel& to, event what, code_place where) {
   host_.post(to.last_at - world_.now(), [life = std::weak_ptr(life_), what = std::move(what)] {
     if (!life.expired()) what();
   }, where);
+}
+
+// The reading threads. A disk usually takes a few milliseconds, and now and then longer than an election.
+void replica::fetch_later(fetch_order order, event done) {
+  const auto delay = world_.dice.chance(1, 100) ? world_.draw(10'000, 600'000) : world_.draw(50, 3'000);
+  host_.post(delay, [life = std::weak_ptr(life_), order = std::move(order), done = std::move(done)] {
+    if (life.expired()) return;
+    for (const auto& one : order.fetches) one();
+    done();
+  });
 }
 
 // --- raft_peer ----------------------------------------------------------------------------------------------------
@@ -144,6 +155,7 @@ void replica::honour_raft() {
         if (const auto* vote = std::get_if<raft::vote_response>(&body); vote != nullptr && vote->is_granted && !vote->is_pre_vote)
           host_.has_voted();
     for (auto& [peer, bodies] : outputs.messages) host_.send_to_peer(peer, id_, std::move(bodies));
+    for (const auto& order : outputs.fetches) fetch_later(order, [this, number = order.number] { tell_raft(raft::fetched{number}); });
     if (!outputs.events.is_empty())
       send(to_partition_, [this, events = std::move(outputs.events)] { take_raft_events(events); });
     if (!outputs.snapshots.is_empty())
@@ -379,6 +391,14 @@ void replica::honour(kahuna::replica::driver_outputs outputs) {
         settle_partition();
       });
     });
+  for (const auto& [of, order] : outputs.fetches)
+    fetch_later(order, [this, partition = of, number = order.number] {
+      send(to_partition_, [this, partition, number] {
+        driver_->on_fetched(partition, number, host_.stamp(), host_.steady_now());
+        check_partition();
+        settle_partition();
+      });
+    });
   for (auto& answered : outputs.replies) reply(std::move(answered));
   for (auto& input : outputs.inputs) {
     if (const auto* opened = std::get_if<raft::snapshot_opened>(&input)) {
@@ -401,6 +421,8 @@ void replica::honour(kahuna::replica::driver_outputs outputs) {
 void replica::reply(kv::partition_reply reply) {
   if (const auto meant = host_.partition_asked(reply.origin); meant && *meant != id_)
     if (auto* of = host_.find_home(*meant)) return of->reply(std::move(reply));
+  if (const auto* failure = std::get_if<error>(&reply.response); failure != nullptr && failure->code == errc::data_corrupted)
+    throw violation("damage is reported, though no disk has any: " + failure->message);
   const auto asked = asked_without_room_.extract(reply.origin);
   const auto* set = std::get_if<kv::set_response>(&reply.response);
   if (asked && set != nullptr && set->is_set && set->modified > asked.mapped())

@@ -90,6 +90,7 @@ class replica {
   };
   void send(channel& to, event what, code_place where = {});
 
+  void fetch_later(fetch_order order, event done);
   void step_raft(raft::raft_input input);
   void settle_raft();
   void honour_raft();

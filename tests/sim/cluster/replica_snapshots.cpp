@@ -36,6 +36,7 @@ kahuna::replica::carried_partition replica::carried_settings() {
     options.slices = routing::hash_slices{static_cast<std::uint32_t>(world_.options.partitions)};
     options.receipts = messages::receipts();
     if (world_.options.slice_keys != 0) options.slice_keys = static_cast<std::size_t>(world_.options.slice_keys);
+    options.cache = host_.cache();
     options.history_held_for = moment_reader::held_for;
     auto made = std::make_unique<kv::partition_core>(
         id_, options, *store_, [](std::string_view payload) { return messages::decode<kv::write_batch>(payload); });

@@ -12,7 +12,7 @@
 #include "persistence/disk_space.hpp"
 #include "persistence/rocksdb/info_log.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
-#include "persistence/tombstone_space.hpp"
+#include "persistence/rocksdb/tombstone_space.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/process.hpp"
 

@@ -49,6 +49,7 @@ class changes_builder {
 
   // Returns false once the page has ended.
   bool offer(const change_row& row) {
+    if (damage_) return look_ahead(row);
     if (row.stamp != group_) {
       if (is_full()) return cut_before(row.stamp);
       group_ = row.stamp;
@@ -57,19 +58,17 @@ class changes_builder {
       return cut_before(row.stamp + 1);
     }
     ++examined_;
-    if (row.what == change_row::kind::extended && !request_.with_extensions) return true;
-    if (!is_watched(request_, row.key)) return true;
-    if (std::ranges::any_of(request_.except, [&](const key_range& range) { return range.contains(row.key); })) return true;
+    if (!is_wanted(row)) return true;
     auto change = judge(row);
     if (!change) {
       damage_ = change.error();
-      return false;
+      return true;
     }
     if (page_.oldest != timestamp{}) return false;
     if (!*change) return true;
     bytes_ += (*change)->key.size() + (*change)->value.size();
     if (request_.with_previous) add_previous(row, **change);
-    if (damage_) return false;
+    if (damage_) return true;
     page_.changes.push_back(std::move(**change));
     // A group that does not fit whole goes to the next page.
     const bool is_beyond = bytes_ > limits_.bytes_max || page_.changes.size() > limits_.rows_max;
@@ -86,6 +85,21 @@ class changes_builder {
   }
 
  private:
+  bool is_wanted(const change_row& row) const {
+    return (row.what != change_row::kind::extended || request_.with_extensions) && is_watched(request_, row.key) &&
+           std::ranges::none_of(request_.except, [&](const key_range& range) { return range.contains(row.key); });
+  }
+
+  // The error may be a miss of a read_attempt. So as many rows again are tried, to have their versions fetched together.
+  bool look_ahead(const change_row& row) {
+    if (is_wanted(row)) {
+      ++looked_ahead_;
+      static_cast<void>(judge(row));
+      if (request_.with_previous) static_cast<void>(store_.latest_by(row.key, row.stamp - 1));
+    }
+    return ++examined_ < limits_.rows_examined_max && looked_ahead_ <= page_.changes.size();
+  }
+
   bool is_full() const {
     return examined_ >= limits_.rows_examined_max || page_.changes.size() >= limits_.rows_max || bytes_ >= limits_.bytes_max;
   }
@@ -171,6 +185,7 @@ class changes_builder {
     change.previous->value = std::move(before->value);
   }
 
+  std::size_t looked_ahead_ = 0;
   const changes_request& request_;
   const partition_store& store_;
   changes_limits limits_;

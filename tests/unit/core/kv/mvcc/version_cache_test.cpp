@@ -68,7 +68,8 @@ CAF_TEST(it never holds more than its bound) {
       cache.put(key, of(i, dice.below(7000)));
     CAF_REQUIRE(cache.bytes() <= 5000);
   }
-  cache.clear();
+  for (int i = 0; i < 100; ++i) cache.drop("key" + std::to_string(i));
+  CAF_CHECK_EQUAL(cache.bytes_of(0), 0u);
   CAF_CHECK_EQUAL(cache.bytes(), 0u);
   version_cache none(0);
   none.put("k", of(0, 1));

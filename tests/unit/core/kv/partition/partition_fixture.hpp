@@ -73,6 +73,15 @@ struct partition_fixture {
     }
     for (const auto& read : ready.reads) reads.push_back(read.read_id);
     for (const auto& question : ready.manager.questions) questions.push_back(question);
+    for (auto& order : ready.fetches) fetches.push_back(std::move(order));
+  }
+
+  // Runs the oldest order, as a reading thread would.
+  void fetch_next() {
+    const auto order = std::move(fetches.front());
+    fetches.pop_front();
+    for (const auto& one : order.fetches) one();
+    step(operations{core->take_fetched(order.number), timestamp_at(wall)});
   }
 
   void lead(std::uint64_t new_term, bool with_lease = true) {
@@ -182,6 +191,7 @@ struct partition_fixture {
   std::map<std::uint64_t, operation_response> replies;
   std::vector<std::uint64_t> reads;
   std::vector<manager_news::question> questions;
+  std::deque<fetch_order> fetches;
   std::uint64_t origin = 0;
   std::uint64_t next_sequence = 100;
 };

@@ -1,4 +1,4 @@
-#include "persistence/tombstone_space.hpp"
+#include "persistence/rocksdb/tombstone_space.hpp"
 
 #include <algorithm>
 #include <numeric>

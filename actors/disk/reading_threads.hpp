@@ -1,0 +1,43 @@
+// Runs the fetches of a node's partitions and logs, so that no thread that serves requests waits for the disk. Thread safe.
+//
+// A thread is started whenever all others are busy, since a disk serves many reads at a time.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+#include "core/base/read_attempt.hpp"
+
+namespace kahuna::actors {
+
+class reading_threads {
+ public:
+  // With 0, each order is run at once by the thread that gives it.
+  explicit reading_threads(std::size_t threads_max = 0) : threads_max_(threads_max) {}
+  ~reading_threads() { stop(); }
+
+  // Calls `done` after the order's last fetch, on any thread.
+  void run(fetch_order order, std::function<void()> done);
+  // Drops the orders that wait, and all later ones. Returns when no fetch runs any more.
+  void stop();
+
+ private:
+  void add(std::function<void()> job);
+  void work();
+
+  const std::size_t threads_max_;
+  std::mutex mutex_;
+  std::condition_variable has_job_;
+  std::deque<std::function<void()>> jobs_;
+  std::vector<std::jthread> threads_;
+  std::size_t idle_ = 0;
+  std::atomic<bool> is_stopped_{false};
+};
+
+}  // namespace kahuna::actors

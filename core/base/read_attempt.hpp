@@ -1,0 +1,59 @@
+// Reads that must not wait for the disk (docs/internals/storage.md, "Reads from disk").
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+namespace kahuna {
+
+// Brings into memory what a read has missed, and changes nothing else. It waits for the disk, and may run on any thread while
+// its store is open.
+using fetch = std::function<void()>;
+
+// A core asks its driver to run these fetches, and to report their end by the number.
+struct fetch_order {
+  std::uint64_t number = 0;
+  std::vector<fetch> fetches{};
+  bool is_in_background = false;  // no client waits, so one thread runs them all
+};
+
+class read_attempt;
+
+// What an attempt can read: a store or a log.
+class attemptable {
+ public:
+  // Makes this the attempt of the calling thread's reads, and returns the former one. With nullptr, reads wait.
+  virtual read_attempt* attempt_reads(read_attempt* attempt) const = 0;
+
+ protected:
+  ~attemptable() = default;
+};
+
+// While this exists, a read that would wait for the disk fails instead, as it would by damage, and adds a fetch here. So an
+// error means damage only if nothing was missed.
+class read_attempt {
+ public:
+  // So many records after a missed one are fetched with it.
+  enum class ahead : std::uint16_t { few = 16, many = 4'096 };
+
+  explicit read_attempt(const attemptable& of, ahead records = ahead::few)
+      : records_ahead(static_cast<std::size_t>(records)), of_(of), former_(of.attempt_reads(this)) {}
+  read_attempt(const read_attempt&) = delete;
+  read_attempt& operator=(const read_attempt&) = delete;
+  ~read_attempt() { end(); }
+
+  // Further reads wait again.
+  void end() const { of_.attempt_reads(former_); }
+  bool has_missed() const { return !missed.empty(); }
+
+  const std::size_t records_ahead;
+  std::vector<fetch> missed;
+
+ private:
+  const attemptable& of_;
+  read_attempt* const former_;
+};
+
+}  // namespace kahuna

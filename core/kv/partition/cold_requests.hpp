@@ -1,0 +1,62 @@
+// The requests of a partition that wait until what they read is fetched from the disk.
+//
+// Invariants:
+//   1. A request is returned exactly once.
+//   2. A request for a key that is being fetched waits for that fetch. So requests for one key stay in their order, and a
+//      popular key is fetched once.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "core/base/read_attempt.hpp"
+#include "core/kv/txn/partition_request.hpp"
+
+namespace kahuna::kv {
+
+// What a request lacks before it can be evaluated.
+struct lacked_reads {
+  std::vector<fetch> missed{};
+  std::vector<std::string> keys{};  // that these fetches are for
+  std::uint64_t awaited = 0;        // an order under way for another of its keys; 0: there is none
+
+  bool is_empty() const { return missed.empty() && awaited == 0; }
+};
+
+enum class background_work : std::uint8_t { expiries, index, history, census };
+
+class cold_requests {
+ public:
+  // Returns the number of the order that fetches this key; 0: there is none.
+  std::uint64_t order_for(const std::string& key) const;
+
+  // Requires that the request lacks something. Adds an order to `orders` for what it has missed.
+  void add(partition_request request, lacked_reads lacked, std::vector<fetch_order>& orders);
+  // Orders fetches for a kind of work. Requires that it does not wait already.
+  void add(background_work kind, std::vector<fetch> missed, std::vector<fetch_order>& orders);
+  bool is_waiting(background_work kind) const { return background_.contains(kind); }
+
+  // Returns the requests that have waited for this order, in the order in which they came.
+  std::vector<partition_request> take(std::uint64_t number);
+  std::vector<partition_request> take_all();
+
+  std::size_t size() const;
+
+ private:
+  struct order {
+    std::vector<std::string> keys;
+    std::vector<partition_request> requests;
+  };
+
+  std::map<std::uint64_t, order> orders_;
+  absl::flat_hash_map<std::string, std::uint64_t> order_of_key_;
+  std::map<background_work, std::uint64_t> background_;
+  std::uint64_t last_number_ = 0;
+};
+
+}  // namespace kahuna::kv

@@ -1,0 +1,105 @@
+#include "persistence/rocksdb/table_files.hpp"
+
+#include <fcntl.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "persistence/cold_reads.hpp"
+
+namespace kahuna::persistence {
+
+namespace {
+
+// nullptr: the thread's reads wait.
+thread_local table_call* hurried_call = nullptr;
+
+}  // namespace
+
+table_call::table_call() { hurried_call = current_attempt() != nullptr ? this : nullptr; }
+
+table_call::~table_call() { hurried_call = nullptr; }
+
+class table_file final : public rocksdb::FSRandomAccessFile {
+ public:
+  table_file(std::string name, int file) : name_(std::move(name)), file_(file) {}
+  ~table_file() override { ::close(file_); }
+
+  rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&, rocksdb::Slice* found, char* into,
+                         rocksdb::IODebugContext*) const override {
+    *found = {into, 0};
+    std::size_t done = 0;
+    for (bool is_hurried = hurried_call != nullptr; done < size;) {
+      is_hurried = is_hurried && !must_wait_.load(std::memory_order_relaxed);
+      const iovec rest{into + done, size - done};
+      const auto at = static_cast<off_t>(offset + done);
+      const auto count = is_hurried ? ::preadv2(file_, &rest, 1, at, RWF_NOWAIT) : ::pread(file_, into + done, size - done, at);
+      if (count > 0) {
+        done += static_cast<std::size_t>(count);
+      } else if (count == 0) {
+        // With the flag, Linux 5.9 and 5.10 may return 0 before the end of the file.
+        if (!std::exchange(is_hurried, false)) break;
+      } else if (is_hurried && errno == EAGAIN) {
+        hurried_call->has_missed_ = true;
+        return rocksdb::IOStatus::IOError(name_, not_in_memory);
+      } else if (errno != EINTR) {
+        const auto reason = std::generic_category().message(errno);
+        must_wait_ = true;
+        if (!is_hurried)
+          return rocksdb::IOStatus::IOError("While pread offset " + std::to_string(offset) + ": " + name_, reason);
+      }
+    }
+    *found = {into, done};
+    return rocksdb::IOStatus::OK();
+  }
+
+  // Even this call may wait, if the disk's queue is full.
+  rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
+                             rocksdb::IODebugContext*) override {
+    if (hurried_call == nullptr) ::readahead(file_, static_cast<off_t>(offset), size);
+    return rocksdb::IOStatus::OK();
+  }
+
+  void Hint(AccessPattern pattern) override {
+    const auto advice = pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL;
+    ::posix_fadvise(file_, 0, 0, pattern == kSequential ? POSIX_FADV_SEQUENTIAL : advice);
+  }
+
+ private:
+  const std::string name_;
+  const int file_;
+  // The file system lacks the flag, or a read has failed. A page that cannot be read would otherwise be missed for ever.
+  mutable std::atomic<bool> must_wait_{false};
+};
+
+namespace {
+
+class opening_tables final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+  const char* Name() const override { return "kahuna.table_files"; }
+
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override {
+    // RocksDB would keep a table open without the parts that it has failed to read.
+    hurried_call = nullptr;
+    const int opened = name.ends_with(".sst") ? ::open(name.c_str(), O_RDONLY | O_CLOEXEC) : -1;
+    if (opened < 0) return FileSystemWrapper::NewRandomAccessFile(name, options, file, debug);
+    *file = std::make_unique<table_file>(name, opened);
+    return rocksdb::IOStatus::OK();
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> table_file_system(const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return std::make_shared<opening_tables>(base);
+}
+
+}  // namespace kahuna::persistence

@@ -1,0 +1,53 @@
+#define CAF_SUITE reading_threads
+#include "actors/disk/reading_threads.hpp"
+
+#include <atomic>
+#include <future>
+#include <latch>
+
+#include "caf/test/unit_test.hpp"
+
+using namespace kahuna;
+using actors::reading_threads;
+
+CAF_TEST(the fetches of an order run at the same time and end before it) {
+  std::latch all_run(8);
+  std::atomic<int> ended{0};
+  std::promise<int> done;
+  reading_threads threads(8);
+  const fetch one = [&] {
+    all_run.arrive_and_wait();
+    ++ended;
+  };
+  threads.run({1, std::vector(8, one)}, [&] { done.set_value(ended); });
+  CAF_CHECK_EQUAL(done.get_future().get(), 8);
+}
+
+CAF_TEST(work in the background takes one thread) {
+  std::promise<void> may_go_on;
+  std::promise<void> served;
+  const auto awaited = may_go_on.get_future().share();
+  reading_threads threads(2);
+  threads.run({1, std::vector<fetch>(100, [awaited] { awaited.wait(); }), true}, [] {});
+  threads.run({2, {[] {}}}, [&] { served.set_value(); });
+  CAF_CHECK(served.get_future().wait_for(std::chrono::seconds(30)) == std::future_status::ready);
+  may_go_on.set_value();
+}
+
+CAF_TEST(no fetch runs after the stop) {
+  std::atomic<int> begun{0};
+  std::atomic<int> ended{0};
+  reading_threads threads(4);
+  const fetch one = [&] {
+    ++begun;
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    ++ended;
+  };
+  threads.run({1, std::vector(1'000, one)}, [] {});
+  while (begun == 0) std::this_thread::yield();
+  threads.stop();
+  const int at_stop = ended;
+  threads.run({2, {one}}, [] {});
+  std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  CAF_CHECK_EQUAL(begun.load(), at_stop);
+}

@@ -1,0 +1,126 @@
+// Reads of RocksDB in a read_attempt, with table files that are not in the page cache.
+#define CAF_SUITE cold_reads
+#include "persistence/cold_reads.hpp"
+
+#include <fcntl.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "caf/test/unit_test.hpp"
+#include "persistence/data_store.hpp"
+#include "persistence/rocksdb/rocksdb_store.hpp"
+#include "tests/support/process.hpp"
+
+using namespace kahuna;
+using namespace kahuna::persistence;
+
+namespace {
+
+constexpr int key_count = 3'000;
+
+std::string key_of(int number) { return "b/" + std::to_string(10'000 + number); }
+
+struct fixture {
+  fixture() {
+    open();
+    // Several files overlap, so that a walk enters tables in the middle of its steps.
+    for (int round = 0; round < 3; ++round) {
+      std::vector<kv::mutation> written;
+      const auto stamp = timestamp_at(1'000 + round);
+      for (int i = round; i < key_count; i += 3) written.push_back({key_of(i), {0, false, stamp, stamp, 0, std::string(900, 'v')}});
+      store->apply({store->applied_index() + 1, stamp, &written});
+      store->checkpoint({});
+      store->write_out();
+      CAF_REQUIRE(!disk->flush());
+    }
+  }
+
+  void open() {
+    store.reset();
+    disk.reset();
+    disk = std::move(*open_rocksdb({.path = (directory.path() / "data").string(),
+                                    .kept = journal::none,
+                                    .may_create = true,
+                                    .groups = data_store_groups}));
+    store = std::move(*data_store::open(disk, partition_id{0}, [](const error& failure) { CAF_FAIL(failure.message); }));
+  }
+
+  // Returns false if the file system cannot show that a read would wait.
+  bool open_cold() {
+    open();
+    bool is_cold = true;
+    for (const auto& path : disk->table_files()) {
+      const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+      char byte = 0;
+      const iovec into{&byte, 1};
+      ::fsync(file);
+      is_cold &= ::preadv2(file, &into, 1, 0, RWF_NOWAIT) == 1 || errno == EAGAIN;
+      ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+      ::close(file);
+    }
+    if (!is_cold) CAF_MESSAGE("skipped: the temporary directory's file system lacks RWF_NOWAIT");
+    return is_cold;
+  }
+
+  // Repeats the read until it succeeds, and returns how often it has missed.
+  template <class Read>
+  int rounds_of(const Read& read) {
+    for (int round = 0; round < 30; ++round) {
+      read_attempt attempt(*store);
+      const bool is_done = read();
+      attempt.end();
+      if (is_done) return round;
+      CAF_REQUIRE(attempt.has_missed());
+      for (const auto& one : attempt.missed) one();
+    }
+    CAF_FAIL("the read never succeeds");
+  }
+
+  kahuna::testing::temporary_directory directory;
+  std::shared_ptr<ordered_store> disk;
+  std::unique_ptr<data_store> store;
+};
+
+}  // namespace
+
+CAF_TEST_FIXTURE_SCOPE(cold_reads_tests, fixture)
+
+CAF_TEST(a cold key is missed once and never taken for absent) {
+  if (!open_cold()) return;
+  int misses = 0;
+  for (int i = 0; i < key_count; i += 101) {
+    const auto rounds = rounds_of([&] {
+      const auto found = i % 2 == 0 ? store->latest(key_of(i)) : store->at_revision(key_of(i), 0);
+      if (found) CAF_CHECK(found->has_value());
+      return found.has_value();
+    });
+    CAF_CHECK_LESS_OR_EQUAL(rounds, 1);
+    misses += rounds;
+  }
+  CAF_CHECK_GREATER(misses, 0);
+}
+
+CAF_TEST(a cold walk leaves out no key) {
+  for (const bool is_reversed : {false, true})
+    for (const auto live_at_ms : {std::optional<std::uint64_t>(), std::optional<std::uint64_t>(2'000)}) {
+      if (!open_cold()) return;
+      int keys = 0;
+      const auto count = [&](std::string_view, const kv::version* newest) {
+        keys += newest != nullptr && newest->value.size() == 900 ? 1 : 0;
+        return kv::version_reader::step{};
+      };
+      const auto rounds = rounds_of([&] {
+        keys = 0;
+        return !store->walk_range({range_of_prefix("b/"), store->applied_stamp(), is_reversed, live_at_ms}, count);
+      });
+      CAF_CHECK_GREATER(rounds, 0);
+      CAF_CHECK_EQUAL(keys, key_count);
+    }
+}
+
+CAF_TEST(what the page cache has is not missed) {
+  open();
+  CAF_CHECK_EQUAL(rounds_of([&] { return store->latest(key_of(7)).has_value(); }), 0);
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
