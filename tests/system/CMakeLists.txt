@@ -28,8 +28,9 @@ if(KAHUNA_UNITY STREQUAL "ALL")
 endif()
 
 # Nodes preload these, so they are built without our code and sanitizers.
-foreach(name changed_clock failing_network failing_sync)
+foreach(name changed_clock failing_network failing_sync slow_reads)
   add_library(kahuna_${name} MODULE ${CMAKE_SOURCE_DIR}/tests/support/preload/${name}.cpp)
+  target_include_directories(kahuna_${name} PRIVATE ${CMAKE_SOURCE_DIR})
   target_compile_features(kahuna_${name} PRIVATE cxx_std_20)
   target_compile_options(kahuna_${name} PRIVATE -Wall -Wextra)
   target_link_libraries(kahuna_${name} PRIVATE ${CMAKE_DL_LIBS})

@@ -2,15 +2,17 @@
 // seconds that the wall clock is ahead, and milliseconds that the steady clocks have missed, as in a paused virtual machine.
 // There the host's tools correct the wall clock.
 #include <dlfcn.h>
-#include <fcntl.h>
 #include <pthread.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #include <cstdlib>
 #include <ctime>
+
+#include "tests/support/preload/interposing.hpp"
+
+using namespace kahuna::testing;
 
 namespace {
 
@@ -21,12 +23,7 @@ struct change {
 
 // Mapped once, as every stamp reads it.
 change read_change() {
-  static const char* const text = [] {
-    const char* path = std::getenv("CLOCK_AHEAD");
-    const int file = path == nullptr ? -1 : ::open(path, O_RDONLY | O_CLOEXEC);
-    void* const page = file < 0 ? MAP_FAILED : ::mmap(nullptr, 32, PROT_READ, MAP_SHARED, file, 0);
-    return page == MAP_FAILED ? "0 0" : static_cast<const char*>(page);
-  }();
+  static const char* const text = mapped_text("CLOCK_AHEAD");
   change read;
   char* rest = nullptr;
   read.wall_ahead_s = std::strtol(text, &rest, 10);

@@ -2,7 +2,6 @@
 //
 // NETWORK_NAMES is "NAME=MILLISECONDS:ADDRESS,ADDRESS;…": each name's look-up time and result, for which no name server is
 // asked. A name without an address does not exist. FAILING_ACCEPTS: number of connections that fail for lack of memory.
-#include <dlfcn.h>
 #include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -14,12 +13,11 @@
 #include <string>
 #include <string_view>
 
-namespace {
+#include "tests/support/preload/interposing.hpp"
 
-template <class Function>
-Function* next(const char* name) {
-  return reinterpret_cast<Function*>(::dlsym(RTLD_NEXT, name));
-}
+using namespace kahuna::testing;
+
+namespace {
 
 // Removes and returns the text before the separator, which is dropped.
 std::string_view take(std::string_view& text, char separator) {

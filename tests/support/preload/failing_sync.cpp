@@ -13,21 +13,13 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
-#include <cstring>
+
+#include "tests/support/preload/interposing.hpp"
+
+using namespace kahuna::testing;
 
 namespace {
-
-bool has_in_path(int descriptor, const char* of) {
-  char link[64];
-  std::snprintf(link, sizeof link, "/proc/self/fd/%d", descriptor);
-  char path[4096];
-  const auto length = ::readlink(link, path, sizeof path - 1);
-  if (length <= 0) return false;
-  path[length] = '\0';
-  return std::strstr(path, of) != nullptr;
-}
 
 bool is_to_fail(int descriptor) {
   const char* while_exists = std::getenv("FAILING_SYNC_WHILE");

@@ -1,0 +1,61 @@
+// A library for LD_PRELOAD that makes a node's table files (*.sst) look as if they were on a slow disk, and never in the page
+// cache.
+//
+// SLOW_READS names a file that holds the delay in microseconds. It must exist before the node starts, and can be overwritten in
+// place at any moment. While the delay is above 0, each read of a table file waits that long, and one with RWF_NOWAIT fails
+// with EAGAIN. Only calls of the C library's functions are affected, not those through syscall().
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstdlib>
+#include <thread>
+
+#include "tests/support/preload/interposing.hpp"
+
+using namespace kahuna::testing;
+
+namespace {
+
+std::chrono::microseconds delay_of(int descriptor) {
+  static const char* const text = mapped_text("SLOW_READS");
+  const long delay_us = std::strtol(text, nullptr, 10);
+  return std::chrono::microseconds(delay_us > 0 && has_in_path(descriptor, ".sst") ? delay_us : 0);
+}
+
+void wait_for_disk(int descriptor) { std::this_thread::sleep_for(delay_of(descriptor)); }
+
+}  // namespace
+
+extern "C" ssize_t read(int descriptor, void* to, size_t bytes) {
+  static auto* const real = next<decltype(read)>("read");
+  wait_for_disk(descriptor);
+  return real(descriptor, to, bytes);
+}
+
+extern "C" ssize_t pread(int descriptor, void* to, size_t bytes, off_t offset) {
+  static auto* const real = next<decltype(pread)>("pread");
+  wait_for_disk(descriptor);
+  return real(descriptor, to, bytes, offset);
+}
+
+extern "C" ssize_t preadv2(int descriptor, const iovec* to, int count, off_t offset, int flags) {
+  static auto* const real = next<decltype(preadv2)>("preadv2");
+  if ((flags & RWF_NOWAIT) == 0) {
+    wait_for_disk(descriptor);
+  } else if (delay_of(descriptor).count() > 0) {
+    errno = EAGAIN;
+    return -1;
+  }
+  return real(descriptor, to, count, offset, flags);
+}
+
+// Code that is compiled with _FILE_OFFSET_BITS=64 calls these.
+extern "C" ssize_t pread64(int descriptor, void* to, size_t bytes, off64_t offset) {
+  return pread(descriptor, to, bytes, offset);
+}
+
+extern "C" ssize_t preadv64v2(int descriptor, const iovec* to, int count, off64_t offset, int flags) {
+  return preadv2(descriptor, to, count, offset, flags);
+}
