@@ -129,6 +129,7 @@ build() {
 build_peers() {
   local tool
   for tool in "${@:2}"; do
-    [[ $1/$tool -nt cli/bench/peers/$tool.cc ]] || g++ -O2 -std=c++17 -o "$1/$tool" "cli/bench/peers/$tool.cc" -lrocksdb -lpthread
+    [[ $1/$tool -nt cli/bench/peers/$tool.cc && $1/$tool -nt cli/bench/peers/loadlib.h ]] ||
+      g++ -O2 -std=c++17 -o "$1/$tool" "cli/bench/peers/$tool.cc" -lrocksdb -lpthread
   done
 }

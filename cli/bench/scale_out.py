@@ -109,8 +109,8 @@ class SlowCluster(KahunaHttp):
     def peer_command(self, load: Load, *arguments: object) -> list[str]:
         """The `arguments` override the load's own."""
         redis_endpoints = ",".join(f"127.0.0.1:{port}" for port in self.redis_ports.values())
-        target = [redis_endpoints, "--spread", "1"] if load.peer == "respload" else [self.http_endpoints]
-        return [f"{self.options.build}/{load.peer}", *load.told.split(), "--endpoints", *target, *map(str, arguments)]
+        target = redis_endpoints if load.peer == "respload" else self.http_endpoints
+        return [f"{self.options.build}/{load.peer}", *load.told.split(), "--endpoints", target, *map(str, arguments)]
 
     def write_keys(self, load: Load) -> None:
         if load.peer:

@@ -1,5 +1,10 @@
 // loadlib.h - closed-loop, single-threaded epoll load framework of the load programs. One "slot" is one closed-loop client,
 // with one request outstanding. Slots are spread over --conns connections. A protocol P supplies hello(), parse(), issue().
+//
+// --rate N      starts N operations a second at even intervals; latency counts from the time when each was due
+// --pids P,…    reports these servers' CPU time
+// --one-bucket  the keys are key/00000000 and so on, which Kahuna keeps in one partition, instead of key-00000000
+// --first-key N adds N to the number of each key
 #pragma once
 #include <arpa/inet.h>
 #include <errno.h>
@@ -14,6 +19,7 @@
 #include <sys/epoll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 #include <algorithm>
@@ -121,20 +127,10 @@ inline std::vector<std::string> split(const std::string& s, char c) {
 
 // ---- CPU / disk accounting ----
 inline double proc_cpu(int pid) {  // seconds
-  char p[64];
-  snprintf(p, sizeof p, "/proc/%d/stat", pid);
-  FILE* f = fopen(p, "r");
-  if (!f) return 0;
-  char b[2048];
-  size_t n = fread(b, 1, sizeof b - 1, f);
-  fclose(f);
-  b[n] = 0;
-  char* q = strrchr(b, ')');
-  if (!q) return 0;
-  q += 2;
-  unsigned long ut = 0, st = 0;
-  sscanf(q, "%*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &ut, &st);
-  return double(ut + st) / double(sysconf(_SC_CLK_TCK));
+  clockid_t clock;
+  timespec t;
+  if (clock_getcpuclockid(pid, &clock) || clock_gettime(clock, &t)) return 0;
+  return double(t.tv_sec) + 1e-9 * double(t.tv_nsec);
 }
 inline double self_cpu() {
   rusage r;
@@ -179,12 +175,26 @@ inline Sys sys_now() {
   return s;
 }
 
+inline char key_separator = '-';
+inline uint64_t first_key = 0;
+inline int fmt_key(char* b, uint64_t k) {
+  memcpy(b, "key", 3);
+  b[3] = key_separator;
+  k += first_key;
+  for (int i = 11; i >= 4; i--) {
+    b[i] = char('0' + k % 10);
+    k /= 10;
+  }
+  return 12;
+}
+
 struct Slot {
   int id = 0;
   int conn = 0;
   Rng rng{0};
   uint64_t t0 = 0;
   uint64_t trpc = 0;
+  uint64_t due = 0;  // of its next operation, with --rate
   int kind = 0;
   int stage = 0;
   uint64_t tag = 0;
@@ -218,7 +228,7 @@ struct Conn {
   long send_win = 65535;
   uint32_t hp_ins = 0;
   std::map<std::string, uint32_t> hp;
-  std::vector<std::pair<uint32_t, int>> smap;
+  std::vector<std::pair<uint64_t, int>> smap;
   std::deque<int> fifo;  // the slots that wait, if answers come in order
   int replies_left = 1;
   int32_t xid = 1;
@@ -241,7 +251,13 @@ struct Runner {
   bool measuring = false;
   uint64_t kill_t = 0, first_after = 0, last_ok = 0, max_gap = 0;
   std::vector<uint64_t> first_conn;
-  explicit Runner(const Opts& o) : o(o), p(o) {}
+  uint64_t period = 0;  // between the operations of one slot; 0: no --rate
+  int timer = -1;
+  static constexpr uint32_t timer_event = ~0u;
+  explicit Runner(const Opts& o) : o(o), p(o) {
+    if (o.l("one-bucket", 0)) key_separator = '/';
+    first_key = uint64_t(o.l("first-key", 0));
+  }
 
   void open_conn(Conn& c) {
     c.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
@@ -312,12 +328,42 @@ struct Runner {
       s.busy = false;
       return;
     }
+    const uint64_t t = now_ns();
+    s.wait_retry = false;
+    if (t < s.due) return;
     issued++;
     s.busy = true;
     s.stage = 0;
-    s.wait_retry = false;
-    s.t0 = s.trpc = now_ns();
+    s.t0 = s.trpc = t;
+    if (period) {
+      s.t0 = s.due;
+      s.due += period;
+    }
     p.issue(conns[size_t(s.conn)], s);
+  }
+  void begin_pacing(double rate, uint64_t t) {
+    period = uint64_t(1e9 * double(slots.size()) / rate);
+    for (auto& s : slots) s.due = t + period * uint64_t(s.id) / slots.size();
+    timer = timerfd_create(CLOCK_MONOTONIC, 0);
+    epoll_event e{};
+    e.events = EPOLLIN;
+    e.data.u32 = timer_event;
+    epoll_ctl(ep, EPOLL_CTL_ADD, timer, &e);
+  }
+  void pace() {  // starts what is due, and sets the timer for the next
+    uint64_t next = 0;
+    const uint64_t t = now_ns();
+    for (auto& s : slots) {
+      Conn& c = conns[size_t(s.conn)];
+      if (s.busy || s.wait_retry || !c.ready) continue;
+      if (s.due <= t) {
+        start(s);
+        flush(c);
+      } else if (!next || s.due < next)
+        next = s.due;
+    }
+    const itimerspec at{{}, {time_t(next / 1000000000), long(next % 1000000000)}};
+    timerfd_settime(timer, TFD_TIMER_ABSTIME, &at, nullptr);
   }
   void complete(Slot& s, Res r) {
     uint64_t t = now_ns();
@@ -388,6 +434,7 @@ struct Runner {
     }
     for (auto& c : conns) open_conn(c);
     uint64_t T0 = now_ns(), tm = T0 + uint64_t(warm * 1e9), te = tm + uint64_t(dur * 1e9), tick = 0;
+    if (o.d("rate", 0) > 0) begin_pacing(o.d("rate", 0), T0);
     Sys s0{}, s1{};
     double c0 = 0;
     std::vector<double> p0(pids.size()), p1(pids.size());
@@ -419,6 +466,7 @@ struct Runner {
     };
     if (af > 0) fcpu = mine();
     for (;;) {
+      if (period) pace();
       int n = epoll_wait(ep, ev.data(), int(ev.size()), 5);
       uint64_t t = now_ns();
       if (af > 0 && t >= fnext) {
@@ -444,6 +492,7 @@ struct Runner {
         break;
       }
       for (int i = 0; i < n; i++) {
+        if (ev[size_t(i)].data.u32 == timer_event) continue;
         Conn& c = conns[ev[size_t(i)].data.u32];
         if (c.fd < 0) continue;
         uint32_t E = ev[size_t(i)].events;
@@ -548,6 +597,7 @@ struct Runner {
         (unsigned long)(errs - e0), (unsigned long)(conflicts - cf0), (unsigned long)timeouts, (unsigned long)misses,
         (c1 - c0) / el, srv, per.c_str(), (s1.busy - s0.busy) / el, (s1.idle - s0.idle) / el, (s1.steal - s0.steal) / el,
         (s1.flushes - s0.flushes) / el, (s1.wsect - s0.wsect) * 512 / 1e6 / el, (s1.writes - s0.writes) / el);
+    printf(",\"srv_us\":%.2f", n ? srv * el * 1e6 / double(n) : 0.0);
     if (kill_pid) {
       printf(",\"outage_ms\":%.1f,\"max_gap_ms\":%.1f,\"per_conn_ms\":[", first_after ? double(first_after - kill_t) / 1e6 : -1,
              double(max_gap) / 1e6);
@@ -570,14 +620,6 @@ struct Values {
   }
   void put(std::string& o, Rng& r, size_t n) { o.append(buf, size_t(r.below(buf.size() - n)), n); }
 };
-inline int fmt_key(char* b, uint64_t k) {
-  memcpy(b, "key/", 4);
-  for (int i = 11; i >= 4; i--) {
-    b[i] = char('0' + k % 10);
-    k /= 10;
-  }
-  return 12;
-}
 // The options that all protocols have, and their defaults for hello() and abandon().
 struct Caller {
   Values vals;

@@ -3,16 +3,15 @@
 // ops: put get load (sequential keys, with --total N) ; --wait 1: each SET is followed by WAIT 1 0
 //      mget (of 16 keys) multi (of two SETs) pipeline (of 16 SETs)
 //      counter (a pipeline of a shared INCR and a SET) scan (a first batch)
-// --spread 1: the keys have no common bucket, so they are in all of Kahuna's partitions
 #include "loadlib.h"
 using namespace ll;
 
 struct resp_caller : Caller {
   static constexpr int batch = 16;
-  bool waits, spreads;
+  bool waits;
   int commands = 0;  // of an operation; it is the same for all
 
-  resp_caller(const Opts& o) : Caller(o), waits(o.l("wait", 0) != 0), spreads(o.l("spread", 0) != 0) {}
+  resp_caller(const Opts& o) : Caller(o), waits(o.l("wait", 0) != 0) {}
   const char* default_ep() { return "127.0.0.1:6379"; }
 
   // Adds a command that begins with `text`, and ends with so many keys.
@@ -21,7 +20,6 @@ struct resp_caller : Caller {
     c.out += text;
     for (char key[16]; key_count > 0; key_count--) {
       const int n = next_key(key, s);
-      if (spreads) std::replace(key, key + n, '/', ':');
       c.out.append("$").append(std::to_string(n)).append("\r\n").append(key, size_t(n)).append("\r\n");
     }
   }
