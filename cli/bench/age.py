@@ -43,7 +43,7 @@ def peak_mib(cluster: Kahuna) -> int:
 def run_rounds(cluster: Kahuna, label: object, first: int, count: int, faults: list[str]) -> list[float]:
     """Prints a row, and returns the CPU time of all nodes for one operation of each kind, and then the generator's for a write."""
     command = cluster.command("kahuna-bench", "--workload", "age", "--first-round", first, "--rounds", count, "--concurrency", CLIENTS,
-                              "--format", "json", "--pids", ",".join(str(process.pid) for process in cluster.processes))
+                              "--format", "json", "--pids", cluster.pids())
     report = report_of(subprocess.run(command, capture_output=True, text=True))
     found = {one["op"]: one for one in report["operations"]}
     costs = [1e6 * found[kind].get("nodes_cpu_s", 0) / max(found[kind]["count"], 1) for kind in KINDS]

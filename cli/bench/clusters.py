@@ -22,7 +22,7 @@ from typing import Any, Dict, Iterator, Sequence, TypeVar
 
 from network import Network
 
-Result = Dict[str, float]  # of one load: per_second, p50 and p99 in ms, errors; of kahuna-bench also cores
+Result = Dict[str, float]  # of one load: per_second, p50 and p99 in ms, errors; the servers' cores or cpu_us for a request
 Started = TypeVar("Started", bound="Cluster")
 
 WARMUP_S = 1
@@ -94,15 +94,24 @@ def directory_mb(path: str) -> float:
 
 
 def peer_load(program: str, endpoints: str, told: str, clients: int, connections: int, seconds: int) -> Result:
-    """Runs one of the programs of cli/bench/peers."""
-    found = report_of(run([program, *told.split(), "--clients", clients, "--conns", connections, "--warmup", WARMUP_S,
-                           "--duration", seconds, "--endpoints", endpoints]))
-    return {"per_second": found["ops_s"], "p50": found["p50"], "p99": found["p99"], "errors": found["errs"]}
+    """Runs one of the programs of cli/bench/peers. `told` can override the warm-up."""
+    found = report_of(done := run([program, "--warmup", WARMUP_S, *told.split(), "--clients", clients, "--conns", connections,
+                                   "--duration", seconds, "--endpoints", endpoints]))
+    if found["errs"]:
+        sys.stderr.write(done.stderr)
+    return {"per_second": found["ops_s"], "p50": found["p50"], "p99": found["p99"], "errors": found["errs"], "cpu_us": found["srv_us"]}
+
+
+def peer_batch(program: str, endpoints: str, told: str, count: int, connections: int) -> None:
+    """Makes so many requests, as quickly as possible."""
+    done = run([program, *told.split(), "--total", count, "--clients", 256, "--conns", connections, "--maxdur", 850,
+                "--endpoints", endpoints])
+    if (made := report_of(done)["ops"]) < count:
+        sys.exit(f"{program} has made only {made} of {count} requests: {done.stderr}")
 
 
 def etcd_fill(build: str, endpoints: str, keys: int) -> None:
-    must(run([f"{build}/etcdload", "--op", "load", "--total", keys, "--clients", 256, "--conns", 16, "--maxdur", 600,
-              "--endpoints", endpoints]))
+    peer_batch(f"{build}/etcdload", endpoints, "--op load", keys, 16)
 
 
 class Cluster:
@@ -116,6 +125,7 @@ class Cluster:
         self.directory = tempfile.mkdtemp(prefix="kahuna-compare-")
         self.processes: list[subprocess.Popen[bytes]] = []
         self.endpoints = ""
+        self.environment: dict[str, str] = {}  # further variables for the nodes
 
     def __enter__(self: Started) -> Started:
         try:
@@ -160,7 +170,11 @@ class Cluster:
 
     def spawn(self, node: int, command: Sequence[object]) -> None:
         with open(os.path.join(self.directory, f"log{len(self.processes)}"), "w") as log:
-            self.processes.append(subprocess.Popen([*self.network.prefix(node), *map(str, command)], stdout=log, stderr=log))
+            self.processes.append(subprocess.Popen([*self.network.prefix(node), *map(str, command)], stdout=log, stderr=log,
+                                                   env={**os.environ, **self.environment}))
+
+    def pids(self) -> str:
+        return ",".join(str(process.pid) for process in self.processes)
 
     def wait_until_serving(self) -> None:
         deadline = time.monotonic() + 30
@@ -228,11 +242,36 @@ class Kahuna(Cluster):
     def command(self, program: str, *arguments: object) -> list[str]:
         return [f"{self.build}/bin/{program}", "-c", self.endpoints, *map(str, arguments)]
 
+    def leaderships(self) -> list[tuple[str, int]]:
+        """Returns the leader and the term of each partition."""
+        must(done := self.ask("kahuna-cli", "--format", "json", "--cluster"))
+        return [(partition["leader"], partition["term"]) for partition in report_of(done)["partitions"]]
+
+    def leader(self) -> int:
+        """Waits until one node leads all partitions, and returns its number."""
+        deadline = time.monotonic() + SETTLING_MAX_S
+        while len(leaders := {leader for leader, _ in self.leaderships()}) != 1 or not all(leaders):
+            if time.monotonic() > deadline:
+                sys.exit(f"no node leads all partitions after {SETTLING_MAX_S} s; repeat the command on a quiet machine")
+            time.sleep(0.05)
+        return int(leaders.pop()[1:])
+
+    def leader_endpoint(self) -> str:
+        return self.endpoints.split(",")[self.leader() - 1]
+
+    def bare_load(self, told: str, clients: int, connections: int, seconds: int) -> Result:
+        """`told` has the options of kahunaload."""
+        return peer_load(f"{self.build}/kahunaload", self.leader_endpoint(), f"{told} --pids {self.pids()}", clients, connections, seconds)
+
+    def pass_over(self, op: str, count: int, told: str = "") -> None:
+        """Makes so many requests of kahunaload."""
+        peer_batch(f"{self.build}/kahunaload", self.leader_endpoint(), f"--op {op} {told}", count, 1)
+
     def load(self, told: str, clients: int, connections: int, seconds: int) -> Result:
         return self.result_of(run(self.load_command(told, clients, connections, seconds)), clients)
 
     def load_command(self, told: str, clients: int, connections: int, seconds: int) -> list[str]:
-        pids = ["--pids", ",".join(str(process.pid) for process in self.processes)] if "sessions" in told else []
+        pids = ["--pids", self.pids()] if "sessions" in told else []
         if pids:
             seconds = max(seconds, 6)  # each session is renewed every five
         return self.command("kahuna-bench", *told.split(), "--concurrency", clients, "--connections", connections,

@@ -6,12 +6,10 @@ The thread with the most time limits a node that has a core for each thread, so 
 from __future__ import annotations
 
 import argparse
-import json
 import statistics
 import subprocess
 import sys
 import time
-import urllib.request
 from pathlib import Path
 
 from clusters import WARMUP_S, must, report_of, run
@@ -27,10 +25,6 @@ MACHINES = {"2 cores": (0, 64), "16 cores": (8, 256)}
 
 class AllPorts(KahunaRedis):
     http = True
-
-    def leader(self) -> int:
-        with urllib.request.urlopen(f"http://{self.http_address(1)}/v1/cluster", timeout=10) as answer:
-            return int(json.load(answer)["partitions"][0]["leader"][1:])
 
     def foreign_loads(self, node: int) -> dict[str, list[str]]:
         return {

@@ -2,7 +2,7 @@
 
 Partitions, nodes, keys; large values and what they do to small operations beside them; how long a node with many keys takes to start; what
 an idle partition costs. Every part prints a table of its own. Each figure is one run: compare within a table, on a quiet machine.
-The parts out and trips take several rounds; scale_out.py and round_trips.py describe them.
+The parts cold, out and trips take several rounds; cold.py, scale_out.py and round_trips.py describe them.
 """
 import argparse
 import shutil
@@ -15,6 +15,7 @@ import time
 
 from age import HISTORIES, age
 from clusters import Kahuna, exit_on_signals, run
+from cold import BUDGET_MIB, cold
 from cores import cores
 from option_types import delay_s, positive
 from quotas import cpu_seconds
@@ -114,8 +115,8 @@ def starts(options):
 
 
 PARTS = {"partitions": partitions, "nodes": nodes, "cores": cores, "keys": keys, "values": values, "starts": starts, "age": age,
-         "out": out, "trips": trips}
-ONLY_BY_NAME = ("age", "out", "trips")
+         "cold": cold, "out": out, "trips": trips}
+ONLY_BY_NAME = ("age", "cold", "out", "trips")
 
 
 def main():
@@ -126,7 +127,9 @@ def main():
     parser.add_argument("--keys-max-start", type=int, default=1_000_000, help="keys of the node whose start is measured")
     parser.add_argument("--writes", type=int, default=10_000_000, help="writes of each of the two runs of the part age")
     parser.add_argument("--history", action="append", choices=HISTORIES, help="make only this run of the part age")
-    parser.add_argument("--rounds", type=positive, default=5, help="rounds of the parts out and trips (default: %(default)s)")
+    parser.add_argument("--data-mib", type=positive, default=10 * BUDGET_MIB, metavar="MIB",
+                        help=f"data of the part cold, whose nodes have {BUDGET_MIB} MiB of memory (default: %(default)s)")
+    parser.add_argument("--rounds", type=positive, default=5, help="rounds of the parts cold, out and trips (default: %(default)s)")
     parser.add_argument("--delay", type=delay_s, metavar="TIME",
                         help="delay in each direction for the part trips, which counts a transfer's round trips (default: 1ms)")
     add_options(parser)
