@@ -21,21 +21,25 @@ from pathlib import Path
 from typing import Any, Dict, Iterator, Sequence, TypeVar
 
 from network import Network
+from quotas import cpu_seconds
 
 Result = Dict[str, float]  # of one load: per_second, p50 and p99 in ms, errors; the servers' cores or cpu_us for a request
 Started = TypeVar("Started", bound="Cluster")
 
+KEYS = 100_000  # also the default of the load programs
 WARMUP_S = 1
 HTTP_CLIENTS = 64
 SETTLED_S, SETTLING_MAX_S = 7, 180
+BATCH_MAX_S = 3600
+QUIET_CORES = 0.1
 
 
 class UnknownWorkload(Exception):
     """The build's kahuna-bench has refused its options."""
 
 
-def run(command: Sequence[object], **more: Any) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([str(part) for part in command], capture_output=True, text=True, timeout=900, **more)
+def run(command: Sequence[object], timeout: int = 900, **more: Any) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([str(part) for part in command], capture_output=True, text=True, timeout=timeout, **more)
 
 
 def must(done: subprocess.CompletedProcess[str]) -> None:
@@ -104,8 +108,10 @@ def peer_load(program: str, endpoints: str, told: str, clients: int, connections
 
 def peer_batch(program: str, endpoints: str, told: str, count: int, connections: int) -> None:
     """Makes so many requests, as quickly as possible."""
-    done = run([program, *told.split(), "--total", count, "--clients", 256, "--conns", connections, "--maxdur", 850,
-                "--endpoints", endpoints])
+    if not count:
+        return
+    done = run([program, *told.split(), "--total", count, "--clients", 256, "--conns", connections, "--maxdur", BATCH_MAX_S,
+                "--endpoints", endpoints], timeout=BATCH_MAX_S + 60)
     if (made := report_of(done)["ops"]) < count:
         sys.exit(f"{program} has made only {made} of {count} requests: {done.stderr}")
 
@@ -183,6 +189,15 @@ class Cluster:
                 sys.exit(f"{type(self).__name__} did not serve within 30 s; the end of its output:\n{self.last_output()}")
             time.sleep(0.1)
 
+    def wait_until_quiet(self) -> None:
+        """Lets the nodes finish the flushes and compactions that their writes have caused."""
+        for _ in range(SETTLING_MAX_S):
+            before = sum(cpu_seconds(process.pid) for process in self.processes)
+            time.sleep(1)
+            if sum(cpu_seconds(process.pid) for process in self.processes) - before < QUIET_CORES:
+                break
+        os.sync()
+
     def require_running(self) -> None:
         if any(process.poll() is not None for process in self.processes):
             sys.exit(f"a node has ended; the end of the cluster's output:\n{self.last_output()}")
@@ -211,6 +226,7 @@ class Cluster:
 class Kahuna(Cluster):
     first_port = 4970
     http = False  # also serves the HTTP API, on the ports after
+    cached: object = None  # the leaderships and the keys of the last warm()
 
     def arguments_of(self, node: str) -> Sequence[object]:
         return self.arguments
@@ -266,6 +282,16 @@ class Kahuna(Cluster):
     def pass_over(self, op: str, count: int, told: str = "") -> None:
         """Makes so many requests of kahunaload."""
         peer_batch(f"{self.build}/kahunaload", self.leader_endpoint(), f"--op {op} {told}", count, 1)
+
+    def age(self, sets: int) -> None:
+        self.pass_over("put", sets)
+
+    def warm(self, told: str) -> None:
+        """Reads all keys, unless the same leader has already read them. A cluster often elects another when it resumes."""
+        self.leader()
+        if self.cached != (wanted := (self.leaderships(), told)):
+            self.pass_over("sweep", KEYS, told)
+            self.cached = wanted
 
     def load(self, told: str, clients: int, connections: int, seconds: int) -> Result:
         return self.result_of(run(self.load_command(told, clients, connections, seconds)), clients)
@@ -391,6 +417,9 @@ class Etcd(Cluster):
 
     def fill(self, keys: int) -> None:
         etcd_fill(self.build, self.endpoints, keys)
+
+    def age(self, sets: int) -> None:
+        peer_batch(f"{self.build}/etcdload", self.endpoints, "--op put", sets, 16)
 
 
 class Floor(Cluster):

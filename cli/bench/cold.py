@@ -21,8 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Iterator, Sequence
 
-from clusters import SETTLING_MAX_S, Kahuna, Result, must
-from quotas import cpu_seconds
+from clusters import KEYS, Kahuna, Result, must
 from tables import heading, row
 from turns import median, rate_cell, ratio_cell, ratios
 
@@ -30,9 +29,7 @@ LIBRARY = "tests/system/libkahuna_slow_reads.so"
 BUDGET_MIB, VALUE_BYTES, CLIENTS, DELAY_US = 256, 8 << 10, 64, 1000
 # So few keys are written so often that the large values cannot push them out of the cache.
 SMALL_KEYS, SMALL_SETS_A_SECOND, SMALL_CLIENTS = 16, 500, 16
-CACHED_KEYS = 100_000
 GETS_MIN, P99_RATIO_MAX, NEW_LEADER_SHARE_MIN = 10_000, 2, 0.7
-QUIET_CORES = 0.1
 
 
 class SlowDisks(Kahuna):
@@ -59,15 +56,6 @@ class SlowDisks(Kahuna):
             yield
         finally:
             self.set_delay(0)
-
-    def wait_until_quiet(self) -> None:
-        """Lets the nodes finish the flushes and compactions that their writes have caused."""
-        for _ in range(SETTLING_MAX_S):
-            before = sum(cpu_seconds(process.pid) for process in self.processes)
-            time.sleep(1)
-            if sum(cpu_seconds(process.pid) for process in self.processes) - before < QUIET_CORES:
-                break
-        os.sync()
 
 
 def judged(what: str, measured: str, goal: str, is_met: bool) -> list[str]:
@@ -114,18 +102,18 @@ def more_data_than_memory(options: argparse.Namespace) -> list[str]:
 
 
 def new_leader(options: argparse.Namespace) -> list[str]:
-    gets = f"--op get --keys {CACHED_KEYS}"
+    gets = f"--op get --keys {KEYS}"
     former, new = [], []
     for _ in range(options.rounds):
         with SlowDisks(options.build) as cluster:
-            cluster.pass_over("load", CACHED_KEYS)
+            cluster.pass_over("load", KEYS)
             must(cluster.ask("kahuna-cli", "cluster", "compact"))
-            cluster.pass_over("sweep", CACHED_KEYS)
+            cluster.pass_over("sweep", KEYS)
             with cluster.slow():
                 former.append(cluster.bare_load(gets, CLIENTS, CLIENTS, 1))
                 must(cluster.ask("kahuna-cli", "cluster", "drain", f"n{cluster.leader()}"))
                 new.append(cluster.bare_load(f"{gets} --warmup 0", CLIENTS, CLIENTS, 1))
-    heading(f"gets of {CACHED_KEYS:,} keys, {DELAY_US} µs for a read", "measured", "goal", "verdict")
+    heading(f"gets of {KEYS:,} keys, {DELAY_US} µs for a read", "measured", "goal", "verdict")
     row("the former leader /s (p50, p99 ms)", rate_cell(former), "", "")
     row("the new leader in its first second /s (p50, p99 ms)", rate_cell(new), "", "")
     return [

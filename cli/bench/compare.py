@@ -9,8 +9,9 @@ import statistics
 import sys
 from contextlib import ExitStack
 from functools import partial
-from typing import Sequence, Tuple
+from typing import Mapping, Sequence, Tuple
 
+import beside_valkey
 import figures
 import hit_rates
 import other_stores
@@ -18,6 +19,7 @@ import redis_protocol
 import stored_data
 from clusters import (
     HTTP_CLIENTS,
+    KEYS,
     Etcd,
     Floor,
     Kahuna,
@@ -34,19 +36,21 @@ from clusters import (
 from figures import Figure
 from interleaved import interleave
 from network import DelayedNetwork, Network
-from option_types import delay_s, positive
-from turns import Contender, Results, median, rate_cell, ratio_cell, ratios, spread, table, take_turns
+from option_types import delay_s, positive, whole
+from turns import Contender, Results, median, rate_cell, ratio_cell, ratios, spread, table, take_turns, warmed
 
-KEYS = 100_000
+AGE = 400_000  # with the keys, enough for Kahuna's first compaction
 ONE_PARTITION = ("--partitions", "1")
 
-Report = Tuple[str, object]  # the table, and the single results for --json
+Report = Tuple[str, Mapping[str, object]]  # the table, and the single results for --json
 
 
-def start(stack: ExitStack, cluster: Etcd | Kahuna | other_stores.Store) -> None:
-    """Leaves the cluster filled and suspended, until the stack ends it."""
+def start(stack: ExitStack, cluster: Etcd | Kahuna | other_stores.Store, age: int = 0) -> None:
+    """Leaves the cluster filled, aged by so many sets, and suspended, until the stack ends it."""
     stack.enter_context(cluster)
     cluster.fill(KEYS)
+    if age:
+        cluster.age(age)
     cluster.suspend()
 
 
@@ -63,15 +67,20 @@ def bench(cluster: Kahuna, figure: Figure, seconds: int) -> Contender:
     return Contender(cluster, load)
 
 
+def bare(cluster: Kahuna, figure: Figure, seconds: int) -> Contender:
+    return warmed(cluster, partial(cluster.bare_load, str(figure.etcd), figure.clients, figure.connections, seconds))
+
+
 def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[Figure], stack: ExitStack) -> Report:
     has_sets = any(figure.is_set for figure in chosen)
+    age = options.age if has_sets else 0
     kahuna = Kahuna(options.build, network=network)
-    start(stack, kahuna)
+    start(stack, kahuna, age)
     etcd = single = floor = None
     if any(figure.etcd for figure in chosen):
-        start(stack, etcd := Etcd(options.build, network=network))
+        start(stack, etcd := Etcd(options.build, network=network), age)
     if has_sets and options.has_one_partition:
-        start(stack, single := KahunaBefore(options.build, arguments=ONE_PARTITION, network=network))
+        start(stack, single := KahunaBefore(options.build, arguments=ONE_PARTITION, network=network), age)
     if has_sets and network.is_loopback:
         floor = stack.enter_context(Floor(options.build))
         floor.suspend()
@@ -79,16 +88,22 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
     if network.is_loopback and any(figure.is_for_all_stores for figure in chosen):
         for name, kind in other_stores.installed().items():
             others[name] = kind(options.build)
-            start(stack, others[name])
+            start(stack, others[name], age)
     other_rows = []
 
     found: dict[str, Results] = {}  # by system, then by figure
-    rows: dict[str, list[list[str]]] = {"kahuna": [], "kahuna1": []}
+    rows: list[list[str]] = []
+    single_rows: list[list[str]] = []
     for figure in chosen:
-        size = figure.clients, figure.connections, options.seconds
+        seconds = options.set_seconds if figure.is_set and figure.clients > 1 else options.seconds
+        size = figure.clients, figure.connections, seconds
         # Kahuna is in the middle, so that its turn is next to those that it is compared with.
         contenders = {"etcd": Contender(etcd, partial(etcd.load, figure.etcd, *size))} if etcd and figure.etcd else {}
-        contenders["kahuna"] = bench(kahuna, figure, options.seconds)
+        if figure.has_bare_load:
+            contenders["kahuna"] = bare(kahuna, figure, seconds)
+            contenders["library"] = warmed(kahuna, partial(kahuna.load, f"{figure.kahuna} --fill no", *size))
+        else:
+            contenders["kahuna"] = bench(kahuna, figure, seconds)
         if figure.is_for_all_stores and figure.etcd:
             contenders.update({name: Contender(store, partial(store.load, figure.etcd, *size)) for name, store in reversed(others.items())})
         if figure.baseline:
@@ -96,24 +111,26 @@ def with_peers(options: argparse.Namespace, network: Network, chosen: Sequence[F
         if floor and figure.is_set:
             contenders["floor"] = Contender(floor, partial(floor.load, *size))
         if single and figure.is_set:
-            contenders["kahuna1"] = bench(single, figure, options.seconds)
+            contenders["kahuna1"] = bare(single, figure, seconds)
         results = take_turns(figure.name, contenders, options.rounds)
         for system, turns in results.items():
             found.setdefault(system, {})[figure.name] = turns
-        other_rows += [[figure.name, name, rate_cell(results[name]), ratio_cell(results["kahuna"], results[name])]
-                       for name in others if name in results]
+        other_rows += [[figure.name, name, rate_cell(results[name]), ratio_cell(results["kahuna"], results[name]),
+                        ratio_cell(results["library"], results[name])] for name in others if name in results]
         theirs = results.get("etcd", [])
-        for system, remark in (("kahuna", ""), ("kahuna1", ", one partition")):
+        for system, remark, into in (("kahuna", ", bare load" if figure.has_bare_load else "", rows), ("library", ", library", rows),
+                                     ("kahuna1", ", bare load, one partition", single_rows)):
             if mine := results.get(system):
-                rows[system].append([
+                into.append([
                     figure.name + remark, rate_cell(mine), rate_cell(theirs), ratio_cell(mine, theirs), ratio_cell(mine, theirs, "p99"),
                     ratio_cell(mine, results.get("floor", [])),
                     f"{ratio_cell(mine, results['baseline'])} of {figure.baseline}" if figure.baseline else "",
                 ])
     heads = ["figure", "Kahuna /s (p50, p99 ms)", "etcd /s (p50, p99 ms)", "times etcd", "p99 of etcd's", "of the floor", "of another load"]
-    printed = table(heads, rows["kahuna"] + rows["kahuna1"])
+    printed = table(heads, rows + single_rows)
     if other_rows:
-        printed += "\n\n" + table(["figure", "other store", "its rate (p50, p99 ms)", "Kahuna's, times that"], other_rows)
+        heads = ["figure", "other store", "its rate (p50, p99 ms)", "Kahuna's with a bare load, times that", "through the library"]
+        printed += "\n\n" + table(heads, other_rows)
     return printed, found
 
 
@@ -155,21 +172,25 @@ def over_http(options: argparse.Namespace, network: Network, stack: ExitStack) -
     def load(endpoints: str, told: str) -> Result:
         return peer_load(f"{options.build}/httpload", endpoints, told, HTTP_CLIENTS, HTTP_CLIENTS, options.seconds)
 
+    def at_leader(told: str) -> Result:
+        return load(kahuna.http_address(kahuna.leader()), told)
+
+    kahuna: KahunaHttp
     start(stack, etcd := Etcd(options.build, network=network))
     start(stack, kahuna := KahunaHttp(options.build, network=network))
-    kahuna.resume()
-    load(kahuna.http_endpoints, f"--speak kahuna --op load --total {KEYS} --maxdur 600")
-    kahuna.suspend()
     found, rows = {}, []
     for name, (op, told) in figures.HTTP.items():
         found[name] = results = take_turns(name, {
             "etcd by JSON": Contender(etcd, partial(load, etcd.endpoints, f"--speak etcd --op {op}")),
-            "http": Contender(kahuna, partial(load, kahuna.http_endpoints, f"--speak kahuna --op {op}")),
-            "C++ client": bench(kahuna, Figure(name, None, told, HTTP_CLIENTS, HTTP_CLIENTS), options.seconds),
+            "all nodes": warmed(kahuna, partial(load, kahuna.http_endpoints, f"--speak kahuna --op {op}")),
+            "http": warmed(kahuna, partial(at_leader, f"--speak kahuna --op {op}")),
+            "C++ client": warmed(kahuna, partial(kahuna.load, f"{told} --fill no", HTTP_CLIENTS, HTTP_CLIENTS, options.seconds)),
         }, options.rounds)
         mine = results["http"]
-        rows.append([name, f"{median(mine):,.0f}", ratio_cell(mine, results["C++ client"]), ratio_cell(mine, results["etcd by JSON"])])
-    return table(["figure", "HTTP API /s", "of the C++ client's", "times etcd's JSON gateway"], rows), found
+        rows.append([name, f"{median(mine):,.0f}", ratio_cell(mine, results["C++ client"]), ratio_cell(results["all nodes"], mine),
+                     ratio_cell(results["all nodes"], results["etcd by JSON"])])
+    return table(["figure", "HTTP API at the leader /s", "of the C++ client's", "at all nodes, of that at the leader",
+                  "at all nodes, times etcd's JSON gateway"], rows), found
 
 
 def over_etcds_protocol(options: argparse.Namespace, network: Network, stack: ExitStack) -> Report:
@@ -197,9 +218,14 @@ def parse_options() -> argparse.Namespace:
         help="measures the finished build in this folder (default: builds build/release)")
     add("--rounds", type=positive, default=7, help="number of turns of each system for each figure (default: 7)")
     add("--seconds", type=positive, default=2, help="measured time of each turn, after a second of warm-up (default: 2)")
+    add("--set-seconds", type=positive, metavar="SECONDS",
+        help="measured time of a turn in which many clients set keys, beside other stores (default: four times --seconds)")
+    add("--age", type=whole, metavar="SETS",
+        help=f"sets that each store gets after its keys, before sets are measured beside other stores (default: {AGE})")
     add("--only", type=lambda text: text.split(","), default=[],
         help="figures whose names begin with these, e.g. set,get; http: the HTTP API, the C++ client and etcd's JSON gateway; "
-             "etcd: both over etcd's protocol; redis: the Redis port, and the server that VALKEY names")
+             "etcd: both over etcd's protocol; redis: the Redis port, and the server that VALKEY names; "
+             "valkey: that server, and Kahuna by each interface, with one large bucket, with a cold cache, and at a fixed rate")
     add("--all", action="store_true", help="all figures, instead of the usual ones: " + ", ".join(figures.ALL))
     add("--delay", type=delay_s, metavar="TIME",
         help="puts each node and the load into a network namespace, with this delay in each direction, e.g. 1ms; needs root")
@@ -221,11 +247,18 @@ def parse_options() -> argparse.Namespace:
         parser.error("--interleave compares the rates of two builds on loopback; give it with --against or --secured, and without --delay")
     if options.delay and (options.footprint or options.backup):
         parser.error("--delay is for rates; leave it out with --footprint and --backup")
-    if options.only == ["redis"] and (options.delay or not other_stores.Valkey.version()):
-        parser.error("--only redis compares with a server on loopback; set VALKEY to valkey-server or redis-server, and give no --delay")
+    if options.only in (["redis"], ["valkey"]) and (options.delay or not other_stores.Valkey.version()):
+        parser.error(f"--only {options.only[0]} compares with a server on loopback; "
+                     "set VALKEY to valkey-server or redis-server, and give no --delay")
+    if options.against or options.only in (["http"], ["etcd"], ["redis"]) or options.footprint or options.backup or options.hit_rate:
+        if options.age is not None or options.set_seconds:
+            parser.error("--age and --set-seconds apply only to the figures that --all lists, beside other stores, and to --only valkey")
+    else:
+        options.age = AGE if options.age is None else options.age
+        options.set_seconds = options.set_seconds or 4 * options.seconds
     if options.hit_rate and not other_stores.Valkey.version():
         parser.error("--hit-rate compares with a server; set VALKEY to valkey-server or redis-server")
-    if options.against or options.only not in (["http"], ["etcd"], ["redis"]):
+    if options.against or options.only not in (["http"], ["etcd"], ["redis"], ["valkey"]):
         for prefix in options.only:
             if not figures.beginning_with([prefix]):
                 parser.error(f"--only: the name of no figure begins with '{prefix}'; --help lists them")
@@ -241,8 +274,15 @@ def measure(options: argparse.Namespace, network: Network, stack: ExitStack) -> 
     if options.only == ["etcd"]:
         return over_etcds_protocol(options, network, stack)
     if options.only == ["redis"]:
-        return redis_protocol.compare(options.build, KEYS, options.rounds, options.seconds, stack)
-    return with_peers(options, network, chosen, stack)
+        return redis_protocol.compare(options.build, options.rounds, options.seconds, stack)
+    if options.only == ["valkey"]:
+        return beside_valkey.compare(options, stack)
+    printed, found = with_peers(options, network, chosen, stack)
+    if options.only or not network.is_loopback or not other_stores.Valkey.version():
+        return printed, found
+    stack.close()
+    more_printed, more_found = beside_valkey.compare(options, stack)
+    return f"{printed}\n\n{more_printed}", {**found, "beside Valkey": more_found}
 
 
 def main() -> None:
@@ -265,10 +305,12 @@ def main() -> None:
     except UnknownWorkload as refused:
         sys.exit(str(refused))
     print(printed)
-    peer = options.against or (other_stores.Valkey.version() if options.only == ["redis"] else etcd_version())
+    peer = options.against or (other_stores.Valkey.version() if options.only in (["redis"], ["valkey"]) else etcd_version())
     print(f"\nCompared with {peer}, {network.describe()}.")
     turns = "interleaved rounds" if options.interleave else "turns"
     print(f"Each figure is the median of {options.rounds} {turns} of {options.seconds} s. A ratio also has its lowest and highest value.")
+    if options.set_seconds:
+        print(f"Sets of many clients at full speed have turns of {options.set_seconds} s, in stores aged by {options.age:,} sets.")
     if options.json:
         with open(options.json, "w") as out:
             json.dump(found, out)

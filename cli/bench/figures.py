@@ -19,9 +19,14 @@ class Figure(NamedTuple):
         return self.name.startswith("set")
 
     @property
+    def has_bare_load(self) -> bool:
+        """These are measured both by kahunaload, which takes the options of etcdload, and through the library."""
+        return self.name.startswith(("set", "get"))
+
+    @property
     def is_for_all_stores(self) -> bool:
         """These are also measured on ZooKeeper and Valkey, whose loads take the options of etcdload."""
-        return self.name.startswith(("set", "get")) and self.clients == self.connections
+        return self.has_bare_load and self.clients == self.connections
 
 
 def _all() -> Iterator[Figure]:

@@ -10,6 +10,12 @@ def positive(text: str) -> int:
     return int(text)
 
 
+def whole(text: str) -> int:
+    if not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"'{text}' is no whole number")
+    return int(text)
+
+
 def delay_s(text: str) -> float:
     match = re.fullmatch(r"(\d+(?:\.\d+)?)(ms|us)", text)
     seconds = float(match[1]) / (1e3 if match[2] == "ms" else 1e6) if match else 0

@@ -7,7 +7,7 @@ import shutil
 import socket
 from pathlib import Path
 
-from clusters import Cluster, Result, must, peer_load, require_free_ports, run
+from clusters import Cluster, Result, peer_batch, peer_load, require_free_ports, run
 
 VALKEY = os.environ.get("VALKEY", "valkey-server")
 JARS = Path("/usr/share/java")
@@ -24,6 +24,7 @@ def ask(port: int, question: bytes) -> bytes:
 
 class Store(Cluster):
     tool = told = ""  # the program of cli/bench/peers, and its options
+    batch_connections = 256
 
     @staticmethod
     def version() -> str:
@@ -31,17 +32,21 @@ class Store(Cluster):
         raise NotImplementedError
 
     def load(self, told: str, clients: int, connections: int, seconds: int) -> Result:
-        return peer_load(f"{self.build}/{self.tool}", self.endpoints, f"{told} {self.told}", clients, connections, seconds)
+        told = f"{told} {self.told} --pids {self.pids()}"
+        return peer_load(f"{self.build}/{self.tool}", self.endpoints, told, clients, connections, seconds)
 
     def fill(self, keys: int) -> None:
-        must(run([f"{self.build}/{self.tool}", "--op", "load", "--total", keys, "--clients", 256, "--maxdur", 600,
-                  "--endpoints", self.endpoints]))
+        peer_batch(f"{self.build}/{self.tool}", self.endpoints, "--op load", keys, self.batch_connections)
+
+    def age(self, sets: int) -> None:
+        peer_batch(f"{self.build}/{self.tool}", self.endpoints, "--op put", sets, self.batch_connections)
 
 
 class Valkey(Store):
     """WAIT 1 follows each SET. A replica syncs before it acknowledges, although Valkey does not promise that."""
 
     tool, told = "respload", "--wait 1"
+    batch_connections = 1
     ports = (23880, 23881, 23882)
 
     def start(self) -> None:

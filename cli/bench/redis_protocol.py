@@ -6,9 +6,12 @@ from contextlib import ExitStack
 from functools import partial
 from typing import Sequence
 
-from clusters import HTTP_CLIENTS, Kahuna, Result, must, peer_load, require_free_ports, run
+from clusters import HTTP_CLIENTS, KEYS, Kahuna, Result, peer_load, require_free_ports
 from other_stores import Valkey
-from turns import Contender, Results, rate_cell, ratio_cell, table, take_turns
+from turns import Contender, Results, rate_cell, ratio_cell, table, take_turns, warmed
+
+# The option of kahunaload for the keys that the Redis port serves.
+REDIS_KEYS = "--prefix redis0:"
 
 
 class KahunaRedis(Kahuna):
@@ -18,23 +21,29 @@ class KahunaRedis(Kahuna):
         require_free_ports([self.ports[node]])
         return [*self.arguments, "--redis", f"127.0.0.1:{self.ports[node]}"]
 
+    def redis_load(self, told: str, clients: int, connections: int, seconds: int, at_all_nodes: bool = False) -> Result:
+        """Asks the leader, as Valkey's load asks its primary."""
+        ports = self.ports.values() if at_all_nodes else [self.ports[f"n{self.leader()}"]]
+        endpoints = ",".join(f"127.0.0.1:{port}" for port in ports)
+        return peer_load(f"{self.build}/respload", endpoints, f"{told} --pids {self.pids()}", clients, connections, seconds)
 
-def compare(build: str, keys: int, rounds: int, seconds: int, stack: ExitStack) -> tuple[str, dict[str, Results]]:
-    def load(endpoints: str, told: str, connections: int = HTTP_CLIENTS) -> Result:
-        return peer_load(f"{build}/respload", endpoints, f"{told} --keys {keys}", HTTP_CLIENTS, connections, seconds)
+
+def compare(build: str, rounds: int, seconds: int, stack: ExitStack) -> tuple[str, dict[str, Results]]:
+    def load(told: str, connections: int = HTTP_CLIENTS, at_all_nodes: bool = False) -> Contender:
+        return warmed(kahuna, partial(kahuna.redis_load, told, HTTP_CLIENTS, connections, seconds, at_all_nodes), REDIS_KEYS)
 
     valkey, kahuna = stack.enter_context(Valkey(build)), stack.enter_context(KahunaRedis(build))
-    nodes = [f"127.0.0.1:{port}" for port in kahuna.ports.values()]
-    for cluster, endpoint in ((valkey, valkey.endpoints), (kahuna, nodes[0])):
-        must(run([f"{build}/respload", "--op", "load", "--total", keys, "--clients", 256, "--conns", 4, "--endpoints", endpoint]))
-        cluster.suspend()
+    valkey.fill(KEYS)
+    valkey.suspend()
+    kahuna.pass_over("load", KEYS, REDIS_KEYS)
+    kahuna.suspend()
     found, rows = {}, []
     for name, told in (("SET", "--op put"), ("GET", "--op get")):
         found[name] = results = take_turns(name, {
-            "valkey": Contender(valkey, partial(valkey.load, f"{told} --keys {keys}", HTTP_CLIENTS, HTTP_CLIENTS, seconds)),
-            "kahuna": Contender(kahuna, partial(load, nodes[0], told)),
-            "all nodes": Contender(kahuna, partial(load, ",".join(nodes), told)),
-            "pipeline": Contender(kahuna, partial(load, nodes[0], told, 1)),
+            "valkey": Contender(valkey, partial(valkey.load, told, HTTP_CLIENTS, HTTP_CLIENTS, seconds)),
+            "kahuna": load(told),
+            "all nodes": load(told, at_all_nodes=True),
+            "pipeline": load(told, connections=1),
         }, rounds)
         mine, theirs = results["kahuna"], results["valkey"]
         rows.append([name, rate_cell(mine), rate_cell(theirs), ratio_cell(mine, theirs), ratio_cell(results["all nodes"], theirs),

@@ -6,11 +6,12 @@ own cluster, and in no other. A load is never suspended, since the pause would c
 
 from __future__ import annotations
 
+import itertools
 import statistics
 import sys
 from typing import Callable, Dict, List, Mapping, NamedTuple, Sequence
 
-from clusters import Cluster, Result
+from clusters import Cluster, Kahuna, Result
 
 Results = Dict[str, List[Result]]  # for each contender, one result of each round
 
@@ -20,23 +21,33 @@ class Contender(NamedTuple):
     load: Callable[[], Result]
 
 
+def warmed(cluster: Kahuna, load: Callable[[], Result], keys: str = "") -> Contender:
+    """Each turn begins with the keys in the leader's cache. `keys` has the options of kahunaload that choose them."""
+
+    def turn() -> Result:
+        cluster.warm(keys)
+        return load()
+
+    return Contender(cluster, turn)
+
+
 def take_turns(figure: str, contenders: Mapping[str, Contender], rounds: int) -> Results:
     results: Results = {name: [] for name in contenders}
     order = [*contenders]
-    for _ in range(rounds):
-        for name in order:
-            cluster, load = contenders[name]
-            cluster.resume()
-            try:
-                result = load()
-            finally:
-                cluster.suspend()
-            results[name].append(result)
-            print(f"{name:12} {figure:26} {result['per_second']:10.0f} /s  p50 {result['p50']:8.2f}  p99 {result['p99']:8.2f} ms"
-                  + (f"  {result['cores']:.2f} cores of the nodes" if result.get("cores") else "")
-                  + (f"  {result['errors']} errors" if result["errors"] else ""), file=sys.stderr, flush=True)
-        # Otherwise a machine that gets steadily faster would favor the last one.
-        order.reverse()
+    # Every second round is reversed. Otherwise a machine that gets steadily faster would favor the last one.
+    turns = [name for number in range(rounds) for name in (reversed(order) if number % 2 else order)]
+    # A cluster keeps running between two turns of its own, which spares it an election.
+    for cluster, names in itertools.groupby(turns, lambda name: contenders[name].cluster):
+        cluster.resume()
+        try:
+            for name in names:
+                results[name].append(result := contenders[name].load())
+                print(f"{name:12} {figure:26} {result['per_second']:10.0f} /s  p50 {result['p50']:8.2f}  p99 {result['p99']:8.2f} ms"
+                      + (f"  {result['cores']:.2f} cores of the nodes" if result.get("cores") else "")
+                      + (f"  {result['cpu_us']:.0f} µs of the nodes" if result.get("cpu_us") else "")
+                      + (f"  {result['errors']} errors" if result["errors"] else ""), file=sys.stderr, flush=True)
+        finally:
+            cluster.suspend()
     return results
 
 

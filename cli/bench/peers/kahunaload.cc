@@ -2,6 +2,7 @@
 // Give the leader as the endpoint. Each connection is a client of its own, and a failed request is not repeated.
 // build: g++ -O2 -std=c++17 -o kahunaload kahunaload.cc
 // ops: put get ; load and sweep write and read sequential keys, with --total N, and return to each key that has failed
+// --prefix TEXT: each key begins with this text
 #include <random>
 #include <string_view>
 
@@ -44,11 +45,12 @@ struct kahuna_caller : Caller {
   static constexpr uint64_t magic = 0x4E48414B, first_level = 1, last_level = 8, client_role = 1, budget_ms = 5000;
 
   const bool writes = op == "put" || op == "load", is_sequential = op == "load" || op == "sweep";
+  const std::string prefix;
   uint64_t last_sequence = 0, observed = 0;
   std::vector<uint64_t> failed_keys;
   bool has_told_failure = false;
 
-  explicit kahuna_caller(const Opts& o) : Caller(o) {
+  explicit kahuna_caller(const Opts& o) : Caller(o), prefix(o.s("prefix", "")) {
     if (writes || is_sequential || op == "get") return;
     fputs("kahunaload: --op is put, get, load or sweep\n", stderr);
     exit(2);
@@ -99,8 +101,8 @@ struct kahuna_caller : Caller {
     add_frame(c.out, requests, [&] {
       add(c.out, {0, observed, 1});                                         // client_requests, with one request
       add(c.out, {0, last_sequence, stamp_now(), floor, 1, budget_ms, 0});  // its first attempt, for any term
-      add(c.out, {writes ? set_request : get_request, 0, key_bytes});
-      c.out.append(key, key_bytes);
+      add(c.out, {writes ? set_request : get_request, 0, prefix.size() + key_bytes});
+      c.out.append(prefix).append(key, key_bytes);
       if (!writes) return add(c.out, {0, 0, 0});  // persistent, and current
       add(c.out, {vsize});
       vals.put(c.out, s.rng, vsize);
