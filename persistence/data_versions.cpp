@@ -3,6 +3,7 @@
 #include <numeric>
 #include <utility>
 
+#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/key_without_history.hpp"
 #include "messages/codec/portable_archive.hpp"
@@ -166,6 +167,20 @@ result<std::optional<kv::version>> data_store::latest(std::string_view key) cons
   auto version = decode_version(cursor->key(), cursor->value());
   if (!version) return version.error();
   return std::optional(std::move(*version));
+}
+
+// Other threads cannot see what is not written yet. The key's next reader reports damage.
+fetch data_store::fetch_latest(std::string_view key, std::shared_ptr<kv::fetched_version> into) const {
+  if (unwritten_.may_hold(mark_of(key)) && !KAHUNA_PLANTED("cold.fetch_misses_unwritten_version")) return nullptr;
+  return [store = store_.get(), versions = versions_of(key), into = std::move(into)] {
+    const auto cursor = store->cursor(family::main, versions, reading::often, stepping::with_gaps);
+    cursor->seek(versions.from);
+    if (!is_at_version(*cursor, versions.from)) {
+      into->is_known = !cursor->damage();
+    } else if (auto version = decode_record<kv::version>(cursor->key(), cursor->value())) {
+      *into = {!user_key(cursor->key()).empty(), std::move(*version)};
+    }
+  };
 }
 
 result<std::optional<kv::version>> data_store::at_revision(std::string_view key, std::int64_t revision) const {

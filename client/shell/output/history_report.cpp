@@ -90,7 +90,8 @@ std::vector<std::vector<cell>> history_rows(const client::cluster_overview& over
     rows.push_back(history_row(name + ' ', std::move(parts), usage));
   }
   auto usage = usage_under(overview, {history_rule{}});
-  usage.since_ms = overview.history_since_ms;
+  // The census also counts what a removed rule has lost.
+  usage.since_ms = std::max(usage.since_ms, overview.history_since_ms);
   auto parts = limits_in_words(overview.history.age_ms_max, overview.history.revisions_max);
   const bool is_notable = !parts.empty() || usage.since_ms != 0 || usage.given_up_ms != 0;
   if (is_notable || (!rows.empty() && usage.live_bytes + usage.history_bytes != 0))

@@ -90,8 +90,18 @@ class digest_view {
   virtual std::optional<error> add_to(replica_digest& digest, std::size_t records_max, std::size_t bytes_max) = 0;
 };
 
+// What a fetch has found to be a key's newest version. Nobody may look at it before the fetch has ended.
+struct fetched_version {
+  bool is_known = false;
+  std::optional<version> newest{};
+};
+
 class partition_store : public version_reader, public attemptable {
  public:
+  // Returns a fetch that does the work of latest(), which saves a second search. Its result is right unless the key is changed
+  // after this call. nullptr: the store has none for this key.
+  virtual fetch fetch_latest(std::string_view key, std::shared_ptr<fetched_version> into) const = 0;
+
   // Calls `visit` for every stored version after `from` (of all keys where nothing is given), in key order and within a
   // key from the newest to the oldest, a tombstone before the version that it deleted; as long as visit returns true.
   // With `cut`, the walk may end early among removed versions. It then stores there the place up to which it has come.

@@ -1,7 +1,6 @@
 #include "core/kv/mvcc/persistent_space.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "core/api/collected_history.hpp"
@@ -27,15 +26,19 @@ result<std::optional<version>> persistent_space::applied(const std::string& key)
 }
 
 // The key's next reader reports damage.
-void persistent_space::load(const std::string& key, std::vector<fetch>& missed) {
-  if (cache_->contains(owner_, key)) return;
+std::vector<fetch> persistent_space::load(const std::string& key) {
+  if (cache_->contains(owner_, key)) return {};
   read_attempt attempt(store_);
   auto stored = store_.latest(key);
-  std::ranges::move(attempt.missed, std::back_inserter(missed));
-  if (!stored) return;
+  if (!stored) return std::move(attempt.missed);
+  take_loaded(key, std::move(*stored));
+  return {};
+}
+
+void persistent_space::take_loaded(const std::string& key, std::optional<version> newest) {
   ++cache_misses_;
   ++loaded_;
-  cache_->put(owner_, key, std::move(*stored));
+  cache_->put(owner_, key, std::move(newest));
 }
 
 result<written_version> persistent_space::written(const std::string& key) {

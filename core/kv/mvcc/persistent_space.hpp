@@ -26,8 +26,10 @@ class persistent_space final : public key_space {
   persistent_space(partition_id partition, const partition_store& store, std::shared_ptr<node_cache> cache, history_hold& held)
       : store_(store), held_(held), cache_(std::move(cache)), owner_(cache_->open(partition)) {}
 
-  // Brings the key's applied version into the cache, unless that would wait for the disk. It then adds fetches to `missed`.
-  void load(const std::string& key, std::vector<fetch>& missed);
+  // Brings the key's applied version into the cache, unless that would wait for the disk. Returns what it has missed.
+  std::vector<fetch> load(const std::string& key);
+  // Requires that this is the key's applied version.
+  void take_loaded(const std::string& key, std::optional<version> newest);
 
   result<written_version> written(const std::string& key) override;
   void write(const std::string& key, version newest, proposal_number proposal, std::uint64_t judged_ms) override;

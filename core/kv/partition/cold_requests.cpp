@@ -4,14 +4,15 @@
 #include <iterator>
 #include <utility>
 
+#include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 
 namespace kahuna::kv {
 
 std::uint64_t cold_requests::order_for(const std::string& key) const {
-  if (order_of_key_.empty()) return 0;
-  const auto found = order_of_key_.find(key);
-  return found == order_of_key_.end() ? 0 : found->second;
+  if (keys_.empty()) return 0;
+  const auto found = keys_.find(key);
+  return found == keys_.end() ? 0 : found->second.order;
 }
 
 void cold_requests::add(partition_request request, lacked_reads lacked, std::vector<fetch_order>& orders) {
@@ -19,7 +20,7 @@ void cold_requests::add(partition_request request, lacked_reads lacked, std::vec
   if (!lacked.missed.empty()) {
     ++request.misses;
     orders.push_back({++last_number_, std::move(lacked.missed)});
-    for (const auto& key : lacked.keys) order_of_key_.emplace(key, last_number_);
+    for (const auto& one : lacked.keys) keys_.emplace(one.key, awaited_key{last_number_});
     orders_[last_number_].keys = std::move(lacked.keys);
   }
   orders_.at(lacked.awaited != 0 ? lacked.awaited : last_number_).requests.push_back(std::move(request));
@@ -31,18 +32,31 @@ void cold_requests::add(background_work kind, std::vector<fetch> missed, std::ve
   orders.push_back({last_number_, std::move(missed), true});
 }
 
-std::vector<partition_request> cold_requests::take(std::uint64_t number) {
+void cold_requests::on_applied(const write_batch& batch) {
+  if (keys_.empty() || KAHUNA_PLANTED("cold.outdated_fetch_cached")) return;
+  const auto note = [&](const auto& change) {
+    if (const auto found = keys_.find(change.key); found != keys_.end()) found->second.is_changed = true;
+  };
+  std::ranges::for_each(batch.removals, note);
+  std::ranges::for_each(batch.mutations, note);
+}
+
+cold_requests::order cold_requests::take(std::uint64_t number) {
   std::erase_if(background_, [&](const auto& work) { return work.second == number; });
   auto ended = orders_.extract(number);
   if (ended.empty()) return {};
-  for (const auto& key : ended.mapped().keys) order_of_key_.erase(key);
-  return std::move(ended.mapped().requests);
+  for (auto& [key, found] : ended.mapped().keys) {
+    // A request may name a key twice.
+    const auto awaited = keys_.extract(key);
+    if (awaited.empty() || awaited.mapped().is_changed) found = nullptr;
+  }
+  return std::move(ended.mapped());
 }
 
 std::vector<partition_request> cold_requests::take_all() {
   std::vector<partition_request> all;
   for (auto& [number, one] : std::exchange(orders_, {})) std::ranges::move(one.requests, std::back_inserter(all));
-  order_of_key_.clear();
+  keys_.clear();
   background_.clear();
   return all;
 }

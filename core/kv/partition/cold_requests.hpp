@@ -4,25 +4,32 @@
 //   1. A request is returned exactly once.
 //   2. A request for a key that is being fetched waits for that fetch. So requests for one key stay in their order, and a
 //      popular key is fetched once.
+//   3. A fetched version is returned only if no entry has changed its key since the fetch was ordered.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
 
-#include "core/base/read_attempt.hpp"
+#include "core/kv/mvcc/partition_store.hpp"
 #include "core/kv/txn/partition_request.hpp"
 
 namespace kahuna::kv {
 
+struct fetched_key {
+  std::string key;
+  std::shared_ptr<const fetched_version> found;  // nullptr: it has to be read again
+};
+
 // What a request lacks before it can be evaluated.
 struct lacked_reads {
   std::vector<fetch> missed{};
-  std::vector<std::string> keys{};  // that these fetches are for
+  std::vector<fetched_key> keys{};  // that these fetches are for
   std::uint64_t awaited = 0;        // an order under way for another of its keys; 0: there is none
 
   bool is_empty() const { return missed.empty() && awaited == 0; }
@@ -41,20 +48,25 @@ class cold_requests {
   void add(background_work kind, std::vector<fetch> missed, std::vector<fetch_order>& orders);
   bool is_waiting(background_work kind) const { return background_.contains(kind); }
 
-  // Returns the requests that have waited for this order, in the order in which they came.
-  std::vector<partition_request> take(std::uint64_t number);
+  void on_applied(const write_batch& batch);
+
+  struct order {
+    std::vector<fetched_key> keys{};
+    std::vector<partition_request> requests{};  // that have waited for it, the oldest first
+  };
+  order take(std::uint64_t number);
   std::vector<partition_request> take_all();
 
   std::size_t size() const;
 
  private:
-  struct order {
-    std::vector<std::string> keys;
-    std::vector<partition_request> requests;
+  struct awaited_key {
+    std::uint64_t order = 0;
+    bool is_changed = false;
   };
 
   std::map<std::uint64_t, order> orders_;
-  absl::flat_hash_map<std::string, std::uint64_t> order_of_key_;
+  absl::flat_hash_map<std::string, awaited_key> keys_;
   std::map<background_work, std::uint64_t> background_;
   std::uint64_t last_number_ = 0;
 };

@@ -2,8 +2,9 @@
 //
 // The keys that a request names are loaded into the cache before it is evaluated. A request that finds its keys only while it
 // reads is evaluated in a read_attempt, and abandoned if that ends with an error. Either way it is admitted anew after the
-// fetches, so nothing that was read earlier is relied on.
+// fetches, so that all its checks are made in the moment of its evaluation.
 #include <algorithm>
+#include <iterator>
 #include <type_traits>
 #include <utility>
 
@@ -88,9 +89,14 @@ void partition_core::load(const std::string& key, lacked_reads& lacked) {
     lacked.awaited = order;
     return;
   }
-  const auto before = lacked.missed.size();
-  persistent_.load(key, lacked.missed);
-  if (lacked.missed.size() != before) lacked.keys.push_back(key);
+  auto missed = persistent_.load(key);
+  if (missed.empty()) return;
+  auto found = std::make_shared<fetched_version>();
+  if (auto whole = store_.fetch_latest(key, found))
+    lacked.missed.push_back(std::move(whole));
+  else
+    std::ranges::move(missed, std::back_inserter(lacked.missed));
+  lacked.keys.push_back({key, std::move(found)});
 }
 
 void partition_core::await_fetches(partition_request request, lacked_reads lacked) {
@@ -129,13 +135,15 @@ bool partition_core::abandons(std::uint64_t origin, const operation_response& re
 }
 
 std::vector<partition_request> partition_core::take_fetched(std::uint64_t number) {
-  auto due = cold_.requests.take(number);
+  auto [keys, due] = cold_.requests.take(number);
+  for (const auto& [key, found] : keys)
+    if (found != nullptr && found->is_known) persistent_.take_loaded(key, found->newest);
   for (auto& request : due) {
     memory_.let_go(payload_bytes(request.op) + request_overhead_bytes);
     // A follower has applied more entries meanwhile, and asks its leader again.
     request.read_index = {};
   }
-  return due;
+  return std::move(due);
 }
 
 void partition_core::refuse_cold_requests() {

@@ -294,6 +294,7 @@ void partition_core::apply_batch(log_index index, const write_batch& batch) {
   kept_.on_entry_stored();
   // So many versions would only push others out of the cache.
   persistent_.on_applied(batch, !is_stored);
+  cold_.requests.on_applied(batch);
   counted_.versions_collected += batch.removals.size();
   if (!batch.mutations.empty() || !batch.removals.empty()) census_.note_changed();
   applied_index_ = index;

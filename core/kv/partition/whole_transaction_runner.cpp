@@ -1,6 +1,7 @@
 #include "core/kv/partition/whole_transaction_runner.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"
@@ -168,7 +169,10 @@ bool whole_transaction_runner::load(partition_core& anchor, partition_request& r
   lacked_reads lacked;
   for (const auto& [name, entry] : keys.keys) {
     auto& core = *all.at(entry.partition);
-    &core == &anchor ? anchor.load(name.second, lacked) : core.persistent_.load(name.second, lacked.missed);
+    if (&core == &anchor)
+      anchor.load(name.second, lacked);
+    else
+      std::ranges::move(core.persistent_.load(name.second), std::back_inserter(lacked.missed));
   }
   if (lacked.is_empty()) return true;
   KAHUNA_SOMETIMES("cold.transaction_waits");

@@ -85,10 +85,12 @@ void replica::send(channel& to, event what, code_place where) {
 // The reading threads. A disk usually takes a few milliseconds, and now and then longer than an election.
 void replica::fetch_later(fetch_order order, event done) {
   const auto delay = world_.dice.chance(1, 100) ? world_.draw(10'000, 600'000) : world_.draw(50, 3'000);
-  host_.post(delay, [life = std::weak_ptr(life_), order = std::move(order), done = std::move(done)] {
+  host_.post(delay, [this, life = std::weak_ptr(life_), order = std::move(order), done = std::move(done)] {
     if (life.expired()) return;
     for (const auto& one : order.fetches) one();
-    done();
+    host_.post(world_.draw(1, 3'000), [life, done] {
+      if (!life.expired()) done();
+    });
   });
 }
 

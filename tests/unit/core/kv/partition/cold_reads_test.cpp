@@ -74,6 +74,23 @@ CAF_TEST(writes of one cold key share a fetch and keep their order) {
   CAF_CHECK_EQUAL(answer(second), "set r2");
 }
 
+CAF_TEST(a fetched version is not cached if an entry has changed its key) {
+  write_keys(1);
+  // The cache is too small for the new version, so only the fetch could fill it.
+  restart_cold({.bounds = {}, .cache_bytes_max = 1'000, .history = {}});
+  const auto asked = ask(get("b/1000"));
+  for (const auto& one : std::exchange(fetches.front().fetches, {})) one();
+  const std::string large(2'000, 'w');
+  partition_request own;
+  own.is_internal = true;
+  own.issued_at = timestamp_at(wall);
+  own.op = set("b/1000", large);
+  step(operations{{own}, timestamp_at(wall)});
+  commit();
+  fetch_all();
+  CAF_CHECK_EQUAL(answer(asked), large + " r1");
+}
+
 CAF_TEST(a request that waits for the disk is refused when the leadership ends) {
   write_keys(1);
   restart_cold();
