@@ -5,7 +5,6 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <unordered_map>
 #include <utility>
 #include <variant>
 
@@ -17,6 +16,7 @@
 #include "client/internal/machine.hpp"
 #include "client/process_mark.hpp"
 #include "client/internal/whole_list.hpp"
+#include "core/base/empty_buffer.hpp"
 #include "messages/connection/broker_system.hpp"
 #include "messages/connection/caf_logger.hpp"
 #include "messages/connection/network_turns.hpp"
@@ -91,6 +91,39 @@ constexpr std::chrono::seconds refused_pause{5};
 // Before one that has refused the password is: each time counts as a failure of that user.
 constexpr std::chrono::seconds refused_login_pause{30};
 
+// The callbacks of the requests under way. A request's token is its place here, which is used again after its answer.
+class callback_table {
+ public:
+  using callback = std::function<void(kv::operation_response)>;
+
+  bool is_empty() const { return all_.empty(); }
+
+  std::uint64_t add(callback&& done) {
+    if (unused_.empty()) {
+      all_.push_back(std::move(done));
+      return all_.size() - 1;
+    }
+    const auto token = unused_.back();
+    unused_.pop_back();
+    all_[token] = std::move(done);
+    return token;
+  }
+
+  callback take(std::uint64_t token) {
+    auto done = std::exchange(all_.at(token), nullptr);
+    unused_.push_back(token);
+    if (unused_.size() == all_.size()) {
+      empty_buffer(all_);
+      empty_buffer(unused_);
+    }
+    return done;
+  }
+
+ private:
+  std::vector<callback> all_;
+  std::vector<std::uint64_t> unused_;
+};
+
 struct client_state {
   static inline const char* name = "kahuna_client";
 
@@ -109,7 +142,7 @@ struct client_state {
   std::shared_ptr<const char> dialing;  // see messages::hosting_node
   std::uint64_t seed = 0;
   std::deque<std::unique_ptr<messages::outbound_connection>> connections;  // by slot
-  std::unordered_map<std::uint64_t, std::function<void(kv::operation_response)>> callbacks;  // by token
+  callback_table callbacks;
   std::vector<waiting_for_cluster> waiting;
   struct inquiry {
     cluster_inquiry progress;
@@ -392,10 +425,10 @@ void honour(self_pointer self) {
   settle_inquiries(self, false);
   tell_connected(self);
   for (auto& [token, response] : ready.answers) {
-    if (auto node = state.callbacks.extract(token)) node.mapped()(std::move(response));
+    state.callbacks.take(token)(std::move(response));
     self->callback_returned();
   }
-  if (state.is_stopping && state.callbacks.empty()) return leave(self);
+  if (state.is_stopping && state.callbacks.is_empty()) return leave(self);
   hurry_if_due(self);
 }
 
@@ -429,8 +462,7 @@ void take_tick(self_pointer self) {
 
 void add_request(self_pointer self, submission& s, instant now) {
   auto& state = self->state;
-  const auto token = state.next_token++;
-  state.callbacks.emplace(token, std::move(s.done));
+  const auto token = state.callbacks.add(std::move(s.done));
   state.core->submit(token, std::move(s.op), s.timeout, now, s.is_view_told, s.origin);
 }
 
@@ -444,6 +476,7 @@ void submit_waiting(self_pointer self, submission_queue& queue) {
   std::vector<submission> submissions;
   {
     const std::lock_guard guard(queue.mutex);
+    submissions.reserve(queue.waiting.size());  // for the next batch
     submissions.swap(queue.waiting);
   }
   const auto now = now_of(self);

@@ -97,7 +97,8 @@ void client_core::submit(std::uint64_t token, kv::operation op, duration timeout
     ready_.answers.emplace_back(token, overloaded_for(std::chrono::milliseconds(50), "the client has too many requests under way"));
     return;
   }
-  pending_request request;
+  auto& request = requests_.try_emplace(requests_.end(), next_sequence_)->second;
+  request.sequence = next_sequence_++;
   request.token = token;
   request.op = std::move(op);
   request.deadline = now + wait + timeout;
@@ -107,10 +108,7 @@ void client_core::submit(std::uint64_t token, kv::operation op, duration timeout
     request.waits_until = now + wait;
     ++long_requests_;
   }
-  const auto sequence = next_sequence_++;
-  requests_.emplace_hint(requests_.end(), sequence, std::move(request));
-  waiting_.insert(sequence);
-  dispatch(sequence, now);
+  dispatch(request, now);
 }
 
 // --- sending ------------------------------------------------------------------------------------------------------
@@ -154,15 +152,16 @@ const client_core::slot_state* client_core::find_too_old(const pending_request& 
   return found == slots_.end() ? nullptr : &*found;
 }
 
-void client_core::dispatch(std::uint64_t sequence, instant now) {
-  auto& request = requests_.at(sequence);
+// Answers a request that is at no node, sends it, or leaves it waiting.
+void client_core::dispatch(pending_request& request, instant now) {
+  const auto sequence = request.sequence;
   KAHUNA_CHECK(!request.at, sequence);
   if (map_ && !request.partition) {
     // Looked at here too: what is too large for the node's frames would break the connection instead of being refused.
-    if (auto wrong = kv::validate(request.op, {value_bytes_max_})) return answer(sequence, std::move(*wrong));
-    assign_partition(sequence, request);
+    if (auto wrong = kv::validate(request.op, {value_bytes_max_})) return answer(request, std::move(*wrong));
+    assign_partition(request);
   }
-  if (map_ && !request.partition) return answer(sequence, error{errc::invalid_argument, "there is no such partition"});
+  if (map_ && !request.partition) return answer(request, error{errc::invalid_argument, "there is no such partition"});
   if (request.issued_at == timestamp{} && time_.is_known()) {
     const auto current = time_.at(now);
     const auto age = timestamp_at(request.origin ? static_cast<std::uint64_t>(request.origin->age.count()) : 0);
@@ -174,7 +173,7 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
     if (!request.may_be_applied)
       request.term = term;
     else if (term > request.term)
-      return answer(sequence, error{errc::timeout, "the leader changed while the ephemeral write was under way; it may have been applied: "
+      return answer(request, error{errc::timeout, "the leader changed while the ephemeral write was under way; it may have been applied: "
                                                    "read the key to find out"});
     is_leader_needed = request.term == term_id{};
     if (is_leader_needed)
@@ -184,24 +183,21 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
   request.is_at_follower = slot.has_value();
   if (!slot && map_ && !is_leader_needed) slot = choose_slot(request);
   if (!slot && !request.may_be_applied)
-    if (const auto* old = find_too_old(request)) return answer(sequence, kv::unknown_to("node " + old->address));
+    if (const auto* old = find_too_old(request)) return answer(request, kv::unknown_to("node " + old->address));
   if (!slot)
     if (const auto* refusal = refusal_of_all()) {
-      if (!request.may_be_applied) return answer(sequence, *refusal);
-      return answer(sequence, unknown_before(*refusal));
+      if (!request.may_be_applied) return answer(request, *refusal);
+      return answer(request, unknown_before(*refusal));
     }
-  if (const auto why = slot ? std::nullopt : final_error()) return answer(sequence, request.may_be_applied ? unknown_before(*why) : *why);
+  if (const auto why = slot ? std::nullopt : final_error()) return answer(request, request.may_be_applied ? unknown_before(*why) : *why);
   if (!slot) {
     request.retry_at = request.deadline;  // until a node is reached, or a leader known
+    waiting_.insert(sequence);
     due_.add(sequence, request.deadline);
     return;
   }
-  // Moving the node saves an allocation for each request.
-  auto& under_way = slots_[*slot].at;
-  if (auto waited = waiting_.extract(sequence))
-    under_way.insert(under_way.end(), std::move(waited));
-  else
-    under_way.insert(sequence);
+  waiting_.erase(sequence);
+  ++slots_[*slot].under_way;
   request.at = slot;
   if (request.partition) request.sent_in = leaders_[request.partition->value].term;
   if (request.waits_until != instant{}) limit_wait(request.op, request.waits_until - now);
@@ -218,40 +214,37 @@ void client_core::dispatch(std::uint64_t sequence, instant now) {
 }
 
 // After a pause that is drawn anew and grows, so that many clients of a cluster without a leader do not come in step.
-void client_core::wait(std::uint64_t sequence, instant now, duration at_least) {
-  auto& request = requests_.at(sequence);
-  leave_slot(sequence, request);
-  waiting_.insert(sequence);
+void client_core::wait(pending_request& request, instant now, duration at_least) {
+  leave_slot(request);
+  waiting_.insert(request.sequence);
   const auto most = std::min(options_.backoff_max, options_.backoff_min * (1 << std::min(request.attempts, 6u)));
   const auto pause = duration(dice_.between(static_cast<std::uint64_t>(options_.backoff_min.count()),
                                             static_cast<std::uint64_t>(most.count())));
   request.retry_at = std::min(request.deadline, now + std::max(pause, at_least));
-  due_.add(sequence, request.retry_at);
+  due_.add(request.sequence, request.retry_at);
 }
 
 // After a refusal. One that was on its way while news of a leader came says nothing of that leader: without this, what was asked for just
 // before an election ended would pause although its leader is known, and most of a failover's time past the election was such pauses.
-void client_core::retry(std::uint64_t sequence, instant now) {
-  auto& request = requests_.at(sequence);
-  if (!request.is_at_follower && (!request.partition || leaders_[request.partition->value].term <= request.sent_in)) return wait(sequence, now);
-  leave_slot(sequence, request);
-  waiting_.insert(sequence);
-  dispatch(sequence, now);
+void client_core::retry(pending_request& request, instant now) {
+  if (!request.is_at_follower && (!request.partition || leaders_[request.partition->value].term <= request.sent_in)) return wait(request, now);
+  leave_slot(request);
+  dispatch(request, now);
 }
 
-void client_core::leave_slot(std::uint64_t sequence, pending_request& request) {
+void client_core::leave_slot(pending_request& request) {
   if (!request.at) return;
   auto& slot = slots_[*request.at];
-  slot.at.erase(sequence);
-  std::erase(slot.outbox, sequence);
+  --slot.under_way;
+  std::erase(slot.outbox, request.sequence);
   request.at.reset();
 }
 
 // A key's partition never changes. Requests get theirs in the order of their sequences: before the map is known none is
 // sent, and then all that wait are looked at before any is.
-void client_core::assign_partition(std::uint64_t sequence, pending_request& request) {
+void client_core::assign_partition(pending_request& request) {
   request.partition = kv::partition_of(*map_, request.op);
-  if (request.partition && kv::has_kept_answer(request.op)) open_writes_[request.partition->value].insert(sequence);
+  if (request.partition && kv::has_kept_answer(request.op)) open_writes_[request.partition->value].insert(request.sequence);
 }
 
 // The program has the answers of all requests to the partition below the oldest one that is open, of those whose answers are kept.
@@ -418,15 +411,15 @@ void client_core::node_lost(node_slot number, const error& reason, bool is_final
   last_failure_ = reason;
   slot.silent_since = {};
   const auto outbox = std::exchange(slot.outbox, {});
-  for (const auto sequence : std::set<std::uint64_t>(slot.at)) {
-    auto& request = requests_.at(sequence);
-    const bool is_unsent = std::find(outbox.begin(), outbox.end(), sequence) != outbox.end();
+  for (auto next = requests_.begin(); slot.under_way != 0;) {
+    auto& request = next++->second;
+    if (request.at != number) continue;
+    const bool is_unsent = std::find(outbox.begin(), outbox.end(), request.sequence) != outbox.end();
     request.may_be_applied |= !is_unsent && leaves_traces(request.op) && !KAHUNA_PLANTED("client.broken_connection_applies_nothing");
     request.last_error = reason;
-    leave_slot(sequence, request);
-    waiting_.insert(sequence);
+    leave_slot(request);
     request.retry_at = now;
-    dispatch(sequence, now);
+    dispatch(request, now);
   }
   if (refusal_of_all() != nullptr) retry_waiting(now);
   if (!slot.has_moved) return;
@@ -475,12 +468,16 @@ void client_core::hurry_waits_elsewhere(instant now) {
   }
 }
 
+std::vector<client_core::pending_request*> client_core::waiting_requests() {
+  std::vector<pending_request*> all;
+  for (const auto sequence : waiting_) all.push_back(&requests_.at(sequence));
+  return all;
+}
+
 // Something has changed for the better: what waits tries at once where a node that leads is reached.
 void client_core::retry_waiting(instant now) {
-  for (const auto sequence : std::vector<std::uint64_t>(waiting_.begin(), waiting_.end())) {
-    const auto found = requests_.find(sequence);
-    if (found != requests_.end() && now < found->second.deadline) dispatch(sequence, now);
-  }
+  for (auto* request : waiting_requests())
+    if (now < request->deadline) dispatch(*request, now);
 }
 
 void client_core::replies_came(node_slot slot, messages::client_replies replies, instant now) {
@@ -489,10 +486,10 @@ void client_core::replies_came(node_slot slot, messages::client_replies replies,
   time_.hear(replies.now, now);
   slots_.at(slot).silent_since = {};
   if (ready_.answers.empty()) ready_.answers.reserve(replies.replies.size());
-  for (auto& reply : replies.replies) take_reply(slot, std::move(reply), now);
+  for (auto& reply : replies.replies) take_reply(slot, reply, now);
 }
 
-void client_core::take_reply(node_slot slot, messages::client_reply reply, instant now) {
+void client_core::take_reply(node_slot slot, messages::client_reply& reply, instant now) {
   const auto found = requests_.find(reply.sequence);
   if (found == requests_.end()) return;  // answered already: a late answer of an earlier attempt
   auto& request = found->second;
@@ -509,16 +506,16 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
     if (!is_current && may_be_overruled(request.op, reply)) return;
     // The frame has the time of the node that has forwarded the request, which may be behind.
     if (const auto* clock = std::get_if<kv::clock_response>(&reply.response)) observed_ = std::max(observed_, clock->now);
-    return answer(reply.sequence, std::move(reply.response));
+    return answer(request, std::move(reply.response));
   }
   // A moment that some node has reached is not in the future. The node that says so is behind, and will reach it too.
   if (is_current && is_in_future(*failure) && has_moment_by(request.op, observed_)) {
     request.last_error = clocks_differ();
-    return wait(reply.sequence, now);
+    return wait(request, now);
   }
   if (is_current && request.is_at_follower && (failure->code == errc::not_leader || failure->code == errc::data_corrupted)) {
     replicas_.note_refusal();
-    return retry(reply.sequence, now);
+    return retry(request, now);
   }
   const bool is_write = leaves_traces(request.op);
   switch (failure->code) {
@@ -530,7 +527,7 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
     case errc::unavailable:
       if (!is_current) return;
       if (const auto why = is_closed_for_move(*failure) ? final_error() : std::nullopt)
-        return answer(reply.sequence, request.may_be_applied ? unknown_before(*why) : *why);
+        return answer(request, request.may_be_applied ? unknown_before(*why) : *why);
       if (failure->code == errc::not_leader && request.partition) {
         auto& known = leaders_[request.partition->value];
         if (known.leader == slots_[slot].node && known.term == request.sent_in) known.leader = no_node;  // until somebody says better
@@ -538,31 +535,31 @@ void client_core::take_reply(node_slot slot, messages::client_reply reply, insta
       // The cluster was paused, or the first node's clock was wrong. The next attempt gets the estimate of its own time.
       if (!request.may_be_applied && is_request_ahead(*failure)) request.issued_at = {};
       request.last_error = *failure;
-      return retry(reply.sequence, now);
+      return retry(request, now);
     case errc::overloaded:
       if (is_current && is_page(request.op)) {
         const auto pause = std::min<std::chrono::milliseconds>(pause_in(*failure).value_or(std::chrono::milliseconds(0)), std::chrono::minutes(1));
         if (now + pause + options_.backoff_max >= request.deadline) break;
         request.last_error = *failure;
-        return wait(reply.sequence, now, pause);
+        return wait(request, now, pause);
       }
       [[fallthrough]];
     case errc::read_only:
       if (!is_current) return;
       if (!request.may_be_applied) break;
       request.last_error = *failure;
-      return wait(reply.sequence, now);
+      return wait(request, now);
     case errc::data_corrupted:
     case errc::permission_denied:
     case errc::unauthenticated:
       if (!is_current) return;
       if (!request.may_be_applied) break;
-      return answer(reply.sequence, unknown_before(*failure));
+      return answer(request, unknown_before(*failure));
     default:
       if (!is_current) return;
       break;
   }
-  answer(reply.sequence, std::move(reply.response));
+  answer(request, std::move(reply.response));
 }
 
 // --- time ---------------------------------------------------------------------------------------------------------
@@ -586,12 +583,11 @@ void client_core::on_due(std::uint64_t sequence, instant now) {
     if (!request.last_error) request.last_error = error{errc::unavailable, slots_[*request.at].address + " did not answer in time"};
     // Of one that waits there this says nothing: others have been answered meanwhile, or the connection would be silent.
     if (request.waits_until == instant{}) slots_[*request.at].silent_since = now;
-    leave_slot(sequence, request);
-    waiting_.insert(sequence);
+    leave_slot(request);
     request.retry_at = now;
   }
-  if (now >= request.deadline) return answer(sequence, deadline_error(request));
-  if (now >= request.retry_at) return dispatch(sequence, now);
+  if (now >= request.deadline) return answer(request, deadline_error(request));
+  if (now >= request.retry_at) return dispatch(request, now);
   due_.add(sequence, request.retry_at);  // it lay beyond the wheel's span
 }
 
@@ -602,24 +598,23 @@ error client_core::deadline_error(const pending_request& request) const {
   return {errc::unavailable, "no node could serve it by the deadline" + why};
 }
 
-void client_core::answer(std::uint64_t sequence, kv::operation_response response) {
-  auto node = requests_.extract(sequence);
-  auto& request = node.mapped();
-  leave_slot(sequence, request);
+void client_core::answer(pending_request& request, kv::operation_response&& response) {
+  const auto sequence = request.sequence;
+  leave_slot(request);
   waiting_.erase(sequence);
   if (request.waits_until != instant{}) --long_requests_;
   if (request.partition && kv::has_kept_answer(request.op)) open_writes_[request.partition->value].erase(sequence);
   if (auto* failure = std::get_if<error>(&response); failure != nullptr && failure->code == errc::view_lost && !request.is_view_told)
     failure->code = errc::unavailable;
   ready_.answers.emplace_back(request.token, std::move(response));
+  requests_.erase(requests_.find(sequence));
 }
 
 void client_core::close(const std::string& why) {
   while (!requests_.empty()) {
-    const auto sequence = requests_.begin()->first;
     auto& request = requests_.begin()->second;
     request.may_be_applied |= request.at.has_value() && leaves_traces(request.op);
-    answer(sequence, error{request.may_be_applied ? errc::timeout : errc::unavailable, why});
+    answer(request, error{request.may_be_applied ? errc::timeout : errc::unavailable, why});
   }
 }
 
@@ -660,8 +655,8 @@ bool client_core::may_let_in(const slot_state& slot) const {
 void client_core::check_invariants() const {
   std::size_t at_nodes = 0;
   for (const auto& slot : slots_) {
-    at_nodes += slot.at.size();
-    KAHUNA_CHECK(slot.is_open || slot.at.empty(), slot.address);
+    at_nodes += slot.under_way;
+    KAHUNA_CHECK(slot.is_open || slot.under_way == 0, slot.address);
   }
   KAHUNA_CHECK(long_requests_ <= requests_.size(), long_requests_, requests_.size());
   KAHUNA_CHECK(at_nodes + waiting_.size() == requests_.size(), at_nodes, waiting_.size(), requests_.size());

@@ -136,10 +136,11 @@ class client_core {
     bool has_moved = false;  // the map has another address of its node than this one, since it was opened
     instant silent_since{};  // the last attempt that it did not answer in time; what it says later clears it
     std::vector<std::uint64_t> outbox;  // sequences to send
-    std::set<std::uint64_t> at;         // sequences under way there
+    std::size_t under_way = 0;          // requests that are at it
   };
 
   struct pending_request {
+    std::uint64_t sequence = 0;
     std::uint64_t token = 0;  // the application's
     kv::operation op;
     std::optional<partition_id> partition;
@@ -163,20 +164,22 @@ class client_core {
     std::optional<error> last_error;
   };
 
-  void dispatch(std::uint64_t sequence, instant now);
+  void dispatch(pending_request& request, instant now);
   std::optional<node_slot> choose_slot(const pending_request& request) const;
   std::optional<node_slot> choose_follower(const pending_request& request);
   const slot_state* find_too_old(const pending_request& request) const;
-  void wait(std::uint64_t sequence, instant now, duration at_least = {});
-  void retry(std::uint64_t sequence, instant now);
-  void assign_partition(std::uint64_t sequence, pending_request& request);
+  void wait(pending_request& request, instant now, duration at_least = {});
+  void retry(pending_request& request, instant now);
+  void assign_partition(pending_request& request);
   std::uint64_t floor_of(partition_id partition) const;
-  void leave_slot(std::uint64_t sequence, pending_request& request);
-  void take_reply(node_slot slot, messages::client_reply reply, instant now);
+  void leave_slot(pending_request& request);
+  void take_reply(node_slot slot, messages::client_reply& reply, instant now);
   void on_due(std::uint64_t sequence, instant now);
-  void answer(std::uint64_t sequence, kv::operation_response response);
+  // Destroys the request.
+  void answer(pending_request& request, kv::operation_response&& response);
   error deadline_error(const pending_request& request) const;
   bool may_let_in(const slot_state& slot) const;
+  std::vector<pending_request*> waiting_requests();
   void retry_waiting(instant now);
   void hurry_waits_elsewhere(instant now);
   void take_map(const routing::partition_map& map, instant now);

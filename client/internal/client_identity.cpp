@@ -74,11 +74,10 @@ void client_core::follow(node_slot number, const messages::welcome& said, instan
   for (const auto& endpoint : options_.endpoints)
     if (endpoint != slots_[number].address) add_slot(endpoint, now).is_endpoint = true;
   // The new cluster may have the effect of a write, but does not remember its request.
-  for (const auto sequence : std::vector(waiting_.begin(), waiting_.end())) {
-    auto& request = requests_.at(sequence);
-    request.issued_at = {};
-    if (request.may_be_applied && !KAHUNA_PLANTED("client.write_repeated_in_another_cluster"))
-      answer(sequence, error{errc::timeout, "the write may have been applied before this: " + why.message});
+  for (auto* request : waiting_requests()) {
+    request->issued_at = {};
+    if (request->may_be_applied && !KAHUNA_PLANTED("client.write_repeated_in_another_cluster"))
+      answer(*request, error{errc::timeout, "the write may have been applied before this: " + why.message});
   }
   map_.reset();
   leaders_.clear();

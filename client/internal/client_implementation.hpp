@@ -43,9 +43,9 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
 
   std::size_t choose_lane() { return next_lane.fetch_add(1, std::memory_order_relaxed) % lanes.size(); }
 
-  void submit(submission s) { submit_on(choose_lane(), std::move(s)); }
+  void submit(submission&& s) { submit_on(choose_lane(), std::move(s)); }
 
-  void submit_on(std::size_t number, submission s) {
+  void submit_on(std::size_t number, submission&& s) {
     if (made_in.is_inherited()) return s.done(inherited_error());
     auto& lane = lanes[number];
     {
