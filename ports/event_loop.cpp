@@ -21,6 +21,20 @@ namespace {
 constexpr std::uint64_t bell_number = ~std::uint64_t{0};
 constexpr std::uint64_t alarm_number = bell_number - 1;
 
+// The loop of this thread, while none of its tasks and handlers is running.
+thread_local const event_loop* resting_loop = nullptr;
+
+class loop_at_work {
+ public:
+  loop_at_work() = default;
+  loop_at_work(const loop_at_work&) = delete;
+  loop_at_work& operator=(const loop_at_work&) = delete;
+  ~loop_at_work() { resting_loop = before_; }
+
+ private:
+  const event_loop* const before_ = std::exchange(resting_loop, nullptr);
+};
+
 }  // namespace
 
 // Removes its task from the plan with the last copy of the timer.
@@ -98,6 +112,7 @@ void event_loop::run_safely(const task& what) {
 }
 
 void event_loop::turn(std::chrono::milliseconds timeout) {
+  const loop_at_work working;
   std::array<epoll_event, 64> happened;
   const auto count =
       ::epoll_wait(epoll_, happened.data(), static_cast<int>(happened.size()), static_cast<int>(timeout.count()));
@@ -121,6 +136,7 @@ void event_loop::wake_by(task wakes) {
   const std::lock_guard guard(mutex_);
   wakes_ = std::move(wakes);
   thread_ = std::this_thread::get_id();
+  resting_loop = wakes_ ? this : nullptr;
 }
 
 void event_loop::post(task what) {
@@ -134,7 +150,15 @@ void event_loop::post(task what) {
     ::eventfd_write(bell_, 1);
 }
 
+bool event_loop::try_run(const task& what) {
+  if (resting_loop != this) return false;
+  const loop_at_work working;
+  run_safely(what);
+  return true;
+}
+
 void event_loop::run_posted() {
+  const loop_at_work working;
   std::vector<task> all;
   {
     const std::lock_guard guard(mutex_);

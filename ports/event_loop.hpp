@@ -44,7 +44,7 @@ class event_loop final : public executor {
   void handle_by(handler handles) { handles_ = std::move(handles); }
 
   // On the loop's own thread, post() then calls `wakes` instead of making a system call. `wakes` must have run_posted() called
-  // there soon. nullptr: nothing.
+  // there soon. It also allows try_run(). nullptr ends both.
   void wake_by(task wakes);
   void run_posted();
   // False: the kernel refuses more descriptors. Closing a descriptor removes it.
@@ -52,6 +52,7 @@ class event_loop final : public executor {
   void change(int descriptor, std::uint32_t events, std::uint64_t number);
 
   void post(task what) override;
+  bool try_run(const task& what) override;
   timer after(std::chrono::milliseconds delay, task what) override;
   clock::time_point now() const override { return clock::now(); }
 

@@ -23,6 +23,9 @@ class executor {
 
   // From any thread: runs `what` on the server's thread, after this returns and in order. Dropped if the server ends first.
   virtual void post(task what) = 0;
+  // From any thread: runs `what` now if the caller is on the server's thread but outside the server's own code, as an actor of
+  // that thread is. False: it has not run, and has to be posted.
+  [[nodiscard]] virtual bool try_run(const task& /*what*/) { return false; }
 
   // Probes have workers of their own, so that they are answered while all others are busy.
   enum class lane : std::uint8_t { usual, probes };

@@ -52,13 +52,12 @@ void cluster_call::send_to_cluster(kv::operation op, const client::submit_option
     if (!held->resize(2 * bytes)) return thread().post([done = std::move(done)] { done(no_memory_left()); });
   }
   const bool is_repeatable = kv::is_repeatable_read(op);
-  cluster().submit(std::move(op), how,
-                   here<kv::operation_response>(
-                       [this, is_repeatable, held = std::move(held), done = std::move(done)](kv::operation_response response) {
-                         const auto bytes = is_repeatable ? kv::payload_bytes(response) : 0;
-                         if (bytes > small_bytes_max && !has_room_for_answer(bytes)) response = no_memory_left();
-                         done(std::move(response));
-                       }));
+  submit_by(cluster(), std::move(op), how,
+            [this, is_repeatable, held = std::move(held), done = std::move(done)](kv::operation_response&& response) {
+              const auto bytes = is_repeatable ? kv::payload_bytes(response) : 0;
+              if (bytes > small_bytes_max && !has_room_for_answer(bytes)) response = no_memory_left();
+              done(std::move(response));
+            });
 }
 
 }  // namespace kahuna::web::common

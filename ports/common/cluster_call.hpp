@@ -86,8 +86,17 @@ class cluster_call {
   }
 
  protected:
-  // `done` runs later, on the server's thread, and has to own this object. It gets `overloaded` if the port's memory has no
-  // room for a large request, or for the large answer to a read.
+  // The way of all interfaces' single operations. `then` runs after this has returned, on the server's thread, and has to own
+  // this object. A client of that thread calls it directly, which here() cannot allow: other callbacks come under a lock.
+  template <class Then>
+  void submit_by(client::client& by, kv::operation&& op, const client::submit_options& how, Then then) {
+    by.submit(std::move(op), how, [&thread = thread(), then = std::move(then)](kv::operation_response&& response) mutable {
+      if (thread.try_run([&] { then(std::move(response)); })) return;
+      thread.post([then = std::move(then), response = std::move(response)]() mutable { then(std::move(response)); });
+    });
+  }
+  // The same with the client of this call's user. `done` gets `overloaded` if the port's memory has no room for a large
+  // request, or for the large answer to a read.
   void send_to_cluster(kv::operation op, const client::submit_options& how, std::function<void(kv::operation_response)> done);
   bool has_room_for_answer(std::size_t bytes) const;
 

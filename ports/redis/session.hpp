@@ -101,17 +101,22 @@ class session final : public conversation, public std::enable_shared_from_this<s
   struct scan;
   using principal_pointer = std::shared_ptr<common::principal>;
 
-  // Returns a callback that continues this session on the server's thread, unless its connection has closed. The session
-  // serves nothing else until then.
+  // Returns a function that continues this session, unless its connection has closed. The session serves nothing else until
+  // then.
   template <class Answer, class Then>
-  std::function<void(Answer)> await(Then then) {
+  auto resumption(Then then) {
     ++awaited_;
-    return here<Answer>([self = shared_from_this(), then = std::move(then)](Answer answer) mutable {
+    return [self = shared_from_this(), then = std::move(then)](Answer&& answer) mutable {
       --self->awaited_;
       if (self->carrier_ == nullptr) return;
       then(std::move(answer));
       if (self->awaited_ == 0) self->carrier_->wake();
-    });
+    };
+  }
+  // The same as a callback for any thread.
+  template <class Answer, class Then>
+  std::function<void(Answer)> await(Then then) {
+    return here<Answer>(resumption<Answer>(std::move(then)));
   }
   // Runs `job` on a worker, and continues with its result. The connection ends if it throws.
   template <class Job, class Then>
@@ -123,7 +128,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   template <class Request, class Then>
   void ask(client::client& by, Request request, Then then) {
     using response = typename Request::response_type;
-    by.submit(std::move(request), await<kv::operation_response>([then = std::move(then)](kv::operation_response answer) {
+    submit_by(by, std::move(request), {},
+              resumption<kv::operation_response>([then = std::move(then)](kv::operation_response&& answer) {
                 then(client::answer_as<response>(std::move(answer)));
               }));
   }
