@@ -82,18 +82,20 @@ class http_exchange final : public exchange {
 // do not nest.
 class connection::turn {
  public:
-  explicit turn(connection& of) : of_(of), is_outermost_(!std::exchange(of.is_in_turn_, true)) {}
+  explicit turn(connection& of, bool may_flush_later = true)
+      : of_(of), is_outermost_(!std::exchange(of.is_in_turn_, true)), may_flush_later_(may_flush_later) {}
   turn(const turn&) = delete;
   turn& operator=(const turn&) = delete;
   ~turn() {
     if (!is_outermost_) return;
-    of_.settle();
+    of_.settle(may_flush_later_);
     of_.is_in_turn_ = false;
   }
 
  private:
   connection& of_;
   const bool is_outermost_;
+  const bool may_flush_later_;
 };
 
 connection::connection(connection_keeper& keeper, std::uint64_t number, int socket, speech speaks, caller from,
@@ -566,7 +568,12 @@ void connection::finish() {
   if (left_) keeper_.post([dropped = std::exchange(left_, {})] {});
 }
 
-void connection::settle() {
+void connection::on_flushed() {
+  is_flush_due_ = false;
+  const turn one(*this, false);
+}
+
+void connection::settle(bool may_flush_later) {
   bool has_progress = false;
   for (bool is_blocked = true; is_blocked && phase_ != phase::over;) {
     while (phase_ == phase::reading && !stream_.is_full() && step()) {
@@ -578,6 +585,12 @@ void connection::settle() {
       stream_.send(std::move(bytes));
     }
     if (phase_ == phase::talking) talk();
+    // A connection that is being served stays so until its answer is sent: no deadline runs, and it keeps its place.
+    if (may_flush_later && waits_for_ == wait::none && stream_.has_unsent() && !stream_.is_full()) {
+      unsent_claim_.force(stream_.held_bytes());
+      if (!std::exchange(is_flush_due_, true)) keeper_.flush_soon(number_);
+      return;
+    }
     is_blocked = (phase_ == phase::reading || phase_ == phase::calls || phase_ == phase::talking) && stream_.is_full();
     has_progress = flush() || has_progress;
     if (stream_.is_full()) break;
@@ -594,7 +607,6 @@ void connection::settle() {
   if (const auto events = wanted_events(); events != events_) keeper_.want(*this, events_ = events);
 }
 
-// Returns whether the caller has taken any bytes.
 bool connection::flush() {
   if (phase_ == phase::over || !stream_.has_unsent()) return false;
   const auto progress = stream_.flush();

@@ -72,6 +72,8 @@ class connection_keeper {
 
   virtual void want(const connection& who, std::uint32_t events) = 0;  // flags of epoll_ctl(2)
   virtual void post(std::function<void()> what) = 0;
+  // Calls connection::flush() and then connection::on_flushed() soon, once the answers that are at hand have been given.
+  virtual void flush_soon(std::uint64_t number) = 0;
   // Connections that wait for their callers, longest first. The first is closed if a new one needs its place.
   virtual waiting_list& waiting() = 0;
   // Destroys the connection after this turn.
@@ -110,6 +112,9 @@ class connection final : private http2_carrier, private conversation_carrier {
   bool has_unread() const;
 
   void handle(std::uint32_t events);
+  // Gives the output to the kernel. Returns whether it has taken any bytes.
+  bool flush();
+  void on_flushed();
   // Ends calls or the connection after a timeout, and closes it if it is idle and may not stay.
   void look(clock::time_point now);
   // Closes the connection if it has a conversation, calls by gRPC, or a request that a closed cluster would refuse.
@@ -174,8 +179,7 @@ class connection final : private http2_carrier, private conversation_carrier {
   void finish();
   void note_hanging_up();
 
-  void settle();
-  bool flush();
+  void settle(bool may_flush_later);
   wait waits_for() const;
   void watch_time(bool has_progress);
   std::uint32_t wanted_events() const;
@@ -196,6 +200,7 @@ class connection final : private http2_carrier, private conversation_carrier {
   memory_claim backlog_claim_;
   phase phase_ = phase::reading;
   bool is_in_turn_ = false;
+  bool is_flush_due_ = false;     // the keeper will call flush()
   bool has_hung_up_ = false;      // while being served
   bool is_silent_ = false;        // the caller sends nothing more
   bool is_next_waiting_ = false;  // the next request came before the answer to this one, and stays in the kernel

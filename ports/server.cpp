@@ -265,6 +265,23 @@ void server::post(std::function<void()> what) {
   });
 }
 
+void server::flush_soon(std::uint64_t number) {
+  answered_.push_back(number);
+  if (answered_.size() == 1) post([this] { flush_answered(); });
+}
+
+// The cluster answers in batches. Sending runs much of the kernel's code and often wakes the caller, which leaves the
+// processor's caches cold. So all answers of a batch are made first, and are then sent in a row.
+void server::flush_answered() {
+  std::vector<connection*> all;
+  all.reserve(answered_.size());
+  for (const auto number : answered_)
+    if (const auto found = connections_.find(number); found != connections_.end()) all.push_back(found->second.get());
+  answered_.clear();
+  for (auto* one : all) one->flush();
+  for (auto* one : all) one->on_flushed();
+}
+
 void server::bury(std::uint64_t number) {
   --dealt_;
   if (is_here_ != nullptr) post([this, number] { connections_.erase(number); });

@@ -91,6 +91,7 @@ class server final : private connection_keeper {
   bool make_place();
   void note_eviction();
   void look_at_times();
+  void flush_answered();
   std::string why_closed() const { return options_.why_closed ? options_.why_closed() : std::string(); }
 
   const connection_times& times() const override { return options_.times; }
@@ -107,6 +108,7 @@ class server final : private connection_keeper {
   void failed(const door& by, std::string_view reason) override;
   void want(const connection& who, std::uint32_t events) override;
   void post(std::function<void()> what) override;
+  void flush_soon(std::uint64_t number) override;
   waiting_list& waiting() override { return waiting_; }
   void bury(std::uint64_t number) override;
   std::unique_ptr<security::web_channel> make_channel() override;
@@ -128,6 +130,7 @@ class server final : private connection_keeper {
   std::vector<conversation_maker> protocols_;  // one for each of them; they outlive their conversations
   std::unordered_map<std::uint64_t, std::unique_ptr<connection>> connections_;
   waiting_list waiting_;
+  std::vector<std::uint64_t> answered_;  // connections to flush
   std::uint64_t next_number_;
   std::shared_ptr<const security::web_context> web_context_;  // from the newest certificates used
   bool is_draining_ = false;
