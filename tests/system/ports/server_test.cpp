@@ -7,7 +7,11 @@
 #include <sys/socket.h>
 
 #include <atomic>
+#include <caf/all.hpp>
+#include <caf/io/all.hpp>
 #include <chrono>
+#include <ctime>
+#include <future>
 #include <thread>
 
 #include "ports/common/stream_writer.hpp"
@@ -22,6 +26,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::size_t piece_bytes = 100'000;
+constexpr std::size_t short_piece_bytes = 30'000;
 constexpr std::size_t long_bytes = 16'000'000;
 
 // How long a busy machine may take for what must happen.
@@ -51,7 +56,12 @@ class trial_door final : public web::door {
     const auto path = asking->asked().path();
     if (path == "/throw") throw std::runtime_error("a defect");
     if (path == "/drop") return;
+    if (path == "/keep") {
+      ++seen_.open;
+      return kept_.push_back(std::move(asking));
+    }
     if (path == "/hold") {
+      for (const auto& one : std::exchange(kept_, {})) one->answer(200, {}, "kept");
       seen_.is_held = true;
       static_cast<void>(eventually(timeout, [&] { return !seen_.is_held; }));
     }
@@ -71,7 +81,10 @@ class trial_door final : public web::door {
       });
     } else if (path == "/endless" || path == "/cut") {
       asking->begin(200, {});
-      path == "/cut" ? asking->write("cut") : write(std::move(asking));
+      path == "/cut" ? asking->write("cut") : write(std::move(asking), piece_bytes);
+    } else if (path == "/trickle") {
+      asking->begin(200, {});
+      write(std::move(asking), short_piece_bytes);
     } else if (path == "/failing") {
       write_until_failure(asking);
     } else if (path == "/long") {
@@ -102,16 +115,17 @@ class trial_door final : public web::door {
     output->write({[] { return "after the gap"; }});
   }
 
-  void write(std::shared_ptr<web::exchange> asking) {
+  void write(std::shared_ptr<web::exchange> asking, std::size_t bytes) {
     ++seen_.pieces;
     auto& to = *asking;
-    to.write(std::string(piece_bytes, 'x'), [this, asking = std::move(asking)] { write(asking); });
+    to.write(std::string(bytes, 'x'), [this, bytes, asking = std::move(asking)] { write(asking, bytes); });
   }
 
   web::executor& thread_;
   figures& seen_;
   std::vector<web::executor::timer> timers_;
   std::shared_ptr<web::exchange> until_drained_;
+  std::vector<std::shared_ptr<web::exchange>> kept_;  // until /hold
 };
 
 struct fixture {
@@ -229,6 +243,50 @@ CAF_TEST(no more is produced than a slow caller reads) {
   CAF_CHECK_LESS(before, 200);
   CAF_REQUIRE(slow.receive(static_cast<std::size_t>(before + 20) * piece_bytes, timeout).has_value());
   CAF_CHECK_GREATER(seen.pieces.load(), before);
+}
+
+CAF_TEST(the server rests while a caller does not read its short pieces) {
+  auto slow = connect();
+  CAF_REQUIRE(slow.send(get("/trickle")));
+  CAF_REQUIRE(eventually(timeout, [&] {
+    const auto before = std::clock();
+    std::this_thread::sleep_for(500ms);
+    return seen.pieces != 0 && std::clock() - before < CLOCKS_PER_SEC / 100;
+  }));
+  CAF_CHECK(slow.receive(static_cast<std::size_t>(seen.pieces + 20) * short_piece_bytes, timeout).has_value());
+}
+
+CAF_TEST(the answers of a batch are sent when all are made) {
+  auto leaving = connect(), staying = connect(), holding = connect();
+  CAF_REQUIRE(leaving.send(get("/keep")) && staying.send(get("/keep")));
+  CAF_REQUIRE(eventually(timeout, [&] { return seen.open == 2; }));
+  CAF_REQUIRE(holding.send(get("/hold")));
+  CAF_REQUIRE(eventually(timeout, [&] { return seen.is_held.load(); }));
+  CAF_CHECK_EQUAL(staying.receive_all(100ms), "");
+  leaving = connect();
+  seen.is_held = false;
+  CAF_CHECK(staying.receive_all(timeout).ends_with("kept"));
+}
+
+CAF_TEST(only an actor of the same thread may run a task at once) {
+  auto& thread = system.thread();
+  const auto is_run = [&] {
+    bool has_run = false;
+    return thread.try_run([&] { has_run = true; }) && has_run;
+  };
+  CAF_CHECK(!is_run());
+  std::promise<bool> in_task, in_actor, nested;
+  thread.post([&] { in_task.set_value(is_run()); });
+  CAF_CHECK(!in_task.get_future().get());
+  system.actors().middleman().backend().post([&] {
+    static_cast<void>(thread.try_run([&] {
+      nested.set_value(is_run());
+      throw std::runtime_error("a defect");
+    }));
+    in_actor.set_value(is_run());
+  });
+  CAF_REQUIRE(in_actor.get_future().get());
+  CAF_CHECK(!nested.get_future().get());
 }
 
 CAF_TEST(a door is told that its caller has disconnected) {
