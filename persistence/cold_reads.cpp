@@ -31,9 +31,9 @@ void cursor_trail::note_seek(std::string_view key, bool is_backward) {
   ++moves_;
 }
 
-void cursor_trail::note_miss(const key_range& range, bool is_of_one_key) const {
+void cursor_trail::note_miss(const key_range& range, bool wants_one) const {
   auto& attempt = *current_attempt();
-  const auto ahead = is_of_one_key ? nexts_ : std::max(moves_, attempt.records_ahead);
+  const auto ahead = wants_one ? nexts_ : std::max(moves_, attempt.records_ahead);
   attempt.missed.emplace_back([trail = *this, range, ahead] {
     const auto cursor = trail.store_.cursor(trail.family_, range, reading::often, trail.steps_);
     trail.is_backward_ ? cursor->seek_before(trail.sought_) : cursor->seek(trail.sought_);

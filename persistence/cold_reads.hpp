@@ -45,8 +45,8 @@ class cursor_trail {
     ++moves_;
   }
   // Requires a current attempt. The fetch goes as far again as the cursor has come, so a long walk misses only a few times.
-  // `is_of_one_key`: a short walk over a key's versions probably wants no further one.
-  void note_miss(const key_range& range, bool is_of_one_key) const;
+  // `wants_one`: the cursor looks for one version of a key, so its first miss fetches no further ones.
+  void note_miss(const key_range& range, bool wants_one) const;
 
  private:
   const ordered_store& store_;

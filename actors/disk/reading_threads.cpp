@@ -12,12 +12,14 @@
 namespace kahuna::actors {
 
 void reading_threads::run(fetch_order order, std::function<void()> done) {
-  if (threads_max_ == 0 || order.is_in_background || order.fetches.size() <= 1)
-    return add([this, all = std::move(order.fetches), done = std::move(done)] {
+  if (order.of != fetch_order::purpose::request || order.fetches.size() <= 1) {
+    auto in_a_row = [this, all = std::move(order.fetches), done = std::move(done)] {
       for (const auto& one : all)
         if (!is_stopped_) one();
       done();
-    });
+    };
+    return add(std::move(in_a_row), order.of);
+  }
   struct parallel_order {
     std::atomic<std::size_t> left;
     std::function<void()> done;
@@ -25,17 +27,20 @@ void reading_threads::run(fetch_order order, std::function<void()> done) {
   const auto shared = std::make_shared<parallel_order>();
   shared->left = order.fetches.size();
   shared->done = std::move(done);
-  for (auto& one : order.fetches)
-    add([shared, one = std::move(one)] {
+  for (auto& one : order.fetches) {
+    auto job = [shared, one = std::move(one)] {
       one();
       if (--shared->left == 0) shared->done();
-    });
+    };
+    add(std::move(job), order.of);
+  }
 }
 
-void reading_threads::add(std::function<void()> job) {
+void reading_threads::add(std::function<void()> job, fetch_order::purpose of) {
   std::unique_lock lock(mutex_);
   if (is_stopped_) return;
-  if (jobs_.size() >= idle_ && threads_.size() < threads_max_) {
+  auto& queue = of == fetch_order::purpose::background ? background_ : jobs_;
+  if (jobs_.size() + (has_background_job() ? background_.size() : 0) >= idle_ && threads_.size() < threads_max_) {
     try {
       threads_.emplace_back([this] { work(); });
     } catch (const std::system_error&) {
@@ -43,7 +48,7 @@ void reading_threads::add(std::function<void()> job) {
     }
   }
   const bool has_threads = !threads_.empty();
-  if (has_threads) jobs_.push_back(std::exchange(job, nullptr));
+  if (has_threads) queue.insert(of == fetch_order::purpose::log ? queue.begin() : queue.end(), std::exchange(job, nullptr));
   lock.unlock();
   has_threads ? has_job_.notify_one() : job();
 }
@@ -52,23 +57,27 @@ void reading_threads::work() {
   ::pthread_setname_np(::pthread_self(), "reading");
   take_role(thread_role::reading);
   persistence::disk_calls::share_place_of_fetches();
-  for (;;) {
-    std::unique_lock lock(mutex_);
+  for (std::unique_lock lock(mutex_);;) {
     ++idle_;
-    has_job_.wait(lock, [this] { return is_stopped_ || !jobs_.empty(); });
+    has_job_.wait(lock, [this] { return is_stopped_ || !jobs_.empty() || has_background_job(); });
     --idle_;
     if (is_stopped_) return;
-    const auto job = std::move(jobs_.front());
-    jobs_.pop_front();
+    const std::size_t background = has_background_job() ? 1 : 0;
+    auto& queue = background != 0 ? background_ : jobs_;
+    auto job = std::move(queue.front());
+    queue.pop_front();
+    in_background_ += background;
     lock.unlock();
-    job();
+    std::exchange(job, nullptr)();
+    lock.lock();
+    in_background_ -= background;
   }
 }
 
 void reading_threads::stop() {
   std::unique_lock lock(mutex_);
   is_stopped_ = true;
-  const auto dropped = std::exchange(jobs_, {});
+  const auto dropped = std::pair(std::exchange(jobs_, {}), std::exchange(background_, {}));
   const auto ending = std::exchange(threads_, {});
   lock.unlock();
   has_job_.notify_all();

@@ -14,9 +14,12 @@ using fetch = std::function<void()>;
 
 // A core asks its driver to run these fetches, and to report their end by the number.
 struct fetch_order {
+  // All writes may wait for an order of a log. Nobody waits for one in the background.
+  enum class purpose : std::uint8_t { log, request, background };
+
   std::uint64_t number = 0;
   std::vector<fetch> fetches{};
-  bool is_in_background = false;  // no client waits, so one thread runs them all
+  purpose of = purpose::request;
 };
 
 class read_attempt;

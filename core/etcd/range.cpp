@@ -150,7 +150,11 @@ result<range_page> evaluate_range(const range_request& asked, const key_state& s
     return true;
   };
   std::string passed;
-  if (auto damage = state.walk(range, add, &passed)) return *damage;
+  if (auto damage = state.walk(range, add, &passed)) {
+    // After a miss, this page is evaluated again.
+    if (is_counted && !after.empty()) counts->note_issued(in_full(after));
+    return *damage;
+  }
   if (!passed.empty()) {
     is_cut = true;
     at.last = std::move(passed);

@@ -243,7 +243,7 @@ std::vector<log_entry> raft_core::next_entries(ready& out, node_id peer, progres
   follower.awaits_fetch = !missed.empty();
   if (!follower.awaits_fetch) return entries;
   KAHUNA_SOMETIMES("raft.entries_fetched");
-  out.fetches.push_back({peer.value, std::move(missed), true});
+  out.fetches.push_back({peer.value, std::move(missed), fetch_order::purpose::log});
   return entries;
 }
 

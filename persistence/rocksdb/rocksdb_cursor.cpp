@@ -37,6 +37,7 @@ class rocksdb_cursor final : public store_cursor {
     if (steps == stepping::with_gaps) options.max_skippable_internal_keys = skipped_entries_max;
     const auto group = settings.groups ? settings.groups->of(range_.from) : std::string_view();
     uses_filters_ = !group.empty() && range_.to.starts_with(group);
+    wants_one_version_ = uses_filters_ && how == reading::often;
     options.total_order_seek = !uses_filters_;
     iterator_.reset(db.NewIterator(options, family));
   }
@@ -86,7 +87,7 @@ class rocksdb_cursor final : public store_cursor {
       place_ = iterator_->Valid() && !dropped.has_any() ? place::key : place_of_stop(dropped);
       has_missed_ = call.has_missed();
       if (has_missed_) {
-        trail_.note_miss(range_, uses_filters_);
+        trail_.note_miss(range_, wants_one_version_);
         place_ = place::damage;
         damage_ = not_in_memory;
       }
@@ -115,6 +116,7 @@ class rocksdb_cursor final : public store_cursor {
   std::unique_ptr<rocksdb::Iterator> iterator_;
   place place_ = place::end;
   bool uses_filters_ = false;
+  bool wants_one_version_ = false;
   std::string gap_;
   std::string damage_;
   std::uint64_t moves_ = 0;

@@ -55,8 +55,10 @@ std::optional<error> history_census::step(const std::vector<routing::history_rul
   }
   std::size_t work = 0;
   while (!parts_.empty() && work < (is_short ? urgent_step_records : census_step_records)) {
-    auto damage = count_piece(now_ms, work, attempt);
+    auto with_piece = work;
+    auto damage = count_piece(now_ms, with_piece, attempt);
     if (attempt != nullptr && attempt->has_missed()) break;
+    work = with_piece;
     if (damage) return damage;
     if (parts_.empty()) finish(now_ms);
   }

@@ -159,11 +159,17 @@ std::optional<error> history_pass::step(const partition_store& store, const key_
 
 void history_pass::look_ahead(const partition_store& store) const {
   std::size_t keys = 0;
+  removed_history read;
   for (const auto& [key, todo] : tasks_) {
-    if (++keys > looked_ahead_keys) return;
+    if (++keys > looked_ahead_keys || read.is_full()) return;
     if (kind_ != pass_kind::count) static_cast<void>(store.latest(key));
-    const auto stop = [](std::string_view, const version&) { return false; };
-    if (todo.after) static_cast<void>(store.walk_history({key, todo.after->revision, todo.after->is_tombstone}, stop));
+    const auto is_above_floor = [&read, floor = todo.floor](std::string_view name, const version& older) {
+      count_read(read, name, older);
+      return place{older.revision, older.is_tombstone} >= floor && !read.is_full();
+    };
+    // An absent key may lose all its versions.
+    const auto from = todo.after.value_or(place{std::numeric_limits<std::int64_t>::max(), true});
+    static_cast<void>(store.walk_history({key, from.revision, from.is_tombstone}, is_above_floor));
   }
 }
 

@@ -254,7 +254,7 @@ result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
   is_turn_of_walk_ = !is_turn_of_walk_;
   for (const bool is_walk : {is_turn_of_walk_, !is_turn_of_walk_})
     if (auto damage = run_passes(is_walk, within, found)) return *damage;
-  is_behind_ = !found.removals.empty();
+  is_behind_ = !found.removals.empty() || (within.attempt != nullptr && within.attempt->has_missed());
   unstored_rows_ += found.rows + found.versions;
   const bool is_worth_storing = !passes_[1] && unstored_rows_ >= removed_history::rows_max && store_.level() >= format_level_of_scopes;
   if (found.removals.empty() && !is_worth_storing) return std::optional<write_batch>();

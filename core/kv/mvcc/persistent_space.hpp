@@ -52,6 +52,8 @@ class persistent_space final : public key_space {
 
   bool is_under_way(const std::string& key) const { return overlay_.contains(key); }
   std::size_t keys_under_way() const { return overlay_.size(); }
+  // No earlier replica of this node has had this number.
+  std::uint32_t life() const { return owner_.life; }
   std::size_t cache_bytes() const { return cache_->bytes_of(owner_); }
   std::uint64_t cache_hits() const { return cache_hits_; }
   std::uint64_t cache_misses() const { return cache_misses_; }

@@ -15,6 +15,11 @@ std::uint64_t cold_requests::order_for(const std::string& key) const {
   return found == keys_.end() ? 0 : found->second.order;
 }
 
+std::uint64_t cold_requests::order_for(const txn::transaction_id& id) const {
+  const auto found = transactions_.find(id);
+  return found == transactions_.end() ? 0 : found->second;
+}
+
 void cold_requests::add(partition_request request, lacked_reads lacked, std::vector<fetch_order>& orders) {
   KAHUNA_SOMETIMES("cold.request_waits");
   if (!lacked.missed.empty()) {
@@ -23,13 +28,15 @@ void cold_requests::add(partition_request request, lacked_reads lacked, std::vec
     for (const auto& one : lacked.keys) keys_.emplace(one.key, awaited_key{last_number_});
     orders_[last_number_].keys = std::move(lacked.keys);
   }
-  orders_.at(lacked.awaited != 0 ? lacked.awaited : last_number_).requests.push_back(std::move(request));
+  const auto awaited = lacked.awaited != 0 ? lacked.awaited : last_number_;
+  if (const auto* step = std::get_if<participant_request>(&request.op)) transactions_[step->id] = awaited;
+  orders_.at(awaited).requests.push_back(std::move(request));
 }
 
 void cold_requests::add(background_work kind, std::vector<fetch> missed, std::vector<fetch_order>& orders) {
   KAHUNA_SOMETIMES("cold.background_waits");
   background_[kind] = ++last_number_;
-  orders.push_back({last_number_, std::move(missed), true});
+  orders.push_back({last_number_, std::move(missed), fetch_order::purpose::background});
 }
 
 void cold_requests::on_applied(const write_batch& batch) {
@@ -50,6 +57,8 @@ cold_requests::order cold_requests::take(std::uint64_t number) {
     const auto awaited = keys_.extract(key);
     if (awaited.empty() || awaited.mapped().is_changed) found = nullptr;
   }
+  for (const auto& request : ended.mapped().requests)
+    if (const auto* step = std::get_if<participant_request>(&request.op)) transactions_.erase(step->id);
   return std::move(ended.mapped());
 }
 
@@ -58,7 +67,12 @@ std::vector<partition_request> cold_requests::take_all() {
   for (auto& [number, one] : std::exchange(orders_, {})) std::ranges::move(one.requests, std::back_inserter(all));
   keys_.clear();
   background_.clear();
+  transactions_.clear();
   return all;
+}
+
+void cold_requests::drop_if(const std::function<bool(const partition_request&)>& is_dropped) {
+  for (auto& [number, one] : orders_) std::erase_if(one.requests, is_dropped);
 }
 
 std::size_t cold_requests::size() const {

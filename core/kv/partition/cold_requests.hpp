@@ -3,12 +3,13 @@
 // Invariants:
 //   1. A request is returned exactly once.
 //   2. A request for a key that is being fetched waits for that fetch. So requests for one key stay in their order, and a
-//      popular key is fetched once.
+//      popular key is fetched once. The requests of one transaction stay in their order likewise.
 //   3. A fetched version is returned only if no entry has changed its key since the fetch was ordered.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -39,8 +40,12 @@ enum class background_work : std::uint8_t { expiries, index, history, census };
 
 class cold_requests {
  public:
-  // Returns the number of the order that fetches this key; 0: there is none.
+  // The end of an order must not be taken for that of a later replica's. So each replica has its own `life`.
+  explicit cold_requests(std::uint32_t life = 0) : last_number_(std::uint64_t{life} << 32) {}
+
+  // Return the number of the order that fetches this key, or for which this transaction waits; 0: there is none.
   std::uint64_t order_for(const std::string& key) const;
+  std::uint64_t order_for(const txn::transaction_id& id) const;
 
   // Requires that the request lacks something. Adds an order to `orders` for what it has missed.
   void add(partition_request request, lacked_reads lacked, std::vector<fetch_order>& orders);
@@ -56,6 +61,8 @@ class cold_requests {
   };
   order take(std::uint64_t number);
   std::vector<partition_request> take_all();
+  // Requires that the dropped requests belong to no transaction.
+  void drop_if(const std::function<bool(const partition_request&)>& is_dropped);
 
   std::size_t size() const;
 
@@ -68,7 +75,8 @@ class cold_requests {
   std::map<std::uint64_t, order> orders_;
   absl::flat_hash_map<std::string, awaited_key> keys_;
   std::map<background_work, std::uint64_t> background_;
-  std::uint64_t last_number_ = 0;
+  std::map<txn::transaction_id, std::uint64_t> transactions_;
+  std::uint64_t last_number_;
 };
 
 }  // namespace kahuna::kv

@@ -100,12 +100,15 @@ void partition_core::load(const std::string& key, lacked_reads& lacked) {
 }
 
 void partition_core::await_fetches(partition_request request, lacked_reads lacked) {
-  memory_.hold(payload_bytes(request.op) + request_overhead_bytes);
+  memory_.hold(bytes_while_waiting(request));
   cold_.requests.add(std::move(request), std::move(lacked), ready_.fetches);
 }
 
 void partition_core::evaluate_without_waiting(partition_request request, instant now) {
   const auto evaluate_here = [&] { is_leader() ? evaluate(request, now) : answer_as_follower(request); };
+  if (const auto* step = std::get_if<participant_request>(&request.op))
+    if (const auto order = cold_.requests.order_for(step->id); order != 0)
+      return await_fetches(std::move(request), {.awaited = order});
   if (!may_miss(request)) return evaluate_here();
   const bool has_attempt = is_attempted(request.op);
   lacked_reads lacked;
@@ -134,21 +137,32 @@ bool partition_core::abandons(std::uint64_t origin, const operation_response& re
   return is_abandoned;
 }
 
-std::vector<partition_request> partition_core::take_fetched(std::uint64_t number) {
-  auto [keys, due] = cold_.requests.take(number);
+partition_core::due_requests partition_core::take_fetched(std::uint64_t number, instant now) {
+  auto [keys, requests] = cold_.requests.take(number);
   for (const auto& [key, found] : keys)
     if (found != nullptr && found->is_known) persistent_.take_loaded(key, found->newest);
-  for (auto& request : due) {
-    memory_.let_go(payload_bytes(request.op) + request_overhead_bytes);
+  std::size_t large_bytes = 0;
+  for (auto& request : requests) {
+    const auto bytes = bytes_while_waiting(request);
+    memory_.let_go(bytes);
+    large_bytes += bytes > small_bytes_max ? bytes : 0;
     // A follower has applied more entries meanwhile, and asks its leader again.
     request.read_index = {};
+    // A bulk request has paid for a lagging store already.
+    if (request.cost) request.cost->stored_bytes = 0;
   }
-  return std::move(due);
+  if (requests.empty() && history_.is_in_a_hurry()) {
+    long_.is_sweep_missed = true;
+    step(committed_entries{}, now);
+  }
+  const auto held = large_bytes != 0 ? std::make_shared<memory_claim>(options_.request_budget) : nullptr;
+  if (held != nullptr) held->force(large_bytes);
+  return {std::move(requests), held};
 }
 
 void partition_core::refuse_cold_requests() {
   for (const auto& request : cold_.requests.take_all()) {
-    memory_.let_go(payload_bytes(request.op) + request_overhead_bytes);
+    memory_.let_go(bytes_while_waiting(request));
     reply_now(request.origin, not_leader_of(id_));
   }
 }

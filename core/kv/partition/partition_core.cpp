@@ -30,6 +30,7 @@ partition_core::partition_core(partition_id id, partition_options options, parti
       session_manager_(*this, participant_, sessions_, options.slice_keys), feed_(*this, store, transactions_, ephemeral_, participant_, held_), modes_(store),
       history_(store, options.history), census_(store), memory_(options) {
   etcd_ = std::make_unique<etcd::state_machine>(static_cast<etcd::host&>(*this), store, persistent_);
+  cold_.requests = cold_requests(persistent_.life());
   clock_.observe(store.applied_stamp());
   if (auto damage = kept_.load()) fail(std::move(*damage));
   if (auto transactions = store.load_transactions())
@@ -116,11 +117,11 @@ void partition_core::resume(instant now) {
 }
 
 partition_request partition_core::take_first_waiting() {
-  auto [request, bytes] = std::move(waiting_for_no_op_.front());
+  auto request = std::move(waiting_for_no_op_.front());
   waiting_for_no_op_.pop_front();
-  memory_.let_go(bytes);
+  memory_.let_go(bytes_while_waiting(request));
   stamp_ = clock_.last();
-  return std::move(request);
+  return request;
 }
 
 void partition_core::take_slice(timestamp stamp, instant now) {
@@ -188,8 +189,8 @@ void partition_core::drop_overlay() {
   refuse_cold_requests();
   for (auto& reply : answers_.take_unapplied()) release(reply, KAHUNA_PLANTED("partition.acknowledged_when_leadership_is_lost"));
   for (auto& reply : answers_.take_unconfirmed()) release(reply, false);
-  for (auto& [request, bytes] : waiting_for_no_op_) {
-    memory_.let_go(bytes);
+  for (const auto& request : waiting_for_no_op_) {
+    memory_.let_go(bytes_while_waiting(request));
     reply_now(request.origin, not_leader_of(id_));
   }
   if (!proposals_.is_empty()) KAHUNA_SOMETIMES("partition.overlay_dropped");
@@ -391,15 +392,15 @@ void partition_core::forget(const gone_requesters& gone) {
     session_manager_.forget(origin);
     etcd_->forget(origin);
   }
-  if (gone.origins.empty() || waiting_for_no_op_.empty()) return;
   const std::unordered_set<std::uint64_t> all(gone.origins.begin(), gone.origins.end());
-  std::erase_if(waiting_for_no_op_, [&](const auto& waiting) {
-    const auto& [request, bytes] = waiting;
+  const auto let_go_if_gone = [&](const partition_request& request) {
     // A write is done even if its client is gone.
     if (!all.contains(request.origin) || wait_ms_of(request.op) == 0) return false;
-    memory_.let_go(bytes);
+    memory_.let_go(bytes_while_waiting(request));
     return true;
-  });
+  };
+  std::erase_if(waiting_for_no_op_, let_go_if_gone);
+  cold_.requests.drop_if(let_go_if_gone);
 }
 
 // --- looking inside -----------------------------------------------------------------------------------------------

@@ -84,7 +84,11 @@ class partition_core final : private etcd::host {
   // `host`: the own partition of the log. It holds the answers to small reads, so that one confirmation serves the whole log.
   progress take(std::span<partition_request> requests, timestamp stamp, instant now, partition_core* host = nullptr);
   // Returns the requests that have waited for this fetch_order. They have to be admitted again.
-  std::vector<partition_request> take_fetched(std::uint64_t number);
+  struct due_requests {
+    std::vector<partition_request> requests;
+    std::shared_ptr<const memory_claim> held;  // counts the large ones meanwhile
+  };
+  due_requests take_fetched(std::uint64_t number, instant now);
   // Whether a step with `next_slice` is due.
   bool has_slice() const { return long_.is_unfinished ? may_evaluate() : is_serving() && (session_manager_.has_slice() || feed_.has_slice()); }
   // Stores a slice of the versions of the next entry, which is committed. Returns true once applying that entry is no long step.
@@ -186,6 +190,7 @@ class partition_core final : private etcd::host {
 
   static constexpr std::size_t request_overhead_bytes = 256;  // of one that waits, beside what it carries
 
+  static std::size_t bytes_while_waiting(const partition_request& request) { return payload_bytes(request.op) + request_overhead_bytes; }
   bool is_leader() const { return role_.role == raft::role_kind::leader; }
   bool may_evaluate() const { return is_in_charge() && !is_storing_ahead(); }
   bool is_busy() const { return long_.is_unfinished || long_.paused_for > proposals_.applied(); }
@@ -367,7 +372,7 @@ class partition_core final : private etcd::host {
     std::uint64_t follower_reads = 0;
   } counted_;
 
-  std::deque<std::pair<partition_request, std::size_t>> waiting_for_no_op_;  // or for the end of a handover, or of long work
+  std::deque<partition_request> waiting_for_no_op_;  // or for the end of a handover, or of long work
   proposal_queue proposals_;
   waiting_answers answers_;
   request_memory memory_;

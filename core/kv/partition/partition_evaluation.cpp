@@ -74,7 +74,8 @@ void partition_core::take_request(partition_request request, instant now) {
   if (!request.is_internal && request.digest == 0) request.digest = digest_of(request.op);
   if (fault_) return reply_now(request.origin, *fault_);
   if (!is_leader()) {
-    const bool may_read = request.read_index != log_index{} && request.read_index == applied_index_ && !is_storing_ahead();
+    const bool may_read = request.read_index != log_index{} && request.read_index == applied_index_ && !is_storing_ahead() &&
+                          !why_not_admitted(request);
     return may_read ? evaluate_without_waiting(std::move(request), now) : answer_as_follower(request);
   }
   if (auto refusal = why_not_admitted(request)) return reply_now(request.origin, std::move(*refusal));
@@ -87,9 +88,8 @@ void partition_core::take_request(partition_request request, instant now) {
 }
 
 void partition_core::wait_until_serving(partition_request request, bool is_first) {
-  const auto bytes = payload_bytes(request.op) + request_overhead_bytes;
-  memory_.hold(bytes);
-  waiting_for_no_op_.emplace(is_first ? waiting_for_no_op_.begin() : waiting_for_no_op_.end(), std::move(request), bytes);
+  memory_.hold(bytes_while_waiting(request));
+  waiting_for_no_op_.insert(is_first ? waiting_for_no_op_.begin() : waiting_for_no_op_.end(), std::move(request));
 }
 
 void partition_core::continue_later(const partition_request* request) {

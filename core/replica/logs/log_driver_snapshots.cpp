@@ -114,12 +114,15 @@ void log_driver::install_own(const raft::snapshot_piece& last, driver_outputs& o
   apply_committed(now);
 }
 
-// The old core has no open requests: it refused them when its leadership ended, and its outputs were taken first.
 bool log_driver::install(carried& c, const raft::log_start& start, driver_outputs& outputs, instant now) {
   if (const auto damage = c.settings.store->install_staged(start)) {
     c.core->take_out_of_service(*damage);
     return false;
   }
+  // The old core refuses the reads that wait for the disk. It has refused all other requests when its leadership ended.
+  c.core->step(told_role(c), now);
+  auto last = c.core->take_ready();
+  collect(c.settings.partition, last);
   c.core = c.settings.make_core();
   c.core->step(room_, now);
   tell_role(c, now);

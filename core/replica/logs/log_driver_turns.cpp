@@ -69,7 +69,10 @@ void log_driver::admit(partition_id partition, std::vector<kv::partition_request
 }
 
 void log_driver::on_fetched(partition_id partition, std::uint64_t number, timestamp stamp, instant now) {
-  if (auto* core = find(partition)) admit(partition, core->take_fetched(number), nullptr, stamp, now);
+  auto* core = find(partition);
+  if (core == nullptr) return;
+  auto [requests, held] = core->take_fetched(number, now);
+  admit(partition, std::move(requests), held, stamp, now);
 }
 
 void log_driver::evaluate_in_turn(partition_id partition, std::span<kv::partition_request> requests,

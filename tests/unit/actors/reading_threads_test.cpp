@@ -23,12 +23,13 @@ CAF_TEST(the fetches of an order run at the same time and end before it) {
   CAF_CHECK_EQUAL(done.get_future().get(), 8);
 }
 
-CAF_TEST(work in the background takes one thread) {
+CAF_TEST(work in the background leaves threads to requests) {
   std::promise<void> may_go_on;
   std::promise<void> served;
   const auto awaited = may_go_on.get_future().share();
-  reading_threads threads(2);
-  threads.run({1, std::vector<fetch>(100, [awaited] { awaited.wait(); }), true}, [] {});
+  reading_threads threads(4);
+  for (int order = 0; order < 10; ++order)
+    threads.run({1, std::vector<fetch>(10, [awaited] { awaited.wait(); }), fetch_order::purpose::background}, [] {});
   threads.run({2, {[] {}}}, [&] { served.set_value(); });
   CAF_CHECK(served.get_future().wait_for(std::chrono::seconds(30)) == std::future_status::ready);
   may_go_on.set_value();

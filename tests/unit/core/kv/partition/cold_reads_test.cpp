@@ -104,6 +104,31 @@ CAF_TEST(a request that waits for the disk is refused when the leadership ends) 
   CAF_CHECK(uncommitted.empty());
 }
 
+CAF_TEST(the abort of a transaction does not overtake its read) {
+  write_keys(1);
+  restart_cold();
+  const auto of_transaction = [&](participant_body body) {
+    return ask(participant_request{partition_id{0}, {timestamp_at(wall), 7, 1}, term, partition_id{1}, wall + 60'000, std::move(body)});
+  };
+  of_transaction(participant_read{.key = "b/1000", .lock = lock_demand::exclusive});
+  of_transaction(participant_resolve{});
+  CAF_CHECK_EQUAL(fetch_all(), 1);
+  CAF_CHECK(!core->holds_transactions());
+}
+
+CAF_TEST(a claim whose client has gone during the fetch is not granted) {
+  const auto claim = [&](std::uint64_t session) {
+    return ask(claim_request{.key = lock_key("a"), .session = {.number = session, .ttl_ms = 10'000}, .number = 1, .wait_ms = 1'000});
+  };
+  claim(1);
+  commit();
+  restart_cold();
+  step(gone_requesters{{claim(2)}});
+  CAF_CHECK_EQUAL(fetch_all(), 1);
+  CAF_CHECK_EQUAL(core->look().waiting_claims, 0u);
+  CAF_CHECK_EQUAL(core->look().pending_requests, 0u);
+}
+
 CAF_TEST(a long list and a long page of changes need few rounds) {
   const auto before = timestamp_at(wall - 1);
   write_keys(500);

@@ -81,7 +81,7 @@ struct partition_fixture {
     const auto order = std::move(fetches.front());
     fetches.pop_front();
     for (const auto& one : order.fetches) one();
-    step(operations{core->take_fetched(order.number), timestamp_at(wall)});
+    step(operations{core->take_fetched(order.number, now).requests, timestamp_at(wall)});
   }
 
   void lead(std::uint64_t new_term, bool with_lease = true) {
