@@ -29,6 +29,12 @@ class cache_locks final : public kv::node_cache::locks {
   std::vector<std::mutex> mutexes_;
 };
 
+// The more writes gather, the nearer are their places in a memtable. So a node with room for large memtables gathers more.
+persistence::write_behind_limits gathering_of(const config::memory_plan& memory, std::size_t partitions) {
+  constexpr std::size_t memtable_bytes_for_usual = 8 << 20;
+  return persistence::write_behind_of(partitions / std::max<std::size_t>(memory.memtable / memtable_bytes_for_usual, 1));
+}
+
 }  // namespace
 
 // Also called by the replica_host for new replicas. `founders`: empty if the group's members must be learned first.
@@ -40,7 +46,7 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   };
   const auto partitions = member.newest.partitions;
   actors::hosted_replica opened;
-  auto store = persistence::data_store::open(directory->data(), id, fatal, persistence::write_behind_of(partitions));
+  auto store = persistence::data_store::open(directory->data(), id, fatal, gathering_of(memory, partitions));
   if (!store) return failure_of(persistence::damage_at(options.data_dir + "/data", store.error()));
   const bool is_left = replica::is_shared_epoch(replica::epoch_of((*store)->applied_index()));
   auto found = is_left ? directory->log()->load_without_partition(id)

@@ -29,7 +29,8 @@ void lock_checker::on_record(partition_id partition, const std::string& lock, co
     note(lock, "is held by one alone, and by others");
   if (std::any_of(holders.begin(), holders.end(), is_counted) && holders.size() > places)
     note(lock, "has " + std::to_string(places) + " places, and " + std::to_string(holders.size()) + " holders");
-  partitions_[lock] = partition;
+  if (std::exchange(partitions_.try_emplace(lock, partition).first->second, partition) != partition)
+    delayed_until_[lock] -= std::min(delayed_until_[lock], standby_lag_ms_);
   const auto delayed_before = delayed_until_[lock];
   take_lost_holders(lock, holders, written);
   // One entry may grant one place of a counted lock, and then lose the holder of another. A grant ends the record's delay, so a

@@ -51,6 +51,9 @@ class lock_checker {
   };
   using leadership = std::pair<partition_id, term_id>;
 
+  // A standby's clocks may lag so much. A delay that the first cluster has waited for then seems shorter by its tokens.
+  void allow_for_standby(std::uint64_t lag_ms) { standby_lag_ms_ = lag_ms; }
+
   // --- partitions' entries, in log order
   // `places`: holders allowed for a counted lock. `written`: the record's stamp. `free_from_ms`: the end of the delay that the
   // record keeps; 0: none.
@@ -119,6 +122,7 @@ class lock_checker {
   std::map<std::string, std::vector<holder>> holders_;  // by the last record
   std::map<std::string, partition_id> partitions_;      // of the locks
   std::map<std::string, std::uint64_t> delayed_until_;  // Unix ms
+  std::uint64_t standby_lag_ms_ = 0;
   std::set<timestamp> tokens_let_go_;
   std::set<lock_claim> claims_let_go_;
   std::set<std::uint64_t> sessions_let_go_;

@@ -18,6 +18,8 @@ constexpr std::int64_t requests_drain_us = 5'000'000;
 
 standby_site::standby_site(switchboard& first) : world_(first.w), first_(first), board_(first.w, &first), setting_{first} {
   const auto& options = world_.options;
+  first.coordination.claims.allow_for_standby(static_cast<std::uint64_t>(options.standby_clock_lag_ms) +
+                                              2 * static_cast<std::uint64_t>(options.skew_ms_max));
   const auto formed = form_simulated_cluster(options, "s");
   for (int i = 0; i < options.nodes; ++i) board_.nodes.push_back(std::make_unique<node>(board_, i, formed, true));
   for (const auto& n : board_.nodes) {
