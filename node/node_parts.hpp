@@ -64,7 +64,7 @@
 namespace kahuna::kv {
 class node_cache;
 class time_budget;
-}
+}  // namespace kahuna::kv
 
 namespace kahuna::web::common {
 struct front_settings;

@@ -85,8 +85,8 @@ std::variant<actors::hosted_replica, start_failure> running_node::implementation
   settings.options.bounds.value_bytes_max = options.max_value_size;
   settings.options.bounds.is_lua_allowed = options.redis_lua;
   if (cache == nullptr)
-    cache = std::make_shared<kv::node_cache>(memory.version_cache,
-                                             partition_threads != 0 ? std::make_unique<cache_locks>(partition_threads) : nullptr);
+    cache = std::make_shared<kv::node_cache>(
+        memory.version_cache, partition_threads != 0 ? std::make_unique<cache_locks>(partition_threads) : nullptr);
   settings.options.cache = cache;
   settings.options.request_budget = partition_budget;
   settings.options.pending_bytes_max =

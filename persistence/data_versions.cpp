@@ -325,7 +325,8 @@ class data_store::walker {
     if (versions_.empty() || asked_.omits_values) return;
     pass(key());
     std::size_t bytes = 0;
-    for (auto left = std::max(keys_read_, current_attempt()->records_ahead); left != 0 && bytes < looked_ahead_bytes_max; --left) {
+    for (auto left = std::max(keys_read_, current_attempt()->records_ahead); left != 0 && bytes < looked_ahead_bytes_max;
+         --left) {
       const auto found = keys_.to.empty() || keys_.from < keys_.to ? indexed_->next(keys_) : nullptr;
       if (!found || *found == nullptr) return;
       if (const auto& row = (*found)->row) {

@@ -41,8 +41,8 @@ void history_census::begin() {
   is_changed_ = false;
 }
 
-std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms,
-                                          bool is_short, const read_attempt* attempt) {
+std::optional<error> history_census::step(const std::vector<routing::history_rule>& rules, std::uint64_t now_ms, bool is_short,
+                                          const read_attempt* attempt) {
   const bool has_become_short = !std::exchange(is_short_, is_short) && is_short;
   if (!is_short) has_news_ |= std::exchange(has_seen_shortage_, false);
   if (has_become_short || !has_rules(rules)) {

@@ -60,23 +60,22 @@ void for_each_read_key(const operation& op, const Visit& visit) {
 bool is_attempted(const operation& op) {
   using enum etcd_method;
   return std::visit(
-      overloaded{
-          [](const get_request& get) {
-            return get.at_revision.has_value() || get.as_of != timestamp{} || get.space == durability::etcd;
-          },
-          [](const exists_request& exists) { return exists.as_of != timestamp{} || exists.space == durability::etcd; },
-          [](const set_request& set) { return set.space == durability::etcd; },
-          [](const delete_request& erase) { return erase.space == durability::etcd; },
-          [](const participant_request& asked) { return std::holds_alternative<participant_list>(asked.body); },
-          [](const etcd_read_request& read) { return read.method == range || read.method == txn; },
-          [](const etcd_write_request& write) {
-            return write.method == put || write.method == delete_range || write.method == txn;
-          },
-          []<class Request>(const Request&) {
-            return std::is_same_v<Request, get_by_bucket_request> || std::is_same_v<Request, scan_by_prefix_request> ||
-                   std::is_same_v<Request, changes_request> || std::is_same_v<Request, etcd_watch_request> ||
-                   std::is_same_v<Request, locks_request>;
-          }},
+      overloaded{[](const get_request& get) {
+                   return get.at_revision.has_value() || get.as_of != timestamp{} || get.space == durability::etcd;
+                 },
+                 [](const exists_request& exists) { return exists.as_of != timestamp{} || exists.space == durability::etcd; },
+                 [](const set_request& set) { return set.space == durability::etcd; },
+                 [](const delete_request& erase) { return erase.space == durability::etcd; },
+                 [](const participant_request& asked) { return std::holds_alternative<participant_list>(asked.body); },
+                 [](const etcd_read_request& read) { return read.method == range || read.method == txn; },
+                 [](const etcd_write_request& write) {
+                   return write.method == put || write.method == delete_range || write.method == txn;
+                 },
+                 []<class Request>(const Request&) {
+                   return std::is_same_v<Request, get_by_bucket_request> || std::is_same_v<Request, scan_by_prefix_request> ||
+                          std::is_same_v<Request, changes_request> || std::is_same_v<Request, etcd_watch_request> ||
+                          std::is_same_v<Request, locks_request>;
+                 }},
       op);
 }
 

@@ -76,7 +76,8 @@ void partition_core::reply_when_read_is_safe(waiting_answer reply, instant now) 
 
 // Half of the room stays for this partition's own requests.
 bool partition_core::has_room_for_guest() const {
-  return is_serving() && 2 * memory_.requests() < options_.pending_requests_max && 2 * memory_.bytes() < options_.pending_bytes_max;
+  return is_serving() && 2 * memory_.requests() < options_.pending_requests_max &&
+         2 * memory_.bytes() < options_.pending_bytes_max;
 }
 
 void partition_core::reply_when_applied(proposal_number proposal, waiting_answer reply) {

@@ -27,7 +27,8 @@ struct fixture {
     for (int round = 0; round < 3; ++round) {
       std::vector<kv::mutation> written;
       const auto stamp = timestamp_at(1'000 + round);
-      for (int i = round; i < key_count; i += 3) written.push_back({key_of(i), {0, false, stamp, stamp, 0, std::string(900, 'v')}});
+      for (int i = round; i < key_count; i += 3)
+        written.push_back({key_of(i), {0, false, stamp, stamp, 0, std::string(900, 'v')}});
       store->apply({store->applied_index() + 1, stamp, &written});
       store->checkpoint({});
       store->write_out();

@@ -108,7 +108,8 @@ CAF_TEST(the abort of a transaction does not overtake its read) {
   write_keys(1);
   restart_cold();
   const auto of_transaction = [&](participant_body body) {
-    return ask(participant_request{partition_id{0}, {timestamp_at(wall), 7, 1}, term, partition_id{1}, wall + 60'000, std::move(body)});
+    return ask(participant_request{
+        partition_id{0}, {timestamp_at(wall), 7, 1}, term, partition_id{1}, wall + 60'000, std::move(body)});
   };
   of_transaction(participant_read{.key = "b/1000", .lock = lock_demand::exclusive});
   of_transaction(participant_resolve{});
@@ -118,7 +119,8 @@ CAF_TEST(the abort of a transaction does not overtake its read) {
 
 CAF_TEST(a claim whose client has gone during the fetch is not granted) {
   const auto claim = [&](std::uint64_t session) {
-    return ask(claim_request{.key = lock_key("a"), .session = {.number = session, .ttl_ms = 10'000}, .number = 1, .wait_ms = 1'000});
+    return ask(
+        claim_request{.key = lock_key("a"), .session = {.number = session, .ttl_ms = 10'000}, .number = 1, .wait_ms = 1'000});
   };
   claim(1);
   commit();
@@ -146,9 +148,7 @@ CAF_TEST(a long list and a long page of changes need few rounds) {
 }
 
 CAF_TEST(an abandoned write of etcd is applied once) {
-  const auto put = [&] {
-    return ask(etcd_write_request{etcd_method::put, protobuf::encode(etcd::put_request{.key = "k"})});
-  };
+  const auto put = [&] { return ask(etcd_write_request{etcd_method::put, protobuf::encode(etcd::put_request{.key = "k"})}); };
   put();
   commit();
   restart_cold();
