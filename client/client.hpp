@@ -214,6 +214,8 @@ class client {
   // It needs the right `operate`.
   result<cluster_overview> inspect_load();
   void submit_load_inspection(std::function<void(result<cluster_overview>)> done);
+  // Like submit_inspection(), but each member's `report` also has the cluster's activity in the last hour.
+  void submit_activity_inspection(std::function<void(result<cluster_overview>)> done);
 
   // Has the node of that name lead a partition, and waits until it does, within the timeout. Errors: invalid_argument (no such
   // partition, node, or replica there), unavailable (that node does not answer), timeout (another one leads, or nobody).

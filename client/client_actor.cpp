@@ -501,7 +501,7 @@ void submit_list(self_pointer self, list_query query, std::chrono::milliseconds 
 
 void submit_inquiry(self_pointer self, cluster_submission& asked) {
   auto& state = self->state;
-  messages::cluster_request question{state.next_token++, std::nullopt, asked.with_load};
+  messages::cluster_request question{state.next_token++, std::nullopt, asked.with_load, asked.with_activity};
   if (asked.described) question.described = partition_id{*asked.described};
   client_state::inquiry inquiry{cluster_inquiry(question, now_of(self) + asked.patience), std::move(asked.done)};
   for (node_slot slot = 0; slot < state.connections.size(); ++slot) ask_where_it_stands(self, slot, inquiry.progress);

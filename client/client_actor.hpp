@@ -97,6 +97,7 @@ struct cluster_submission {
   std::chrono::milliseconds patience{0};
   std::function<void(result<cluster_overview>)> done;
   bool with_load = false;
+  bool with_activity = false;
 };
 
 // Tells the leader of a partition to hand over to the node of that name. What comes of it is seen by asking for the cluster.

@@ -197,7 +197,10 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     overview.members.push_back({member.name, member.address, all.answered.contains(member.id), led[member.id], held[member.id], member.state, member.zone,
                                 std::move(condition.troubles), condition.level, condition.merged, member.id.value, condition.openness, condition.certificate_until_ms,
                                 std::move(condition.program_version), std::move(condition.http_address), answered_by(all, member.id)});
-    if (const auto reply = all.answered.find(member.id); reply != all.answered.end()) overview.members.back().load = reply->second->load;
+    if (const auto reply = all.answered.find(member.id); reply != all.answered.end()) {
+      overview.members.back().load = reply->second->load;
+      overview.members.back().report = reply->second->report;
+    }
   }
   overview.level = map.level;
   overview.history = map.history;

@@ -35,6 +35,7 @@ struct member_overview {
   std::string http_address{};             // where it serves the HTTP API: "https://n1.example:4871"; "": nowhere, or it does not say
   messages::answered_requests answered{};  // since it began
   std::optional<kv::load_report> load{};   // only from client::inspect_load(), and not of an older release
+  std::optional<messages::node_report> report{};  // none if it has not answered, or runs an older release
 };
 
 // Where a replica stands, of which its node told.

@@ -29,6 +29,7 @@
 #include "core/routing/partition_leader.hpp"
 #include "core/routing/partition_map.hpp"
 #include "messages/codec/growth.hpp"
+#include "messages/node_report.hpp"
 
 namespace kahuna::messages {
 
@@ -236,6 +237,7 @@ struct cluster_request {
   std::uint64_t token = 0;  // the client's, returned in the reply
   std::optional<partition_id> described;  // adds the description of this partition's replica to the reply
   bool with_load = false;                 // adds the load of the last minute
+  bool with_activity = false;             // adds the activity of the last hour to the report
 
   friend bool operator==(const cluster_request&, const cluster_request&) = default;
 
@@ -243,6 +245,7 @@ struct cluster_request {
   void serialize(Archive& archive, unsigned class_version) {
     archive& token& described;
     if (class_version >= 1) archive& with_load;
+    if (class_version >= 2) archive& with_activity;
   }
 };
 
@@ -400,6 +403,7 @@ struct cluster_reply {
   std::vector<node_condition> conditions{};  // of the node itself, and of those that have reported
   answered_requests answered{};
   std::optional<kv::load_report> load{};  // if it was asked for
+  std::optional<node_report> report{};
 
   template <class Archive>
   void serialize(Archive& archive, unsigned class_version) {
@@ -407,6 +411,7 @@ struct cluster_reply {
     if (class_version >= 1) archive& conditions;
     if (class_version >= 2) archive& answered;
     if (class_version >= 3) archive& load;
+    if (class_version >= 4) archive& report;
   }
 };
 
@@ -417,8 +422,8 @@ BOOST_CLASS_VERSION(kahuna::messages::welcome, 1)
 BOOST_CLASS_VERSION(kahuna::messages::map_news, 1)
 BOOST_CLASS_VERSION(kahuna::messages::client_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::replica_report, 3)
-BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 1)
-BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 3)
+BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 2)
+BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 4)
 BOOST_CLASS_VERSION(kahuna::messages::node_condition, 4)
 BOOST_CLASS_VERSION(kahuna::routing::join_cluster, 1)
 
@@ -430,9 +435,9 @@ inline constexpr std::array<growth, 3> growths_of<client_request>{{{1, 0}, {5, 1
 template <>
 inline constexpr std::array<growth, 4> growths_of<replica_report>{{{1, 0}, {5, 1}, {6, 2}, {8, 3}}};
 template <>
-inline constexpr std::array<growth, 2> growths_of<cluster_request>{{{1, 0}, {6, 1}}};
+inline constexpr std::array<growth, 3> growths_of<cluster_request>{{{1, 0}, {6, 1}, {8, 2}}};
 template <>
-inline constexpr std::array<growth, 4> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}, {6, 3}}};
+inline constexpr std::array<growth, 5> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}, {6, 3}, {8, 4}}};
 template <>
 inline constexpr std::array<growth, 5> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}, {7, 3}, {8, 4}}};
 template <>

@@ -92,7 +92,8 @@ void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   settings.resources = [this, started_at = std::chrono::steady_clock::now()] {
     const auto space = disk->last().space;
     const auto uptime = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() - started_at);
-    return messages::node_resources{space.total_bytes, space.free_bytes, read_own_process().resident_bytes, memory.total,
+    return messages::node_resources{space.total_bytes - space.withheld_bytes, space.free_bytes,
+                                    read_own_process().resident_bytes, memory.total,
                                     static_cast<std::uint64_t>(uptime.count())};
   };
   settings.request_bytes_max = memory.native_requests;

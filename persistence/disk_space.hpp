@@ -11,6 +11,7 @@ namespace kahuna::persistence {
 struct disk_space {
   std::uint64_t free_bytes = 0;  // available to this process
   std::uint64_t total_bytes = 0;
+  std::uint64_t withheld_bytes = 0;  // unused, but reserved for root
 };
 
 // The space of the path's file system; nullopt: unknown.

@@ -67,7 +67,8 @@ void report_state(gateway_pointer self, std::uint64_t connection, const messages
       .then(
           [=](const node_status& status) {
             auto reply = cluster_reply_of(self->state.settings.self, asked, status, self->state.requests->answered());
-            reply.load = asked.with_load ? report_load(self) : report_node(self->state);
+            if (asked.with_load) reply.load = report_load(self);
+            reply.report = report_node(self->state, asked.with_activity);
             finish_inquiry(self, connection, &reply);
           },
           [=](const caf::error&) { finish_inquiry(self, connection, nullptr); });
@@ -238,8 +239,8 @@ void on_relayed(gateway_pointer self, gateway_connection& connection, messages::
 }
 
 void on_order_answered(gateway_pointer self, order_answered& answered) {
-  if (const auto* reply = std::get_if<messages::cluster_reply>(&answered.reply); reply != nullptr && reply->token == 0)
-    return on_report(self, *reply);
+  const auto* unasked = std::get_if<messages::cluster_reply>(&answered.reply);
+  if (unasked != nullptr && unasked->token == 0 && unasked->report) return on_report(self, *unasked->report);
   auto& awaited = self->state.orders.awaited;
   auto& token = std::visit([](auto& reply) -> std::uint64_t& { return reply.token; }, answered.reply);
   const auto found = awaited.find(token);

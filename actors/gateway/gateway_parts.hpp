@@ -95,10 +95,9 @@ kv::load_report report_load(gateway_pointer self);
 // --- gateway_reports.cpp
 
 void tick_reports(gateway_pointer self);
-// Another node has sent this reply without being asked.
-void on_report(gateway_pointer self, const messages::cluster_reply& reply);
-// Returns the field `load` for a client that has not asked for the load.
-std::optional<kv::load_report> report_node(const gateway_state& state);
+// Another node has sent this report without being asked.
+void on_report(gateway_pointer self, const messages::node_report& report);
+std::optional<messages::node_report> report_node(const gateway_state& state, bool with_activity);
 
 // --- gateway_requests.cpp
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "actors/gateway/gateway_parts.hpp"
-#include "messages/codec/node_report.hpp"
+#include "messages/node_report.hpp"
 
 namespace kahuna::actors {
 
@@ -16,7 +16,7 @@ constexpr std::chrono::milliseconds shares_sent_every{500};
 
 // No relayed order has the token 0.
 messages::cluster_reply unasked_reply(node_id self, const messages::node_report& report) {
-  return {.node = self, .alive = {}, .leaders = {}, .replicas = {}, .load = messages::pack_report(report)};
+  return {.node = self, .alive = {}, .leaders = {}, .replicas = {}, .report = report};
 }
 
 bool takes_reports(const gateway_connection& connection) {
@@ -45,17 +45,15 @@ void tick_reports(gateway_pointer self) {
   }
 }
 
-void on_report(gateway_pointer self, const messages::cluster_reply& reply) {
-  auto& state = self->state;
-  auto report = messages::unpack_report(reply.load);
-  if (!report) return;
-  state.load->activity.on_series(report->activity);
-  for (auto& share : report->shares) state.load->activity.on_share(std::move(share));
+void on_report(gateway_pointer self, const messages::node_report& report) {
+  auto& activity = self->state.load->activity;
+  activity.on_series(report.activity);
+  for (const auto& share : report.shares) activity.on_share(share);
 }
 
-std::optional<kv::load_report> report_node(const gateway_state& state) {
+std::optional<messages::node_report> report_node(const gateway_state& state, bool with_activity) {
   if (!state.settings.resources) return std::nullopt;
-  return messages::pack_report({.resources = state.settings.resources(), .activity = state.load->activity.series()});
+  return messages::node_report{state.settings.resources(), with_activity ? state.load->activity.series() : activity_series{}};
 }
 
 }  // namespace kahuna::actors

@@ -18,9 +18,9 @@
 #include "core/base/ids.hpp"
 #include "core/base/time.hpp"
 #include "core/routing/partition_map.hpp"
-#include "messages/codec/node_report.hpp"
 #include "messages/codec/shared_format_level.hpp"
 #include "messages/connection/gateway_inbox.hpp"
+#include "messages/node_report.hpp"
 #include "messages/security/certificate_files.hpp"
 
 namespace kahuna::actors {

@@ -146,6 +146,15 @@ void client::submit_inspection(std::optional<std::uint32_t> described, std::func
                                     surely_called(std::move(done))});
 }
 
+void client::submit_activity_inspection(std::function<void(result<cluster_overview>)> done) {
+  if (implementation_->made_in.is_inherited()) return done(inherited_error());
+  caf::anon_send(implementation_->lanes.front().actor,
+                 cluster_submission{.described = std::nullopt,
+                                    .patience = std::min(implementation_->options.timeout, inspection_patience),
+                                    .done = surely_called(std::move(done)),
+                                    .with_activity = true});
+}
+
 result<cluster_overview> client::inspect_load() {
   return wait_for<result<cluster_overview>>([&](auto done) { submit_load_inspection(std::move(done)); });
 }

@@ -1,5 +1,5 @@
 // How many operations the cluster has served in each ten seconds of the last hour, and how fast. These are the forms in which
-// nodes exchange that (messages/codec/node_report.hpp); core/access/activity_history.hpp collects them.
+// nodes exchange that (messages/node_report.hpp); core/access/activity_history.hpp collects them.
 #pragma once
 
 #include <cstddef>

@@ -63,7 +63,7 @@ void serve_status(const call_pointer& call) {
   using overview = result<client::cluster_overview>;
   const bool has_activity = call->flag("activity");
   if (call->is_refused()) return;
-  call->cluster().submit_inspection(std::nullopt, call->here<overview>([call, has_activity](const overview& seen) {
+  const auto answer = call->here<overview>([call, has_activity](const overview& seen) {
     if (!seen) return call->fail(seen.error());
     auto object = json_of_outcome(cli::status_answer{*seen});
     auto cluster = json_of_outcome(cli::cluster_answer{*seen});
@@ -80,7 +80,8 @@ void serve_status(const call_pointer& call) {
     cli::put_status_lines(object, *seen);
     if (has_activity) cli::put_activity(object, *seen);
     call->answer(200, object);
-  }));
+  });
+  has_activity ? call->cluster().submit_activity_inspection(answer) : call->cluster().submit_inspection(std::nullopt, answer);
 }
 
 }  // namespace kahuna::web::api

@@ -9,15 +9,14 @@
 #include "client/shell/output/output.hpp"
 #include "core/access/activity_history.hpp"
 #include "core/base/text/units.hpp"
-#include "messages/codec/node_report.hpp"
+#include "messages/node_report.hpp"
 
 namespace kahuna::cli {
 
 namespace {
 
 std::optional<messages::node_resources> resources_of(const client::member_overview& member) {
-  const auto report = messages::unpack_report(member.load);
-  return report ? std::optional(report->resources) : std::nullopt;
+  return member.report ? std::optional(member.report->resources) : std::nullopt;
 }
 
 std::string percent_used(const messages::node_resources& node) {
@@ -66,8 +65,8 @@ void put_activity(json::value& object, const client::cluster_overview& overview)
   std::vector<activity_series> known;
   auto missing = json::value::array();
   for (const auto& member : overview.members) {
-    if (auto report = messages::unpack_report(member.load))
-      known.push_back(std::move(report->activity));
+    if (member.report)
+      known.push_back(member.report->activity);
     else if (member.is_alive)
       missing.push_back(member.name);
   }

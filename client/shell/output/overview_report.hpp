@@ -1,4 +1,4 @@
-// How full and how busy the cluster is, from the reports of its nodes (messages/codec/node_report.hpp). Pure.
+// How full and how busy the cluster is, from the reports of its nodes (messages/node_report.hpp). Pure.
 #pragma once
 
 #include <vector>

@@ -337,6 +337,12 @@ CAF_TEST(the bytes of each record are what they were) {
   CAF_CHECK_EQUAL(hex(encode(ping{300})), "00ac02");
   CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}}, 5)), "00ac020105");
   CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}, true}, 6)), "01ac02010501");
+  CAF_CHECK_EQUAL(hex(encode(cluster_request{300, partition_id{5}, false, true}, 8)), "02ac0201050001");
+  cluster_reply reported;
+  reported.report = node_report{{1, 2, 3, 4, 5}, {6, 7, {{6, {8, 9, 10, 20}, 11, 12}}}, {{13, 14, {15, 16, 17, 21}, {18}}}};
+  CAF_CHECK_EQUAL(hex(encode(reported, 7)), hex(encode(cluster_reply{}, 7)));
+  CAF_CHECK_EQUAL(hex(encode(reported, 8)), "04" + hex(encode(reported, 7)).substr(2) +
+                                                "0100" "000102030405" "0006070100060008090a140b0c" "01000d0e000f1011150112");
   CAF_CHECK_EQUAL(hex(encode(transfer_leader{partition_id{5}, node_id{2}})), "000502");
   CAF_CHECK_EQUAL(hex(encode(sample_cluster_reply(), 1)),
                   "0009"

@@ -8,7 +8,7 @@
 #include "client/shell/output/output.hpp"
 #include "client/shell/output/overview_report.hpp"
 #include "core/routing/history_rules.hpp"
-#include "messages/codec/node_report.hpp"
+#include "messages/node_report.hpp"
 
 using namespace kahuna;
 using namespace kahuna::cli;
@@ -520,7 +520,7 @@ CAF_TEST(members stand by zone with their disk and memory and uptime) {
   auto overview = two_nodes(false, false);
   overview.members[0].zone = "b";
   overview.members[1].zone = "a";
-  overview.members[0].load = messages::pack_report({{100ull << 30, 58ull << 30, 90 << 20, 256 << 20, 100'000'000}});
+  overview.members[0].report = messages::node_report{{100ull << 30, 58ull << 30, 90 << 20, 256 << 20, 100'000'000}};
   CAF_CHECK(cluster_tables(overview, false)
                 .starts_with("node  address         state  leads  holds  version  disk  free   memory  uptime  zone\n"
                              "n2    10.0.0.2:4870   alive  0      2      ?        ?     ?      ?       ?       a\n"
@@ -534,7 +534,7 @@ CAF_TEST(members stand by zone with their disk and memory and uptime) {
 
 CAF_TEST(the activity has a number for each interval and names the older nodes) {
   auto overview = two_nodes(false, false);
-  overview.members[0].load = messages::pack_report({.activity = {5, 7, {{6, {30, 20, 1}, 500, 2500}}}});
+  overview.members[0].report = messages::node_report{.activity = {5, 7, {{6, {30, 20, 1}, 500, 2500}}}};
   json::value status;
   put_activity(status, overview);
   CAF_CHECK_EQUAL(status["activity"].dump(), R"({"from":50000,"interval_ms":10000,"reads":[0,30],"writes":[0,20],"errors":[0,1],)"

@@ -5,7 +5,6 @@
 #include <cmath>
 
 #include "caf/test/unit_test.hpp"
-#include "messages/codec/node_report.hpp"
 
 using namespace kahuna;
 using namespace kahuna::access;
@@ -125,18 +124,4 @@ CAF_TEST(the percentiles of all nodes are within a tenth) {
     CAF_CHECK_LESS(deviation(sample.median_us, us), 0.1);
     CAF_CHECK_LESS(deviation(sample.p99_us, 50 * us), 0.1);
   }
-}
-
-CAF_TEST(a report keeps its bytes and is not confused with a load) {
-  const messages::node_report report{
-      {1, 2, 3, 4, 5}, {6, 7, {{6, {8, 9, 10, 20}, 11, 12}}}, {{13, 14, {15, 16, 17, 21}, {18}}}};
-  auto load = messages::pack_report(report);
-  CAF_CHECK_EQUAL(
-      std::vector<int>(load.users.at(0).name.begin(), load.users.at(0).name.end()),
-      (std::vector{0, 0, 1, 2, 3, 4, 5, 0, 6, 7, 1, 0, 6, 0, 8, 9, 10, 20, 11, 12, 1, 0, 13, 14, 0, 15, 16, 17, 21, 1, 18}));
-  CAF_CHECK(messages::unpack_report(load) == report);
-  CAF_CHECK(!messages::unpack_report(kv::load_report{.users = {{load.users[0].name}}}));
-  load.users[0].name.pop_back();
-  CAF_CHECK(!messages::unpack_report(load));
-  CAF_CHECK(!messages::unpack_report(std::nullopt));
 }
