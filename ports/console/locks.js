@@ -40,7 +40,7 @@ export const Locks = {
       m('td.name.mono', nameOf(lock.name)),
       m('td.name', lock.holders.length === 0 ? m('span.faint', until || 'free') : lock.holders.map(holder => m('div', [
         noteOf(holder), kindOf(holder), ' since ', moment(new Date(holder.since)),
-        holder.expires ? `, ends ${timeLeft(holder.expires)}` : '',
+        holder.expires ? `, ends ${timeLeft(holder.expires)}` : '', ', token ', m('span.mono', String(holder.token)),
         state.mayChange && [' ', m('button.danger', { onclick: () => this.release(own, lock, holder) }, 'Release')],
       ]))),
       m('td', [

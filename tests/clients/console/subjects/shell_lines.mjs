@@ -27,6 +27,7 @@ export default {
   async 'the line stays after a lock was released'() {
     const { token } = await http('PUT', 'locks/lines%2Fjob?ex=1h');
     const page = await open('/locks?prefix=lines%2F', { mayChange: true });
+    await sees(page, `token ${token}`);
     await button(page, 'Release').click();
     await question(page).getByRole('textbox').fill('lines/job');
     await button(question(page), 'Release').click();

@@ -94,6 +94,15 @@ CAF_TEST(each operation of a request counts) {
   CAF_CHECK_EQUAL(count(redis(2, 6)), 6U);
 }
 
+CAF_TEST(the reads by which a list keeps its history count for its prefix) {
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "m12/"}), " in ");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "config/m0/"}), "config/ in config");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "m/"}), "m/ in m");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "12/"}), "12/ in 12");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "m1/a"}), "m1/a in m1");
+  CAF_CHECK_EQUAL(subject(get_request{.key = "m1/"}), "m1/ in m1");
+}
+
 CAF_TEST(the subject is what a request names first) {
   CAF_CHECK_EQUAL(subject(get_request{.key = "a/b/c"}), "a/b/c in a/b");
   CAF_CHECK_EQUAL(subject(get_by_bucket_request{.bucket = "a/b"}), "a/b in a/b");
