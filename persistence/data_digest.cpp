@@ -29,9 +29,9 @@ class index_audit {
       : name_start_(index.rows_prefix().size()),
         built_upto_(index.has_begun() ? index.built_upto() : std::string()),
         applied_ms_(unix_ms(applied)),
-        rows_(store.cursor(family::index, range_of_prefix(index.rows_prefix()), reading::once, stepping::with_gaps)) {
-    rows_->seek(index.rows_prefix());
-  }
+        rows_(store.cursor(family::index, range_of_prefix(index.rows_prefix()), reading::once, stepping::with_gaps)) {}
+
+  void begin() { rows_->seek({}); }
 
   // Whether a gap or a row has to be passed before this name is compared. An empty name comes after all.
   bool lags(std::string_view name) const {
@@ -88,13 +88,15 @@ class stored_digest final : public kv::digest_view {
   stored_digest(std::shared_ptr<ordered_store> store, partition_id partition, std::string prefix, const present_index& index,
                 timestamp applied)
       : store_(std::move(store)), partition_(partition), prefix_(std::move(prefix)), audit_(*store_, index, applied) {
-    for (const auto f : digested_families) {
+    for (const auto f : digested_families)
       cursors_.push_back(store_->cursor(f, range_of_prefix(prefix_), reading::once, stepping::with_gaps));
-      cursors_.back()->seek(prefix_);
-    }
   }
 
   std::optional<error> add_to(kv::replica_digest& digest, std::size_t records_max, std::size_t bytes_max) override {
+    if (!std::exchange(has_begun_, true)) {
+      audit_.begin();
+      for (const auto& cursor : cursors_) cursor->seek(prefix_);
+    }
     std::size_t records = 0, bytes = 0;
     for (; place_ < cursors_.size(); ++place_) {
       auto& cursor = *cursors_[place_];
@@ -153,6 +155,7 @@ class stored_digest final : public kv::digest_view {
   const std::string prefix_;
   index_audit audit_;
   std::vector<std::unique_ptr<store_cursor>> cursors_;
+  bool has_begun_ = false;
   std::size_t place_ = 0;
 };
 

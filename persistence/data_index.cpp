@@ -34,7 +34,10 @@ std::optional<error> data_store::tend_index() {
   if (auto damage = has_expiries && index_.built_upto() ? build_index() : std::nullopt) return damage;
   // An idle partition would keep the erasures here, and the store would first see them at the next stop.
   const bool is_idle = std::exchange(tended_at_, applied_.index) == applied_.index;
-  is_idle&& index_.take_has_erased() ? unwritten_.write_all() : unwritten_.keep_pace();
+  if (is_idle && index_.take_has_erased())
+    unwritten_.write_all();
+  else
+    unwritten_.keep_pace();
   return std::nullopt;
 }
 

@@ -99,13 +99,13 @@ class data_store::view final : public kv::snapshot_view {
     applied_.snapshot = {};
     // A node that has begun a list of changes may not have heard of the level again since it started.
     const bool is_whole = store.level_->get() >= kv::format_level_of_coordination || store.changes_.has_begun();
-    for (std::size_t place = 0; place < (is_whole ? replicated_families.size() : first_replicated_families); ++place) {
+    for (std::size_t place = 0; place < (is_whole ? replicated_families.size() : first_replicated_families); ++place)
       cursors_.push_back(store.store_->cursor(replicated_families[place], range_of_prefix(prefix_), reading::once, stepping::with_gaps));
-      cursors_.back()->seek(prefix_);
-    }
   }
 
   result<piece> next(std::size_t bytes_max) override {
+    if (!std::exchange(has_begun_, true))
+      for (const auto& cursor : cursors_) cursor->seek(prefix_);
     snapshot_piece out;
     std::size_t bytes = 0;
     for (; place_ < cursors_.size(); ++place_) {
@@ -137,6 +137,7 @@ class data_store::view final : public kv::snapshot_view {
   const std::string prefix_;
   applied_state applied_;
   std::vector<std::unique_ptr<store_cursor>> cursors_;
+  bool has_begun_ = false;
   std::size_t place_ = 0;
 };
 

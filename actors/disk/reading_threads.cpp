@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <array>
 #include <memory>
 #include <system_error>
 #include <utility>
@@ -39,8 +40,9 @@ void reading_threads::run(fetch_order order, std::function<void()> done) {
 void reading_threads::add(std::function<void()> job, fetch_order::purpose of) {
   std::unique_lock lock(mutex_);
   if (is_stopped_) return;
-  auto& queue = of == fetch_order::purpose::background ? background_ : jobs_;
-  if (jobs_.size() + (has_background_job() ? background_.size() : 0) >= idle_ && threads_.size() < threads_max_) {
+  auto& queue = of == fetch_order::purpose::log ? of_logs_ : of == fetch_order::purpose::request ? of_requests_ : background_;
+  const auto due = of_logs_.size() + of_requests_.size() + (has_background_job() ? background_.size() : 0);
+  if (due >= idle_ && threads_.size() < threads_max_) {
     try {
       threads_.emplace_back([this] { work(); });
     } catch (const std::system_error&) {
@@ -48,7 +50,7 @@ void reading_threads::add(std::function<void()> job, fetch_order::purpose of) {
     }
   }
   const bool has_threads = !threads_.empty();
-  if (has_threads) queue.insert(of == fetch_order::purpose::log ? queue.begin() : queue.end(), std::exchange(job, nullptr));
+  if (has_threads) queue.push_back(std::exchange(job, nullptr));
   lock.unlock();
   has_threads ? has_job_.notify_one() : job();
 }
@@ -59,11 +61,11 @@ void reading_threads::work() {
   persistence::disk_calls::share_place_of_fetches();
   for (std::unique_lock lock(mutex_);;) {
     ++idle_;
-    has_job_.wait(lock, [this] { return is_stopped_ || !jobs_.empty() || has_background_job(); });
+    has_job_.wait(lock, [this] { return is_stopped_ || !next_queue().empty(); });
     --idle_;
     if (is_stopped_) return;
-    const std::size_t background = has_background_job() ? 1 : 0;
-    auto& queue = background != 0 ? background_ : jobs_;
+    auto& queue = next_queue();
+    const std::size_t background = &queue == &background_ ? 1 : 0;
     auto job = std::move(queue.front());
     queue.pop_front();
     in_background_ += background;
@@ -77,7 +79,7 @@ void reading_threads::work() {
 void reading_threads::stop() {
   std::unique_lock lock(mutex_);
   is_stopped_ = true;
-  const auto dropped = std::pair(std::exchange(jobs_, {}), std::exchange(background_, {}));
+  const auto dropped = std::array{std::exchange(of_logs_, {}), std::exchange(of_requests_, {}), std::exchange(background_, {})};
   const auto ending = std::exchange(threads_, {});
   lock.unlock();
   has_job_.notify_all();

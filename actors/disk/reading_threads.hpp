@@ -1,7 +1,8 @@
 // Runs the fetches of a node's partitions and logs, so that no thread that serves requests waits for the disk. Thread safe.
 //
 // A thread is started whenever all others are busy, since a disk serves many reads at a time. The orders of logs go first.
-// Each order in the background takes one thread, and together they take at most a quarter.
+// Each order in the background takes one thread, and together they take at most a quarter. Up to that share they go before
+// requests, which could otherwise starve them.
 #pragma once
 
 #include <atomic>
@@ -29,15 +30,19 @@ class reading_threads {
   void stop();
 
  private:
+  using jobs = std::deque<std::function<void()>>;
+
   void add(std::function<void()> job, fetch_order::purpose of);
   bool has_background_job() const { return !background_.empty() && 4 * in_background_ < threads_max_; }
+  jobs& next_queue() { return !of_logs_.empty() ? of_logs_ : has_background_job() ? background_ : of_requests_; }
   void work();
 
   const std::size_t threads_max_;
   std::mutex mutex_;
   std::condition_variable has_job_;
-  std::deque<std::function<void()>> jobs_;
-  std::deque<std::function<void()>> background_;
+  jobs of_logs_;
+  jobs of_requests_;
+  jobs background_;
   std::size_t in_background_ = 0;  // threads
   std::vector<std::jthread> threads_;
   std::size_t idle_ = 0;

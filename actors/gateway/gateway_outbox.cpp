@@ -13,17 +13,7 @@ namespace {
 
 constexpr std::size_t replies_reserved_max = 32;
 
-// nullptr: no request is large.
-std::shared_ptr<const memory_claim> claim_large(const std::vector<kv::partition_request>& requests,
-                                                const std::shared_ptr<memory_budget>& budget) {
-  std::size_t large_bytes = 0;
-  for (const auto& request : requests)
-    if (const auto bytes = kv::payload_bytes(request.op); bytes > small_bytes_max) large_bytes += bytes;
-  if (large_bytes == 0) return nullptr;
-  auto claim = std::make_shared<memory_claim>(budget);
-  claim->force(large_bytes);
-  return claim;
-}
+std::size_t bytes_of_request(const kv::partition_request& request) { return kv::payload_bytes(request.op); }
 
 }  // namespace
 
@@ -89,7 +79,7 @@ void gateway_outbox::drain() {
   reply_bytes_ = 0;
   std::map<partition_handle, carried_operations> carried;
   for (auto& [partition, requests] : std::exchange(to_partitions_, {})) {
-    auto held = claim_large(requests, mailed_);
+    auto held = claim_large(requests, bytes_of_request, mailed_);
     carried[state.routes.log_of(partition)].by_partition.push_back({std::move(requests), partition, 0, std::move(held)});
   }
   for (auto& [carrier, operations] : carried) post(self_, carrier, std::move(operations));

@@ -41,6 +41,19 @@ class memory_claim {
   std::size_t bytes_ = 0;
 };
 
+// Claims the large ones among items that are in memory already. Returns nullptr if none is large.
+template <class Items, class BytesOf>
+std::shared_ptr<const memory_claim> claim_large(const Items& items, const BytesOf& bytes_of,
+                                                const std::shared_ptr<memory_budget>& budget) {
+  std::size_t large_bytes = 0;
+  for (const auto& item : items)
+    if (const std::size_t bytes = bytes_of(item); bytes > small_bytes_max) large_bytes += bytes;
+  if (large_bytes == 0) return nullptr;
+  auto claim = std::make_shared<memory_claim>(budget);
+  claim->force(large_bytes);
+  return claim;
+}
+
 // Returns a view of `whole` for small claims that one caller can pile up, such as the calls of a connection. They may fill the
 // budget, but take only one of `shares` parts of the quarter that is kept for small claims. Not thread safe.
 std::shared_ptr<memory_budget> share_of_reserve(std::shared_ptr<memory_budget> whole, std::size_t shares);

@@ -8,13 +8,13 @@
 
 namespace kahuna {
 
-// Brings into memory what a read has missed, and changes nothing else. It waits for the disk, and may run on any thread while
-// its store is open.
+// Brings into memory what a read has missed, or reads on in a view that nothing else uses meanwhile. It waits for the disk, and
+// may run on any thread while its store is open.
 using fetch = std::function<void()>;
 
 // A core asks its driver to run these fetches, and to report their end by the number.
 struct fetch_order {
-  // All writes may wait for an order of a log. Nobody waits for one in the background.
+  // All writes may wait for an order of a log. No request waits for one in the background.
   enum class purpose : std::uint8_t { log, request, background };
 
   std::uint64_t number = 0;

@@ -1,9 +1,11 @@
 // The partition's services for etcd's state machine: those of a participant, the request window, and the end of a batch.
 #pragma once
 
+#include <functional>
 #include <optional>
 
 #include "core/api/mode_operation.hpp"
+#include "core/base/read_attempt.hpp"
 #include "core/kv/mvcc/request_window.hpp"
 #include "core/kv/txn/participant_host.hpp"
 #include "core/routing/disk_room.hpp"
@@ -28,6 +30,9 @@ class host : public kv::participant_host {
   virtual replica_view view() const = 0;
   // Takes the replica out of service.
   virtual void fail(error damage) = 0;
+  // Runs `work` in a read_attempt, unless the misses of the last call are still being fetched. A sweep follows those fetches.
+  // If `work` returns an error without a miss, the replica fails.
+  virtual void read_in_background(const std::function<std::optional<error>(const read_attempt&)>& work) = 0;
 
   // --- repeated writes
   virtual const kv::request_window& window() const = 0;

@@ -593,8 +593,9 @@ void state_machine::sweep(std::uint64_t now_ms, instant now) {
   events_.forget();
   end_waits(now);
   end_silent_leases(now);
-  move_floor(now_ms);
+  // Only one of these two can wait for the disk at a time, and the removals are what frees space.
   sweep_history(now_ms);
+  move_floor(now_ms);
 }
 
 }  // namespace kahuna::etcd

@@ -218,6 +218,11 @@ class state_machine {
   result<written> compact(std::string_view message, timestamp stamp);
   void compact_to(const compaction& next, timestamp stamp);
   void move_floor(std::uint64_t now_ms);
+  struct sweep_step {
+    compaction reached;
+    std::vector<kv::removal> removals{};
+  };
+  std::optional<error> find_compacted(std::uint64_t now_ms, const read_attempt& attempt, sweep_step& step) const;
   void sweep_history(std::uint64_t now_ms);
 
   void answer_due(instant now);

@@ -13,11 +13,14 @@ namespace {
 // Repeated writes are answered from the state that they found, so that is kept as long as answers are (request_window).
 constexpr std::uint64_t kept_for_repeats_ms = kv::request_window::retention_ms;
 constexpr std::size_t records_per_sweep_max = 2'000;
-// Each change costs a read from the files, and requests wait for the whole step. The next one follows when this one is applied.
+// Each change costs a search in the files, and requests wait for the whole step. The next one follows when this one is applied.
 constexpr std::size_t changes_per_sweep_max = 128;
 // Each step reads the whole list of a revision's changes, so a large revision is swept in larger steps.
 constexpr std::size_t sweeps_per_revision = 64;
 constexpr std::size_t swept_bytes_max = 256 << 10;  // of the names and values that a step reads
+// A value that is not in memory counts like the last one that the step has read, or as this. The fetched values then fit in
+// memory until the next step.
+constexpr std::size_t unknown_value_bytes = swept_bytes_max / 16;
 
 }  // namespace
 
@@ -44,35 +47,46 @@ void state_machine::move_floor(std::uint64_t now_ms) {
     age_ms_max = kv::history_sweep::hour_ms;
   auto next = std::max<std::int64_t>(compacted_.revision, 1) + 1;
   if (age_ms_max == 0 || next > applied_revision_) return;
-  const change_log log(store_);
-  auto record = log.containing(next);
-  for (std::size_t looked_at = 0; looked_at < records_per_sweep_max && next <= applied_revision_; ++looked_at) {
-    if (!record) return host_.fail(record.error());
-    if (!*record) return host_.fail(damaged(log_name));
-    if (unix_ms(timestamp{(*record)->revisions.back().stamp}) + age_ms_max > now_ms) break;
-    next = (*record)->next();
-    record = log.beginning_at(next);
-  }
-  if (next - 1 > std::max<std::int64_t>(compacted_.revision, 1))
-    compact_to({next - 1, compacted_.swept, compacted_.swept_changes}, host_.next_stamp({}));
+  const auto first = next;
+  host_.read_in_background([&](const read_attempt& attempt) -> std::optional<error> {
+    const change_log log(store_);
+    auto record = log.containing(next);
+    for (std::size_t looked_at = 0; looked_at < records_per_sweep_max && next <= applied_revision_; ++looked_at) {
+      if (!record || !*record) {
+        if (!attempt.has_missed()) next = first;
+        return record ? damaged(log_name) : record.error();
+      }
+      if (unix_ms(timestamp{(*record)->revisions.back().stamp}) + age_ms_max > now_ms) break;
+      next = (*record)->next();
+      record = log.beginning_at(next);
+    }
+    return std::nullopt;
+  });
+  if (next > first) compact_to({next - 1, compacted_.swept, compacted_.swept_changes}, host_.next_stamp({}));
 }
 
 // Follows the log up to the compacted revision. Each change of a key has replaced an older version, which is removed; so is a
 // tombstone that hides nothing older any more. The record with the last swept revision stays: its stamp shows that a watch or
 // a backup from a later moment has missed nothing.
-void state_machine::sweep_history(std::uint64_t now_ms) {
+//
+// `step` gets what was found before the first miss. The changes after that are read only to collect their misses.
+std::optional<error> state_machine::find_compacted(std::uint64_t now_ms, const read_attempt& attempt, sweep_step& step) const {
   auto done = compacted_.swept_changes;  // of the present revision
   const auto from = std::max<std::int64_t>(compacted_.swept, 1) + 1;
   const auto upto = std::min(compacted_.revision, applied_revision_);
-  // The removals of the last sweep must be applied first, or they would be found again.
-  if (from > upto || sweep_under_way_ > host_.view().applied_proposals || host_.view().holds_history) return;
   const change_log log(store_);
-  std::vector<kv::removal> removals;
-  std::size_t looked_at = 0, bytes = 0;
+  std::size_t looked_at = 0, bytes = 0, value_bytes = unknown_value_bytes;
   auto revision = from;
+  const auto note_reached = [&] {
+    if (!attempt.has_missed() && (revision != from || done != compacted_.swept_changes))
+      step.reached = {compacted_.revision, revision - 1, done};
+  };
+  const auto remove = [&](kv::removal version) {
+    if (!attempt.has_missed()) step.removals.push_back(std::move(version));
+  };
   auto record = log.containing(from);
   const auto last_swept = log.containing(from - 1);
-  if (!last_swept) return host_.fail(last_swept.error());
+  if (!last_swept) return last_swept.error();
   // The first revision of a record that is swept to its end; 0: there is none.
   auto spent = *last_swept && (*last_swept)->next() == from ? (*last_swept)->first : 0;
   const auto is_due = [&](const log_revision& changed) {
@@ -80,8 +94,8 @@ void state_machine::sweep_history(std::uint64_t now_ms) {
            unix_ms(timestamp{changed.stamp}) + kept_for_repeats_ms <= now_ms;
   };
   for (bool goes_on = true; goes_on && revision <= upto;) {
-    if (!record) return host_.fail(record.error());
-    if (!*record) return host_.fail(damaged(log_name));
+    if (!record) return record.error();
+    if (!*record) return damaged(log_name);
     const auto& [first, revisions] = **record;
     for (; revision < (*record)->next() && revision <= upto; ++revision) {
       const auto& changed = revisions[static_cast<std::size_t>(revision - first)];
@@ -93,29 +107,47 @@ void state_machine::sweep_history(std::uint64_t now_ms) {
         const auto& change = changed.changes[done];
         ++looked_at;
         const auto name = stored_name(change.key);
+        note_reached();
         const auto before = first_after(store_, {name, revision, false});
-        if (!before) return host_.fail(before.error());
-        bytes += 2 * name.size() + (*before ? (*before)->value.size() : 0);
-        if (*before) removals.push_back({name, (*before)->revision, (*before)->is_tombstone});
+        if (!before && !attempt.has_missed()) return before.error();
+        if (before) value_bytes = *before ? (*before)->value.size() : 0;
+        bytes += 2 * name.size() + value_bytes;
+        if (before && *before) remove({name, (*before)->revision, (*before)->is_tombstone});
         if (!change.is_delete || are_put_again[done]) continue;
         // A txn may have put it first.
-        removals.push_back({name, revision, false});
-        removals.push_back({name, revision, true});
+        remove({name, revision, false});
+        remove({name, revision, true});
       }
       goes_on = done >= changed.changes.size();
       if (!goes_on) break;
       done = 0;
-      if (spent != 0) removals.push_back({std::string(log_name), std::exchange(spent, 0), false});
+      if (spent != 0) remove({std::string(log_name), std::exchange(spent, 0), false});
     }
     if (revision != (*record)->next()) break;
     spent = first;
+    note_reached();
     record = log.beginning_at(revision);
   }
-  if (revision == from && done == compacted_.swept_changes) return;
+  note_reached();
+  return std::nullopt;
+}
+
+void state_machine::sweep_history(std::uint64_t now_ms) {
+  const bool is_swept = std::max<std::int64_t>(compacted_.swept, 1) >= std::min(compacted_.revision, applied_revision_);
+  // The removals of the last sweep must be applied first, or they would be found again.
+  if (is_swept || sweep_under_way_ > host_.view().applied_proposals || host_.view().holds_history) return;
+  const auto before = compacted_;
+  sweep_step step{before};
+  host_.read_in_background([&](const read_attempt& attempt) {
+    auto damage = find_compacted(now_ms, attempt, step);
+    if (damage && !attempt.has_missed()) step = {before};
+    return damage;
+  });
+  if (step.reached.swept == before.swept && step.reached.swept_changes == before.swept_changes) return;
   // In an entry of its own: removals must name applied versions only.
   host_.close_batch();
-  compact_to({compacted_.revision, revision - 1, done}, host_.next_stamp({}));
-  open_batch().removals = std::move(removals);
+  compact_to(step.reached, host_.next_stamp({}));
+  open_batch().removals = std::move(step.removals);
   host_.close_batch();
   sweep_under_way_ = last_proposal();
 }

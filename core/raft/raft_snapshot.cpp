@@ -179,7 +179,7 @@ void raft_core::on_snapshot_tick(node_id peer, progress& follower) {
   // The driver may have had no room for another one.
   if (!sending.is_opened) return out_.snapshot_orders.push_back({peer, sending.transfer, snapshot_order::what::open, 0});
   // It answers, and what it lacks is not what is sent: it has begun anew by itself, at a first piece that came twice.
-  if (++sending.stalls > stalls_max && !sending.pieces.empty()) {
+  if (!sending.pieces.empty() && ++sending.stalls > stalls_max) {
     end_snapshot(peer, follower);
     return begin_snapshot(peer, follower);
   }

@@ -67,7 +67,8 @@ struct version_position {
   friend bool operator==(const version_position&, const version_position&) = default;
 };
 
-// Everything that is replicated of a partition, as it was at one moment, in pieces.
+// Everything that is replicated of a partition, as it was at one moment, in pieces. Opening this or a digest_view reads nothing,
+// and any one thread at a time may read them.
 class snapshot_view {
  public:
   virtual ~snapshot_view() = default;
@@ -90,7 +91,7 @@ class digest_view {
   virtual std::optional<error> add_to(replica_digest& digest, std::size_t records_max, std::size_t bytes_max) = 0;
 };
 
-// What a fetch has found to be a key's newest version. Nobody may look at it before the fetch has ended.
+// What a fetch has found to be a key's newest version. The partition may read it only after the fetch has ended.
 struct fetched_version {
   bool is_known = false;
   std::optional<version> newest{};

@@ -35,7 +35,8 @@ void cold_requests::add(partition_request request, lacked_reads lacked, std::vec
 
 void cold_requests::add(background_work kind, std::vector<fetch> missed, std::vector<fetch_order>& orders) {
   KAHUNA_SOMETIMES("cold.background_waits");
-  background_[kind] = ++last_number_;
+  background_.insert(kind);
+  orders_[++last_number_].work = kind;
   orders.push_back({last_number_, std::move(missed), fetch_order::purpose::background});
 }
 
@@ -49,9 +50,9 @@ void cold_requests::on_applied(const write_batch& batch) {
 }
 
 cold_requests::order cold_requests::take(std::uint64_t number) {
-  std::erase_if(background_, [&](const auto& work) { return work.second == number; });
   auto ended = orders_.extract(number);
   if (ended.empty()) return {};
+  if (const auto work = ended.mapped().work) background_.erase(*work);
   for (auto& [key, found] : ended.mapped().keys) {
     // A request may name a key twice.
     const auto awaited = keys_.extract(key);

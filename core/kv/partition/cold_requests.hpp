@@ -12,6 +12,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,7 +38,7 @@ struct lacked_reads {
   bool is_empty() const { return missed.empty() && awaited == 0; }
 };
 
-enum class background_work : std::uint8_t { expiries, index, history, census };
+enum class background_work : std::uint8_t { expiries, index, history, census, etcd_history };
 
 class cold_requests {
  public:
@@ -52,12 +54,15 @@ class cold_requests {
   // Orders fetches for a kind of work. Requires that it does not wait already.
   void add(background_work kind, std::vector<fetch> missed, std::vector<fetch_order>& orders);
   bool is_waiting(background_work kind) const { return background_.contains(kind); }
+  // For an order that is not kept here.
+  std::uint64_t draw_number() { return ++last_number_; }
 
   void on_applied(const write_batch& batch);
 
   struct order {
     std::vector<fetched_key> keys{};
     std::vector<partition_request> requests{};  // that have waited for it, the oldest first
+    std::optional<background_work> work{};      // that has waited for it
   };
   order take(std::uint64_t number);
   std::vector<partition_request> take_all();
@@ -74,7 +79,7 @@ class cold_requests {
 
   std::map<std::uint64_t, order> orders_;
   absl::flat_hash_map<std::string, awaited_key> keys_;
-  std::map<background_work, std::uint64_t> background_;
+  std::set<background_work> background_;
   std::map<txn::transaction_id, std::uint64_t> transactions_;
   std::uint64_t last_number_;
 };

@@ -72,6 +72,12 @@ std::optional<error> mode_keeper::why_not_written(const partition_request& reque
   return error{errc::read_only, "the cluster is read-only by an operator's command; \"cluster set mode open\" ends it"};
 }
 
+struct mode_keeper::digest_work {
+  std::unique_ptr<digest_view> view;
+  replica_digest digest;
+  std::optional<error> damage;
+};
+
 // Damage is left to the first operation that needs the record. Without its revision no verification is safe.
 mode_keeper::mode_keeper(partition_store& store) : store_(store) {
   const auto newest = store_.latest(std::string(mode_key));
@@ -96,14 +102,29 @@ void mode_keeper::on_applied(const write_batch& batch) {
     return;
   }
   digest_ = {.of = applied_.verification};
-  digested_ = store_.open_digest();
+  digested_ = std::make_shared<digest_work>();
+  digested_->view = store_.open_digest();
+  digested_->digest = digest_;
+  awaited_ = 0;
 }
 
-std::optional<error> mode_keeper::go_on_verifying() {
-  if (!digested_) return std::nullopt;
-  auto damage = digested_->add_to(digest_, removed_history::versions_max, removed_history::read_bytes_max);
-  if (digest_.is_done) stop_verifying();
-  return damage;
+fetch_order mode_keeper::order_step(std::uint64_t number) {
+  awaited_ = number;
+  const fetch step = [work = digested_] {
+    work->damage = work->view->add_to(work->digest, removed_history::versions_max, removed_history::read_bytes_max);
+  };
+  return {number, {step}, fetch_order::purpose::background};
+}
+
+std::optional<error> mode_keeper::on_fetched(std::uint64_t number) {
+  if (!digested_ || number != awaited_) return std::nullopt;
+  awaited_ = 0;
+  digest_ = digested_->digest;
+  return digest_.is_done || digested_->damage ? std::exchange(digested_, nullptr)->damage : std::nullopt;
+}
+
+void mode_keeper::stop_verifying() {
+  if (std::exchange(digested_, nullptr)) digest_ = {};
 }
 
 void mode_keeper::report(partition_figures& figures, bool is_serving, timestamp now) const {

@@ -38,19 +38,27 @@ class mode_keeper {
 
   // Follows the record on every replica, and begins the verification that the entry asks for.
   void on_applied(const write_batch& batch);
-  // Adds as much to the digest as a step of the history's sweep reads. Error: data_corrupted.
-  std::optional<error> go_on_verifying();
-  void stop_verifying() { digested_.reset(); }
+  // Whether a digest is being computed, and its last step has ended.
+  bool wants_step() const { return digested_ != nullptr && awaited_ == 0; }
+  // Returns an order that adds as much to the digest as a step of the history's sweep reads. Requires wants_step().
+  fetch_order order_step(std::uint64_t number);
+  // Takes the result of the step, if the order was for one. Error: data_corrupted.
+  std::optional<error> on_fetched(std::uint64_t number);
+  // An unfinished digest is forgotten, so the client begins another verification.
+  void stop_verifying();
 
   void report(partition_figures& figures, bool is_serving, timestamp now) const;
 
  private:
+  struct digest_work;
+
   partition_store& store_;
   mode_record current_;
   mode_record applied_;
   std::int64_t revision_found_ = no_revision;  // of the record that the store had at the start
   replica_digest digest_;
-  std::unique_ptr<digest_view> digested_;  // while the digest is being computed
+  std::shared_ptr<digest_work> digested_;  // while the digest is being computed
+  std::uint64_t awaited_ = 0;              // the order that has `digested_` to itself
 };
 
 }  // namespace kahuna::kv

@@ -137,40 +137,31 @@ bool partition_core::abandons(std::uint64_t origin, const operation_response& re
 }
 
 partition_core::due_requests partition_core::take_fetched(std::uint64_t number, instant now) {
-  auto [keys, requests] = cold_.requests.take(number);
+  if (auto damage = modes_.on_fetched(number)) fail(std::move(*damage));
+  auto [keys, requests, work] = cold_.requests.take(number);
   for (const auto& [key, found] : keys)
     if (found != nullptr && found->is_known) persistent_.take_loaded(key, found->newest);
-  std::size_t large_bytes = 0;
   for (auto& request : requests) {
-    const auto bytes = bytes_while_waiting(request);
-    memory_.let_go(bytes);
-    large_bytes += bytes > small_bytes_max ? bytes : 0;
+    memory_.let_go(bytes_while_waiting(request));
     // A follower has applied more entries meanwhile, and asks its leader again.
     request.read_index = {};
     // A bulk request has paid for a lagging store already.
     if (request.cost) request.cost->stored_bytes = 0;
   }
-  if (requests.empty() && history_.is_in_a_hurry()) {
+  if (work == background_work::etcd_history || (work == background_work::history && history_.is_in_a_hurry())) {
     long_.is_sweep_missed = true;
     step(committed_entries{}, now);
   }
-  const auto held = large_bytes != 0 ? std::make_shared<memory_claim>(options_.request_budget) : nullptr;
-  if (held != nullptr) held->force(large_bytes);
-  return {std::move(requests), held};
-}
-
-void partition_core::refuse_cold_requests() {
-  for (const auto& request : cold_.requests.take_all()) {
-    memory_.let_go(bytes_while_waiting(request));
-    reply_now(request.origin, not_leader_of(id_));
-  }
+  auto held = claim_large(requests, bytes_while_waiting, options_.request_budget);
+  return {std::move(requests), std::move(held)};
 }
 
 // After a miss, the work goes on at the first sweep after its fetches.
 void partition_core::read_in_background(background_work kind,
                                         const std::function<std::optional<error>(const read_attempt&)>& work) {
   if (fault_ || is_storing_ahead() || cold_.requests.is_waiting(kind)) return;
-  read_attempt attempt(store_, read_attempt::ahead::many);
+  // The compaction of etcd's key space looks up single versions, which are followed by those that it has just erased.
+  read_attempt attempt(store_, kind == background_work::etcd_history ? read_attempt::ahead::few : read_attempt::ahead::many);
   auto damage = work(attempt);
   attempt.end();
   if (attempt.has_missed())

@@ -158,7 +158,7 @@ partition_ready partition_core::take_ready() {
 void partition_core::take_role(const raft::role_change& change, instant) {
   const bool is_same_leadership =
       is_leader() && change.role == raft::role_kind::leader && change.term == role_.term;
-  if (!is_same_leadership) is_leader() ? drop_overlay() : refuse_cold_requests();
+  if (!is_same_leadership) is_leader() ? drop_overlay() : refuse_waiting_requests();
   role_ = change;
   is_handing_over_ = false;
   if (!is_same_leadership) answers_.set_lease(std::nullopt);
@@ -183,22 +183,26 @@ void partition_core::take_room(const routing::partition_room& room) {
   history_.press(room);
 }
 
+void partition_core::refuse_waiting_requests() {
+  const auto refuse = [&](const partition_request& request) {
+    memory_.let_go(bytes_while_waiting(request));
+    reply_now(request.origin, not_leader_of(id_));
+  };
+  std::ranges::for_each(cold_.requests.take_all(), refuse);
+  std::ranges::for_each(std::exchange(waiting_for_no_op_, {}), refuse);
+}
+
 // What was proposed may still be committed by the next leader, which this one cannot know. The client finds out by repeating
 // the request under its identity.
 void partition_core::drop_overlay() {
-  refuse_cold_requests();
+  refuse_waiting_requests();
   for (auto& reply : answers_.take_unapplied()) release(reply, KAHUNA_PLANTED("partition.acknowledged_when_leadership_is_lost"));
   for (auto& reply : answers_.take_unconfirmed()) release(reply, false);
-  for (const auto& request : waiting_for_no_op_) {
-    memory_.let_go(bytes_while_waiting(request));
-    reply_now(request.origin, not_leader_of(id_));
-  }
   if (!proposals_.is_empty()) KAHUNA_SOMETIMES("partition.overlay_dropped");
   if (ephemeral_.store().keys() != 0) KAHUNA_SOMETIMES("partition.ephemeral_keys_dropped");
   proposals_ = {};
   ready_.proposals.clear();  // of the old term: Raft would drop them
   ready_.reads.clear();
-  waiting_for_no_op_.clear();
   if (!KAHUNA_PLANTED("partition.overlay_kept")) persistent_.drop_overlay();
   kept_.drop_overlay();
   if (!KAHUNA_PLANTED("partition.ephemeral_keys_survive")) ephemeral_.store().clear();
@@ -332,7 +336,7 @@ void partition_core::take_sweep(const kv::sweep& due, instant now) {
 void partition_core::sweep(timestamp stamp, instant now) {
   read_in_background(background_work::expiries, [&](const read_attempt&) { return store_.list_older_expiries(); });
   read_in_background(background_work::index, [&](const read_attempt&) { return store_.tend_index(); });
-  if (auto damage = modes_.go_on_verifying()) fail(std::move(*damage));
+  if (modes_.wants_step()) ready_.fetches.push_back(modes_.order_step(cold_.requests.draw_number()));
   long_.is_sweep_missed = has_begun_serving_ && (is_busy() || is_storing_ahead());
   if (is_serving() || long_.is_sweep_missed) clock_.observe(stamp);
   if (!is_serving()) return;
@@ -392,6 +396,7 @@ void partition_core::forget(const gone_requesters& gone) {
     session_manager_.forget(origin);
     etcd_->forget(origin);
   }
+  if (waiting_for_no_op_.empty() && cold_.requests.size() == 0) return;
   const std::unordered_set<std::uint64_t> all(gone.origins.begin(), gone.origins.end());
   const auto let_go_if_gone = [&](const partition_request& request) {
     // A write is done even if its client is gone.

@@ -89,6 +89,8 @@ class partition_core final : private etcd::host {
     std::shared_ptr<const memory_claim> held;  // counts the large ones meanwhile
   };
   due_requests take_fetched(std::uint64_t number, instant now);
+  // The core leaves its driver, to which the end of a verification's step would be reported.
+  void stop_verifying() { modes_.stop_verifying(); }
   // Whether a step with `next_slice` is due.
   bool has_slice() const { return long_.is_unfinished ? may_evaluate() : is_serving() && (session_manager_.has_slice() || feed_.has_slice()); }
   // Stores a slice of the versions of the next entry, which is committed. Returns true once applying that entry is no long step.
@@ -218,6 +220,7 @@ class partition_core final : private etcd::host {
   void apply(const raft::log_entry& entry, instant now);
   void apply_batch(log_index index, const write_batch& batch);
   void drop_overlay();
+  void refuse_waiting_requests();
   void fail(error damage) override;
 
   // --- partition_evaluation.cpp; of ephemeral keys partition_ephemeral.cpp
@@ -270,11 +273,14 @@ class partition_core final : private etcd::host {
   void evaluate_without_waiting(partition_request request, instant now);
   // Returns true if the response is the error of a miss. It is not sent, and its request is evaluated again later.
   bool abandons(std::uint64_t origin, const operation_response& response);
-  void refuse_cold_requests();
   // `work` returns its damage, and has to be repeatable after a miss.
   void read_in_background(background_work kind, const std::function<std::optional<error>(const read_attempt&)>& work);
+  void read_in_background(const std::function<std::optional<error>(const read_attempt&)>& work) override {
+    read_in_background(background_work::etcd_history, work);
+  }
 
-  // --- partition_follower_reads.cpp. nullopt: only the leader can answer.
+  // --- partition_follower_reads.cpp. The others require the first. nullopt: only the leader can answer.
+  bool may_read_as_follower(const partition_request& request) const;
   void answer_as_follower(const partition_request& request);
   std::optional<operation_response> read_as_follower(const partition_request& request);
   template <class Request>

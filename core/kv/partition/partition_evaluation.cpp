@@ -73,11 +73,8 @@ void partition_core::take_request(partition_request request, instant now) {
   // Before allow_for_paused_clock() changes it. A manager's request has the digest of its client's.
   if (!request.is_internal && request.digest == 0) request.digest = digest_of(request.op);
   if (fault_) return reply_now(request.origin, *fault_);
-  if (!is_leader()) {
-    const bool may_read = request.read_index != log_index{} && request.read_index == applied_index_ && !is_storing_ahead() &&
-                          !why_not_admitted(request);
-    return may_read ? evaluate_without_waiting(std::move(request), now) : answer_as_follower(request);
-  }
+  if (!is_leader() && !may_read_as_follower(request)) return reply_now(request.origin, not_leader_of(id_));
+  if (!is_leader()) return evaluate_without_waiting(std::move(request), now);
   if (auto refusal = why_not_admitted(request)) return reply_now(request.origin, std::move(*refusal));
   // A client with a fast clock gains nothing. This comes before any wait, after which several claims would get the same time.
   if (auto* claim = std::get_if<claim_request>(&request.op))

@@ -60,10 +60,13 @@ void partition_core::answer_as_follower(const partition_request& request) {
 }
 
 // A follower may be ahead of its leader's partition. It must not show a write that a later read at the leader would miss.
+bool partition_core::may_read_as_follower(const partition_request& request) const {
+  if (request.read_index == log_index{} || is_storing_ahead() || why_not_admitted(request)) return false;
+  if (applied_index_ < request.read_index) return KAHUNA_PLANTED("follower.reads_before_it_has_applied");
+  return applied_index_ == request.read_index || KAHUNA_PLANTED("follower.reads_ahead_of_its_leader");
+}
+
 std::optional<operation_response> partition_core::read_as_follower(const partition_request& request) {
-  if (request.read_index == log_index{} || is_storing_ahead() || why_not_admitted(request)) return std::nullopt;
-  if (applied_index_ < request.read_index && !KAHUNA_PLANTED("follower.reads_before_it_has_applied")) return std::nullopt;
-  if (applied_index_ > request.read_index && !KAHUNA_PLANTED("follower.reads_ahead_of_its_leader")) return std::nullopt;
   auto answer = std::visit(
       [&]<class Request>(const Request& read) -> std::optional<operation_response> {
         if constexpr (std::is_same_v<Request, etcd_read_request>)

@@ -67,7 +67,7 @@ void partition_core::reply_when_read_is_safe(waiting_answer reply, instant now) 
     memory_.count_delivered(reply.bytes, kind_of(reply.reply.response));
     return deliver(std::move(reply.reply));
   }
-  // Whoever holds the answer, the same leadership of the same log has to be confirmed.
+  // The host can hold the answer, because it confirms the same leadership of the same log.
   const bool is_small_read = !reply.is_write && reply.bytes <= small_bytes_max && !is_from_manager(reply.reply.origin);
   auto& holder = is_small_read && host_ != nullptr && host_->has_room_for_guest() ? *host_ : *this;
   holder.memory_.hold(reply.bytes);

@@ -126,6 +126,7 @@ std::optional<moving_partition> log_driver::release(partition_id partition) {
   auto& c = found.mapped();
   elsewhere_[partition] = epoch_of(c.core->applied_index());
   refuse_reads(c.reads.take_all());
+  c.core->stop_verifying();
   return moving_partition{std::move(c.settings), std::move(c.core), std::nullopt, std::move(c.kept)};
 }
 
@@ -266,7 +267,7 @@ void log_driver::on_answers(const std::vector<raft::read_answer>& answers, insta
 
 void log_driver::take_role(const raft::role_change& role, instant now) {
   if (role.role == raft::role_kind::leader && leads_in(role.term)) return;
-  outgoing_ = {};
+  outgoing_.close_all();
   lease_.reset();
   serves_others_ = false;
   is_handing_over_ = false;

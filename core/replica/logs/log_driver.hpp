@@ -155,7 +155,7 @@ class log_driver {
   // Confirms reads that were evaluated before the node was found to lead.
   void take_confirmed(const raft::leadership_rounds::reads_of& reads, instant now);
   void on_read_indexes(const std::vector<kv::partition_reply>& answers, instant now);
-  // Admits again the requests that have waited for this order.
+  // Admits again the requests that have waited for this order, or hands Raft the piece of a snapshot that it has read.
   void on_fetched(partition_id partition, std::uint64_t number, timestamp stamp, instant now);
   driver_outputs take_ready();
 
@@ -277,6 +277,7 @@ class log_driver {
   // --- log_driver_snapshots.cpp
   void open_for(const raft::snapshot_order& order, driver_outputs& outputs);
   void read_for(const raft::snapshot_order& order, driver_outputs& outputs);
+  void take_piece(outgoing_snapshots::fetched_piece fetched);
   void store_pieces(driver_outputs& outputs, instant now);
   bool store_of_guest(std::string_view bytes, driver_outputs& outputs, instant now);
   void install_own(const raft::snapshot_piece& last, driver_outputs& outputs, instant now);

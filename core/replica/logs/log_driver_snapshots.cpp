@@ -51,12 +51,17 @@ void log_driver::open_for(const raft::snapshot_order& order, driver_outputs& out
 }
 
 void log_driver::read_for(const raft::snapshot_order& order, driver_outputs& outputs) {
-  const auto source = outgoing_.source_of(order);
-  if (!source) return;
-  if (auto piece = outgoing_.read(order, settings_.piece_bytes_max(order.number)))
-    outputs.inputs.emplace_back(std::move(*piece));
-  else if (auto* core = find(*source))
-    core->take_out_of_service(piece.error());  // another replica may have an undamaged copy
+  if (auto reading = outgoing_.order(order, settings_.piece_bytes_max(order.number)))
+    outputs.fetches.emplace_back(settings_.log, std::move(*reading));
+}
+
+void log_driver::take_piece(outgoing_snapshots::fetched_piece fetched) {
+  if (fetched.next) pending_.fetches.emplace_back(settings_.log, std::move(*fetched.next));
+  if (fetched.piece) return pending_.inputs.push_back(std::move(*fetched.piece));
+  // Another replica may have an undamaged copy. If the source has left this log, the host must fail, or the transfer would
+  // stall.
+  if (auto* core = find(carried_.contains(fetched.source) ? fetched.source : settings_.log))
+    core->take_out_of_service(fetched.piece.error());
 }
 
 // --- receiving ----------------------------------------------------------------------------------------------------

@@ -1,5 +1,7 @@
 #include "core/replica/logs/snapshot_pieces.hpp"
 
+#include <algorithm>
+
 #include "core/base/big_endian.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 
@@ -29,36 +31,65 @@ bool outgoing_snapshots::is_open(const raft::snapshot_order& order) const {
   return found != transfers_.end() && found->second.number == order.transfer;
 }
 
+struct outgoing_snapshots::reader {
+  void read(std::size_t bytes_max) {
+    const auto& from = parts.at(at);
+    source = from.partition;
+    last = from.view->next(bytes_max);
+    if (!last) return;
+    if (&from != &parts.back()) {
+      std::string header(1, guest_tag);
+      append_number(header, from.partition.value, 4);
+      append_number(header, from.index.value, 8);
+      append_number(header, (is_first_of_part ? first_piece : 0) | (last->is_last ? last_piece : 0), 1);
+      last->bytes = std::move(header += last->bytes);
+    }
+    is_first_of_part = last->is_last;
+    if (last->is_last) ++at;
+  }
+
+  std::vector<part> parts;
+  std::size_t at = 0;  // of the parts
+  bool is_first_of_part = true;
+  partition_id source{};
+  result<kv::snapshot_view::piece> last = kv::snapshot_view::piece{};
+};
+
 raft::snapshot_opened outgoing_snapshots::open(const raft::snapshot_order& order, std::vector<part> parts,
                                                std::shared_ptr<void> permit) {
-  const auto& opened = transfers_[order.peer] = {order.transfer, std::move(parts), std::move(permit)};
-  return {order.peer, order.transfer, opened.parts.back().index};
+  const auto index = parts.back().index;
+  transfers_[order.peer] = {order.transfer, std::make_shared<reader>(reader{std::move(parts)}), std::move(permit)};
+  return {order.peer, order.transfer, index};
 }
 
-std::optional<partition_id> outgoing_snapshots::source_of(const raft::snapshot_order& order) const {
+fetch_order outgoing_snapshots::fetch_next(transfer& sent) {
+  sent.fetch_number = ++last_fetch_;
+  const fetch read = [views = sent.views, bytes_max = sent.ordered.front()] { views->read(bytes_max); };
+  return {sent.fetch_number, {read}, fetch_order::purpose::background};
+}
+
+std::optional<fetch_order> outgoing_snapshots::order(const raft::snapshot_order& order, std::size_t bytes_max) {
   if (!is_open(order)) return std::nullopt;
-  const auto& sent = transfers_.at(order.peer);
-  if (sent.next_piece != order.number || sent.at == sent.parts.size()) return std::nullopt;
-  return sent.parts[sent.at].partition;
+  auto& sent = transfers_.at(order.peer);
+  if (sent.has_ended || order.number != sent.next_piece + sent.ordered.size()) return std::nullopt;
+  sent.ordered.push_back(bytes_max);
+  return sent.ordered.size() == 1 ? std::optional(fetch_next(sent)) : std::nullopt;
 }
 
-result<raft::snapshot_read> outgoing_snapshots::read(const raft::snapshot_order& order, std::size_t bytes_max) {
-  auto& sent = transfers_.at(order.peer);
-  const auto& source = sent.parts.at(sent.at);
-  auto piece = source.view->next(bytes_max);
-  if (!piece) return piece.error();
-  if (&source != &sent.parts.back()) {
-    std::string header(1, guest_tag);
-    append_number(header, source.partition.value, 4);
-    append_number(header, source.index.value, 8);
-    append_number(header, (sent.is_first_of_part ? first_piece : 0) | (piece->is_last ? last_piece : 0), 1);
-    piece->bytes = std::move(header += piece->bytes);
-  }
-  sent.is_first_of_part = piece->is_last;
-  if (piece->is_last) ++sent.at;
-  ++sent.next_piece;
-  const bool is_last = sent.at == sent.parts.size();
-  return raft::snapshot_read{order.peer, order.transfer, order.number, is_last, shared_bytes(std::move(piece->bytes))};
+std::optional<outgoing_snapshots::fetched_piece> outgoing_snapshots::take_fetched(std::uint64_t number) {
+  const auto found = std::ranges::find_if(
+      transfers_, [&](const auto& one) { return !one.second.ordered.empty() && one.second.fetch_number == number; });
+  if (found == transfers_.end()) return std::nullopt;
+  auto& [peer, sent] = *found;
+  auto& views = *sent.views;
+  sent.ordered.pop_front();
+  sent.has_ended = !views.last || views.at == views.parts.size();
+  if (sent.has_ended) sent.ordered.clear();
+  if (!views.last) return fetched_piece{views.source, views.last.error()};
+  fetched_piece ended{views.source, raft::snapshot_read{peer, sent.number, sent.next_piece++, sent.has_ended,
+                                                        shared_bytes(std::move(views.last->bytes))}};
+  if (!sent.ordered.empty()) ended.next = fetch_next(sent);
+  return ended;
 }
 
 void incoming_snapshot::add(raft::snapshot_piece piece) {

@@ -5,7 +5,8 @@
 //
 // Invariants:
 //   1. the guests are sent first, so that the own partition, from whose index the log is replayed, is never ahead of them.
-//   2. each follower has at most one open transfer, which holds a permit. Its pieces are read once each, in order.
+//   2. each follower has at most one open transfer, which holds a permit. Its pieces are read once each, in order, and
+//      one at a time.
 //   3. received pieces are stored in order from the first one on, so the rest of a snapshot is never taken for all of it.
 #pragma once
 
@@ -43,23 +44,36 @@ class outgoing_snapshots {
   bool is_open(const raft::snapshot_order& order) const;
   // The last of `parts` is the own partition.
   raft::snapshot_opened open(const raft::snapshot_order& order, std::vector<part> parts, std::shared_ptr<void> permit);
-  // Returns the partition of the ordered piece; nullopt: that piece is not the next one of an open transfer.
-  std::optional<partition_id> source_of(const raft::snapshot_order& order) const;
-  // Requires that the piece has a source. Error: data_corrupted, in that partition.
-  result<raft::snapshot_read> read(const raft::snapshot_order& order, std::size_t bytes_max);
+  // Ignores an order that is not for the next piece of an open transfer. The piece is read by a fetch, which is returned here
+  // or with the piece before it.
+  std::optional<fetch_order> order(const raft::snapshot_order& order, std::size_t bytes_max);
+  struct fetched_piece {
+    partition_id source;
+    result<raft::snapshot_read> piece;  // error: data_corrupted, in the source; no further piece is read then
+    std::optional<fetch_order> next{};
+  };
+  // To be called when a fetch has ended. nullopt: it has not read a piece of an open transfer.
+  std::optional<fetched_piece> take_fetched(std::uint64_t number);
   void close(node_id peer) { transfers_.erase(peer); }
+  void close_all() { transfers_.clear(); }
 
  private:
+  // A fetch has these to itself until its end is reported, and keeps them if the transfer is closed.
+  struct reader;
   struct transfer {
     std::uint64_t number = 0;
-    std::vector<part> parts;
+    std::shared_ptr<reader> views;
     std::shared_ptr<void> permit;
     std::uint64_t next_piece = 0;
-    std::size_t at = 0;  // of the parts
-    bool is_first_of_part = true;
+    std::deque<std::size_t> ordered{};  // the bounds of the pieces from that one on; the first is being fetched
+    std::uint64_t fetch_number = 0;
+    bool has_ended = false;
   };
 
+  fetch_order fetch_next(transfer& sent);
+
   std::map<node_id, transfer> transfers_;
+  std::uint64_t last_fetch_ = std::uint64_t{1} << 63;  // above the numbers of the partitions' orders
 };
 
 // Few pieces wait here, since the leader waits for their acknowledgement.

@@ -4,6 +4,8 @@
 #include <atomic>
 #include <future>
 #include <latch>
+#include <string>
+#include <utility>
 
 #include "caf/test/unit_test.hpp"
 
@@ -33,6 +35,26 @@ CAF_TEST(work in the background leaves threads to requests) {
   threads.run({2, {[] {}}}, [&] { served.set_value(); });
   CAF_CHECK(served.get_future().wait_for(std::chrono::seconds(30)) == std::future_status::ready);
   may_go_on.set_value();
+}
+
+CAF_TEST(the order of a log goes before those that have waited longer) {
+  using enum fetch_order::purpose;
+  std::promise<void> may_go_on;
+  std::latch has_begun(1);
+  std::latch all_done(3);
+  std::string sequence;
+  reading_threads threads(1);
+  const fetch blocking = [&] {
+    has_begun.count_down();
+    may_go_on.get_future().wait();
+  };
+  threads.run({1, {blocking}}, [] {});
+  has_begun.wait();
+  for (const auto& [name, purpose] : {std::pair('r', request), std::pair('b', background), std::pair('l', log)})
+    threads.run({2, {[&sequence, name = name] { sequence += name; }}, purpose}, [&] { all_done.count_down(); });
+  may_go_on.set_value();
+  all_done.wait();
+  CAF_CHECK_EQUAL(sequence, "lbr");
 }
 
 CAF_TEST(no fetch runs after the stop) {

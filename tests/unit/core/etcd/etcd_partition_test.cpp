@@ -385,6 +385,27 @@ CAF_TEST(a large revision is swept in steps that outlast a leader) {
   CAF_CHECK_EQUAL(everything(), "a=1 c1003 m1003 v1");
 }
 
+CAF_TEST(a cold history is compacted by fetches) {
+  for (int round = 0; round < 3; ++round)
+    for (int i = 0; i < 100; ++i) done(put("k" + std::to_string(i), std::to_string(round)));
+  done(erase("k1", "k2"));
+  pass(milliseconds(302'000));
+  done(compaction(302));
+  const auto expected = everything();
+  core->checkpoint();
+  disk->cool(1);
+  static_cast<void>(disk->flush());
+  pass(milliseconds(1000));
+  CAF_CHECK_EQUAL(core->look().versions_collected, 0u);
+  for (int turn = 0; turn < 2'000 && !(fetches.empty() && uncommitted.empty()); ++turn) {
+    if (!fetches.empty()) fetch_next();
+    commit();
+  }
+  CAF_CHECK(!core->fault());
+  CAF_CHECK_EQUAL(stored(etcd::key_prefix), 89u);
+  CAF_CHECK_EQUAL(everything(), expected);
+}
+
 CAF_TEST(remembered counts follow random changes) {
   prng dice(7);
   const auto key = [&] { return std::string(1, static_cast<char>('a' + dice.below(3))) + std::to_string(dice.below(200)); };

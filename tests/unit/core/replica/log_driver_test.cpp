@@ -11,6 +11,7 @@
 #include "messages/codec/codec.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
+#include "tests/unit/core/replica/fetched_outputs.hpp"
 
 using namespace kahuna;
 
@@ -110,7 +111,9 @@ struct fixture {
     const auto index = std::get<raft::snapshot_opened>(opened.inputs.front()).index;
     std::vector<raft::snapshot_piece> all;
     while (all.empty() || !all.back().is_last) {
-      const auto outputs = leader.order(raft::snapshot_order::what::read, all.size());
+      const auto ordered = leader.order(raft::snapshot_order::what::read, all.size());
+      CAF_REQUIRE(ordered.inputs.empty());
+      const auto outputs = testing::after_fetches(leader.driver, ordered, now);
       CAF_REQUIRE_EQUAL(outputs.inputs.size(), 1u);
       const auto& read = std::get<raft::snapshot_read>(outputs.inputs.front());
       all.push_back({term, 1, {index, term}, read.number, read.is_last, read.data, {{n1, n2}, {}, {}, 0}});
@@ -261,8 +264,11 @@ CAF_TEST(a view is opened with a permit and ends with the leadership) {
   CAF_CHECK(leader.order(raft::snapshot_order::what::open).inputs.empty());
   leader.may_send = true;
   CAF_CHECK_EQUAL(leader.order(raft::snapshot_order::what::open).inputs.size(), 1u);
+  const auto ordered = leader.order(raft::snapshot_order::what::read);
+  CAF_CHECK_EQUAL(ordered.fetches.size(), 1u);
   leader.driver.take({.role = raft::role_change{raft::role_kind::follower, term_id{5}, n2, {}}}, now);
-  CAF_CHECK(leader.order(raft::snapshot_order::what::read).inputs.empty());
+  CAF_CHECK(testing::after_fetches(leader.driver, ordered, now).inputs.empty());
+  CAF_CHECK(leader.order(raft::snapshot_order::what::read, 1).fetches.empty());
 }
 
 CAF_TEST(proposals are sent before the notice that a handover is prepared) {

@@ -15,6 +15,7 @@
 #include "messages/codec/receipts.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
+#include "tests/unit/core/replica/fetched_outputs.hpp"
 
 using namespace kahuna;
 
@@ -314,8 +315,9 @@ struct fixture {
     CAF_REQUIRE_EQUAL(opened.inputs.size(), 1u);
     const auto index = std::get<raft::snapshot_opened>(opened.inputs.front()).index;
     while (pieces.empty() || !pieces.back().is_last) {
-      auto read =
+      const auto ordered =
           sender.logs[log]->take(replica::snapshot_work{{{n2, 1, raft::snapshot_order::what::read, pieces.size()}}, {}}, now);
+      const auto read = testing::after_fetches(*sender.logs[log], ordered, now);
       CAF_REQUIRE_EQUAL(read.inputs.size(), 1u);
       const auto& piece = std::get<raft::snapshot_read>(read.inputs.front());
       pieces.push_back({terms[log], 1, {index, terms[log]}, piece.number, piece.is_last, piece.data, {{n1, n2}, {}, {}, 0}});

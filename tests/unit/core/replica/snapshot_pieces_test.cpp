@@ -40,11 +40,17 @@ struct fixture {
     parts.push_back({own, log_index{9}, std::make_unique<letters>(of_own)});
     return outgoing.open(order(0, transfer), std::move(parts), permit);
   }
+  replica::outgoing_snapshots::fetched_piece run(const std::optional<fetch_order>& ordered) {
+    CAF_REQUIRE(ordered.has_value());
+    for (const auto& one : ordered->fetches) one();
+    auto fetched = outgoing.take_fetched(ordered->number);
+    CAF_REQUIRE(fetched.has_value());
+    return std::move(*fetched);
+  }
   raft::snapshot_read read(std::uint64_t number, partition_id source) {
-    CAF_REQUIRE(outgoing.source_of(order(number)) == source);
-    const auto piece = outgoing.read(order(number), 1);
-    CAF_REQUIRE(piece.has_value());
-    return *piece;
+    const auto fetched = run(outgoing.order(order(number), 1));
+    CAF_REQUIRE(fetched.source == source && fetched.piece.has_value());
+    return *fetched.piece;
   }
 
   // Receives pieces with these numbers, and returns the numbers of those that are stored.
@@ -78,7 +84,7 @@ CAF_TEST(the pieces of a guest have a header and come before those of the own pa
     CAF_CHECK(piece.data.view() == expected[number]);
     CAF_CHECK_EQUAL(piece.is_last, number == 4);
   }
-  CAF_CHECK(!outgoing.source_of(order(5)));
+  CAF_CHECK(!outgoing.order(order(5), 1));
 }
 
 CAF_TEST(the header of a guest is read back) {
@@ -95,11 +101,36 @@ CAF_TEST(the header of a guest is read back) {
 
 CAF_TEST(only the next piece of the open transfer is read) {
   open("ab", "c");
-  CAF_CHECK(!outgoing.source_of(order(1)));
-  CAF_CHECK(!outgoing.source_of(order(0, 2)));
-  CAF_CHECK(!outgoing.source_of(order(0, 1, n3)));
+  CAF_CHECK(!outgoing.order(order(1), 1));
+  CAF_CHECK(!outgoing.order(order(0, 2), 1));
+  CAF_CHECK(!outgoing.order(order(0, 1, n3), 1));
   read(0, guest);
-  CAF_CHECK(!outgoing.source_of(order(0)));
+  CAF_CHECK(!outgoing.order(order(0), 1));
+}
+
+CAF_TEST(pieces that are ordered together are fetched one at a time) {
+  open("a", "bc");
+  auto next = outgoing.order(order(0), 1);
+  for (std::uint64_t number = 1; number < 5; ++number) CAF_CHECK(!outgoing.order(order(number), 1));
+  std::string last_letters;
+  while (next) {
+    auto fetched = run(next);
+    CAF_CHECK(!outgoing.take_fetched(next->number));
+    CAF_CHECK_EQUAL(fetched.piece->number, last_letters.size());
+    last_letters += fetched.piece->data.view().back();
+    next = std::move(fetched.next);
+  }
+  CAF_CHECK_EQUAL(last_letters, "abc");
+}
+
+CAF_TEST(the fetch of a replaced transfer brings nothing) {
+  open("a", "b");
+  const auto outdated = outgoing.order(order(0), 1);
+  open("x", "y", 2);
+  const auto current = outgoing.order(order(0, 2), 1);
+  outdated->fetches.front()();
+  CAF_CHECK(!outgoing.take_fetched(outdated->number));
+  CAF_CHECK_EQUAL(run(current).piece->data.view().back(), 'x');
 }
 
 CAF_TEST(a follower has one transfer which holds a permit until it is closed) {
@@ -114,8 +145,11 @@ CAF_TEST(a follower has one transfer which holds a permit until it is closed) {
 
 CAF_TEST(a damaged piece is not skipped) {
   open("!", "b");
-  CAF_CHECK(!outgoing.read(order(0), 1).has_value());
-  CAF_CHECK(!outgoing.source_of(order(1)));
+  const auto first = outgoing.order(order(0), 1);
+  CAF_CHECK(!outgoing.order(order(1), 1));
+  const auto fetched = run(first);
+  CAF_CHECK(fetched.source == guest && !fetched.piece.has_value() && !fetched.next);
+  CAF_CHECK(!outgoing.order(order(0), 1) && !outgoing.order(order(1), 1));
 }
 
 CAF_TEST(pieces are stored in order from the first one on) {

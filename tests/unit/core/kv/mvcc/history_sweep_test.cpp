@@ -669,4 +669,14 @@ CAF_TEST(the census counts live and historical bytes under each rule and then re
   CAF_CHECK(census.has_seen_shortage() && census.usage().front().history_bytes == 300);
 }
 
+CAF_TEST(the census counts the history that a removed rule has lost for the keys around it) {
+  write("c", 0, 1000);
+  write("s:1", 0, 2000, 50'000);
+  settle({}, 2 * hour, {{"s:", 0, hour}});
+  history_census census(*store);
+  for (int i = 0; i < 5; ++i) CAF_REQUIRE(!census.step({}, 2 * hour, false));
+  CAF_REQUIRE_EQUAL(census.usage().size(), 1u);
+  CAF_CHECK_EQUAL(census.usage().front().since_ms, 50'001u);
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

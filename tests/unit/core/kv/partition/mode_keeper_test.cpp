@@ -77,11 +77,35 @@ CAF_TEST(a replica that finds the record of a verification in its store makes no
   mode_keeper restarted(*store);
   for (auto* keeper : {&modes, &restarted}) {
     keeper->on_applied(asked);
-    for (int step = 0; step < 10; ++step) CAF_REQUIRE(!keeper->go_on_verifying());
+    for (std::uint64_t number = 1; keeper->wants_step(); ++number) {
+      keeper->order_step(number).fetches.front()();
+      CAF_REQUIRE(!keeper->on_fetched(number));
+    }
     CAF_CHECK(figures_of(*keeper).digest.asked == timestamp{100});
   }
   CAF_CHECK(figures_of(modes).digest.is_done);
   CAF_CHECK(!figures_of(restarted).digest.is_done);
+}
+
+CAF_TEST(a step of a verification counts only when its own order has ended) {
+  modes.on_applied(store_record({.verification = timestamp{100}}));
+  const auto order = modes.order_step(7);
+  order.fetches.front()();
+  CAF_REQUIRE(!modes.on_fetched(6));
+  CAF_CHECK(!modes.wants_step() && figures_of(modes).digest.records == 0);
+  CAF_REQUIRE(!modes.on_fetched(7));
+  modes.stop_verifying();
+  CAF_CHECK(figures_of(modes).digest.is_done && !modes.wants_step());
+}
+
+CAF_TEST(a verification that is stopped leaves no digest to wait for) {
+  modes.on_applied(store_record({.verification = timestamp{100}}));
+  const auto order = modes.order_step(7);
+  modes.stop_verifying();
+  order.fetches.front()();
+  CAF_REQUIRE(!modes.on_fetched(7));
+  const auto digest = figures_of(modes).digest;
+  CAF_CHECK(digest.asked == timestamp{100} && digest.of == timestamp{} && !digest.is_done);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -269,7 +269,10 @@ CAF_TEST(a late copy of what was restored changes nothing) {
 
 CAF_TEST(a digest is that of the state at its entry) {
   const auto digest_of = [](fixture& replica) {
-    for (int step = 0; step < 5; ++step) replica.step(sweep{timestamp_at(wall_ms)});
+    for (int step = 0; step < 5; ++step) {
+      while (!replica.fetches.empty()) replica.fetch_next();
+      replica.step(sweep{timestamp_at(wall_ms)});
+    }
     return replica.core->look().digest;
   };
   for (int i = 0; i < 2'500; ++i) ask(set("k" + std::to_string(i), "v"));
