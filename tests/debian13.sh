@@ -24,7 +24,7 @@ esac
 
 ((EUID == 0)) || die "$status_skipped" "this makes a root directory of its own; run it as root"
 install_packages mmdebstrap iproute2
-wanted=$(IFS=,; echo "${packages[*]},clang,python3,nodejs,npm,procps")
+wanted=$(IFS=,; echo "${packages[*]},${manual_packages[*]},clang,nodejs,npm,procps")
 if [[ ! -e $root.packages || $(<"$root.packages") != "$wanted" ]]; then
   say "making a Debian 13 in $root"
   # An interrupted run leaves /dev and /proc mounted there.

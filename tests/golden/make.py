@@ -42,6 +42,8 @@ COMMANDS_OF_LEVEL[5] = COMMANDS_OF_LEVEL[4] + ["lock job ex 1h", "set instance 1
 COMMANDS_OF_LEVEL[6] = ['eval "LET n = GET @key SET copy n RETURN n" key=plain', 'atomic "add one 1" "add other -1"', "top once",
                         "buckets", "cluster verify", *COMMANDS_OF_LEVEL[5], "user limit ann 500/s 5MiB/s", "user show ann"]
 COMMANDS_OF_LEVEL[7] = ["keys '' before plain reverse", 'eval "STRICT RETURN 7 % 2"', "cluster set leader-zone off", *COMMANDS_OF_LEVEL[6]]
+COMMANDS_OF_LEVEL[8] = ["cluster set history cache/ 1m no backups", "user add bob with secret", "user add-secret bob", "keys bucket",
+                        "cluster", *COMMANDS_OF_LEVEL[7]]
 # Data that a level has in addition to older ones, and the commands that show it.
 WRITES_OF_LEVEL = {4: ["lock job ex 876000h note 'night run'"]}
 READS_OF_LEVEL = {4: ["holders job", "watch by bucket bucket from 1 limit 4", "watch plain from 1 previous limit 3"]}
@@ -55,6 +57,10 @@ READS_OF_LEVEL[6] = READS_OF_LEVEL[5] + ["get scripted", "get other", "user show
 # The same writes, in the log entries and receipts of this level.
 WRITES_OF_LEVEL[7] = WRITES_OF_LEVEL[6]
 READS_OF_LEVEL[7] = READS_OF_LEVEL[6] + ["get by bucket bucket reverse"]
+# A rule of history, a second secret, and an index of the present keys that has lost a row.
+WRITES_OF_LEVEL[8] = WRITES_OF_LEVEL[7] + ["cluster set history ruled/ forever no backups", "set ruled/kept 1", "set ruled/gone 2",
+                                           "delete ruled/gone", "user add-secret ann"]
+READS_OF_LEVEL[8] = READS_OF_LEVEL[7] + ["keys ruled/", "get ruled/gone at 0"]
 
 PEER_MESSAGES = 20
 LARGEST_KEPT = 6000
@@ -92,10 +98,11 @@ class Recorder:
                 target.sendall(data)
                 pending += data
                 while len(pending) >= 4:
-                    length = struct.unpack("<I", pending[:4])[0]
+                    is_part, length = divmod(struct.unpack("<I", pending[:4])[0], 1 << 31)
                     if len(pending) < 4 + length:
                         break
-                    self._take(pending[: 4 + length])
+                    if not is_part:
+                        self._take(pending[: 4 + length])
                     pending = pending[4 + length:]
         except OSError:
             pass
@@ -137,8 +144,8 @@ class Nodes:
                 return
             time.sleep(0.2)
 
-    def ask(self, port, commands, *options, host="127.0.0.1"):
-        done = subprocess.run([f"{self.programs}/kahuna-cli", "-c", f"{host}:{port}", "--timeout", "20000", *options],
+    def ask(self, port, commands, *options, host="127.0.0.1", timeout=20000):
+        done = subprocess.run([f"{self.programs}/kahuna-cli", "-c", f"{host}:{port}", "--timeout", str(timeout), *options],
                               input="\n".join(commands) + "\n", capture_output=True, text=True)
         return done.stdout.splitlines()
 
@@ -225,8 +232,8 @@ def make_frames(programs, out, level):
     with recorder.lock:
         recorder.frames[PEER_MESSAGES].clear()
 
-    def ask(commands, *given):
-        nodes.ask(through, commands, *given, host="127.0.0.2")
+    def ask(commands, **given):
+        nodes.ask(through, commands, host="127.0.0.2", **given)
 
     # First, because the number of frames kept of a kind is limited.
     if level > 3:
@@ -242,7 +249,7 @@ def make_frames(programs, out, level):
         ask([command.format(**ports) for command in COMMANDS_OF_LEVEL[later]])
     # A member that is away for longer than the logs reach back gets a snapshot, a small one if history is collected.
     nodes.end("n3")
-    for _ in range(8):
+    for _ in range(16):
         ask(['set large "' + 200_000 * "v" + '"'] * 40)
     ask(['set large "small"'])
     time.sleep(40)
@@ -250,7 +257,7 @@ def make_frames(programs, out, level):
     nodes.start("n3", ports["n3"], *options)
     time.sleep(10)
     recorder.peer_messages_kept += kept + 10
-    ask([f"cluster add n4=127.0.0.2:{ports['n4']}"], "--timeout", "2000")
+    ask([f"cluster add n4=127.0.0.2:{ports['n4']}"], timeout=2000)
     nodes.start("n4", ports["n4"], "--join", f"127.0.0.2:{through}")
     ask([f"cluster add n4=127.0.0.2:{ports['n4']}", "cluster remove n2"])
     for name in list(nodes.running):

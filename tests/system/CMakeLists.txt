@@ -168,7 +168,7 @@ system_test(coordination 240 ALONE LIGHT
 system_test(rolling_restart 120 LIGHT)
 system_test(http_rules 120)
 system_test(service 60 ALONE LINK kahuna_node)
-system_test(upgrade 240 ALONE RELEASED "node by node|keys from before the upgrade|released clients")
+system_test(upgrade 480 ALONE RELEASED "node by node|keys from before the upgrade|released clients")
 system_test(membership 180 LIGHT)
 system_test(five_nodes 240 LINK kahuna_json)
 system_test(shared_log 60 ALONE LINK kahuna_backup)

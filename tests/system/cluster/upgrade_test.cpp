@@ -7,6 +7,7 @@
 #include "caf/test/unit_test.hpp"
 
 #include <fstream>
+#include <future>
 #include <optional>
 
 #include "client/client.hpp"
@@ -14,6 +15,7 @@
 #include "tests/support/callers/curl.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/released_programs.hpp"
+#include "tests/support/loads/append_load.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna::testing;
@@ -224,6 +226,21 @@ void check_upgrade(int level) {
   CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
 }
 
+constexpr int counters = 8;
+
+// Adds 2 to each counter through each node, by transactions of one request that conflict with each other.
+void count_through_each_node(const cluster& nodes) {
+  std::string commands;
+  for (int i = 0; i < counters; ++i)
+    commands += "atomic 'add counter-" + std::to_string(i) + " 1' 'add counter-" + std::to_string((i + 1) % counters) + " 1'\n";
+  std::vector<std::future<run_result>> shells;
+  for (int node = 1; node <= nodes.size(); ++node)
+    shells.push_back(
+        std::async(std::launch::async, [&, node] { return nodes.run_cli(node, {"--timeout", "20000"}, commands); }));
+  for (auto& shell : shells)
+    if (const auto done = shell.get(); done.status != 0) CAF_ERROR(done.output << done.error);
+}
+
 // These fail if a client and the nodes place keys differently.
 void check_released_client(int level) {
   const auto old = released_programs(level);
@@ -274,6 +291,7 @@ CAF_TEST(data directories of released programs open without loss) {
   check_golden_data(5, 20);
   check_golden_data(6, 23);
   check_golden_data(7, 24);
+  check_golden_data(8, 26);
 }
 
 CAF_TEST(a released cluster is upgraded node by node under load) { check_upgrade(1); }
@@ -288,6 +306,53 @@ CAF_TEST(a cluster of format level 5 is upgraded node by node under load) { chec
 CAF_TEST(a cluster of format level 6 is upgraded node by node under load) { check_upgrade(6); }
 
 CAF_TEST(a cluster of format level 7 is upgraded node by node under load) { check_upgrade(7); }
+
+// They have several leaders and logs, so coordinators and participants of different releases meet.
+CAF_TEST(five nodes with three replicas are upgraded node by node under load) {
+  constexpr int level = 7;
+  const auto old = released_programs(level);
+  if (old.empty()) return;
+  cluster nodes({5});
+  for (int node = 1; node <= nodes.size(); ++node) nodes.set_program(node, old + "/kahuna-node");
+  nodes.start_all_and_wait();
+  CAF_REQUIRE(reaches_level(nodes, 1, level));
+  register_load registers(nodes.endpoints(), {.clients = 5, .timeout = milliseconds(20'000)});
+  append_load transactions(nodes.endpoints(), {.clients = 5});
+  lasting_claims claims(nodes.endpoints());
+  claims.take();
+  registers.start();
+  transactions.start();
+  auto reader = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
+  int count = 0;
+  const auto serves = [&] {
+    CAF_REQUIRE(registers.wait_for_answers(200, milliseconds(30'000)));
+    CAF_REQUIRE(transactions.wait_for_commits(20, milliseconds(30'000)));
+    claims.check();
+    count_through_each_node(nodes);
+    count += 2 * nodes.size();
+    const auto listed = nodes.run_cli(1, {"--timeout", "20000"}, "scan by prefix counter-\n").output;
+    for (int i = 0; i < counters; ++i)
+      if (listed.find("counter-" + std::to_string(i) + ' ' + std::to_string(count) + '\n') == std::string::npos)
+        CAF_FAIL("each counter should be " << count << ":\n" << listed);
+  };
+  serves();
+  for (int node = 1; node <= nodes.size(); ++node) {
+    CAF_CHECK(has_level(nodes, node, level));
+    replace_program(nodes, node, "");
+    serves();
+    if (node != 3) continue;
+    nodes.kill(nodes.busiest_leader());
+    nodes.start_all_and_wait();
+    serves();
+  }
+  CAF_CHECK(reaches_level(nodes, 1, kahuna::format_level_max));
+  serves();
+  transactions.stop();
+  CAF_CHECK_EQUAL(transactions.violation(reader), "");
+  CAF_CHECK_EQUAL(registers.end_undisturbed(nodes.endpoints()), "");
+  const auto verified = nodes.run_cli(1, {"--timeout", "20000", "cluster", "verify"});
+  if (verified.status != 0) CAF_ERROR(verified.output << verified.error);
+}
 
 CAF_TEST(a watch is told when keys from before the upgrade expire) {
   const auto old = released_programs(3);
