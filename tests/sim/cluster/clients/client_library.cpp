@@ -96,6 +96,7 @@ void client_library::dial(node_slot slot, std::int64_t delay_us) {
     const auto found = outside_.resolve(dialers_.at(line->slot).address);
     if (!found) return lose(line, {errc::unavailable, "the connection was refused"});
     line->to = *found;
+    outside_.note_dialed(*found);
     found->cluster->run_in(found->node, found->life, [this, line] { accept(line); });
     world_.at(handshake_timeout_us, [this, line] {
       if (!line->is_open) lose(line, {errc::unavailable, "no welcome came in time"});

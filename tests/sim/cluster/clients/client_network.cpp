@@ -84,10 +84,19 @@ void client_network::look_for_news() {
   world_.at(news_interval_us, [this] { look_for_news(); });
 }
 
+client_network::told_news& client_network::told_of(const exchange& cluster, int node) {
+  return std::ranges::find(clusters_, &cluster, &known_cluster::nodes)->told[node];
+}
+
+void client_network::note_dialed(const node_process& process) {
+  auto& told = told_of(*process.cluster, process.node);
+  if (told.life != process.life) told.is_other_life_dialed = true;
+}
+
 void client_network::tell_news(exchange& cluster, int node) {
-  auto& told = std::ranges::find(clusters_, &cluster, &known_cluster::nodes)->told[node];
+  auto& told = told_of(cluster, node);
   const node_process process{&cluster, node, cluster.life_of(node)};
-  if (told.life != process.life) {
+  if (told.life != process.life || told.is_other_life_dialed) {
     told = {process.life};
     for (const auto& library : libraries_) library->on_process_changed(process);
   }

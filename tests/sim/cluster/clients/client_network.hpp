@@ -41,6 +41,8 @@ class client_network {
   // --- for libraries
   // Returns nullopt if no running node has this address.
   std::optional<node_process> resolve(const std::string& address);
+  // A process may start and end between two looks for news, and its connections must break all the same.
+  void note_dialed(const node_process& process);
   // Tells the node's clients what has changed there.
   void tell_news(exchange& cluster, int node);
 
@@ -49,6 +51,7 @@ class client_network {
     std::uint64_t life = 0;
     std::uint64_t map_version = 0;
     std::vector<routing::partition_leader> leaders{};
+    bool is_other_life_dialed = false;
   };
   struct known_cluster {
     exchange* nodes;
@@ -59,6 +62,7 @@ class client_network {
     std::optional<int> preferred_node{};
   };
 
+  told_news& told_of(const exchange& cluster, int node);
   std::vector<std::string> usual_endpoints();
   std::optional<node_process> balance(const balancer& by);
   void look_for_news();
