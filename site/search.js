@@ -9,8 +9,10 @@ const excerptLength = 220;
 
 // Usual words, and those that the manual has for the same thing.
 const synonyms = {
-  add: 'adding', corrupt: 'damaged', crash: 'down', dead: 'down', disaster: 'standby', drift: 'wrong', ip: 'address', k8s: 'kubernetes',
-  oom: 'memory', rotate: 'renew or change', shard: 'partition', skew: 'wrong', ssl: 'securing', tls: 'securing',
+  accident: 'mistake', accidental: 'mistake', add: 'adding', corrupt: 'damaged', crash: 'down', dead: 'down', die: 'down lost',
+  died: 'down lost', disaster: 'standby', drift: 'wrong', hammer: 'causes load', ip: 'address', k8s: 'kubernetes', majority: 'quorum',
+  noisy: 'causes load', oom: 'memory', ram: 'memory', rotate: 'renew or change', server: 'node', shard: 'partition', skew: 'wrong',
+  ssl: 'securing', tls: 'securing',
 };
 
 // Words are also split at underscores and hyphens, so `max-age` finds `--history-max-age`.

@@ -3,6 +3,7 @@
 import { InvalidArgument } from './client/errors.js';
 import { contact } from './contact.js';
 import { Load } from './load.js';
+import { pageLink } from './manual.js';
 import { ask, read } from './server.js';
 
 /** @param {boolean} activity @returns {Promise<object>} Behind a proxy, an older node may answer, which refuses the parameter. */
@@ -30,5 +31,5 @@ export const health = {
 export const openWarning = () => health.caller.data?.user === null && m('.sheet.warning', { role: 'note' }, [
   m('strong', 'Everybody may do everything.'),
   ' This cluster is open: it serves requests without a login, and users and rights do not limit them. Nodes that are started with ',
-  m('code', '--certs'), ' require a login.',
+  m('code', '--certs'), ' require a login. ', pageLink('operate/security.md#securing-an-open-cluster'),
 ]);

@@ -13,6 +13,9 @@ export const shownName = (member, members) =>
 /** @param {object} member A member that has reported its disk. @returns {number} */
 export const percentUsed = member => Math.round(100 * (1 - member.disk_free_bytes / member.disk_bytes));
 
+/** @param {object} status @returns {Set<string>} */
+export const zonesThatAnswer = ({ cluster }) => new Set(cluster.members.filter(({ alive, zone }) => alive && zone).map(({ zone }) => zone));
+
 /** @param {object} member @param {boolean} isStale @returns {object} */
 function stateOf({ alive, state: stage }, isStale) {
   if (isStale) return m('span', 'unknown');
@@ -51,9 +54,11 @@ function memberRow(member, members, question, isStale) {
 /** @param {string | undefined} zone @param {object} status @param {boolean} isStale @returns {object} */
 function zoneRow(zone, status, isStale) {
   const known = zone && !isStale && Object.hasOwn(status.zones, zone) && status.zones[zone];
+  const isDown = known && !zonesThatAnswer(status).has(zone);
+  const [look, text] = isDown ? ['span.bad', 'is down'] : known?.may_fail ? ['span.faint', 'may fail'] : ['span.warn', 'must not fail'];
   return m('tr.zone', { key: `zone ${zone ?? ''}` }, m('td', { colspan: 10 }, [
     m('strong', zone ? `Zone ${zone}` : 'Without a zone'), ' ',
-    known ? m(known.may_fail ? 'span.faint' : 'span.warn', known.may_fail ? 'may fail' : 'must not fail') : null,
+    known ? m(look, text) : null,
   ]));
 }
 

@@ -45,8 +45,8 @@ function partitionView(partition, members, question) {
   ]);
 }
 
-const legend = [['leader', 'L', 'leader'], ['follower', '', 'up to date'], ['behind', '250', 'entries behind'], ['behind', '?', 'lag unknown'],
-  ['lost', '×', 'no answer']];
+const legend = [['leader', 'L', 'leader'], ['follower', '', 'up to date'], ['follower', '2', 'usual lag under load'],
+  ['behind', '250', 'entries behind'], ['behind', '?', 'lag unknown'], ['lost', '×', 'no answer']];
 
 /** @param {{members: object[], partitions: object[]}} cluster @param {{partition?: number, question: object}} own @returns {object[]} */
 export function partitionsView({ members, partitions }, own) {

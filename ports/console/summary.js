@@ -1,7 +1,7 @@
 // What `status` says: its verdict, its warnings with their remedies, and how much may fail or be stored.
 
 import { pageLink } from './manual.js';
-import { percentUsed } from './members.js';
+import { percentUsed, zonesThatAnswer } from './members.js';
 import { moment, size } from './parts.js';
 import { warningsOf } from './remedies.js';
 
@@ -21,6 +21,13 @@ function zonesText({ zones, nodes_without_zone: without, replication_factor: fac
   return vital.length === Object.keys(zones).length ? 'and no zone' : `${vital.join(', ')} must not fail`;
 }
 
+/** @param {object} status @returns {string} */
+function answeringZonesText(status) {
+  if (!status.zones) return 'without zones';
+  const [answering, all] = [zonesThatAnswer(status).size, Object.keys(status.zones).length];
+  return `in ${answering < all ? `${answering} of ` : ''}${counted(all, 'zone')}`;
+}
+
 /** @param {object[]} members @returns {object} */
 function diskTile(members) {
   const [fullest] = members.filter(member => member.disk_bytes).sort((a, b) => percentUsed(b) - percentUsed(a));
@@ -36,8 +43,7 @@ function tilesView(status) {
   const { partitions_without_leader: leaderless, nodes_that_may_fail: mayFail } = status;
   const stored = field => size((status.history_usage ?? []).reduce((sum, usage) => sum + (usage[field] ?? 0), 0));
   return m('.tiles', [
-    tile('Nodes that answer', `${status.nodes_alive} of ${status.nodes}`,
-      status.zones ? `in ${counted(Object.keys(status.zones).length, 'zone')}` : 'without zones', lacking > 0 ? 'warn' : ''),
+    tile('Nodes that answer', `${status.nodes_alive} of ${status.nodes}`, answeringZonesText(status), lacking > 0 ? 'warn' : ''),
     tile('May fail now', mayFail === 0 ? 'no node' : counted(mayFail, 'node'), zonesText(status), mayFail === 0 ? 'warn' : ''),
     tile('Partitions with a leader', `${status.partitions - leaderless} of ${status.partitions}`,
       lacking === 0 ? 'all replicas answer' : `${lacking} with missing replicas`, leaderless > 0 ? 'bad' : ''),

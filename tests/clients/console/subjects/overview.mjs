@@ -21,6 +21,22 @@ export default {
     });
   },
 
+  async 'a zone in which no node answers is shown as down'() {
+    const page = await open('/cluster');
+    await page.route('**/v1/status*', async route => {
+      const response = await route.fetch();
+      const status = await response.json();
+      status.cluster.members.forEach((member, place) => Object.assign(member, { zone: 'abc'[place], alive: place < 2 }));
+      status.zones = { a: { may_fail: false }, b: { may_fail: false }, c: { may_fail: true } };
+      await route.fulfill({ response, json: status });
+    });
+    await page.reload();
+    await sees(page, 'Zone c is down');
+    await sees(page, 'Zone a must not fail');
+    await tileSays(page, 'Nodes that answer', 'in 2 of 3 zones');
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+  },
+
   async 'a warning has its remedy, and links to the manual only if that is installed'() {
     const page = await open('/cluster');
     await sees(page, 'Manual: docs/README.md');
