@@ -3,8 +3,8 @@
 #
 # With KAHUNA_REPORTS=DIR, each report goes to a file in that folder. Otherwise the report of a node would be lost with its log.
 suppressions=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
-reports=${KAHUNA_REPORTS:+:log_path=$KAHUNA_REPORTS/report}
-export ASAN_OPTIONS="${ASAN_OPTIONS:-}$reports"
-export UBSAN_OPTIONS="suppressions=$suppressions/ubsan.supp:print_stacktrace=1$reports"
+common=:external_symbolizer_path=$suppressions/llvm-symbolizer.sh${KAHUNA_REPORTS:+:log_path=$KAHUNA_REPORTS/report}
+export ASAN_OPTIONS="${ASAN_OPTIONS:-}$common"
+export UBSAN_OPTIONS="suppressions=$suppressions/ubsan.supp:print_stacktrace=1$common"
 export LSAN_OPTIONS="suppressions=$suppressions/lsan.supp:print_suppressions=0"
-export TSAN_OPTIONS="suppressions=$suppressions/tsan.supp$reports"
+export TSAN_OPTIONS="suppressions=$suppressions/tsan.supp$common"
