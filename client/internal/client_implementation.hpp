@@ -80,6 +80,13 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
                    list_submission{std::move(query), options.timeout, surely_called(std::move(done))});
   }
 
+  void submit_inspection(cluster_submission asked) {
+    if (made_in.is_inherited()) return asked.done(inherited_error());
+    asked.patience = std::min(options.timeout, asked.patience);
+    asked.done = surely_called(std::move(asked.done));
+    caf::anon_send(lanes.front().actor, std::move(asked));
+  }
+
   static std::optional<error> wrong_in(const transaction_options& options);
   transaction_attempts attempts(const transaction_options& wanted);
   void begin(transaction_options options, std::function<void(result<transaction>)> done);

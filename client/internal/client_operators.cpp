@@ -140,19 +140,12 @@ void client::submit_merge(std::function<void(result<cluster_overview>)> done) {
 }
 
 void client::submit_inspection(std::optional<std::uint32_t> described, std::function<void(result<cluster_overview>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
-  caf::anon_send(implementation_->lanes.front().actor,
-                 cluster_submission{described, std::min(implementation_->options.timeout, inspection_patience),
-                                    surely_called(std::move(done))});
+  implementation_->submit_inspection({described, inspection_patience, std::move(done)});
 }
 
 void client::submit_activity_inspection(std::function<void(result<cluster_overview>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
-  caf::anon_send(implementation_->lanes.front().actor,
-                 cluster_submission{.described = std::nullopt,
-                                    .patience = std::min(implementation_->options.timeout, inspection_patience),
-                                    .done = surely_called(std::move(done)),
-                                    .with_activity = true});
+  implementation_->submit_inspection(
+      {.described = std::nullopt, .patience = inspection_patience, .done = std::move(done), .with_activity = true});
 }
 
 result<cluster_overview> client::inspect_load() {
@@ -160,11 +153,9 @@ result<cluster_overview> client::inspect_load() {
 }
 
 void client::submit_load_inspection(std::function<void(result<cluster_overview>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
   // Nodes under heavy load answer late, and are those that matter.
-  caf::anon_send(implementation_->lanes.front().actor,
-                 cluster_submission{std::nullopt, std::min(implementation_->options.timeout, 2 * inspection_patience),
-                                    surely_called(std::move(done)), true});
+  implementation_->submit_inspection(
+      {.described = std::nullopt, .patience = 2 * inspection_patience, .done = std::move(done), .with_load = true});
 }
 
 namespace {
