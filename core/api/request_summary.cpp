@@ -100,7 +100,8 @@ request_subject subject_named(std::string_view name, bool is_bucket = false) {
   return {name, is_bucket ? name : routing::bucket_of(name)};
 }
 
-// A long list or a watch keeps its history by asking each partition for a key "PREFIXm1/" (client/history_pin.hpp).
+// A long list or a watch keeps its history by asking each partition for a key "PREFIXm1/" as of a moment
+// (client/history_pin.hpp).
 std::string_view without_partition_mark(std::string_view key) {
   if (!key.ends_with('/')) return key;
   const auto name = key.substr(0, key.size() - 1);
@@ -119,7 +120,7 @@ request_subject subject_in(const Request& request, const request_summary& parsed
   } else if constexpr (std::is_same_v<Request, changes_request>) {
     return subject_named(request.name, request.kind == watched_kind::bucket);
   } else if constexpr (std::is_same_v<Request, exists_request>) {
-    return subject_named(without_partition_mark(request.key));
+    return subject_named(request.as_of == timestamp{} ? std::string_view(request.key) : without_partition_mark(request.key));
   } else if constexpr (requires { request.key; }) {
     return subject_named(request.key);
   } else if constexpr (requires { request.bucket; }) {

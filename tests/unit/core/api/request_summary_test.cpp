@@ -95,11 +95,13 @@ CAF_TEST(each operation of a request counts) {
 }
 
 CAF_TEST(the reads by which a list keeps its history count for its prefix) {
-  CAF_CHECK_EQUAL(subject(exists_request{.key = "m12/"}), " in ");
-  CAF_CHECK_EQUAL(subject(exists_request{.key = "config/m0/"}), "config/ in config");
-  CAF_CHECK_EQUAL(subject(exists_request{.key = "m/"}), "m/ in m");
-  CAF_CHECK_EQUAL(subject(exists_request{.key = "12/"}), "12/ in 12");
-  CAF_CHECK_EQUAL(subject(exists_request{.key = "m1/a"}), "m1/a in m1");
+  const timestamp moment{1};
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "a/m1/"}), "a/m1/ in a/m1");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "m12/", .as_of = moment}), " in ");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "config/m0/", .as_of = moment}), "config/ in config");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "m/", .as_of = moment}), "m/ in m");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "12/", .as_of = moment}), "12/ in 12");
+  CAF_CHECK_EQUAL(subject(exists_request{.key = "m1/a", .as_of = moment}), "m1/a in m1");
   CAF_CHECK_EQUAL(subject(get_request{.key = "m1/"}), "m1/ in m1");
 }
 
