@@ -52,9 +52,9 @@ std::variant<std::uint16_t, refusal> check_hello(const hello& received, const ac
   if (received.zone.size() > zone_bytes_max) return final_refusal(errc::invalid_argument, "a zone's name is longer than 64 bytes");
   // Older programs are bound only for their own timeout, and do not record it (docs/internals/raft.md).
   if (received.election_timeout_ms != node.election_timeout_ms && node.map.level < 8)
-    return final_refusal(errc::permission_denied, "--election-timeout is " + std::to_string(node.election_timeout_ms) + " here and " +
+    return final_refusal(errc::permission_denied, "--election-timeout is " + std::to_string(node.election_timeout_ms) + "ms here and " +
                                                       std::to_string(received.election_timeout_ms) +
-                                                      " there; give all nodes the same value until the cluster is formed and upgraded");
+                                                      "ms there; give all nodes the same value until the cluster is formed and upgraded");
   if (received.incarnation == 0) return final_refusal(errc::invalid_argument, "a node's incarnation is missing from its hello");
   return version;
 }

@@ -455,8 +455,8 @@ result<evaluated> membership_core::evaluate(const replace_member& command) const
 result<evaluated> membership_core::evaluate(const join_cluster& command) const {
   const auto& map = *map_;
   if (command.election_timeout_ms != options_.election_timeout_ms)
-    return wrong("--election-timeout is " + std::to_string(options_.election_timeout_ms) + " in this cluster and " +
-                 std::to_string(command.election_timeout_ms) + " there; start the joining node with the cluster's value");
+    return wrong("--election-timeout is " + std::to_string(options_.election_timeout_ms) + "ms in this cluster and " +
+                 std::to_string(command.election_timeout_ms) + "ms there; start the joining node with the cluster's value");
   const auto* known = find_member(map, command.name);
   if (known == nullptr) {
     if (was_removed(map, command.name))

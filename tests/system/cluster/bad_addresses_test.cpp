@@ -131,7 +131,7 @@ CAF_TEST(a founder with another timeout ends while the cluster is being formed) 
   const auto ended = nodes.wait_for_end(3, milliseconds(30'000));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 2);
-  CAF_CHECK(nodes.log(3).find("--election-timeout is 300 here and 500 there") != std::string::npos);
+  CAF_CHECK(nodes.log(3).find("--election-timeout is 300ms here and 500ms there") != std::string::npos);
   CAF_CHECK(nodes.is_running(1));
   nodes.set_arguments(3, {});
   nodes.start_all_and_wait();

@@ -288,7 +288,7 @@ CAF_TEST(a node is added and joins and gets its share) {
   w.pass(milliseconds(2000));
   CAF_CHECK_EQUAL(w.changes, 0);
   CAF_CHECK_EQUAL(w.refusal(join_cluster{"n4", 5, election_timeout_ms, false}), "this cluster knows n4 at h:4; give that port to --listen");
-  CAF_CHECK(w.refusal(join_cluster{"n4", 4, 200, false}).find("--election-timeout is 300 in this cluster and 200 there") == 0);
+  CAF_CHECK(w.refusal(join_cluster{"n4", 4, 200, false}).find("--election-timeout is 300ms in this cluster and 200ms there") == 0);
   const auto joined = w.ask(join_cluster{"n4", 4, election_timeout_ms, false});
   CAF_CHECK_EQUAL(joined->outcome.node.value, 4u);
   CAF_CHECK(find_member(joined->outcome.map, "n4") != nullptr);
