@@ -103,6 +103,13 @@ std::vector<std::string> awaited_members(const client::cluster_overview& overvie
   return names;
 }
 
+std::vector<std::string> leaving_members(const client::cluster_overview& overview) {
+  std::vector<std::string> names;
+  for (const auto& member : overview.members)
+    if (member.state == routing::member_state::leaving) names.push_back(member.name);
+  return names;
+}
+
 // "2", or "1; 2 waits for n3", where some nodes run a newer release than others.
 std::string levels(const client::cluster_overview& overview) {
   auto newest = overview.level;
@@ -146,21 +153,24 @@ std::map<std::string, std::vector<std::string>> zones_of(const client::cluster_o
   return zones;
 }
 
-// "a (n1, n2), b (n3), c (n4); a must not fail".
+// "a (n1, n2), b (n3), c (n4); c is down; a, b must not fail".
 cell describe_zones(const client::cluster_overview& overview) {
-  std::vector<std::string> parts;
+  const auto is_down = [down = down_members(overview)](const std::string& name) { return std::ranges::count(down, name) != 0; };
+  std::vector<std::string> parts, lost;
   std::string warning;
   for (const auto& [zone, names] : zones_of(overview)) {
     if (zone.empty())
       warning = "; " + joined(names) + (names.size() == 1 ? " has" : " have") + " no zone, so start each node with --zone";
     else
       parts.push_back(zone + " (" + joined(names) + ")");
+    if (!zone.empty() && std::ranges::all_of(names, is_down)) lost.push_back(zone);
   }
+  const auto zones = joined(parts) + (lost.empty() ? "" : "; " + joined(lost) + (lost.size() == 1 ? " is" : " are") + " down");
   const std::vector<std::string> vital(overview.vital_zones.begin(), overview.vital_zones.end());
   // A node without a zone may be in any of them, so nothing is promised then.
-  if (warning.empty() && vital.empty()) return {escape_text(joined(parts)) + "; any one zone may fail"};
+  if (warning.empty() && vital.empty()) return {escape_text(zones) + "; any one zone may fail", lost.empty() ? tone::plain : tone::warning};
   if (!vital.empty()) warning = (vital.size() == parts.size() ? "; no zone may fail" : "; " + joined(vital) + " must not fail") + warning;
-  return {escape_text(joined(parts) + warning), tone::warning};
+  return {escape_text(zones + warning), tone::warning};
 }
 
 cell zone_cell(const std::string& zone) { return {zone.empty() ? "-" : escape_text(zone)}; }
@@ -311,9 +321,11 @@ std::string cluster_tables(const client::cluster_overview& overview, bool is_col
 std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overview) {
   const auto down = down_members(overview);
   const auto leaderless = partitions_without_leader(overview);
-  const auto awaited = awaited_members(overview);
-  const auto alive = decimal(alive_members(overview)) + " of " + decimal(overview.members.size()) + " alive" +
-                     (down.empty() ? "" : ", down: " + joined(down)) + (awaited.empty() ? "" : ", awaited: " + joined(awaited));
+  const auto listed = [](const std::string& state, const std::vector<std::string>& names) {
+    return names.empty() ? "" : ", " + state + ": " + joined(names);
+  };
+  const auto alive = decimal(alive_members(overview)) + " of " + decimal(overview.members.size()) + " alive" + listed("down", down) +
+                     listed("awaited", awaited_members(overview)) + listed("leaving", leaving_members(overview));
   std::vector<std::vector<cell>> rows{{{"answered by", tone::faint}, {overview.answered_by}},
                                       {{"cluster", tone::faint}, {overview.cluster_id}},
                                       {{"nodes", tone::faint}, {alive, down.empty() ? tone::plain : tone::bad}},
