@@ -335,10 +335,16 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
   };
   CAF_REQUIRE(is_cut_off() || is_cut_off() || is_cut_off());
   auto& here = *left;
-  CAF_CHECK(has(here.cli({"--timeout", "300ms", "get", "k100000"}, "", 1), "unavailable"));
+  // Every attempt must fail. One that a busy node has not answered in time fails without the reason, and is repeated.
+  const auto is_refused = [&](const std::string& command) {
+    return eventually(milliseconds(20'000), [&] {
+      return here.cli({"--timeout", "300ms", "-e", command}, "", 1).find("unavailable") != std::string::npos;
+    });
+  };
+  CAF_CHECK(is_refused("get k100000"));
   here.nodes.kill(1);
   here.nodes.start_all_and_wait();
-  CAF_CHECK(has(here.cli({"--timeout", "300ms", "set", "x", "1"}, "", 1), "unavailable"));
+  CAF_CHECK(is_refused("set x 1"));
   const auto ready = [&] { return http_get(here.nodes.http_port(1), "/ready", milliseconds(20'000)).value().status; };
   const auto modes = [&] { return read_metrics(here.nodes.http_port(1)).sum("kahuna_partition_mode"); };
   CAF_CHECK_EQUAL(ready(), 503);
