@@ -257,10 +257,6 @@ def flood_by_user(options: argparse.Namespace) -> list[str]:
         for user in ("modest", "greedy"):
             cluster.add_user(user)
 
-        def are_leaders_gathered() -> bool:
-            first, *others = cluster.ask("cluster")["partitions"]
-            return all(other["leader"] == first["leader"] and other.get("log") == "shared" for other in others)
-
         def modest_rate() -> float:
             done = subprocess.run([*cluster.command("kahuna-bench", "modest"), "--workload", "set", "--concurrency", "4", "--key-space",
                                    "1000", "--duration", str(seconds), "--format", "json"], stdout=subprocess.PIPE)
@@ -270,7 +266,7 @@ def flood_by_user(options: argparse.Namespace) -> list[str]:
             top = cluster.ask("top")
             return top["users"][0]["user"] == "greedy" and top["buckets"][0]["bucket"] == GREEDY_BUCKET
 
-        wait_for("the leaders to come to rest", are_leaders_gathered)
+        cluster.wait_until_settled()
         before = modest_rate()
         began = time.monotonic()
         greedy = subprocess.Popen([*cluster.command("kahuna-bench", "greedy"), *GREEDY_OPTIONS, "--concurrency", str(options.callers),
