@@ -15,8 +15,11 @@ namespace kahuna::actors {
 void reading_threads::run(fetch_order order, std::function<void()> done) {
   if (order.of != fetch_order::purpose::request || order.fetches.size() <= 1) {
     auto in_a_row = [this, all = std::move(order.fetches), done = std::move(done)] {
-      for (const auto& one : all)
-        if (!is_stopped_) one();
+      for (const auto& one : all) {
+        // The order must not count as done: a piece of a snapshot that was never read would be sent.
+        if (is_stopped_) return;
+        one();
+      }
       done();
     };
     return add(std::move(in_a_row), order.of);

@@ -74,3 +74,17 @@ CAF_TEST(no fetch runs after the stop) {
   std::this_thread::sleep_for(std::chrono::milliseconds(20));
   CAF_CHECK_EQUAL(begun.load(), at_stop);
 }
+
+CAF_TEST(an order that the stop cuts short is not done) {
+  std::atomic<int> ended{0};
+  std::atomic<bool> is_done{false};
+  reading_threads threads(4);
+  const fetch one = [&] {
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    ++ended;
+  };
+  threads.run({1, std::vector(100'000, one), fetch_order::purpose::background}, [&] { is_done = true; });
+  while (ended == 0) std::this_thread::yield();
+  threads.stop();
+  CAF_CHECK(!is_done);
+}
