@@ -55,7 +55,8 @@ def five_nodes_survive_a_zone() -> None:
     for node in nodes[:2]:
         node.kill()
     wait_until("the key is read without zone a", lambda: "red" in ask("get colour"))
-    zones_become("; a is down; b, c must not fail")
+    zones_become("; b, c must not fail")
+    assert "\ndown zones   a\n" in ask("status")
 
     nodes[1] = start(commands.text.splitlines()[1].replace(" --zone a", ""))
     zones_become("n2 has no zone, so start each node with --zone")

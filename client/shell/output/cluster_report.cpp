@@ -153,24 +153,29 @@ std::map<std::string, std::vector<std::string>> zones_of(const client::cluster_o
   return zones;
 }
 
-// "a (n1, n2), b (n3), c (n4); c is down; a, b must not fail".
+// "a (n1, n2), b (n3), c (n4); a must not fail".
 cell describe_zones(const client::cluster_overview& overview) {
-  const auto is_down = [down = down_members(overview)](const std::string& name) { return std::ranges::count(down, name) != 0; };
-  std::vector<std::string> parts, lost;
+  std::vector<std::string> parts;
   std::string warning;
   for (const auto& [zone, names] : zones_of(overview)) {
     if (zone.empty())
       warning = "; " + joined(names) + (names.size() == 1 ? " has" : " have") + " no zone, so start each node with --zone";
     else
       parts.push_back(zone + " (" + joined(names) + ")");
-    if (!zone.empty() && std::ranges::all_of(names, is_down)) lost.push_back(zone);
   }
-  const auto zones = joined(parts) + (lost.empty() ? "" : "; " + joined(lost) + (lost.size() == 1 ? " is" : " are") + " down");
   const std::vector<std::string> vital(overview.vital_zones.begin(), overview.vital_zones.end());
   // A node without a zone may be in any of them, so nothing is promised then.
-  if (warning.empty() && vital.empty()) return {escape_text(zones) + "; any one zone may fail", lost.empty() ? tone::plain : tone::warning};
+  if (warning.empty() && vital.empty()) return {escape_text(joined(parts)) + "; any one zone may fail"};
   if (!vital.empty()) warning = (vital.size() == parts.size() ? "; no zone may fail" : "; " + joined(vital) + " must not fail") + warning;
-  return {escape_text(zones + warning), tone::warning};
+  return {escape_text(joined(parts) + warning), tone::warning};
+}
+
+std::vector<std::string> down_zones(const client::cluster_overview& overview) {
+  const auto is_down = [down = down_members(overview)](const std::string& name) { return std::ranges::count(down, name) != 0; };
+  std::vector<std::string> zones;
+  for (const auto& [zone, names] : zones_of(overview))
+    if (!zone.empty() && std::ranges::all_of(names, is_down)) zones.push_back(escape_text(zone));
+  return zones;
 }
 
 cell zone_cell(const std::string& zone) { return {zone.empty() ? "-" : escape_text(zone)}; }
@@ -321,11 +326,9 @@ std::string cluster_tables(const client::cluster_overview& overview, bool is_col
 std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overview) {
   const auto down = down_members(overview);
   const auto leaderless = partitions_without_leader(overview);
-  const auto listed = [](const std::string& state, const std::vector<std::string>& names) {
-    return names.empty() ? "" : ", " + state + ": " + joined(names);
-  };
-  const auto alive = decimal(alive_members(overview)) + " of " + decimal(overview.members.size()) + " alive" + listed("down", down) +
-                     listed("awaited", awaited_members(overview)) + listed("leaving", leaving_members(overview));
+  const auto awaited = awaited_members(overview);
+  const auto alive = decimal(alive_members(overview)) + " of " + decimal(overview.members.size()) + " alive" +
+                     (down.empty() ? "" : ", down: " + joined(down)) + (awaited.empty() ? "" : ", awaited: " + joined(awaited));
   std::vector<std::vector<cell>> rows{{{"answered by", tone::faint}, {overview.answered_by}},
                                       {{"cluster", tone::faint}, {overview.cluster_id}},
                                       {{"nodes", tone::faint}, {alive, down.empty() ? tone::plain : tone::bad}},
@@ -334,6 +337,8 @@ std::vector<std::vector<cell>> status_rows(const client::cluster_overview& overv
                                         leaderless == 0 ? tone::plain : tone::bad}}};
   if (overview.replication_factor != 0) rows.push_back({{"replicas", tone::faint}, {replicas_of(overview)}});
   if (!zones_of(overview).empty()) rows.push_back({{"zones", tone::faint}, describe_zones(overview)});
+  if (const auto zones = down_zones(overview); !zones.empty()) rows.push_back({{"down zones", tone::faint}, {joined(zones)}});
+  if (const auto names = leaving_members(overview); !names.empty()) rows.push_back({{"leaving", tone::faint}, {joined(names)}});
   if (const auto access = admission_of(overview)) rows.push_back({{"access", tone::faint}, {access->text, access->severity}});
   if (const auto* first = first_to_expire(overview))
     rows.push_back({{"certificates", tone::faint}, {"good until " + date_of(first->certificate_until_ms) + " (" + first->name + ")"}});

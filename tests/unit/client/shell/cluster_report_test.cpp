@@ -320,19 +320,17 @@ CAF_TEST(status says whether a zone may fail) {
   CAF_CHECK(shows("a (n1), b (n2); b must not fail", R"("may_fail":true},"b":{"nodes":["n2"],"may_fail":false})"));
   overview.vital_zones = {"a", "b"};
   CAF_CHECK(shows("a (n1), b (n2); no zone may fail", R"("may_fail":false},"b")"));
-  overview.members[1].state = routing::member_state::active;
-  overview.members[1].is_alive = false;
-  overview.vital_zones = {"a"};
-  CAF_CHECK(shows("a (n1), b (n2); b is down; a must not fail", R"("may_fail":false},"b")"));
-  overview.members[1].zone = "a";
-  CAF_CHECK(shows("a (n1, n2); no zone may fail", R"("may_fail":false})"));
 }
 
-CAF_TEST(status names the members that are being removed) {
+CAF_TEST(status names the zones that are down and the members that are leaving) {
   auto overview = two_nodes(true, false);
-  CAF_CHECK(status_lines(overview, false).find(" 1 of 2 alive, down: n2\n") != std::string::npos);
+  const auto has = [&](const std::string& text) { return status_lines(overview, false).find(text) != std::string::npos; };
+  overview.members[0].zone = overview.members[1].zone = "a";
+  CAF_CHECK(!has("down zones") && !has("leaving"));
+  overview.members[1].zone = "b";
+  CAF_CHECK(has("\ndown zones   b\n"));
   overview.members[1].state = routing::member_state::leaving;
-  CAF_CHECK(status_lines(overview, false).find(" 1 of 2 alive, down: n2, leaving: n2\n") != std::string::npos);
+  CAF_CHECK(has("\nleaving      n2\n"));
 }
 
 CAF_TEST(json has the fields of the http port and more) {
