@@ -97,8 +97,11 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
   void run_later(std::chrono::microseconds pause, std::function<void()> run) {
     if (made_in.is_inherited()) return;
     auto& lane = lanes.front();
-    const std::lock_guard guard(lane.queue->mutex);
-    if (!is_shut_down) caf::anon_send(lane.actor, client_errand{std::move(run), pause});
+    std::unique_lock lock(lane.queue->mutex);
+    if (is_shut_down) return;
+    const auto actor = lane.actor;
+    lock.unlock();  // an actor that has ended destroys `run` at once, which may submit a request
+    caf::anon_send(actor, client_errand{std::move(run), pause});
   }
 
   const process_mark made_in{};

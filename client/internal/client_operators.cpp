@@ -58,7 +58,11 @@ struct followed_order : std::enable_shared_from_this<Order> {
     auto take = [self = this->shared_from_this()](result<cluster_overview> overview) {
       if (self->done) self->take(std::move(overview));
     };
-    caf::delayed_anon_send(actor, pause, cluster_submission{std::nullopt, inspection_patience, std::move(take)});
+    // The actor waits instead of CAF's clock, so that the order ends with the client.
+    auto inspect = [to = actor, take = std::move(take)] {
+      caf::anon_send(to, cluster_submission{std::nullopt, inspection_patience, take});
+    };
+    caf::anon_send(actor, client_errand{std::move(inspect), pause});
   }
 };
 

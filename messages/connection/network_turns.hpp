@@ -110,6 +110,13 @@ class turn_taking_broker : public caf::io::broker {
     caf::scheduled_actor::enqueue(std::move(element), &turns_);
   }
 
+  // CAF's brokers leave their mailbox open when they end. A later request would never be refused, and a message that refers to the
+  // broker, as its own timers do, would keep both alive.
+  bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
+    close_all();
+    return caf::scheduled_actor::cleanup(std::move(reason), unit);
+  }
+
  private:
   network_turns turns_;
 };

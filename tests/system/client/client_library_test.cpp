@@ -284,6 +284,25 @@ CAF_TEST(a client in the system of its program ends without waiting and answers 
   CAF_CHECK_EQUAL(answers, 1);
 }
 
+CAF_TEST(a closed client refuses the calls of an operator) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  many_clients clients({.endpoints = nodes.endpoints()});
+  clients.connect(1);
+  auto& closed = *clients.all.front();
+  closed.close();
+  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
+  const auto refused = std::make_shared<std::atomic<int>>(0);
+  const auto count = [refused](const auto& answer) { *refused += !answer && answer.error().code == kahuna::errc::unavailable; };
+  closed.submit_inspection(std::nullopt, count);
+  closed.submit_transfer(0, "n1", count);
+  closed.submit_merge(count);
+  closed.submit_change(kahuna::routing::remove_member{"n1"}, nullptr, count);
+  closed.submit_drain("n1", {}, nullptr, count);
+  closed.submit_access({}, count);
+  CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return *refused == 6; }));
+}
+
 CAF_TEST(a client that can not connect says so without waiting) {
   namespace client = kahuna::client;
   many_clients clients({.endpoints = {"127.0.0.1:" + std::to_string(free_port())}, .connect_timeout = std::chrono::milliseconds(100), .connections = 3});

@@ -128,6 +128,21 @@ CAF_TEST(heartbeats go on while a partition blocks the network thread) {
   ::close(sockets[1]);
 }
 
+CAF_TEST(a broker that has ended refuses requests and keeps no message) {
+  machine config(0);
+  caf::actor_system system(config);
+  caf::scoped_actor self(system);
+  const auto broker = system.middleman().spawn_broker(
+      [](kahuna::messages::turn_taking_broker* ending) -> caf::behavior { return {[=](int) { ending->quit(); }}; });
+  self->send(broker, 0);
+  self->wait_for(broker);
+  const auto late = caf::make_message(1);
+  caf::anon_send(broker, late);
+  CAF_CHECK(late.cvals()->unique());
+  self->request(broker, 5s, 2).receive([](int) { CAF_ERROR("it has answered"); },
+                                       [](const caf::error& why) { CAF_CHECK_EQUAL(why, caf::sec::request_receiver_down); });
+}
+
 CAF_TEST(turns on different threads are measured apart) {
   thread_load load;
   for (int thread = 0; thread < 8; ++thread)
