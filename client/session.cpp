@@ -229,7 +229,12 @@ void session::state::ask_until_answered(kv::operation op, insistence how, std::c
             is_refused ? std::clamp(2 * waited, refused_repeat_pause_min, refused_repeat_pause_max) : repeat_pause;
         const bool is_last = is_final || boot_time_now() + pause >= how.until || !how.is_needed();
         how.told(std::move(response), is_last);
-        if (!is_last) self->client.run_later(pause, [=] { self->ask_until_answered(op, how, pause); });
+        if (is_last) return;
+        const auto resume = surely_called<std::optional<error>>([=](std::optional<error> closed) {
+          if (closed) return how.told(std::move(*closed), true);
+          self->ask_until_answered(op, how, pause);
+        });
+        self->client.run_later(pause, [resume] { resume(std::nullopt); });
       });
 }
 

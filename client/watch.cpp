@@ -124,6 +124,7 @@ result<watch_batch> watch::state::next(std::optional<std::chrono::milliseconds> 
     auto batch = take();
     look();
     if (batch) return std::move(*batch);
+    if (end_) return *end_;  // look() has found the client closed
     if (news_.wait_until(guard, until) == std::cv_status::no_timeout || !timeout) continue;
     batch = take();
     look();

@@ -94,14 +94,12 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
   // Requires meet_cluster().
   void make_session();
 
-  void run_later(std::chrono::microseconds pause, std::function<void()> run) {
+  void run_later(std::chrono::microseconds pause, const std::function<void()>& run) {
     if (made_in.is_inherited()) return;
     auto& lane = lanes.front();
-    std::unique_lock lock(lane.queue->mutex);
-    if (is_shut_down) return;
-    const auto actor = lane.actor;
-    lock.unlock();  // an actor that has ended destroys `run` at once, which may submit a request
-    caf::anon_send(actor, client_errand{std::move(run), pause});
+    const std::lock_guard guard(lane.queue->mutex);
+    // An actor that has ended drops the errand at once. It gets a copy, so that no destructor submits a request under the lock.
+    if (!is_shut_down) caf::anon_send(lane.actor, client_errand{run, pause});
   }
 
   const process_mark made_in{};

@@ -99,8 +99,8 @@ client_channel client::implementation::channel(std::size_t lane, bool is_view_to
                              open->submit_on(lane, {std::move(op), timeout, std::move(done), is_view_told});
                            },
                        .run_later =
-                           [self = weak_from_this()](duration pause, std::function<void()> run) {
-                             if (const auto open = self.lock()) open->run_later(pause, std::move(run));
+                           [self = weak_from_this()](duration pause, const std::function<void()>& run) {
+                             if (const auto open = self.lock()) open->run_later(pause, run);
                            },
                        .slices = found.slices,
                        .timeout = options.timeout,
@@ -124,9 +124,13 @@ void client::implementation::close() {
   if (own_session != nullptr) last = own_session->close();
   is_shut_down = true;
   for (auto& lane : lanes) {
-    const std::lock_guard guard(lane.queue->mutex);
-    // Answers requests that a dead actor left in the queue, which would otherwise keep itself alive.
-    lane.actor->attach_functor([queue = lane.queue](const caf::error&) {
+    std::unique_lock lock(lane.queue->mutex);
+    const auto actor = lane.actor;
+    caf::anon_send(actor, stop_client{std::exchange(last, {}), session_end_timeout});
+    lock.unlock();
+    // Answers requests that a dead actor left in the queue, which would otherwise keep itself alive. If the actor has ended already,
+    // this runs at once.
+    actor->attach_functor([queue = lane.queue](const caf::error&) {
       std::vector<submission> left;
       {
         const std::lock_guard queue_guard(queue->mutex);
@@ -134,7 +138,6 @@ void client::implementation::close() {
       }
       for (auto& s : left) s.done(closed_error());
     });
-    caf::anon_send(lane.actor, stop_client{std::exchange(last, {}), session_end_timeout});
   }
 }
 

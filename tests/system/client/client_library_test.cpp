@@ -13,6 +13,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <thread>
 
 #include "client/client.hpp"
@@ -301,6 +302,54 @@ CAF_TEST(a closed client refuses the calls of an operator) {
   closed.submit_drain("n1", {}, nullptr, count);
   closed.submit_access({}, count);
   CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return *refused == 6; }));
+}
+
+CAF_TEST(a closed client refuses each unlock) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+  CAF_REQUIRE(kahuna.has_value());
+  auto held = kahuna->lock("timed", {.expires = std::chrono::minutes(1)});
+  CAF_REQUIRE(held.has_value());
+  kahuna->close();
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto unlocked = held->unlock();
+    CAF_CHECK(!unlocked && unlocked.error().code == kahuna::errc::unavailable);
+  }
+}
+
+CAF_TEST(a closed client ends a sync that begins before its actor has stopped) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+  CAF_REQUIRE(kahuna.has_value());
+  auto changes = kahuna->watch({.key = "k", .with_state = true});
+  CAF_REQUIRE(changes.next().has_value());
+  std::promise<void> is_held_up, may_continue;
+  kahuna->submit(kahuna::kv::get_request{.key = "k"}, [&, until = may_continue.get_future().share()](const auto&) {
+    is_held_up.set_value();
+    until.wait();
+  });
+  is_held_up.get_future().wait();
+  kahuna->close();
+  auto syncing = std::async(std::launch::async, [&] { return changes.sync(); });
+  syncing.wait_for(std::chrono::seconds(1));  // it may also wait for the actor
+  may_continue.set_value();
+  const auto synced = syncing.get();
+  CAF_CHECK(!synced && synced.error().code == kahuna::errc::unavailable);
+}
+
+CAF_TEST(a client can be closed after a callback has ended its actor) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  many_clients clients({.endpoints = nodes.endpoints()});
+  clients.connect(1);
+  auto& ended = *clients.all.front();
+  ended.submit(kahuna::kv::get_request{.key = "k"}, [](const auto&) { throw std::runtime_error("thrown by the program"); });
+  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
+  ended.close();
+  const auto got = ended.get({.key = "k"});
+  CAF_CHECK(!got && got.error().code == kahuna::errc::unavailable);
 }
 
 CAF_TEST(a client that can not connect says so without waiting) {
