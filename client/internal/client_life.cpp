@@ -128,8 +128,8 @@ void client::implementation::close() {
     const auto actor = lane.actor;
     caf::anon_send(actor, stop_client{std::exchange(last, {}), session_end_timeout});
     lock.unlock();
-    // Answers requests that a dead actor left in the queue, which would otherwise keep itself alive. If the actor has ended already,
-    // this runs at once.
+    // Answers requests that a dead actor left in the queue, which would otherwise keep itself alive. If the actor has ended
+    // already, this runs at once.
     actor->attach_functor([queue = lane.queue](const caf::error&) {
       std::vector<submission> left;
       {

@@ -139,8 +139,9 @@ CAF_TEST(a broker that has ended refuses requests and keeps no message) {
   const auto late = caf::make_message(1);
   caf::anon_send(broker, late);
   CAF_CHECK(late.cvals()->unique());
-  self->request(broker, 5s, 2).receive([](int) { CAF_ERROR("it has answered"); },
-                                       [](const caf::error& why) { CAF_CHECK_EQUAL(why, caf::sec::request_receiver_down); });
+  self->request(broker, 5s, 2)
+      .receive([](int) { CAF_ERROR("it has answered"); },
+               [](const caf::error& why) { CAF_CHECK_EQUAL(why, caf::sec::request_receiver_down); });
 }
 
 CAF_TEST(turns on different threads are measured apart) {
