@@ -201,7 +201,8 @@ CAF_TEST(a list looks up few values singly where keys have no history) {
   for (std::uint64_t i = 0; i < 1'000; ++i) data.write(item(i), 0, "v");
   data.flush();
   const auto cost = data.cost_of([&] { CAF_CHECK_EQUAL(data.list(data.now_ms).size(), 1'000u); });
-  CAF_CHECK_LESS(cost.bloom_sst_hit_count, 50u);
+  // Each page begins with single lookups, and a slow machine makes more pages.
+  CAF_CHECK_LESS(cost.bloom_sst_hit_count, 20u * static_cast<unsigned>(data.pages));
 }
 
 CAF_TEST(older versions count toward the end of a page only without the index) {
