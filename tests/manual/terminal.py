@@ -19,7 +19,7 @@ from pathlib import Path
 PATIENCE_SECONDS = 120
 # Bash marks its prompts, so that no output is mistaken for one.
 MARK = "\u241e"
-PROMPT = re.compile(rf"(?:{MARK}(\$ |> )|^(kahuna\*?> |.*\[y/N\] ))\Z", re.MULTILINE)
+PROMPT = re.compile(rf"(?:{MARK}(\$ |> )|^((?:\S+ )?kahuna\*?> |.*\[y/N\] ))\Z", re.MULTILINE)
 
 
 class Failure(Exception):
