@@ -255,6 +255,7 @@ CAF_TEST(a damaged last batch is refused where it was synced) {
   };
   const auto crashed = directory.path() / "crashed";
   for (const bool is_noted : {true, false}) {
+    fs::remove_all(path());
     {
       const auto running = opened();
       batch(*running, 5);
@@ -280,7 +281,6 @@ CAF_TEST(a damaged last batch is refused where it was synced) {
       CAF_CHECK(std::get<open_failure>(again).is_damage);
     else
       CAF_CHECK((std::get<std::unique_ptr<data_directory>>(again)->log()->load(partition_id{0}, {})->state == raft::hard_state{term_id{5}, node_id{2}}));
-    fs::remove_all(path());
   }
 }
 
