@@ -5,3 +5,37 @@
 
 // Each test file defines its own.
 #undef CAF_SUITE
+
+namespace kahuna::testing {
+
+// CAF's comparisons bind each operand to a reference in a statement of its own, so `make()->member` dangles. Here the operands
+// and the comparison are one expression, and the braces evaluate the operands from left to right.
+template <class Left, class Right>
+struct compared {
+  const Left& left;
+  const Right& right;
+
+  template <class Comparison>
+  bool check(Comparison compare, const char* file, std::size_t line, const char* text) const {
+    const bool holds =
+        caf::test::detail::check(caf::test::engine::current_test(), file, line, text, false, compare(left, right), left, right);
+    caf::test::engine::last_check_file(file);
+    caf::test::engine::last_check_line(line);
+    return holds;
+  }
+};
+
+template <class Left, class Right>
+compared(const Left&, const Right&) -> compared<Left, Right>;
+
+}  // namespace kahuna::testing
+
+#undef CAF_CHECK_FUNC
+#define CAF_CHECK_FUNC(func, x, y) \
+  ::kahuna::testing::compared{x, y}.check(func{}, __FILE__, __LINE__, CAF_FUNC_EXPR(func, x, y))
+
+#undef CAF_REQUIRE_FUNC
+#define CAF_REQUIRE_FUNC(func, x, y)                                                                       \
+  do {                                                                                                     \
+    if (!(CAF_CHECK_FUNC(func, x, y))) ::caf::test::detail::requirement_failed(CAF_FUNC_EXPR(func, x, y)); \
+  } while (false)

@@ -33,7 +33,7 @@ CAF_TEST(the parts fit into the budget beside the program itself) {
 CAF_TEST(shares are taken from the memory for ephemeral keys) {
   node_options options;
   options.ephemeral_shares = {{"a", 60 * mib}, {"b", 4 * mib}};
-  CAF_CHECK(plan_memory(options, std::nullopt)->unshared_ephemeral_keys == 192 * mib);
+  CAF_CHECK_EQUAL(plan_memory(options, std::nullopt)->unshared_ephemeral_keys, 192 * mib);
   options.memory_bytes = 512 * mib;
   const auto refused = plan_memory(options, std::nullopt);
   CAF_REQUIRE(!refused.has_value());

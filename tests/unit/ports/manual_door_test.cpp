@@ -42,13 +42,13 @@ struct installed_site {
 
 CAF_TEST(the pages of the manual are served) {
   installed_site site;
-  CAF_CHECK(site.get("/manual/")->body == "html/index.html");
+  CAF_CHECK_EQUAL(site.get("/manual/")->body, "html/index.html");
   const auto page = site.get("/manual/operate/zones.html");
   CAF_CHECK_EQUAL(page->body, "html/operate/zones.html");
   CAF_CHECK(page->head.find("Content-Type") == "text/html; charset=utf-8");
   CAF_CHECK(page->head.find("Content-Security-Policy").value_or("").starts_with("default-src 'self'"));
   const std::string tag(page->head.find("ETag").value_or(""));
-  CAF_CHECK(site.get("/manual/operate/zones.html", {{"If-None-Match", tag}})->status == 304);
+  CAF_CHECK_EQUAL(site.get("/manual/operate/zones.html", {{"If-None-Match", tag}})->status, 304);
   CAF_CHECK(site.get("/manual")->head.find("Location") == "manual/");
   CAF_CHECK(!site.door.takes({"PUT", {"/manual/", {}}, {}, "", {}}));
   CAF_CHECK(!site.door.takes({"GET", {"/manuals", {}}, {}, "", {}}));
@@ -64,7 +64,7 @@ CAF_TEST(nothing else is served) {
                                                    "operate",
                                                    "absent.html",
                                                    {"index.html\0x", 12}})
-    CAF_CHECK_EQUAL(int{site.get("/manual/" + name)->status}, 404);
+    CAF_CHECK_EQUAL(site.get("/manual/" + name)->status, 404);
   std::filesystem::remove_all(site.top / "html");
   CAF_CHECK_NOT_EQUAL(site.get("/manual/")->body.find("not installed"), std::string::npos);
 }

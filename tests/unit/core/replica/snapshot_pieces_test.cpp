@@ -130,7 +130,7 @@ CAF_TEST(the fetch of a replaced transfer brings nothing) {
   const auto current = outgoing.order(order(0, 2), 1);
   outdated->fetches.front()();
   CAF_CHECK(!outgoing.take_fetched(outdated->number));
-  CAF_CHECK(run(current).piece->data.view().back() == 'x');
+  CAF_CHECK_EQUAL(run(current).piece->data.view().back(), 'x');
 }
 
 CAF_TEST(a follower has one transfer which holds a permit until it is closed) {

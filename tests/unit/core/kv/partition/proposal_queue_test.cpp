@@ -14,10 +14,10 @@ CAF_TEST(proposals are numbered without gaps and applied in their order) {
     queue.open(timestamp{number});
     queue.open(timestamp{10 * number});
     CAF_CHECK_EQUAL(queue.last(), number);
-    CAF_CHECK(queue.close()->stamp.value == 10 * number);
+    CAF_CHECK_EQUAL(queue.close()->stamp.value, 10 * number);
   }
   queue.open(timestamp{30});
-  CAF_CHECK(queue.take_first()->stamp.value == 10U);
+  CAF_CHECK_EQUAL(queue.take_first()->stamp.value, 10U);
   CAF_CHECK_EQUAL(queue.first()->stamp.value, 20U);
   CAF_CHECK_EQUAL(queue.applied(), 1U);
   CAF_CHECK_EQUAL(queue.last(), 3U);
