@@ -134,6 +134,7 @@ endfunction()
 system_test(session 60 LIGHT DEFAULT "the same session gives|what one node was told")
 system_test(backup 300 LIGHT DEFAULT "undo restores keys|a lost cluster comes back|a cluster that is formed again")
 system_test(contract_table 120 LIGHT DEFAULT ALL)
+system_test(client_closing 120 DEFAULT ALL)
 system_test(http_api 120 ALONE SOURCES ${CMAKE_SOURCE_DIR}/tests/support/callers/web_caller.cpp LINK kahuna_ports_api kahuna_ports_original
   DEFAULT "of the original Kahuna|conditional requests|a repeated write|lists can be read|a watch continues|history is read")
 system_test(http_retries 120 LIGHT DEFAULT "a transaction in one request is applied once")

@@ -13,12 +13,12 @@
 #include <future>
 #include <memory>
 #include <optional>
-#include <stdexcept>
 #include <thread>
 
 #include "client/client.hpp"
 #include "client/client_actor.hpp"
 #include "client/sequence.hpp"
+#include "tests/support/callers/many_clients.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/forked_child.hpp"
@@ -193,40 +193,6 @@ std::size_t threads_here() {
   return static_cast<std::size_t>(std::distance(begin(tasks), end(tasks)));
 }
 
-struct network_config : caf::actor_system_config {
-  network_config() {
-    load<caf::io::middleman>();
-    set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-threads", 1);
-    set("middleman.workers", 0);
-  }
-};
-
-// Clients of one actor system, and what was answered to them.
-struct many_clients {
-  explicit many_clients(kahuna::client::client_options wanted) : options(std::move(wanted)) { options.system = &system; }
-
-  // Waits until so many more are there.
-  void connect(std::size_t count) {
-    std::promise<void> are_there;
-    std::atomic<std::size_t> missing{count};
-    const auto before = all.size();
-    all.resize(before + count);
-    for (std::size_t i = before; i < all.size(); ++i)
-      kahuna::client::client::submit_connect(options, [&, i](kahuna::result<kahuna::client::client> made) {
-        if (made) all[i].emplace(std::move(*made));
-        if (--missing == 0) are_there.set_value();
-      });
-    are_there.get_future().wait();
-    for (const auto& one : all) CAF_REQUIRE(one.has_value());
-  }
-
-  network_config config;
-  caf::actor_system system{config};
-  kahuna::client::client_options options;
-  std::vector<std::optional<kahuna::client::client>> all;
-};
-
 }  // namespace
 
 CAF_TEST(hundreds of clients share the threads of their program) {
@@ -283,73 +249,6 @@ CAF_TEST(a client in the system of its program ends without waiting and answers 
   CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return clients.system.registry().running() == 2; }));
   CAF_CHECK_EQUAL(errors, 3);
   CAF_CHECK_EQUAL(answers, 1);
-}
-
-CAF_TEST(a closed client refuses the calls of an operator) {
-  cluster nodes({.nodes = 1, .node_arguments = {}});
-  nodes.start_all_and_wait();
-  many_clients clients({.endpoints = nodes.endpoints()});
-  clients.connect(1);
-  auto& closed = *clients.all.front();
-  closed.close();
-  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
-  const auto refused = std::make_shared<std::atomic<int>>(0);
-  const auto count = [refused](const auto& answer) { *refused += !answer && answer.error().code == kahuna::errc::unavailable; };
-  closed.submit_inspection(std::nullopt, count);
-  closed.submit_transfer(0, "n1", count);
-  closed.submit_merge(count);
-  closed.submit_change(kahuna::routing::remove_member{"n1"}, nullptr, count);
-  closed.submit_drain("n1", {}, nullptr, count);
-  closed.submit_access({}, count);
-  CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return *refused == 6; }));
-}
-
-CAF_TEST(a closed client refuses each unlock) {
-  cluster nodes({.nodes = 1, .node_arguments = {}});
-  nodes.start_all_and_wait();
-  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
-  CAF_REQUIRE(kahuna.has_value());
-  auto held = kahuna->lock("timed", {.expires = std::chrono::minutes(1)});
-  CAF_REQUIRE(held.has_value());
-  kahuna->close();
-  for (int attempt = 0; attempt < 2; ++attempt) {
-    const auto unlocked = held->unlock();
-    CAF_CHECK(!unlocked && unlocked.error().code == kahuna::errc::unavailable);
-  }
-}
-
-CAF_TEST(a closed client ends a sync that begins before its actor has stopped) {
-  cluster nodes({.nodes = 1, .node_arguments = {}});
-  nodes.start_all_and_wait();
-  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
-  CAF_REQUIRE(kahuna.has_value());
-  auto changes = kahuna->watch({.key = "k", .with_state = true});
-  CAF_REQUIRE(changes.next().has_value());
-  std::promise<void> is_held_up, may_continue;
-  kahuna->submit(kahuna::kv::get_request{.key = "k"}, [&, until = may_continue.get_future().share()](const auto&) {
-    is_held_up.set_value();
-    until.wait();
-  });
-  is_held_up.get_future().wait();
-  kahuna->close();
-  auto syncing = std::async(std::launch::async, [&] { return changes.sync(); });
-  syncing.wait_for(std::chrono::seconds(1));  // it may also wait for the actor
-  may_continue.set_value();
-  const auto synced = syncing.get();
-  CAF_CHECK(!synced && synced.error().code == kahuna::errc::unavailable);
-}
-
-CAF_TEST(a client can be closed after a callback has ended its actor) {
-  cluster nodes({.nodes = 1, .node_arguments = {}});
-  nodes.start_all_and_wait();
-  many_clients clients({.endpoints = nodes.endpoints()});
-  clients.connect(1);
-  auto& ended = *clients.all.front();
-  ended.submit(kahuna::kv::get_request{.key = "k"}, [](const auto&) { throw std::runtime_error("thrown by the program"); });
-  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
-  ended.close();
-  const auto got = ended.get({.key = "k"});
-  CAF_CHECK(!got && got.error().code == kahuna::errc::unavailable);
 }
 
 CAF_TEST(a client that can not connect says so without waiting) {

@@ -1,0 +1,189 @@
+// No call of the C++ client waits forever when the client is closed, and no error hides a write that was applied.
+#define CAF_SUITE system_client_closing
+#include "caf/test/unit_test.hpp"
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <optional>
+#include <random>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "client/client.hpp"
+#include "tests/support/callers/many_clients.hpp"
+#include "tests/support/chosen_seed.hpp"
+#include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/eventually.hpp"
+
+using namespace kahuna::testing;
+
+CAF_TEST(a closed client refuses the calls of an operator) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  many_clients clients({.endpoints = nodes.endpoints()});
+  clients.connect(1);
+  auto& closed = *clients.all.front();
+  closed.close();
+  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
+  const auto refused = std::make_shared<std::atomic<int>>(0);
+  const auto count = [refused](const auto& answer) { *refused += !answer && answer.error().code == kahuna::errc::unavailable; };
+  closed.submit_inspection(std::nullopt, count);
+  closed.submit_transfer(0, "n1", count);
+  closed.submit_merge(count);
+  closed.submit_change(kahuna::routing::remove_member{"n1"}, nullptr, count);
+  closed.submit_drain("n1", {}, nullptr, count);
+  closed.submit_access({}, count);
+  CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return *refused == 6; }));
+}
+
+CAF_TEST(a closed client refuses each unlock) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+  CAF_REQUIRE(kahuna.has_value());
+  auto held = kahuna->lock("timed", {.expires = std::chrono::minutes(1)});
+  CAF_REQUIRE(held.has_value());
+  kahuna->close();
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto unlocked = held->unlock();
+    CAF_CHECK(!unlocked && unlocked.error().code == kahuna::errc::unavailable);
+  }
+}
+
+CAF_TEST(a closed client ends a sync that begins before its actor has stopped) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+  CAF_REQUIRE(kahuna.has_value());
+  auto changes = kahuna->watch({.key = "k", .with_state = true});
+  CAF_REQUIRE(changes.next().has_value());
+  std::promise<void> is_held_up, may_continue;
+  kahuna->submit(kahuna::kv::get_request{.key = "k"}, [&, until = may_continue.get_future().share()](const auto&) {
+    is_held_up.set_value();
+    until.wait();
+  });
+  is_held_up.get_future().wait();
+  kahuna->close();
+  auto syncing = std::async(std::launch::async, [&] { return changes.sync(); });
+  syncing.wait_for(std::chrono::seconds(1));  // it may also wait for the actor
+  may_continue.set_value();
+  const auto synced = syncing.get();
+  CAF_CHECK(!synced && synced.error().code == kahuna::errc::unavailable);
+}
+
+CAF_TEST(a client can be closed after a callback has ended its actor) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  many_clients clients({.endpoints = nodes.endpoints()});
+  clients.connect(1);
+  auto& ended = *clients.all.front();
+  ended.submit(kahuna::kv::get_request{.key = "k"}, [](const auto&) { throw std::runtime_error("thrown by the program"); });
+  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
+  ended.close();
+  const auto got = ended.get({.key = "k"});
+  CAF_CHECK(!got && got.error().code == kahuna::errc::unavailable);
+}
+
+namespace {
+
+// Each function makes one call, and returns its error.
+using outcome = std::optional<kahuna::error>;
+using caller = outcome (*)(kahuna::client::client&, const std::string& key);
+
+template <class Value>
+outcome error_of(const kahuna::result<Value>& answer) {
+  return answer ? std::nullopt : outcome(answer.error());
+}
+
+// These add 1 to the key.
+constexpr std::array<caller, 3> adders{
+    [](auto& db, const auto& key) { return error_of(db.add({.key = key})); },
+    [](auto& db, const auto& key) {
+      return error_of(db.run_and_commit({kahuna::kv::add_request{.key = key}, kahuna::kv::add_request{.key = "twin-" + key}}));
+    },
+    [](auto& db, const auto& key) {
+      return error_of(db.run_transaction([&](auto& transaction) { return error_of(transaction.add({.key = key})); }));
+    },
+};
+
+// The two transfers undo each other, so they spend most of their time in the pause between two inspections.
+constexpr std::array<caller, 9> others{
+    [](auto& db, const auto& key) { return error_of(db.get({.key = key})); },
+    [](auto& db, const auto&) { return error_of(db.scan_by_prefix("")); },
+    [](auto& db, const auto& key) { return error_of(db.watch({.key = key}).next()); },
+    [](auto& db, const auto& key) { return error_of(db.watch({.key = key}).sync()); },
+    [](auto& db, const auto& key) { return error_of(db.lock(key, {.wait = std::chrono::minutes(10)})); },
+    [](auto& db, const auto& key) { return error_of(db.session().set({.key = key, .value = "1"})); },
+    [](auto& db, const auto&) { return error_of(db.inspect_cluster()); },
+    [](auto& db, const auto&) { return error_of(db.transfer_leader(0, "n1")); },
+    [](auto& db, const auto&) { return error_of(db.transfer_leader(0, "n2")); },
+};
+
+struct counter {
+  std::string key;
+  std::int64_t acknowledged = 0;
+  std::int64_t unknown = 0;
+};
+
+// Calls `db` from many threads, closes it after `delay`, and returns what each adding thread was told.
+std::vector<counter> close_during_calls(kahuna::client::client& db, const std::string& name, milliseconds delay) {
+  std::vector<counter> counters(2 * adders.size());
+  std::atomic<bool> is_closed{false};
+  std::vector<std::jthread> threads;
+  for (std::size_t i = 0; i < counters.size(); ++i)
+    threads.emplace_back([&, i] {
+      auto& own = counters[i];
+      own.key = name + "-" + std::to_string(i) + "/count";
+      while (!is_closed) {
+        const auto failed = adders.at(i % adders.size())(db, own.key);
+        own.acknowledged += !failed;
+        own.unknown += failed && kahuna::is_outcome_unknown(failed->code);
+      }
+    });
+  for (std::size_t i = 0; i < 2 * others.size(); ++i)
+    threads.emplace_back([&, i] {
+      while (!is_closed) others.at(i % others.size())(db, name + "/other-" + std::to_string(i % others.size()));
+    });
+  pause_briefly(delay);
+  db.close();
+  is_closed = true;
+  threads.clear();  // A call that hangs here ends the program by its timeout.
+  return counters;
+}
+
+}  // namespace
+
+CAF_TEST(a client is closed while many threads call it) {
+  cluster nodes;
+  nodes.start_all_and_wait();
+  auto reader = kahuna::client::client::connect({.endpoints = nodes.endpoints(), .timeout = std::chrono::seconds(60)});
+  CAF_REQUIRE(reader.has_value());
+  many_clients sharing({.endpoints = nodes.endpoints(), .connections = 2});
+  std::mt19937_64 random(chosen_seed(1));
+  std::int64_t acknowledged = 0;
+  for (int round = 0; round < (is_full() ? 200 : 20); ++round) {
+    auto separate = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+    CAF_REQUIRE(separate.has_value());
+    sharing.connect(1);
+    auto& db = round % 2 == 0 ? *separate : *sharing.all.back();
+    const auto name = "round-" + std::to_string(round);
+    for (const auto& told : close_during_calls(db, name, milliseconds(random() % 400))) {
+      const auto stored = reader->get({.key = told.key});
+      CAF_REQUIRE(stored.has_value());
+      const std::int64_t applied = stored->is_found ? std::stoll(std::string(stored->value.view())) : 0;
+      CAF_CHECK_GREATER_OR_EQUAL(applied, told.acknowledged);
+      CAF_CHECK_LESS_OR_EQUAL(applied, told.acknowledged + told.unknown);
+      acknowledged += told.acknowledged;
+    }
+    for (const auto call : adders) CAF_CHECK(call(db, name).has_value());
+    for (const auto call : others) CAF_CHECK(call(db, name).has_value());
+    sharing.all.clear();
+  }
+  CAF_CHECK_GREATER(acknowledged, 0);
+}
