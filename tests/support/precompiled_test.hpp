@@ -1,4 +1,4 @@
-// CAF's test framework, as the last of the precompiled headers of tests (tests/CMakeLists.txt).
+// CAF's test framework with safer comparisons, as the last of the precompiled headers of tests (tests/CMakeLists.txt).
 #pragma once
 
 #include "caf/test/unit_test.hpp"
@@ -31,8 +31,10 @@ compared(const Left&, const Right&) -> compared<Left, Right>;
 }  // namespace kahuna::testing
 
 #undef CAF_CHECK_FUNC
+// NOLINTBEGIN(bugprone-macro-parentheses): `func` is a type.
 #define CAF_CHECK_FUNC(func, x, y) \
   ::kahuna::testing::compared{x, y}.check(func{}, __FILE__, __LINE__, CAF_FUNC_EXPR(func, x, y))
+// NOLINTEND(bugprone-macro-parentheses)
 
 #undef CAF_REQUIRE_FUNC
 #define CAF_REQUIRE_FUNC(func, x, y)                                                                       \
