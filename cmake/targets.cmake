@@ -4,9 +4,15 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(CCACHE_PROGRAM ccache)
 endif()
 if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # ccache's manual asks for this sloppiness with precompiled headers.
+  # ccache's manual asks for this sloppiness with precompiled headers. The other settings let all trees on a machine share their objects.
   set(CMAKE_CXX_COMPILER_LAUNCHER
-    ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE_PROGRAM})
+    ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+    CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_PCH_EXTSUM=1 ${CCACHE_PROGRAM})
+  add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    # CMake would also name the header itself, in a way in which ccache keeps its absolute path.
+    set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
+  endif()
 endif()
 
 add_library(kahuna_options INTERFACE)
@@ -26,7 +32,7 @@ target_compile_features(kahuna_options INTERFACE cxx_std_20)
 target_compile_definitions(kahuna_options INTERFACE
   $<BUILD_INTERFACE:$<$<CONFIG:Debug>:KAHUNA_FAULT_POINTS>> $<BUILD_INTERFACE:$<$<CONFIG:Debug>:KAHUNA_PLANTED_BUGS>>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # clang checks whether inputs of a precompiled header have changed; ccache needs that off.
+  # An upgraded package may give a header an older time, which Ninja does not notice and clang would refuse.
   target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-Xclang;-fno-pch-timestamp;-fpch-instantiate-templates>)
 else()
   target_compile_options(kahuna_options INTERFACE $<BUILD_INTERFACE:-fpch-preprocess>)
@@ -102,8 +108,7 @@ function(kahuna_precompile target set)
     target_compile_options(${pch} PRIVATE ${options})
     target_precompile_headers(${pch} PRIVATE ${kahuna_headers_${set}})
     if(CCACHE_PROGRAM)
-      # gcc's `#pragma once` compares a header's bytes with those that were precompiled. So ccache must not ignore a changed comment.
-      set_property(TARGET ${pch} PROPERTY CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1 ${CMAKE_CXX_COMPILER_LAUNCHER})
+      set_property(TARGET ${pch} PROPERTY CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/precompile.sh)
     endif()
   endif()
   target_compile_options(${target} PRIVATE ${options})
