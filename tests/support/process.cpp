@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <set>
@@ -41,10 +42,18 @@ bool claim(int port) {
   return false;
 }
 
+// Makes a new log a link into the folder that stays if the test fails (tests/run_test.py).
+void keep_log(const std::filesystem::path& log) {
+  const char* folder = std::getenv("KAHUNA_TEST_LOGS");
+  if (folder == nullptr || log.extension() != ".log" || std::filesystem::exists(std::filesystem::symlink_status(log))) return;
+  std::filesystem::create_symlink(std::filesystem::path(folder) / (log.parent_path().filename() += '-' + log.filename().string()), log);
+}
+
 }  // namespace
 
 process::process(const std::vector<std::string>& command, const process_files& files) {
   KAHUNA_CHECK(!command.empty());
+  keep_log(files.error);
   std::vector<char*> arguments;
   for (const auto& argument : command) arguments.push_back(const_cast<char*>(argument.c_str()));
   arguments.push_back(nullptr);

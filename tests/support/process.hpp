@@ -22,7 +22,7 @@ struct exit_state {
 struct process_files {
   std::filesystem::path input;   // empty: nothing to read
   std::filesystem::path output;  // appended to; empty: thrown away
-  std::filesystem::path error;   // appended to; empty: thrown away
+  std::filesystem::path error;   // appended to; empty: thrown away. A failed test keeps it if its name ends with .log.
 };
 
 // A child process. It dies with this object, and, should the test crash, with the thread that started it: so start
