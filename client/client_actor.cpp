@@ -368,7 +368,7 @@ void settle_waiting(self_pointer self) {
 }
 
 // Requires that the core's new slots have their connections: whoever is not known yet would not be waited for.
-void settle_inquiries(self_pointer self, bool is_closing) {
+void settle_inquiries(self_pointer self) {
   auto& state = self->state;
   if (state.inquiries.empty()) return;
   const auto now = now_of(self);
@@ -376,7 +376,7 @@ void settle_inquiries(self_pointer self, bool is_closing) {
   std::erase_if(state.inquiries, [&](client_state::inquiry& inquiry) {
     const auto has_answered = [&](const routing::member& one) { return inquiry.progress.has_answered(one.id); };
     const bool is_complete = state.core->map() && std::ranges::all_of(state.core->map()->members, has_answered);
-    if (!is_closing && !is_complete && !inquiry.progress.is_settled(state.connections.size(), now)) return false;
+    if (!is_complete && !inquiry.progress.is_settled(state.connections.size(), now)) return false;
     settled.push_back(std::move(inquiry));
     return true;
   });
@@ -422,7 +422,7 @@ void honour(self_pointer self) {
   if (ready.followed) state.changes.refuse_all(*ready.followed);
   send_changes(self);
   settle_waiting(self);
-  settle_inquiries(self, false);
+  settle_inquiries(self);
   tell_connected(self);
   for (auto& [token, response] : ready.answers) {
     state.callbacks.take(token)(std::move(response));
@@ -538,7 +538,11 @@ void stop(self_pointer self, stop_client& order) {
   const error why{errc::unavailable, "the client was stopped"};
   state.core->close(why.message);
   honour(self);
-  settle_inquiries(self, true);
+  // A partial overview would call the nodes down that have not answered yet.
+  for (const auto& inquiry : std::exchange(state.inquiries, {})) {
+    inquiry.done(why);
+    self->callback_returned();
+  }
   state.changes.end_all();
   for (const auto& waiting : std::exchange(state.waiting, {})) waiting.done(why);
   std::exchange(state.errands, {}).clear();
@@ -664,6 +668,7 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
         want_drain(self);
       },
       [=](client_errand& errand) {
+        if (self->state.is_stopping) return;  // as stop() has dropped the others, so that an order under way ends
         if (errand.pause <= duration{}) return errand.run();
         self->state.errands.emplace(now_of(self) + errand.pause, std::move(errand.run));
         run_errands(self);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,6 +42,12 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
   // Ends the actors. Their handles stay valid: later requests are answered with an error.
   void close();
 
+  // Returns the error with which a new call must end. The actors cannot be left to refuse it, because they outlive close().
+  std::optional<error> why_unusable() const {
+    if (made_in.is_inherited()) return inherited_error();
+    return is_closing ? std::optional(closed_error()) : std::nullopt;
+  }
+
   std::size_t choose_lane() { return next_lane.fetch_add(1, std::memory_order_relaxed) % lanes.size(); }
 
   void submit(submission&& s) { submit_on(choose_lane(), std::move(s)); }
@@ -50,7 +57,7 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
     auto& lane = lanes[number];
     {
       const std::lock_guard guard(lane.queue->mutex);
-      if (!is_shut_down) {
+      if (!is_closing) {
         const bool is_first = lane.queue->waiting.empty();
         lane.queue->waiting.push_back(std::move(s));
         if (is_first) caf::anon_send(lane.actor, submissions_waiting{lane.queue});
@@ -74,14 +81,13 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
   }
 
   void submit_list(list_query query, std::function<void(result<key_list>)> done) {
-    if (made_in.is_inherited()) return done(inherited_error());
-    if (is_shut_down) return done(closed_error());
+    if (auto why = why_unusable()) return done(std::move(*why));
     caf::anon_send(lanes[choose_lane()].actor,
                    list_submission{std::move(query), options.timeout, surely_called(std::move(done))});
   }
 
   void submit_inspection(cluster_submission asked) {
-    if (made_in.is_inherited()) return asked.done(inherited_error());
+    if (auto why = why_unusable()) return asked.done(std::move(*why));
     asked.patience = std::min(options.timeout, asked.patience);
     asked.done = surely_called(std::move(asked.done));
     caf::anon_send(lanes.front().actor, std::move(asked));
@@ -108,8 +114,8 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
   std::vector<lane> lanes;
   std::atomic<std::size_t> next_lane{0};
   std::atomic<bool> is_ending{false};
-  std::atomic<bool> is_closing{false};
-  std::atomic<bool> is_shut_down{false};
+  std::atomic<bool> is_closing{false};    // calls are refused
+  std::atomic<bool> is_shut_down{false};  // so is run_later(), by which the session reports its end
   std::shared_ptr<kahuna::client::session::state> own_session;
   std::atomic<std::uint64_t> next_transaction{1};
 };

@@ -91,7 +91,7 @@ result<cluster_overview> client::transfer_leader(std::uint32_t partition, const 
 }
 
 void client::submit_transfer(std::uint32_t partition, std::string to, std::function<void(result<cluster_overview>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
+  if (auto why = implementation_->why_unusable()) return done(std::move(*why));
   auto order = std::make_shared<transfer>();
   order->actor = implementation_->lanes.front().actor;
   order->partition = partition;
@@ -136,7 +136,7 @@ result<cluster_overview> client::merge_files() {
 }
 
 void client::submit_merge(std::function<void(result<cluster_overview>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
+  if (auto why = implementation_->why_unusable()) return done(std::move(*why));
   auto order = std::make_shared<file_merge>();
   order->actor = implementation_->lanes.front().actor;
   order->done = surely_called(std::move(done));
@@ -240,7 +240,7 @@ result<cluster_overview> client::change_members(routing::membership_command what
 
 void client::submit_change(routing::membership_command what, std::function<void(const cluster_overview&)> progress,
                            std::function<void(result<cluster_overview>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
+  if (auto why = implementation_->why_unusable()) return done(std::move(*why));
   auto change = std::make_shared<member_change>();
   change->actor = implementation_->lanes.front().actor;
   change->what = std::move(what);
@@ -299,7 +299,7 @@ result<cluster_overview> client::drain(const std::string& node, std::chrono::mil
 
 void client::submit_drain(std::string node, std::chrono::milliseconds wait, std::function<void(const std::string&)> progress,
                           std::function<void(result<cluster_overview>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
+  if (auto why = implementation_->why_unusable()) return done(std::move(*why));
   auto order = std::make_shared<node_drain>();
   order->actor = implementation_->lanes.front().actor;
   order->node = std::move(node);
@@ -315,7 +315,7 @@ result<access_report> client::change_access(access::access_command what) {
 }
 
 void client::submit_access(access::access_command what, std::function<void(result<access_report>)> done) {
-  if (implementation_->made_in.is_inherited()) return done(inherited_error());
+  if (auto why = implementation_->why_unusable()) return done(std::move(*why));
   caf::anon_send(implementation_->lanes.front().actor,
                  access_submission{std::move(what), implementation_->options.timeout,
                                    [done = surely_called(std::move(done))](result<messages::access_reply> reply) {

@@ -39,7 +39,7 @@ void client::submit_begin(transaction_options options, std::function<void(result
 }
 
 void client::implementation::begin(transaction_options options, std::function<void(result<transaction>)> done) {
-  if (made_in.is_inherited()) return done(inherited_error());
+  if (auto why = why_unusable()) return done(std::move(*why));
   const auto way = channel(choose_lane());
   const auto number = next_transaction.fetch_add(1);
   const auto began_at = options.began_at != timestamp{} ? options.began_at : wall_clock();

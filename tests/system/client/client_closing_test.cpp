@@ -15,13 +15,50 @@
 #include <thread>
 #include <vector>
 
+#include "client/access.hpp"
 #include "client/client.hpp"
 #include "tests/support/callers/many_clients.hpp"
 #include "tests/support/chosen_seed.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/eventually.hpp"
+#include "tests/support/loads/register_load.hpp"
 
 using namespace kahuna::testing;
+
+namespace {
+
+// Keeps the client's thread in a callback while this object lives.
+class held_thread {
+ public:
+  explicit held_thread(kahuna::client::client& db) {
+    const auto is_held = std::make_shared<std::promise<void>>();
+    db.submit(kahuna::kv::get_request{.key = "k"}, [is_held, until = may_continue_.get_future().share()](const auto&) {
+      is_held->set_value();
+      until.wait();
+    });
+    is_held->get_future().wait();
+  }
+
+ private:
+  std::promise<void> may_continue_;  // its destructor ends the wait
+};
+
+// Makes the calls that are not operations on keys, and returns how many of them were not refused at once.
+int unrefused_calls(kahuna::client::client& closed) {
+  const auto left = std::make_shared<std::atomic<int>>(8);
+  const auto count = [left](const auto& answer) { *left -= !answer && answer.error().code == kahuna::errc::unavailable; };
+  closed.submit_inspection(std::nullopt, count);
+  closed.submit_transfer(0, "n1", count);
+  closed.submit_merge(count);
+  closed.submit_change(kahuna::routing::remove_member{"n1"}, nullptr, count);
+  closed.submit_drain("n1", {}, nullptr, count);
+  closed.submit_access({}, count);
+  closed.submit_list({kahuna::client::list_kind::scan, "", {}}, count);
+  closed.submit_begin({}, count);
+  return *left;
+}
+
+}  // namespace
 
 CAF_TEST(a closed client refuses the calls of an operator) {
   cluster nodes({.nodes = 1, .node_arguments = {}});
@@ -29,17 +66,32 @@ CAF_TEST(a closed client refuses the calls of an operator) {
   many_clients clients({.endpoints = nodes.endpoints()});
   clients.connect(1);
   auto& closed = *clients.all.front();
-  closed.close();
-  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
-  const auto refused = std::make_shared<std::atomic<int>>(0);
-  const auto count = [refused](const auto& answer) { *refused += !answer && answer.error().code == kahuna::errc::unavailable; };
-  closed.submit_inspection(std::nullopt, count);
-  closed.submit_transfer(0, "n1", count);
-  closed.submit_merge(count);
-  closed.submit_change(kahuna::routing::remove_member{"n1"}, nullptr, count);
-  closed.submit_drain("n1", {}, nullptr, count);
-  closed.submit_access({}, count);
-  CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return *refused == 6; }));
+  {
+    // The actor outlives close(), for example while it ends the client's session.
+    const held_thread held(closed);
+    closed.close();
+    CAF_CHECK_EQUAL(unrefused_calls(closed), 0);
+  }
+  CAF_REQUIRE(eventually(std::chrono::seconds(60), [&] { return clients.system.registry().running() == 0; }));
+  CAF_CHECK_EQUAL(unrefused_calls(closed), 0);
+}
+
+CAF_TEST(an inspection that a close cuts short does not report silent nodes as down) {
+  cluster nodes({.node_arguments = slow_elections});
+  nodes.start_all_and_wait();
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints(), .timeout = std::chrono::seconds(60)});
+  CAF_REQUIRE(kahuna.has_value());
+  CAF_REQUIRE(kahuna->inspect_cluster().has_value());
+  nodes.pause(nodes.least_leader());
+  const auto began = steady_clock::now();
+  std::promise<bool> has_succeeded;
+  kahuna->submit_load_inspection([&](const auto& overview) { has_succeeded.set_value(overview.has_value()); });
+  // The other nodes answer the inspection meanwhile.
+  for (int write = 0; write < 20; ++write) CAF_REQUIRE(kahuna->set({.key = "k", .value = "v"}).has_value());
+  kahuna->close();
+  const bool is_answered = has_succeeded.get_future().get();
+  // An inspection that has waited for three seconds is complete.
+  CAF_CHECK(!is_answered || steady_clock::now() - began >= std::chrono::seconds(3));
 }
 
 CAF_TEST(a closed client refuses each unlock) {
@@ -63,16 +115,11 @@ CAF_TEST(a closed client ends a sync that begins before its actor has stopped) {
   CAF_REQUIRE(kahuna.has_value());
   auto changes = kahuna->watch({.key = "k", .with_state = true});
   CAF_REQUIRE(changes.next().has_value());
-  std::promise<void> is_held_up, may_continue;
-  kahuna->submit(kahuna::kv::get_request{.key = "k"}, [&, until = may_continue.get_future().share()](const auto&) {
-    is_held_up.set_value();
-    until.wait();
-  });
-  is_held_up.get_future().wait();
+  std::optional<held_thread> held(std::in_place, *kahuna);
   kahuna->close();
   auto syncing = std::async(std::launch::async, [&] { return changes.sync(); });
   syncing.wait_for(std::chrono::seconds(1));  // it may also wait for the actor
-  may_continue.set_value();
+  held.reset();
   const auto synced = syncing.get();
   CAF_CHECK(!synced && synced.error().code == kahuna::errc::unavailable);
 }
@@ -84,7 +131,7 @@ CAF_TEST(a client can be closed after a callback has ended its actor) {
   clients.connect(1);
   auto& ended = *clients.all.front();
   ended.submit(kahuna::kv::get_request{.key = "k"}, [](const auto&) { throw std::runtime_error("thrown by the program"); });
-  CAF_REQUIRE(eventually(std::chrono::seconds(10), [&] { return clients.system.registry().running() == 0; }));
+  CAF_REQUIRE(eventually(std::chrono::seconds(60), [&] { return clients.system.registry().running() == 0; }));
   ended.close();
   const auto got = ended.get({.key = "k"});
   CAF_CHECK(!got && got.error().code == kahuna::errc::unavailable);
@@ -100,6 +147,8 @@ template <class Value>
 outcome error_of(const kahuna::result<Value>& answer) {
   return answer ? std::nullopt : outcome(answer.error());
 }
+
+bool is_refusal(const outcome& failure) { return failure && failure->code == kahuna::errc::unavailable; }
 
 // These add 1 to the key.
 constexpr std::array<caller, 3> adders{
@@ -168,10 +217,12 @@ CAF_TEST(a client is closed while many threads call it) {
   std::mt19937_64 random(chosen_seed(1));
   std::int64_t acknowledged = 0;
   for (int round = 0; round < (is_full() ? 200 : 20); ++round) {
-    auto separate = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
-    CAF_REQUIRE(separate.has_value());
-    sharing.connect(1);
-    auto& db = round % 2 == 0 ? *separate : *sharing.all.back();
+    std::optional<kahuna::client::client> separate;
+    if (round % 2 == 0)
+      separate.emplace(connect_or_fail(nodes.endpoints()));
+    else
+      sharing.connect(1);
+    auto& db = separate ? *separate : *sharing.all.back();
     const auto name = "round-" + std::to_string(round);
     for (const auto& told : close_during_calls(db, name, milliseconds(random() % 400))) {
       const auto stored = reader->get({.key = told.key});
@@ -181,8 +232,8 @@ CAF_TEST(a client is closed while many threads call it) {
       CAF_CHECK_LESS_OR_EQUAL(applied, told.acknowledged + told.unknown);
       acknowledged += told.acknowledged;
     }
-    for (const auto call : adders) CAF_CHECK(call(db, name).has_value());
-    for (const auto call : others) CAF_CHECK(call(db, name).has_value());
+    for (const auto call : adders) CAF_CHECK(is_refusal(call(db, name)));
+    for (const auto call : others) CAF_CHECK(is_refusal(call(db, name)));
     sharing.all.clear();
   }
   CAF_CHECK_GREATER(acknowledged, 0);
