@@ -20,11 +20,13 @@ from typing import Callable, Optional, Sequence
 SOURCE = Path(__file__).resolve().parents[2]
 sys.path.append(str(SOURCE / "tests/clients"))
 
-from cluster import end_with_parent, free_ports  # noqa: E402
+from cluster import end_with_parent, free_ports, open_log  # noqa: E402
 
 KIB, MIB = 1 << 10, 1 << 20
 # Only a failing test waits this long.
 PATIENCE_SECONDS = 90
+# With these options, a busy machine causes no election.
+SLOW_ELECTIONS = ["--election-timeout", "3s"]
 
 
 def program(name: str) -> str:
@@ -39,6 +41,15 @@ def wait_for(what: str, look: Callable[[], object], seconds: float = PATIENCE_SE
             raise AssertionError(f"waited {seconds} s for {what}")
         time.sleep(0.1)
     return found
+
+
+def wait_for_program(what: str, look: Callable[[], object], process: subprocess.Popen, log: Path):
+    """Like wait_for(), but fails at once if the process has ended."""
+    def look_while_running() -> object:
+        assert process.poll() is None, f"the program has ended with status {process.returncode}: {log.read_text(errors='replace')[-1000:]}"
+        return look()
+
+    return wait_for(what, look_while_running)
 
 
 def simulate_cores(cores: int, folder: Path) -> str:
@@ -76,7 +87,7 @@ class Node:
             if self._open_files:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (self._open_files, self._open_files))
 
-        with open(self.log, "ab") as log:
+        with open_log(self.log) as log:
             # A large disk would count as nearly full with 20 GiB free.
             self.process = subprocess.Popen(self._command, cwd=self.log.parent, stdout=log, stderr=log, preexec_fn=prepare,
                                             env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20", **self._environment})
@@ -194,6 +205,7 @@ class Cluster:
     def wait_until_settled(self) -> None:
         """Waits until one node leads all partitions and they share one log. The moves until then may abort open transactions."""
         def is_settled() -> bool:
+            assert not self.faults(), self.faults()
             first, *others = self.ask("cluster")["partitions"]
             return all(other["leader"] == first["leader"] and other.get("log") == "shared" for other in others)
 
