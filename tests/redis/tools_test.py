@@ -9,13 +9,13 @@ import select
 import socket
 import ssl
 import subprocess
+import threading
 import time
 import unittest
 from typing import Callable, Optional
 
 from servers import PATIENCE_SECONDS, Cluster, RealServer, debians_server, start_cluster
 from cluster import free_ports
-from links import in_background
 from nodes import MIB
 from resp import OK, Connection
 
@@ -54,7 +54,7 @@ class WithSource(unittest.TestCase):
                             other[ready].sendall(data)
 
         listener = self.enterContext(socket.create_server(("127.0.0.1", free_ports(1)[0])))
-        in_background(serve)
+        threading.Thread(target=serve, daemon=True).start()
         return listener.getsockname()[1]
 
 
@@ -142,22 +142,23 @@ class Import(WithSource):
         self.assertRegex(told, "no answer from .*\nthe copy may be incomplete; repeat the command")
 
     def test_mistakes_get_advice_and_no_password_is_repeated(self) -> None:
-        for words, status, advice in ((["redis://:s3cret@127.0.0.1:1/0"], 2, "set REDISCLI_AUTH"),
-                                      (["redis://127.0.0.1:1?password=s3cret"], 2, "a URL such as"),
+        closed = f"127.0.0.1:{free_ports(1)[0]}"
+        for words, status, advice in (([f"redis://:s3cret@{closed}/0"], 2, "set REDISCLI_AUTH"),
+                                      ([f"redis://{closed}?password=s3cret"], 2, "a URL such as"),
                                       ([self.url, "into", 1], 2, "name it in the URL"),
                                       ([f"{self.url}?db=0", "into", 16], 2, "from 0 to 15"),
                                       ([self.url, "cacert", "ca.crt"], 2, "write rediss://"),
                                       ([self.url, "nx"], 2, "without unsupported or anyway"),
                                       ([self.url, "prefix"], 2, "an empty prefix"), ([self.url, "user", "u"], 1, "set REDISCLI_AUTH"),
                                       ([f"{self.url}-absent"], 1, "check the URL"), ([self.url], 0, "0 keys found in Redis"),
-                                      (["redis://127.0.0.1:1"], 1, "accepted no connection"),
+                                      ([f"redis://{closed}"], 1, "accepted no connection"),
                                       ([f"redis://127.0.0.1:{self.cluster.nodes[0].http_port}"], 1, "check the URL")):
             with self.subTest(words):
                 found = run_import(self.cluster, *words)
                 self.assertEqual(found[0], status)
                 self.assertIn(advice, found[1])
                 self.assertNotIn("s3cret", found[1])
-        done = subprocess.run([*self.cluster.command("kahuna-cli"), "import", "redis://127.0.0.1:1"], capture_output=True, text=True)
+        done = subprocess.run([*self.cluster.command("kahuna-cli"), "import", f"redis://{closed}"], capture_output=True, text=True)
         self.assertIn("write: import from redis://", done.stderr)
 
 
