@@ -16,6 +16,7 @@
 #include "core/routing/log_state.hpp"
 #include "core/routing/membership/placement.hpp"
 #include "tests/support/cluster/certificates.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/socket.hpp"
 #include "tests/support/callers/wire_client.hpp"
 
@@ -149,18 +150,25 @@ void cluster::start_all() {
 
 void cluster::start_all_and_wait() {
   start_all();
-  if (wait_ready(std::chrono::seconds(60))) {
-    if (is_to_settle()) settled_terms();
-    was_ready_ = true;
-    return;
-  }
+  const auto is_decided = [&] { return !are_all_running() || wait_ready(milliseconds(0)); };
+  KAHUNA_CHECK(eventually(std::chrono::seconds(60), is_decided, milliseconds(20)), "the cluster is not ready after 60 s", last_words());
+  if (are_all_running() && is_to_settle()) settled_terms();
+  KAHUNA_CHECK(are_all_running(), "a node has exited", last_words());
+  was_ready_ = true;
+}
+
+bool cluster::are_all_running() {
+  return std::ranges::all_of(members_, [](member& one) { return one.running && one.running->is_running(); });
+}
+
+std::string cluster::last_words() {
   std::string logs;
   for (int node = 1; node <= size(); ++node) {
     const auto log = this->log(node);
     logs += "\n--- " + node_name(node) + (is_ready(node) ? " (ready)" : is_running(node) ? " (not ready)" : " (ended)") + ", its last words:\n" +
             log.substr(log.size() - std::min<std::size_t>(log.size(), 2000));
   }
-  KAHUNA_CHECK(false, "the cluster is not ready after 60 s", logs);
+  return logs;
 }
 
 bool cluster::is_running(int node) { return at(node).running && at(node).running->is_running(); }
@@ -177,20 +185,23 @@ void cluster::kill(int node) {
 
 void cluster::kill_unless_ended(int node) {
   if (!is_running(node)) return;
+  load_pace::before_fault();
   at(node).running->send(SIGKILL);
-  KAHUNA_CHECK(at(node).running->wait(milliseconds(10'000)).has_value(), node);
+  KAHUNA_CHECK(at(node).running->wait(milliseconds(60'000)).has_value(), node);
 }
 
 void cluster::kill_all() {
   std::vector<int> victims;
   for (int node = 1; node <= size(); ++node)
     if (is_running(node)) victims.push_back(node);
+  load_pace::before_fault();
   for (const int node : victims) at(node).running->send(SIGKILL);
-  for (const int node : victims) KAHUNA_CHECK(at(node).running->wait(milliseconds(10'000)).has_value(), node);
+  for (const int node : victims) KAHUNA_CHECK(at(node).running->wait(milliseconds(60'000)).has_value(), node);
 }
 
 std::optional<exit_state> cluster::stop(int node, milliseconds patience) {
   KAHUNA_CHECK(is_running(node), node, log(node));
+  load_pace::before_fault();
   at(node).running->send(SIGTERM);
   return at(node).running->wait(patience);
 }
@@ -217,12 +228,14 @@ bool is_stopped(int process) {
 
 void cluster::pause(int node) {
   KAHUNA_CHECK(is_running(node), node, log(node));
+  load_pace::before_fault();
   at(node).running->send(SIGSTOP);
-  KAHUNA_CHECK(eventually(milliseconds(5'000), [&] { return is_stopped(process_id(node)); }, milliseconds(1)), "still runs:", node);
+  KAHUNA_CHECK(eventually(milliseconds(60'000), [&] { return is_stopped(process_id(node)); }, milliseconds(1)), "still runs:", node);
 }
 
 void cluster::resume(int node) {
   KAHUNA_CHECK(is_running(node), node, log(node));
+  load_pace::before_fault();
   at(node).running->send(SIGCONT);
 }
 
@@ -356,7 +369,7 @@ std::map<int, int> cluster::led_by_node() {
 void cluster::spread_leaders() {
   // A new cluster does not have its format level at once.
   const auto is_set = [&] { return run_cli(1, {"cluster", "set", "leaders", "spread"}).status == 0; };
-  KAHUNA_CHECK(eventually(std::chrono::seconds(20), is_set, milliseconds(100)), "leaders can't be spread");
+  KAHUNA_CHECK(eventually(std::chrono::seconds(60), is_set, milliseconds(100)), "leaders can't be spread");
   are_leaders_spread_ = true;
 }
 

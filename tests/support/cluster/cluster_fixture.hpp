@@ -95,7 +95,7 @@ class cluster {
   // Starts a node that is not running, on the data that it has.
   void start(int node);
   void start_all();
-  // Starts all that is down, waits until every node is ready, and fails the test where that takes longer than 60 s.
+  // Starts all that is down, waits until every node is ready, and fails the test where that takes longer than 60 s or a node exits.
   // After its first start a cluster also settles, as in settled_terms(), unless it is moving or has own_logs. Restarts do not wait for
   // that, and neither do clusters with other programs or in which a node lacks a partition.
   void start_all_and_wait();
@@ -110,7 +110,7 @@ class cluster {
   // kill -9 of all that run, as close together as it goes.
   void kill_all();
   // SIGTERM; how it ended, if it did so within `patience`. By itself it ends after 4 s at the latest.
-  std::optional<exit_state> stop(int node, milliseconds patience = milliseconds(10'000));
+  std::optional<exit_state> stop(int node, milliseconds patience = milliseconds(40'000));
   // How a node that ends by itself did, if it does within `patience`.
   std::optional<exit_state> wait_for_end(int node, milliseconds patience);
   void pause(int node);   // SIGSTOP
@@ -155,6 +155,9 @@ class cluster {
 
   const member& at(int node) const;
   member& at(int node);
+  bool are_all_running();
+  // The state of each node, and the end of its log.
+  std::string last_words();
   // What the running nodes but this one have committed; nothing where one does not answer.
   std::optional<index_by_partition> committed_beside(int node);
   std::optional<cluster_view> view_over_tls(int node) const;

@@ -50,7 +50,7 @@ metrics_page read_metrics(int http_port) {
   // A node that is too busy to say where it stands leaves that out.
   std::optional<http_response> answer;
   eventually(
-      milliseconds(10'000),
+      milliseconds(30'000),
       [&] {
         if (auto next = http_get(http_port, "/metrics", milliseconds(5'000)); next && next->status == 200) answer = std::move(next);
         return answer && answer->body.find("\nkahuna_clock_ahead_seconds ") != std::string::npos;

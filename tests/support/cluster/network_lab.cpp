@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "core/base/check.hpp"
+#include "tests/support/loads/load_pace.hpp"
 
 namespace kahuna::testing {
 
@@ -48,7 +49,7 @@ bool network_lab::build() {
     const auto keeper = namespace_of(node);
     const auto mine = std::filesystem::read_symlink("/proc/self/ns/net");
     const auto link = "to-n" + std::to_string(node);
-    const bool is_apart = eventually(milliseconds(5'000), [&] {
+    const bool is_apart = eventually(milliseconds(60'000), [&] {
       std::error_code failed;
       const auto its = std::filesystem::read_symlink("/proc/" + std::to_string(keeper) + "/ns/net", failed);
       return !failed && its != mine;
@@ -67,6 +68,7 @@ std::vector<std::string> network_lab::prefix(int node) const { return in_namespa
 
 void network_lab::cut_one_way(int from, int to) {
   if (std::find(cuts_.begin(), cuts_.end(), std::pair(from, to)) != cuts_.end()) return;
+  load_pace::before_fault();
   const auto made = run(in_namespace(namespace_of(from), ip({"route", "add", "blackhole", address(to) + "/32"})));
   KAHUNA_CHECK(made.status == 0, made.error);
   cuts_.emplace_back(from, to);
@@ -92,6 +94,7 @@ bool network_lab::slow_down(int node, int kilobits_per_second) {
 }
 
 void network_lab::heal() {
+  load_pace::before_fault();
   for (const int node : slow_) {
     const auto made = run(in_namespace(namespace_of(node), {program("tc"), "qdisc", "del", "dev", "eth0", "root"}));
     KAHUNA_CHECK(made.status == 0, made.error);

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "core/base/prng.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/process.hpp"
 
 namespace kahuna::testing {
@@ -45,6 +46,8 @@ class powered_disk {
   temporary_directory files_;
   std::optional<process> cache_;
   int device_ = -1;
+  // A cut is aimed at a sync, and cannot wait for a load to speed up.
+  load_pace::full_speed hurried_;
 };
 
 }  // namespace kahuna::testing

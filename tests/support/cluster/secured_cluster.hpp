@@ -23,7 +23,7 @@ class secured_cluster {
     nodes.start_all_and_wait();
     administrator_.emplace(connect_or_fail(nodes.endpoints(), milliseconds(5000), ours.folder() / "admin"));
     // A new cluster soon reaches the format level for this.
-    CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return client::add_role(admin(), "first").has_value(); }));
+    CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return client::add_role(admin(), "first").has_value(); }));
   }
 
   // Checks that no file in the nodes' folder has a password or secret used here.

@@ -7,6 +7,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/prng.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 namespace kahuna::testing {
@@ -56,7 +57,8 @@ void append_load::stop() {
 
 bool append_load::wait_for_commits(std::uint64_t count, milliseconds patience) const {
   const auto goal = committed_ + count;
-  return eventually(patience, [&] { return committed_ >= goal; });
+  const load_pace::full_speed hurried;
+  return eventually(time_limit(patience), [&] { return committed_ >= goal; });
 }
 
 // Keys of no bucket: each is placed by its whole name.
@@ -67,7 +69,7 @@ std::string append_load::key_of(std::uint64_t number) {
 
 void append_load::work(worker& self, std::uint64_t seed) {
   prng dice(seed);
-  while (!should_stop_) {
+  for (load_pace pace(10, milliseconds(100)); !should_stop_; pace.rest()) {
     std::set<std::string> keys;
     for (auto wanted = dice.between(1, 4); keys.size() < wanted;) keys.insert(key_of(dice.below(static_cast<std::uint64_t>(options_.keys))));
     // In an order of its own: that is what deadlocks are made of.

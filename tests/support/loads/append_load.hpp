@@ -49,7 +49,7 @@ class append_load {
 
   // How many transactions were committed so far; rises while the cluster serves.
   std::uint64_t committed() const { return committed_; }
-  // Waits until so many more were committed.
+  // Waits until so many more were committed, for time_limit(patience). Meanwhile loads run at full speed (load_pace.hpp).
   bool wait_for_commits(std::uint64_t count, milliseconds patience) const;
 
   // After stop().

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/prng.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/register_load.hpp"
 
 namespace kahuna::testing {
@@ -13,14 +14,17 @@ namespace {
 constexpr int writers = 2;
 constexpr std::uint64_t keys = 40;
 constexpr std::chrono::milliseconds pause_between_writes{2};
+constexpr std::chrono::milliseconds tick{20};
+constexpr int burst_steps = 25;
 constexpr std::chrono::milliseconds timeout_of_watch{100};
 
 std::string key_name(std::uint64_t number) { return "b" + std::to_string(number % 7) + "/k" + std::to_string(number); }
 
 }  // namespace
 
-recorded_load::recorded_load(const std::vector<std::string>& endpoints, const std::filesystem::path& certs)
-    : clients_([&] {
+recorded_load::recorded_load(const std::vector<std::string>& endpoints, const std::filesystem::path& certs, bool is_paced)
+    : is_paced_(is_paced),
+      clients_([&] {
         std::vector<client::client> all;
         for (int i = 0; i < writers + 2; ++i)
           all.push_back(connect_or_fail(endpoints, std::chrono::milliseconds(10'000), certs));
@@ -35,6 +39,7 @@ recorded_load::recorded_load(const std::vector<std::string>& endpoints, const st
 void recorded_load::write(std::uint64_t seed) {
   prng draw(seed);
   auto& connection = clients_[seed - 1];
+  load_pace pace(burst_steps, tick);
   for (std::uint64_t number = 1; !is_over_; ++number) {
     const auto key = key_name(draw.below(keys));
     const auto value = std::to_string(seed) + "." + std::to_string(number);
@@ -54,6 +59,7 @@ void recorded_load::write(std::uint64_t seed) {
         static_cast<void>(connection.set({.key = key, .value = value}));
     }
     std::this_thread::sleep_for(pause_between_writes);
+    if (is_paced_) pace.rest();
   }
 }
 
@@ -61,6 +67,7 @@ void recorded_load::write_to_etcd() {
   prng draw(99);
   auto& connection = clients_[writers];
   constexpr auto space = kv::durability::etcd;
+  load_pace pace(burst_steps, tick);
   for (std::uint64_t number = 1; !is_over_; ++number) {
     const auto key = "e" + std::to_string(draw.below(keys));
     const auto value = std::to_string(number);
@@ -74,6 +81,7 @@ void recorded_load::write_to_etcd() {
       if (done) of_etcd_[key][done->modified] = value;
     }
     std::this_thread::sleep_for(pause_between_writes);
+    if (is_paced_) pace.rest();
   }
 }
 

@@ -17,8 +17,9 @@ namespace kahuna::testing {
 
 class recorded_load {
  public:
-  // Requires that there are no keys.
-  explicit recorded_load(const std::vector<std::string>& endpoints, const std::filesystem::path& certs = {});
+  // Requires that there are no keys. A test that lasts long sets `is_paced` (load_pace.hpp).
+  explicit recorded_load(const std::vector<std::string>& endpoints, const std::filesystem::path& certs = {},
+                         bool is_paced = false);
   ~recorded_load() { stop(); }
   recorded_load(const recorded_load&) = delete;
   recorded_load& operator=(const recorded_load&) = delete;
@@ -39,6 +40,7 @@ class recorded_load {
   void write_to_etcd();
   void follow();
 
+  bool is_paced_;
   std::vector<client::client> clients_;  // one for each thread
   client::watch watch_;
   std::atomic<bool> is_over_ = false;     // for the writers

@@ -7,6 +7,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/prng.hpp"
+#include "tests/support/loads/load_pace.hpp"
 
 namespace kahuna::testing {
 
@@ -84,12 +85,13 @@ void register_load::stop() {
 
 bool register_load::wait_for_answers(std::uint64_t count, milliseconds patience) const {
   const auto goal = answered_ + count;
-  return eventually(patience, [&] { return answered_ >= goal; });
+  const load_pace::full_speed hurried;
+  return eventually(time_limit(patience), [&] { return answered_ >= goal; });
 }
 
 void register_load::work(worker& self, std::uint64_t seed) {
   prng dice(seed);
-  while (!should_stop_) {
+  for (load_pace pace(25); !should_stop_; pace.rest()) {
     write_once(self, self.keys[dice.below(self.keys.size())]);
     read_once(self, all_keys_[dice.below(all_keys_.size())]);
   }

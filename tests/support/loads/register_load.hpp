@@ -54,7 +54,7 @@ class register_load {
 
   // How many requests have been answered so far; rises while the cluster serves.
   std::uint64_t answered() const { return answered_; }
-  // Waits until so many more have been answered.
+  // Waits until so many more have been answered, for time_limit(patience). Meanwhile loads run at full speed (load_pace.hpp).
   bool wait_for_answers(std::uint64_t count, milliseconds patience) const;
 
   // After stop(). All keys, in the order of their owners.
