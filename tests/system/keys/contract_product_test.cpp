@@ -56,7 +56,8 @@ channel through_library(client::client& connection) {
 
 // One connection to one node, which no answer can come around.
 channel through_node(int port) {
-  return [port, next_client = std::uint64_t{90'000}](const std::vector<kv::operation>& asked) mutable {
+  return [port](const std::vector<kv::operation>& asked) {
+    static std::uint64_t next_client = 90'000;
     std::vector<kv::operation_response> answers(asked.size());
     // The node remembers results for each client as long as it is not told to forget them: so each call is a new one.
     wire_client wire(port);
@@ -119,8 +120,8 @@ struct subject {
 
 class product {
  public:
-  product(channel ask, kv::durability space, std::string prefix) : ask_(std::move(ask)), space_(space), prefix_(std::move(prefix)) {
-    for (const auto s : all_states) add_all(s);
+  product(channel ask, kv::durability space, std::string prefix, state from) : ask_(std::move(ask)), space_(space), prefix_(std::move(prefix)) {
+    add_all(from);
   }
 
   void run() {
@@ -304,10 +305,15 @@ class product {
 
 void check_product(const channel& ask, const std::string& prefix) {
   for (const auto space : {kv::durability::persistent, kv::durability::ephemeral}) {
-    product cells(ask, space, prefix);
-    cells.run();
-    CAF_CHECK_GREATER(cells.cells(), 2000u);
-    CAF_CHECK_EQUAL(cells.differences(), 0);
+    std::size_t cells = 0;
+    // One state is checked at a time, because a node forgets an ephemeral key 30 s after it has ended.
+    for (const auto from : all_states) {
+      product part(ask, space, prefix + state_names[static_cast<std::size_t>(from)] + "-", from);
+      part.run();
+      cells += part.cells();
+      CAF_CHECK_EQUAL(part.differences(), 0);
+    }
+    CAF_CHECK_GREATER(cells, 2000u);
   }
 }
 

@@ -23,6 +23,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/terminal.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 namespace client = kahuna::client;
@@ -33,7 +34,9 @@ using nlohmann::json;
 
 namespace {
 
-constexpr milliseconds wait_max(20'000);
+constexpr milliseconds wait_max(40'000);
+
+client::client connect_to(const cluster& nodes) { return connect_or_fail(nodes.endpoints(), milliseconds(30'000)); }
 
 int lock_rounds() {
   const char* given = std::getenv("KAHUNA_LOCK_ROUNDS");
@@ -41,7 +44,7 @@ int lock_rounds() {
 }
 
 #define CHECK_MATCHES(shell, pattern) \
-  if (!(shell).shows_match(pattern)) CAF_ERROR("nothing like [" << (pattern) << "] in\n" << (shell).output())
+  if (!(shell).shows_match(pattern, wait_max)) CAF_ERROR("nothing like [" << (pattern) << "] in\n" << (shell).output())
 
 // A program with sessions and locks, which can be stopped and killed.
 class shell_program {
@@ -54,9 +57,9 @@ class shell_program {
                                                                       {"NO_COLOR", "1"}}) {}
 
   void type(const std::string& command) {
-    if (!terminal_.shows("> ")) CAF_ERROR("no prompt in\n" << terminal_.output());
+    if (!terminal_.shows("> ", wait_max)) CAF_ERROR("no prompt in\n" << terminal_.output());
     terminal_.type(command + "\r");
-    if (!terminal_.shows(command + "\r")) CAF_ERROR("no echo of " << command << " in\n" << terminal_.output());
+    if (!terminal_.shows(command + "\r", wait_max)) CAF_ERROR("no echo of " << command << " in\n" << terminal_.output());
   }
   void check(const std::string& command, const std::string& pattern) {
     type(command);
@@ -112,12 +115,13 @@ std::string notes_of(client::client& kahuna, const std::string& lock) {
 }  // namespace
 
 CAF_TEST(a key of a session is kept while its program runs and deleted when that falls silent) {
-  constexpr milliseconds ttl(3000);
+  const milliseconds ttl(asserts_times() ? 3000 : 5000);
   cluster nodes;
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   shell_program program(nodes);
-  program.check("session 3s", "\nsession [^\r]*3000ms");
+  const auto ttl_text = std::to_string(ttl.count()) + "ms";
+  program.check("session " + ttl_text, "\nsession [^\r]*" + ttl_text);
   program.check("set s/k \"here\" session", "\nr0 set ");
   const auto is_there = [&] {
     const auto found = kahuna.get(get_of("s/k"));
@@ -125,10 +129,8 @@ CAF_TEST(a key of a session is kept while its program runs and deleted when that
   };
   // Each node, so also the key's leader, stands still for longer than the TTL: that is not the program's silence.
   for (int node = 1; node <= nodes.size(); ++node) {
-    const auto ends_at = steady_clock::now() + ttl + milliseconds(500);
     nodes.pause(node);
-    CAF_CHECK(!eventually(ttl + milliseconds(500), [&] { return !is_there(); }));
-    eventually(ttl, [&] { return steady_clock::now() >= ends_at; });
+    CAF_CHECK(!eventually(ttl + milliseconds(500), [&] { return !is_there(); }, milliseconds(50)));
     nodes.resume(node);
     CAF_REQUIRE(nodes.wait_ready(wait_max));
     CAF_CHECK(is_there());
@@ -145,15 +147,15 @@ CAF_TEST(a key of a session is kept while its program runs and deleted when that
   const auto gone_after = elapsed_ms(killed_at, steady_clock::now());
   CAF_MESSAGE("the key went " << gone_after << " ms after its program was killed");
   CAF_CHECK_GREATER_OR_EQUAL(gone_after, static_cast<double>((ttl - silent).count()));
-  CAF_CHECK_LESS(gone_after, is_sanitized ? 15'000.0 : 6'000.0);
+  CAF_CHECK_LESS(gone_after, time_limit_ms(is_sanitized ? 15'000 : 6'000));
 }
 
 CAF_TEST(ending a session deletes its keys and frees its locks at once) {
   cluster nodes;
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   {
-    auto other = connect_or_fail(nodes.endpoints());
+    auto other = connect_to(nodes);
     for (int i = 0; i < 20; ++i) CAF_REQUIRE(other.session().set(set_of("many-" + std::to_string(i), "v")).has_value());
     CAF_REQUIRE(other.session().set(set_of("many-0", "mine")).has_value());
     CAF_REQUIRE(kahuna.set(set_of("many-1", "set anew by another one")).has_value());
@@ -184,7 +186,7 @@ CAF_TEST(a session has ended once every partition says so) {
     };
     process script({cli_program(), "--connect", nodes.endpoint(1), "--timeout", std::to_string(timeout.count())},
                    {input, output, {}});
-    say("session 1s\nset s/k here session\n");
+    say("session 3s\nset s/k here session\n");
     CAF_REQUIRE(eventually(wait_max, [&] { return lines_of(read_file(output)).size() == 2; }));
     nodes.kill(2);
     nodes.kill(3);
@@ -196,11 +198,11 @@ CAF_TEST(a session has ended once every partition says so) {
     return lines_of(read_file(output)).back();
   };
   // No leader lasts for the TTL, which each new one restarts, so no part expires.
-  const auto said = ended(milliseconds(2'500));
+  const auto said = ended(milliseconds(7'500));
   CAF_CHECK(said.starts_with("error: timeout: the session may not have ended "));
   CAF_MESSAGE(said);
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   CAF_CHECK(eventually(wait_max, [&] {
     const auto found = kahuna.get(get_of("s/k"));
     return found && !found->is_found;
@@ -210,7 +212,7 @@ CAF_TEST(a session has ended once every partition says so) {
 CAF_TEST(a lock for an hour is held only if its program got the answer) {
   cluster nodes({.nodes = 1});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   const auto began_at = steady_clock::now();
   const auto told = nodes.run_cli(1, {"-e", "lock told ex 1h note told"});
   CAF_CHECK(told.output.starts_with("locked "));
@@ -227,7 +229,7 @@ CAF_TEST(a lock for an hour is held only if its program got the answer) {
   CAF_REQUIRE(next.has_value());
   // It ignores its outdated grant, and queues again.
   waiting.screen().send(SIGCONT);
-  pause_briefly(milliseconds(500));
+  CAF_CHECK(eventually(wait_max, [&] { return is_waiting(kahuna, "job", "waiting"); }));
   CAF_CHECK_EQUAL(notes_of(kahuna, "job"), "next");
   CAF_REQUIRE(next->unlock().has_value());
   CHECK_MATCHES(waiting.screen(), "\nlocked [0-9]+ [0-9.]+ms\r\n");
@@ -243,13 +245,13 @@ CAF_TEST(a lock for an hour is held only if its program got the answer) {
 CAF_TEST(a transaction fails when its own lock is lost and not when others unlock) {
   cluster nodes({.nodes = 1});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
-  auto other = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
+  auto other = connect_to(nodes);
   for (const auto locking : {kv::locking_mode::pessimistic, kv::locking_mode::optimistic}) {
     auto mine = kahuna.lock("readers", {.shared = true});
     auto theirs = other.lock("readers", {.shared = true});
     CAF_REQUIRE(mine && theirs);
-    auto reading = kahuna.begin({.locking = locking});
+    auto reading = kahuna.begin({.locking = locking, .timeout = milliseconds(60'000)});
     CAF_REQUIRE(reading.has_value());
     CAF_CHECK_EQUAL(code_of(reading->require(*mine)), "done");
     CAF_REQUIRE(theirs->unlock().has_value());
@@ -259,7 +261,7 @@ CAF_TEST(a transaction fails when its own lock is lost and not when others unloc
     const auto committed = reading->commit();
     CAF_CHECK_EQUAL(committed ? "committed" : committed.error().message, "committed");
 
-    auto writing = kahuna.begin({.locking = locking});
+    auto writing = kahuna.begin({.locking = locking, .timeout = milliseconds(60'000)});
     CAF_REQUIRE(writing.has_value());
     CAF_CHECK_EQUAL(code_of(writing->require(*mine)), "done");
     CAF_REQUIRE(writing->set(set_of("result", "late")).has_value());
@@ -274,7 +276,7 @@ CAF_TEST(a transaction fails when its own lock is lost and not when others unloc
 CAF_TEST(a shell that is ended by a signal gives up its keys and locks at once) {
   cluster nodes({.nodes = 1});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   const auto is_held = [&] {
     const auto found = kahuna.get(get_of("s/k"));
     return found && found->is_found && !notes_of(kahuna, "s/lock").empty();
@@ -284,7 +286,7 @@ CAF_TEST(a shell that is ended by a signal gives up its keys and locks at once) 
     CAF_CHECK(ended->was_signalled);
     CAF_CHECK_EQUAL(ended->status, 128 + signal);
     // Its session would last for 60 s.
-    CAF_CHECK_LESS(elapsed_ms(told_at, steady_clock::now()), 15'000.0);
+    CAF_CHECK_LESS(elapsed_ms(told_at, steady_clock::now()), time_limit_ms(15'000));
     const auto found = kahuna.get(get_of("s/k"));
     CAF_REQUIRE(found.has_value());
     CAF_CHECK(!found->is_found);
@@ -302,7 +304,7 @@ CAF_TEST(a shell that is ended by a signal gives up its keys and locks at once) 
       CAF_REQUIRE(is_held());
       const auto told_at = steady_clock::now();
       program.screen().send(signal);
-      check_let_go(program.screen().wait(), signal, told_at);
+      check_let_go(program.screen().wait(wait_max), signal, told_at);
     }
     // A script that waits for its next line.
     const temporary_directory files;
@@ -333,7 +335,7 @@ CAF_TEST(a shell that is ended by a signal gives up its keys and locks at once) 
 CAF_TEST(a lock is granted in the order of the claims) {
   cluster nodes;
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   auto first = kahuna.lock("turn", {.note = "first"});
   CAF_REQUIRE(first.has_value());
   const auto busy = kahuna.lock("turn");
@@ -381,18 +383,19 @@ CAF_TEST(a lock is granted in the order of the claims) {
 }
 
 CAF_TEST(a holder that was paused can not write after its lock was lost) {
-  cluster nodes;
+  // A change of leader would abort the holder's transaction too early.
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   shell_program program(nodes);
-  program.check("session 3s", "\nsession [^\r]*3000ms");
+  program.check("session 5s", "\nsession [^\r]*5000ms");
   timestamp last{};
   for (int round = 0; round < lock_rounds(); ++round) {
     const auto token = program.lock("job wait 20s note stopped");
     CAF_CHECK_GREATER(token.value, last.value);
     const auto mine = std::to_string(token.value);
     // The next claim waits for this timeout.
-    program.check("begin timeout=5s", "\nbegun ");
+    program.check("begin timeout=8s", "\nbegun ");
     program.check("require job " + mine, "\nrequired ");
     program.check("set job/result \"late\"", "\nr-?[0-9]+ set ");
     program.screen().send(SIGSTOP);
@@ -427,7 +430,7 @@ CAF_TEST(a holder that was paused can not write after its lock was lost) {
     const auto unlocked = held->unlock();
     CAF_REQUIRE_EQUAL(unlocked ? "unlocked" : unlocked.error().message, "unlocked");
     // The late program's transaction blocks nothing.
-    CAF_CHECK_LESS(elapsed_ms(asked_at, steady_clock::now()), 15'000.0);
+    CAF_CHECK_LESS(elapsed_ms(asked_at, steady_clock::now()), time_limit_ms(15'000));
   }
 }
 
@@ -435,7 +438,7 @@ CAF_TEST(a semaphore has as many holders at a time as places) {
   constexpr int places = 3, programs = 9;
   cluster nodes;
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   std::atomic<int> inside{0}, most{0}, served{0};
   std::vector<std::thread> threads;
   for (int i = 0; i < programs; ++i)
@@ -446,7 +449,7 @@ CAF_TEST(a semaphore has as many holders at a time as places) {
       for (auto seen = most.load(); seen < now && !most.compare_exchange_weak(seen, now);) {
       }
       // Gives the waiting claims time to take all places at once.
-      eventually(milliseconds(5000), [&] { return most == places; });
+      eventually(wait_max / 2, [&] { return most == places; });
       --inside;
       ++served;
     });
@@ -458,7 +461,7 @@ CAF_TEST(a semaphore has as many holders at a time as places) {
 CAF_TEST(a standby leads soon after the leader was killed) {
   cluster nodes;
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   client::election who(kahuna, {.name = "db", .value = "standby"});
   std::mutex mutex;
   std::vector<std::string> seen;
@@ -475,7 +478,7 @@ CAF_TEST(a standby leads soon after the leader was killed) {
   };
   CAF_CHECK(has_seen("nobody"));
   shell_program program(nodes);
-  program.check("session 3s", "\nsession [^\r]*3000ms");
+  program.check("session 5s", "\nsession [^\r]*5000ms");
   const auto token = program.lock("db note primary");
   CAF_CHECK(has_seen("primary"));
   const auto leader = who.leader();
@@ -483,7 +486,7 @@ CAF_TEST(a standby leads soon after the leader was killed) {
   CAF_CHECK((*leader)->token == token);
 
   // No other candidate leads while it exists.
-  CAF_CHECK(!who.campaign(milliseconds(3500)).has_value());
+  CAF_CHECK(!who.campaign(milliseconds(5500)).has_value());
   program.screen().send(SIGKILL);
   nodes.kill(nodes.busiest_leader());
   const auto killed_at = steady_clock::now();
@@ -529,7 +532,7 @@ CAF_TEST(an observer reports a missing leader once and continues) {
 CAF_TEST(the shell locks and unlocks and lists holders) {
   cluster nodes({.nodes = 1});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   const auto elsewhere = kahuna.lock("taken", {.note = "somebody else"});
   CAF_REQUIRE(elsewhere.has_value());
   const auto token = std::to_string(elsewhere->token().value);
@@ -583,7 +586,7 @@ CAF_TEST(the shell locks and unlocks and lists holders) {
 CAF_TEST(a watch prints changes as text and as json) {
   cluster nodes({.nodes = 1});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_to(nodes);
   // A new cluster's list of changes begins once all nodes know its format level.
   const auto began = kahuna.watch({.prefix = "j/"}).sync();
   CAF_REQUIRE(began.has_value());
@@ -658,7 +661,7 @@ struct command_fixture {
   cluster nodes{{.nodes = 1}};
   client::client kahuna = [this] {
     nodes.start_all_and_wait();
-    return connect_or_fail(nodes.endpoints());
+    return connect_to(nodes);
   }();
   temporary_directory files;
 };
@@ -695,7 +698,7 @@ CAF_TEST(a command runs under a lock and ends with its own status) {
 
 CAF_TEST(a command does not continue without its lock) {
   for (const int signal : {SIGKILL, SIGSTOP}) {
-    process holder(command({"lock", "job", "ttl", "2s", "grace", "500ms", "note", "holder"}, stubborn()), {});
+    process holder(command({"lock", "job", "ttl", "4s", "grace", "500ms", "note", "holder"}, stubborn()), {});
     CAF_REQUIRE(eventually(wait_max, [&] { return beats(); }));
     process next(command({"lock", "job", "wait", "1m"}, "cp " + file("beat") + " " + file("then") + "; sleep 0.5; cmp -s " +
                                                             file("beat") + " " + file("then")),

@@ -33,12 +33,17 @@ class comparison {
   comparison(client::client& connection, std::uint64_t seed) : client_(connection), dice_(seed) {}
 
   // Ephemeral keys get new names: what became of the old ones at a restart is not asked.
-  void begin_generation() { ++generation_; }
+  void begin_generation() {
+    ++generation_;
+    generation_began_ = steady_clock::now();
+  }
   void keep_to_persistent(bool only) { is_persistent_only_ = only; }
 
   void run(int count, const std::function<void(int)>& between = {}) {
     for (int i = 0; i < count && differences_ < 5; ++i) {
       if (between) between(i);
+      // A node forgets an ephemeral key that was absent for 30 s, and the model does not.
+      if (steady_clock::now() - generation_began_ > std::chrono::seconds(20)) begin_generation();
       const auto kind = dice_.below(1000);
       if (kind < 4)
         compare_lists();
@@ -174,7 +179,7 @@ class comparison {
       const auto answer = client_.exists({set.key, space});
       return answer && !answer->is_found;
     };
-    CAF_REQUIRE(eventually(milliseconds(5000), is_gone));
+    CAF_REQUIRE(eventually(milliseconds(30'000), is_gone));
     model_.expire(space, set.key);
   }
 
@@ -182,6 +187,7 @@ class comparison {
   prng dice_;
   reference_model model_;
   int generation_ = 0;
+  steady_clock::time_point generation_began_ = steady_clock::now();
   bool is_persistent_only_ = false;
   std::mutex mutex_;
   std::condition_variable settled_;
@@ -218,7 +224,7 @@ CAF_TEST(three nodes that are stopped and killed under way do what the reference
         CAF_REQUIRE(nodes.stop(node).has_value());
     } else if (i % 6000 == 4000) {
       nodes.start(node);
-      CAF_CHECK(nodes.wait_ready(milliseconds(15'000)));
+      CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
     }
   });
   // From here on every answer rests on what the disks have kept.

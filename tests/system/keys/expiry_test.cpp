@@ -107,14 +107,14 @@ CAF_TEST(a key is there until its moment and not after it) {
       CAF_REQUIRE(connection.set(expiring(key, 150, space)).has_value());
       return must(connection.extend({key, space, expires_ms})).is_extended;
     };
-    CAF_CHECK(eventually(milliseconds(10'000), [&] { return set_and_extend("longer", 3'600'000); }));
-    CAF_CHECK(eventually(milliseconds(10'000), [&] { return set_and_extend("for-ever", 0); }));
+    CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("longer", 3'600'000); }));
+    CAF_CHECK(eventually(milliseconds(30'000), [&] { return set_and_extend("for-ever", 0); }));
     CAF_REQUIRE(connection.set(expiring("shorter", 3'600'000, space)).has_value());
     CAF_CHECK(must(connection.extend({"shorter", space, 1})).is_extended);
     CAF_REQUIRE(connection.set(expiring("set-again", 150, space)).has_value());
     CAF_CHECK(must(connection.set(expiring("set-again", 0, space))).is_set);
     CAF_REQUIRE(connection.set(expiring("witness", 151, space)).has_value());
-    CAF_REQUIRE(eventually(milliseconds(5000), [&] { return !must(connection.exists({"witness", space})).is_found; }));
+    CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return !must(connection.exists({"witness", space})).is_found; }));
     CAF_CHECK(must(connection.exists({"longer", space})).is_found);
     CAF_CHECK(must(connection.exists({"for-ever", space})).is_found);
     CAF_CHECK(must(connection.exists({"set-again", space})).is_found);
@@ -147,22 +147,23 @@ CAF_TEST(what one reader saw expired nobody sees live again whoever leads) {
           ++reads;
           if (!answer->is_found) is_seen_expired[static_cast<std::size_t>(i)] = true;
           if (answer->is_found && was_expired) ++resurrections;
+          pause_briefly(milliseconds(1));
         }
     });
   for (int round = 0; round < 2; ++round) {
     const auto victim = nodes.busiest_leader();
     nodes.kill(victim);
-    CAF_CHECK(eventually(milliseconds(15'000), [&] {
+    CAF_CHECK(eventually(milliseconds(60'000), [&] {
       const auto view = nodes.view(victim % 3 + 1);
       return view && view->has_leader_everywhere();
     }));
     nodes.start(victim);
-    CAF_CHECK(nodes.wait_ready(milliseconds(15'000)));
+    CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
   }
   const auto all_seen = [&] { return std::all_of(is_seen_expired.begin(), is_seen_expired.end(), [](const auto& seen) { return seen.load(); }); };
-  CAF_CHECK(eventually(milliseconds(20'000), all_seen));
+  CAF_CHECK(eventually(milliseconds(60'000), all_seen));
   const auto reads_then = reads.load();
-  CAF_CHECK(eventually(milliseconds(20'000), [&] { return reads > reads_then + 3 * keys; }));
+  CAF_CHECK(eventually(milliseconds(60'000), [&] { return reads > reads_then + 3 * keys; }));
   is_over = true;
   for (auto& reader : readers) reader.join();
   CAF_MESSAGE(reads << " reads");

@@ -110,7 +110,7 @@ CAF_TEST(a slow read is complete although nearly no history is kept) {
   const environment_setting as_usual("KAHUNA_HISTORY_HELD_MS", std::nullopt);
   cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "4", "--history-max-revisions", "1"}});
   nodes.start_all_and_wait();
-  auto connected = client::client::connect({.endpoints = nodes.endpoints()});
+  auto connected = client::client::connect({.endpoints = nodes.endpoints(), .timeout = std::chrono::milliseconds(30'000)});
   CAF_REQUIRE(connected.has_value());
   auto& kahuna = *connected;
   // Several pages of each partition.

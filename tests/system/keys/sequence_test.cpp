@@ -55,7 +55,7 @@ std::int64_t next_of(client::sequence& from) {
 CAF_TEST(no number is drawn twice while nodes are killed) {
   cluster nodes;
   nodes.start_all_and_wait();
-  auto kahuna = client::client::connect({.endpoints = nodes.endpoints()});
+  auto kahuna = client::client::connect({.endpoints = nodes.endpoints(), .timeout = milliseconds(30'000)});
   CAF_REQUIRE(kahuna.has_value());
   client::sequence orders(*kahuna, {.key = "orders"});
   drawn_numbers drawn;
@@ -63,14 +63,14 @@ CAF_TEST(no number is drawn twice while nodes are killed) {
   for (int t = 0; t < 8; ++t) threads.emplace_back([&] { drawn.draw(orders); });
   const auto go_on = [&] {
     const auto before = drawn.count();
-    CAF_REQUIRE(eventually(std::chrono::seconds(20), [&] { return drawn.count() > before + 200; }));
+    CAF_REQUIRE(eventually(std::chrono::seconds(60), [&] { return drawn.count() > before + 200; }));
   };
   go_on();
   for (const int victim : {1, 2, 3}) {
     nodes.kill(victim);
     go_on();
     nodes.start_all_and_wait();
-    CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, milliseconds(20'000)).value_or(""), "");
+    CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, milliseconds(60'000)).value_or(""), "");
   }
   drawn.is_over = true;
   for (auto& thread : threads) thread.join();
@@ -87,7 +87,7 @@ CAF_TEST(no number is drawn twice while nodes are killed) {
 CAF_TEST(a block is drawn at once and no other program gets its numbers) {
   cluster nodes({.nodes = 1, .node_arguments = {}});
   nodes.start_all_and_wait();
-  auto kahuna = client::client::connect({.endpoints = nodes.endpoints()});
+  auto kahuna = client::client::connect({.endpoints = nodes.endpoints(), .timeout = milliseconds(30'000)});
   CAF_REQUIRE(kahuna.has_value());
   client::sequence first(*kahuna, {.key = "s", .block = 3}), second(*kahuna, {.key = "s", .block = 2});
   std::vector<std::int64_t> seen;

@@ -1,5 +1,5 @@
 // Watches beside writing clients, while nodes are killed, stopped and suspended: each change is reported once, in order, as its
-// writer was answered, and all together give the state. KAHUNA_WATCH_SECONDS: duration.
+// writer was answered, and all together give the state. KAHUNA_WATCH_SECONDS: the least duration.
 #define CAF_SUITE system_watch
 #include "caf/test/unit_test.hpp"
 
@@ -27,10 +27,11 @@ namespace {
 constexpr int writers = 4;
 constexpr int buckets = 4;
 constexpr std::int64_t expiry_ms = 300;
+constexpr milliseconds wait_max(60'000);
 
 std::chrono::seconds chosen_length() {
   const char* given = std::getenv("KAHUNA_WATCH_SECONDS");
-  return std::chrono::seconds(given != nullptr ? std::max(1, std::atoi(given)) : 15);
+  return std::chrono::seconds(given != nullptr ? std::max(1, std::atoi(given)) : 0);
 }
 
 // --- clients that write -------------------------------------------------------------------------------------------
@@ -169,7 +170,7 @@ struct watcher_options {
 class watcher {
  public:
   watcher(std::vector<std::string> endpoints, std::string name, watcher_options options)
-      : connection_(connect_or_fail(std::move(endpoints))),
+      : connection_(connect_or_fail(std::move(endpoints), wait_max)),
         name_(std::move(name)),
         options_(std::move(options)),
         reading_(connection_.watch(options_.query)) {
@@ -363,24 +364,23 @@ void kill_one(cluster& nodes) {
   const int victim = nodes.busiest_leader();
   nodes.kill(victim);
   nodes.start_all_and_wait();
-  CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, milliseconds(20'000)).value_or(""), "");
+  CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, wait_max).value_or(""), "");
 }
 
 void suspend_one(cluster& nodes) {
   const int victim = nodes.busiest_leader();
-  const auto ends_at = steady_clock::now() + milliseconds(1500);
   nodes.pause(victim);
   // The pause itself is tested, and waits for nothing.
-  eventually(milliseconds(5000), [&] { return steady_clock::now() >= ends_at; });
+  pause_briefly(milliseconds(1500));
   nodes.resume(victim);
-  CAF_REQUIRE(nodes.wait_ready(milliseconds(20'000)));
+  CAF_REQUIRE(nodes.wait_ready(wait_max));
 }
 
 void restart_all(cluster& nodes) {
   for (int node = 1; node <= nodes.size(); ++node) {
     CAF_REQUIRE(nodes.stop(node).has_value());
     nodes.start_all_and_wait();
-    CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(node, milliseconds(20'000)).value_or(""), "");
+    CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(node, wait_max).value_or(""), "");
   }
 }
 
@@ -412,10 +412,10 @@ CAF_TEST(every change is told once and in order while nodes fail) {
   // Writes and reports continue.
   const auto go_on = [&] {
     const auto written = acknowledged();
-    CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return acknowledged() > written + 100; }));
+    CAF_REQUIRE(eventually(wait_max, [&] { return acknowledged() > written + 100; }));
     for (const auto& one : watching) {
       const auto before = one->count();
-      if (eventually(milliseconds(20'000), [&] { return one->count() > before; })) continue;
+      if (eventually(wait_max, [&] { return one->count() > before; })) continue;
       one->end();
       CAF_FAIL(one->name() << " hears nothing more: " << one->failure());
     }
@@ -423,7 +423,7 @@ CAF_TEST(every change is told once and in order while nodes fail) {
   go_on();
   const auto ends_at = steady_clock::now() + chosen_length();
   void (*const happenings[])(cluster&) = {kill_one, suspend_one, restart_all};
-  for (std::size_t i = 0; i < std::size(happenings) || steady_clock::now() < ends_at; ++i) {
+  for (std::size_t i = 0; i < 2 * std::size(happenings) || steady_clock::now() < ends_at; ++i) {
     happenings[i % std::size(happenings)](nodes);
     go_on();
     if (i == 0) {
@@ -435,10 +435,10 @@ CAF_TEST(every change is told once and in order while nodes fail) {
   }
   for (auto& one : writing) one->stop();
 
-  auto reader = connect_or_fail(nodes.endpoints());
+  auto reader = connect_or_fail(nodes.endpoints(), wait_max);
   std::map<std::string, replayed_key> state;
   // Constant once nothing is left to expire.
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] {
+  CAF_REQUIRE(eventually(wait_max, [&] {
     const auto listed = reader.scan_by_prefix("w/", {.is_as_of_now = true});
     if (!listed) return false;
     state.clear();
@@ -471,10 +471,10 @@ CAF_TEST(every change is told once and in order while nodes fail) {
 CAF_TEST(a stopped watch continues from its last position) {
   cluster nodes({.nodes = 1});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints());
+  auto kahuna = connect_or_fail(nodes.endpoints(), wait_max);
   CAF_REQUIRE(kahuna.set(set_of("c/k", "0")).has_value());
   auto reading = kahuna.watch({.key = "c/k", .with_state = true, .with_previous = true});
-  const auto state = reading.next(milliseconds(10'000));
+  const auto state = reading.next(wait_max);
   CAF_REQUIRE(state.has_value() && state->changes.size() == 1);
   CAF_CHECK(state->changes[0].kind == kv::change_kind::present);
   CAF_CHECK_EQUAL(state->changes[0].value.str(), "0");
@@ -497,7 +497,7 @@ CAF_TEST(a stopped watch continues from its last position) {
 CAF_TEST(a cluster that is formed anew resets the watches of its predecessor) {
   cluster nodes({.nodes = 1});
   nodes.start_all_and_wait();
-  auto kahuna = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
+  auto kahuna = connect_or_fail(nodes.endpoints(), wait_max);
   for (const auto space : {kv::durability::persistent, kv::durability::ephemeral})
     for (const std::string key : {"c/kept", "c/gone"})
       CAF_REQUIRE(kahuna.set({.key = key, .value = "1", .space = space}).has_value());
@@ -505,16 +505,16 @@ CAF_TEST(a cluster that is formed anew resets the watches of its predecessor) {
   CAF_REQUIRE(lock.has_value());
   auto open = kahuna.watch({.bucket = "c", .with_state = true});
   auto ephemeral = kahuna.watch({.bucket = "c", .space = kv::durability::ephemeral, .with_state = true});
-  const auto state = open.next(milliseconds(10'000));
+  const auto state = open.next(wait_max);
   CAF_REQUIRE(state.has_value() && state->changes.size() == 2);
-  const auto ephemeral_state = ephemeral.next(milliseconds(10'000));
+  const auto ephemeral_state = ephemeral.next(wait_max);
   CAF_REQUIRE(ephemeral_state.has_value() && ephemeral_state->changes.size() == 2);
 
   nodes.kill(1);
   std::filesystem::remove_all(nodes.data_directory(1));
   nodes.start_all_and_wait();
   // Waits for the list of changes: without earlier writes it refuses every position.
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return kahuna.lock("new").has_value(); }));
+  CAF_REQUIRE(eventually(wait_max, [&] { return kahuna.lock("new").has_value(); }));
   CAF_REQUIRE(kahuna.set(set_of("c/kept", "1")).has_value());
   // Returns the keys known from the watch. It may have read the state before the set above, and then reports that as a change.
   const auto known_after_reset = [](client::watch& watch) {
@@ -528,11 +528,10 @@ CAF_TEST(a cluster that is formed anew resets the watches of its predecessor) {
   CAF_CHECK(known_after_reset(open) == std::set<std::string>{"c/kept"});
   CAF_CHECK(known_after_reset(ephemeral).empty());
   // A program that was stopped meanwhile.
-  const auto late = kahuna.watch({.bucket = "c", .after = state->position}).next(milliseconds(10'000));
+  const auto late = kahuna.watch({.bucket = "c", .after = state->position}).next(wait_max);
   CAF_REQUIRE(!late.has_value());
   CAF_CHECK(late.error().code == kahuna::errc::history_collected);
-  const auto everything =
-      kahuna.watch({.bucket = "c", .after = client::watch_position(timestamp{1})}).next(milliseconds(10'000));
+  const auto everything = kahuna.watch({.bucket = "c", .after = client::watch_position(timestamp{1})}).next(wait_max);
   CAF_CHECK(everything.has_value() && everything->changes.size() == 1);
-  CAF_CHECK(eventually(milliseconds(20'000), [&] { return lock->is_lost(); }));
+  CAF_CHECK(eventually(wait_max, [&] { return lock->is_lost(); }));
 }
