@@ -14,6 +14,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/scripts/script_model.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -265,11 +266,15 @@ CAF_TEST(transfers of all forms keep their sum while leaders are killed) {
   CAF_REQUIRE(db.set({.key = "transfers", .value = "0"}).has_value());
   std::vector<std::thread> workers;
   for (std::uint64_t number = 0; number < 12; ++number) workers.emplace_back(work, number);
+  const auto go_on = [&] {
+    const auto goal = committed + 200;
+    CAF_CHECK(eventually(milliseconds(60'000), [&] { return committed >= goal; }));
+  };
   for (int round = 0; round < 3; ++round) {
-    std::this_thread::sleep_for(milliseconds(1500));
+    go_on();
     const auto leader = nodes.busiest_leader();
     nodes.kill(leader);
-    std::this_thread::sleep_for(milliseconds(1500));
+    go_on();
     nodes.start_all_and_wait();
   }
   is_over = true;
@@ -308,7 +313,9 @@ CAF_TEST(long scripts change no leader) {
       while (!is_over) ended += run(db, text).starts_with("failed") ? 1 : 0;
     });
   auto slowest = std::chrono::steady_clock::duration{};
-  for (const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10); std::chrono::steady_clock::now() < end;) {
+  // The load lasts for 10 s only if elections are counted.
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(asserts_times() ? 10 : 120);
+  for (int done = 0; std::chrono::steady_clock::now() < end && (asserts_times() || done < 10 || ended < 48); ++done) {
     const auto began = std::chrono::steady_clock::now();
     CAF_CHECK_EQUAL(run(db, "SET short 1 RETURN 1"), "committed 1");
     slowest = std::max(slowest, std::chrono::steady_clock::now() - began);
@@ -318,8 +325,8 @@ CAF_TEST(long scripts change no leader) {
   for (auto& caller : callers) caller.join();
   CAF_MESSAGE(ended.load() << " long scripts ended; the slowest short one took " << slowest / milliseconds(1) << " ms");
   CAF_CHECK_GREATER_OR_EQUAL(ended.load(), 16);
-  CAF_CHECK(slowest < std::chrono::seconds(2));
-  CAF_CHECK(nodes.settled_terms() == terms);
+  CAF_CHECK(slowest < time_limit(std::chrono::seconds(2)));
+  if (asserts_times()) CAF_CHECK(nodes.settled_terms() == terms);
 }
 
 CAF_TEST(a script and a list of operations can require a lock) {

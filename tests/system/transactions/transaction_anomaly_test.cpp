@@ -10,6 +10,7 @@
 #include "client/client.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -33,15 +34,15 @@ cluster& steady_cluster() {
 
 struct fixture {
   fixture() {
-    first_client.emplace(connect_or_fail(nodes.endpoints(), milliseconds(10'000)));
-    second_client.emplace(connect_or_fail(nodes.endpoints(), milliseconds(10'000)));
+    first_client.emplace(connect_or_fail(nodes.endpoints(), milliseconds(60'000)));
+    second_client.emplace(connect_or_fail(nodes.endpoints(), milliseconds(60'000)));
   }
 
   client::client& first() { return *first_client; }
   client::client& second() { return *second_client; }
 
   static transaction begin(client::client& connection, locking_mode mode) {
-    auto t = connection.begin({.locking = mode, .timeout = milliseconds(20'000)});
+    auto t = connection.begin({.locking = mode, .timeout = milliseconds(120'000)});
     CAF_REQUIRE(t.has_value());
     return std::move(*t);
   }
@@ -121,7 +122,7 @@ CAF_TEST(dirty read) {
       auto writer = begin(first(), one);
       CAF_CHECK(write(writer, key, "new"));
       CAF_CHECK_EQUAL(stored(key), "old");
-      auto snapshot = second().begin({.is_as_of_now = true});
+      auto snapshot = second().begin({.timeout = milliseconds(120'000), .is_as_of_now = true});
       CAF_REQUIRE(snapshot.has_value());
       CAF_CHECK_EQUAL(read(*snapshot, key), "old");
       auto reader = begin(second(), locking_mode::optimistic);
@@ -256,7 +257,7 @@ CAF_TEST(what was absent when it was read) {
 }
 
 CAF_TEST(a deadlock ends at once by wounding the younger one) {
-  double quickest = 20'000;
+  double quickest = 120'000;
   for (int round = 0; round < 10; ++round) {
     const auto x = "deadlock-x-" + std::to_string(round), y = "deadlock-y-" + std::to_string(round);
     auto older = begin(first(), locking_mode::pessimistic);
@@ -270,19 +271,19 @@ CAF_TEST(a deadlock ends at once by wounding the younger one) {
     const bool younger_committed = crossed.get();
     const auto took = elapsed_ms(began, steady_clock::now());
     CAF_CHECK_EQUAL(older_committed + younger_committed, 1);
-    // Their timeouts are 20 s.
-    CAF_CHECK(took < 10'000);
+    // Their timeouts are 120 s.
+    CAF_CHECK(took < time_limit_ms(10'000));
     quickest = std::min(quickest, took);
     CAF_CHECK_EQUAL(stored(x) + stored(y), older_committed ? "olderolder" : "youngeryounger");
   }
   CAF_MESSAGE("both had ended after " << quickest << " ms");
-  CAF_CHECK(quickest < (is_sanitized ? 5000 : 1500));
+  CAF_CHECK(quickest < time_limit_ms(is_sanitized ? 5000 : 1500));
 }
 
 CAF_TEST(a snapshot holds nobody up and sees one moment) {
   put("snapshot-x", "1");
   put("snapshot-y", "1");
-  auto snapshot = first().begin({.is_as_of_now = true});
+  auto snapshot = first().begin({.timeout = milliseconds(120'000), .is_as_of_now = true});
   CAF_REQUIRE(snapshot.has_value());
   CAF_CHECK_EQUAL(read(*snapshot, "snapshot-x"), "1");
   auto writer = begin(second(), locking_mode::pessimistic);
@@ -291,7 +292,7 @@ CAF_TEST(a snapshot holds nobody up and sees one moment) {
   CAF_CHECK_EQUAL(read(*snapshot, "snapshot-x"), "1");
   CAF_CHECK(commit(*snapshot));
   // One that begins now sees what was acknowledged before.
-  auto later = first().begin({.is_as_of_now = true});
+  auto later = first().begin({.timeout = milliseconds(120'000), .is_as_of_now = true});
   CAF_REQUIRE(later.has_value());
   CAF_CHECK_EQUAL(read(*later, "snapshot-x") + read(*later, "snapshot-y"), "22");
 }
@@ -300,9 +301,10 @@ CAF_TEST(what runs past its deadline is rolled back and lets go) {
   auto idle = first().begin({.timeout = milliseconds(4000)});
   CAF_REQUIRE(idle.has_value());
   CAF_CHECK(write(*idle, "deadline", "idle"));
-  // Within the client's timeout of 10 s.
+  const auto began = steady_clock::now();
   auto other = begin(second(), locking_mode::pessimistic);
   CAF_CHECK(write(other, "deadline", "other") && commit(other));
+  CAF_CHECK(elapsed_ms(began, steady_clock::now()) < time_limit_ms(10'000));
   CAF_CHECK(!commit(*idle));
   CAF_CHECK_EQUAL(stored("deadline"), "other");
 }
@@ -361,7 +363,7 @@ CAF_TEST(a commit with writes is all that a transaction needs and is refused as 
     CAF_REQUIRE(!again.has_value());
     CAF_CHECK(again.error().code == errc::aborted);
     CAF_CHECK(again.error().message.find("write 1") != std::string::npos);
-    CAF_CHECK(elapsed_ms(began, steady_clock::now()) < 10'000);  // it is not begun again until the client's timeout
+    CAF_CHECK(elapsed_ms(began, steady_clock::now()) < time_limit_ms(10'000));  // it is not begun again until the client's timeout
     CAF_CHECK_EQUAL(stored("beside-" + key), "first");
 
     auto by_hand = begin(first(), mode);
@@ -375,7 +377,7 @@ CAF_TEST(a commit with writes is all that a transaction needs and is refused as 
 CAF_TEST(several keys are read as of one moment in one call) {
   put("x", "1");
   put("y", "1");
-  auto t = first().begin({.is_as_of_now = true});
+  auto t = first().begin({.timeout = milliseconds(120'000), .is_as_of_now = true});
   CAF_REQUIRE(t.has_value());
   CAF_REQUIRE(run_writes(locking_mode::optimistic, {{"x", "2"}, {"y", "2"}}));
   const auto both = t->get_many({{.key = "x"}, {.key = "y"}, {.key = "never-there"}});

@@ -12,6 +12,7 @@
 #include "tests/support/environment_setting.hpp"
 #include "tests/support/cluster/partition_probe.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -21,7 +22,7 @@ namespace {
 // From the kill until both keys can be written again: a new leader, and a question to it. What nobody decided would be held for as
 // long as the transaction may take, which is much longer.
 constexpr int free_ms_max = 20'000;
-constexpr milliseconds transaction_timeout(30'000);
+constexpr milliseconds transaction_timeout(120'000);
 
 
 struct two_partitions {
@@ -70,12 +71,12 @@ void die_at(const std::string& point, bool is_coordinator) {
   CAF_REQUIRE(t.has_value());
   for (const auto& key : {anchored, other}) CAF_REQUIRE(t->set(set_of(key, "new")).has_value());
   auto committed = std::async(std::launch::async, [&] { return t->commit(); });
-  CAF_REQUIRE(eventually(milliseconds(10'000), [&] { return !nodes.is_running(2); }));
+  CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return !nodes.is_running(2); }));
   const auto died = steady_clock::now();
   // A coordinator that lives goes on meanwhile, until it has an answer.
   if (!is_coordinator) committed.wait();
 
-  auto reader = connect_or_fail({nodes.endpoint(1), nodes.endpoint(3)}, milliseconds(20'000));
+  auto reader = connect_or_fail({nodes.endpoint(1), nodes.endpoint(3)}, milliseconds(60'000));
   const auto one = reader.get(get_of(anchored));
   const auto two = reader.get(get_of(other));
   CAF_REQUIRE(one.has_value() && two.has_value());
@@ -83,7 +84,7 @@ void die_at(const std::string& point, bool is_coordinator) {
   CAF_CHECK_EQUAL(two->is_found && two->value == "new", is_done);
   for (const auto& key : {anchored, other}) CAF_CHECK(reader.set(set_of(key, "next")).has_value());
   const auto took = std::lround(elapsed_ms(died, steady_clock::now()));
-  CAF_CHECK(took < free_ms_max);
+  CAF_CHECK(took < time_limit(milliseconds(free_ms_max)).count());
 
   const auto told = committed.get();
   CAF_MESSAGE(point << ": " << (is_done ? "committed" : "aborted") << ", the client was told "

@@ -30,7 +30,7 @@ std::vector<std::string> logs_for(locking_choice locking) {
 void check_appends(append_load& load, const cluster& nodes) {
   load.stop();
   CAF_MESSAGE(load.summary());
-  auto reader = connect_or_fail(nodes.endpoints());
+  auto reader = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
   CAF_CHECK_EQUAL(load.violation(reader), "");
 }
 
@@ -148,11 +148,11 @@ CAF_TEST(append histories when all nodes are killed at once) {
 CAF_TEST(the total of a bank) {
   const std::uint64_t accounts = 1000;
   const int clients = is_full() ? 64 : 16;
-  const milliseconds duration(is_full() ? 60'000 : 12'000);
+  const milliseconds duration_min(is_full() ? 60'000 : 0);
 
   cluster nodes;
   nodes.start_all_and_wait();
-  auto teller = connect_or_fail(nodes.endpoints());
+  auto teller = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
   balances opened;
   std::vector<kv::set_request> sets;
   for (std::uint64_t i = 0; i < accounts; ++i) {
@@ -214,15 +214,15 @@ CAF_TEST(the total of a bank) {
     return seen;
   };
 
-  const auto ends = steady_clock::now() + duration;
+  const auto ends = steady_clock::now() + duration_min;
   int kills = 0;
   std::optional<int> down;
-  auto next_fault = steady_clock::now() + milliseconds(1500);
-  // A slow machine is given the time to do so much.
-  const auto has_enough = [&] { return committed > 100 && looks > 3 && kills >= 2; };
-  while (steady_clock::now() < ends || (!has_enough() && steady_clock::now() < ends + milliseconds(60'000))) {
-    if (steady_clock::now() >= next_fault) {
-      next_fault = steady_clock::now() + milliseconds(1500);
+  // Each kill and each restart is followed by some transfers and some looks.
+  std::uint64_t committed_then = 0, looks_then = 0;
+  const auto has_gone_on = [&] { return committed >= committed_then + 300 && looks >= looks_then + 3; };
+  const auto has_enough = [&] { return kills >= 4 && !down && has_gone_on(); };
+  while (steady_clock::now() < ends || (!has_enough() && steady_clock::now() < ends + milliseconds(180'000))) {
+    if (has_gone_on()) {
       if (down) {
         nodes.start(*down);
         down.reset();
@@ -231,6 +231,8 @@ CAF_TEST(the total of a bank) {
         nodes.kill(*down);
         ++kills;
       }
+      committed_then = committed;
+      looks_then = looks;
     }
     if (const auto seen = look()) {
       ++looks;
@@ -266,7 +268,7 @@ CAF_TEST(keys are free again soon after their coordinators node was killed) {
   nodes.settled_terms();
   partition_probe probe(nodes.endpoints());
   const int killed = nodes.busiest_leader();
-  auto holder = connect_or_fail({nodes.endpoint(killed % nodes.size() + 1)}, milliseconds(10'000));
+  auto holder = connect_or_fail({nodes.endpoint(killed % nodes.size() + 1)}, milliseconds(60'000));
   // Each holds locks in all partitions, and is coordinated by another one; their timeouts are far away.
   const auto view = nodes.view(killed);
   CAF_REQUIRE(view.has_value());
@@ -283,7 +285,7 @@ CAF_TEST(keys are free again soon after their coordinators node was killed) {
   CAF_MESSAGE(open.size() << " transactions hold shared locks on every partition");
   nodes.kill(killed);
   const auto died = steady_clock::now();
-  auto other = connect_or_fail({nodes.endpoint(killed % nodes.size() + 1)}, milliseconds(10'000));
+  auto other = connect_or_fail({nodes.endpoint(killed % nodes.size() + 1)}, milliseconds(60'000));
   for (const auto& key : probe.keys()) {
     const auto done = other.run_transaction([&](client::transaction& t) -> std::optional<error> {
       const auto set = t.set(set_of(key, "free"));

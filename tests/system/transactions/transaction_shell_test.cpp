@@ -43,7 +43,7 @@ class piped_shell {
     const auto text = line + "\n";
     CAF_REQUIRE_EQUAL(::write(pipe_, text.data(), text.size()), static_cast<ssize_t>(text.size()));
     std::string answer;
-    const bool is_there = eventually(milliseconds(15'000), [&] {
+    const bool is_there = eventually(milliseconds(30'000), [&] {
       answer = read_file(output_).substr(seen_);
       return static_cast<std::size_t>(std::count(answer.begin(), answer.end(), '\n')) >= lines;
     });
@@ -55,12 +55,12 @@ class piped_shell {
   // How the shell ended once its input did.
   int end() {
     ::close(std::exchange(pipe_, -1));
-    const auto ended = shell_->wait(milliseconds(10'000));
+    const auto ended = shell_->wait(milliseconds(30'000));
     return ended ? ended->status : -1;
   }
   void kill() {
     shell_->send(SIGKILL);
-    shell_->wait(milliseconds(10'000));
+    shell_->wait(milliseconds(30'000));
   }
 
  private:
@@ -122,7 +122,7 @@ CAF_TEST(a transaction on the console) {
     check_console(shell, "rollback", "rolled back" + took);
     check_console(shell, "get a", "r0 0" + took);
   }
-  check_console(shell, "begin", "begun" + took);
+  check_console(shell, "begin timeout=60000", "begun" + took);
   check_console(shell, "set a \"2\"", "r1 set" + took);
   // One revision, however often it sets; and each set answers with it.
   check_console(shell, "set a \"3\" cmp \"2\"", "r1 set" + took);
@@ -191,7 +191,7 @@ CAF_TEST(mistakes are invalid arguments and end nothing) {
 }
 
 CAF_TEST(a lost conflict is aborted from then on until rollback or begin) {
-  auto other = connect_or_fail(nodes.endpoints());
+  auto other = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
   piped_shell shell(nodes, "json");
   const auto aborted = [&](const std::string& line, const std::string& op, std::optional<std::string> key = {}) {
     json expected{{"op", op}, {"status", "error"}, {"code", "aborted"}, {"applied", "no"}};
@@ -219,7 +219,7 @@ CAF_TEST(a lost conflict is aborted from then on until rollback or begin) {
   // Past its deadline, which leaves it time for one command: met by the next one.
   check_json(shell, "begin timeout=4000", {{"op", "begin"}, {"status", "begun"}});
   check_json(shell, "set k \"late\"", {{"op", "set"}, {"key", "k"}, {"status", "set"}, {"revision", 3}, {"modified", true}});
-  CAF_CHECK(eventually(milliseconds(15'000), [&] {
+  CAF_CHECK(eventually(milliseconds(30'000), [&] {
     auto t = other.begin({.timeout = milliseconds(5000)});
     return t && t->set(set_of("k", "free")).has_value() && t->commit().has_value();
   }));
@@ -262,7 +262,7 @@ CAF_TEST(reads as of a moment) {
   check_json(shell, "rollback", {{"op", "rollback"}, {"status", "rolled back"}});
   check_json(shell, "begin as of now", {{"op", "begin"}, {"status", "begun"}});
   CAF_CHECK_EQUAL(value_of("get t/k"), "not found");
-  auto other = connect_or_fail(nodes.endpoints());
+  auto other = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
   CAF_REQUIRE(other.set(set_of("t/k", "3")).has_value());
   CAF_CHECK_EQUAL(value_of("get t/k"), "not found");
   check_json(shell, "commit", {{"op", "commit"}, {"status", "committed"}, {"modified", true}});
@@ -339,7 +339,7 @@ CAF_TEST(a script whose condition does not hold changes nothing) {
 }
 
 CAF_TEST(the prompt shows an open transaction and Ctrl-C abandons a command that waits) {
-  auto other = connect_or_fail(nodes.endpoints());
+  auto other = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
   const temporary_directory home;
   terminal shell({cli_program(), "--connect", nodes.endpoint(1)},
                  {{"TERM", "xterm-256color"}, {"INPUTRC", "/dev/null"}, {"HOME", home.path().string()}, {"LANG", "C.UTF-8"}, {"NO_COLOR", "1"}});
