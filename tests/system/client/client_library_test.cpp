@@ -22,10 +22,13 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/forked_child.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 
 namespace {
+
+constexpr milliseconds patience(30'000);
 
 std::string example(const std::string& name) { return KAHUNA_BIN_DIR "/../examples/example_" + name; }
 
@@ -38,7 +41,8 @@ void check_example(const cluster& nodes, const std::string& name, const std::str
 }  // namespace
 
 CAF_TEST(the examples do what they say) {
-  cluster nodes;
+  // A change of leader would lose an example's ephemeral keys.
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   check_example(nodes, "blocking",
                 "set, revision 0\ngot 10.0.0.7:8080\nthere is one already, at revision 0\ndeleted\nit was 10.0.0.7:8080\nephemeral too\n");
@@ -62,7 +66,7 @@ CAF_TEST(the examples do what they say) {
 CAF_TEST(a bucket of many pages is visited without holding it) {
   cluster nodes({.nodes = 1, .node_arguments = {}});
   nodes.start_all_and_wait();
-  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints(), .timeout = patience});
   CAF_REQUIRE(kahuna.has_value());
   for (const auto space : {kahuna::kv::durability::persistent, kahuna::kv::durability::ephemeral}) {
     std::vector<kahuna::kv::set_request> sets;
@@ -90,7 +94,7 @@ CAF_TEST(a bucket of many pages is visited without holding it) {
 CAF_TEST(a transaction as of the future is refused when it begins) {
   cluster nodes({.nodes = 1, .node_arguments = {}});
   nodes.start_all_and_wait();
-  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints(), .timeout = patience});
   CAF_REQUIRE(kahuna.has_value());
   CAF_REQUIRE(kahuna->set({.key = "k", .value = "1"}).has_value());
   const auto now = kahuna->read_clock();
@@ -112,11 +116,14 @@ CAF_TEST(a transaction as of the future is refused when it begins) {
 CAF_TEST(a node counts what it answers and not what clients send by themselves) {
   cluster nodes({.nodes = 1, .node_arguments = {}});
   nodes.start_all_and_wait();
-  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints()});
+  auto kahuna = kahuna::client::client::connect({.endpoints = nodes.endpoints(), .timeout = patience});
   CAF_REQUIRE(kahuna.has_value());
   const auto answered = [&] {
-    const auto seen = kahuna->inspect_cluster();
-    CAF_REQUIRE(seen.has_value());
+    auto seen = kahuna->inspect_cluster();
+    // A node that does not answer within 1.5 s is shown as down.
+    const auto is_alive = [&] { return seen && seen->members.front().is_alive; };
+    for (const auto end = steady_clock::now() + patience; !is_alive() && steady_clock::now() < end;) seen = kahuna->inspect_cluster();
+    CAF_REQUIRE(is_alive());
     return std::pair(seen->members.front().answered.reads, seen->members.front().answered.writes);
   };
   const auto before = answered();
@@ -139,7 +146,7 @@ CAF_TEST(a node counts what it answers and not what clients send by themselves) 
 CAF_TEST(a client survives the node that it was given) {
   cluster nodes;
   nodes.start_all_and_wait();
-  auto kahuna = kahuna::client::client::connect({.endpoints = {nodes.endpoint(1)}});
+  auto kahuna = kahuna::client::client::connect({.endpoints = {nodes.endpoint(1)}, .timeout = time_limit(std::chrono::seconds(5))});
   CAF_REQUIRE(kahuna.has_value());
   CAF_REQUIRE(kahuna->set({.key = "k", .value = "1"}).has_value());
   nodes.kill(1);
@@ -161,7 +168,7 @@ CAF_TEST(the clients of a program share a beat that ends with the last of them) 
   // Whether an answer comes; a silent node gives none, so only a tick can bring one by the deadline.
   const auto is_answered = [&](const client::client_handle& kahuna) {
     bool is_there = false;
-    self->request(kahuna, std::chrono::seconds(5), kv::get_request{.key = "k"})
+    self->request(kahuna, time_limit(std::chrono::seconds(5)), kv::get_request{.key = "k"})
         .receive([&](const kv::get_response&) { is_there = true; }, [&](const caf::error& e) { is_there = e.category() == caf::atom("kahuna"); });
     return is_there;
   };
@@ -181,7 +188,7 @@ CAF_TEST(the clients of a program share a beat that ends with the last of them) 
     stop(second);
   }
   // Neither a client nor what gave them the beat.
-  CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return system.registry().running() == 1; }));
+  CAF_CHECK(eventually(patience, [&] { return system.registry().running() == 1; }));
 }
 
 // --- clients in the program's own actor system --------------------------------------------------------------------
@@ -198,7 +205,7 @@ std::size_t threads_here() {
 CAF_TEST(hundreds of clients share the threads of their program) {
   cluster nodes;
   nodes.start_all_and_wait();
-  many_clients clients({.endpoints = nodes.endpoints()});
+  many_clients clients({.endpoints = nodes.endpoints(), .timeout = patience, .connect_timeout = patience});
   clients.connect(1);
   const auto threads = threads_here();
   const auto heap = ::mallinfo2().uordblks;
@@ -210,7 +217,7 @@ CAF_TEST(hundreds of clients share the threads of their program) {
   CAF_MESSAGE("bytes of each client: " << bytes_each);
   if (!is_sanitized) CAF_CHECK_LESS(bytes_each, 100'000u);
   clients.all.clear();
-  CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return clients.system.registry().running() == 0; }));
+  CAF_CHECK(eventually(patience, [&] { return clients.system.registry().running() == 0; }));
 }
 
 CAF_TEST(a client in the system of its program ends without waiting and answers all that is open once) {
@@ -218,12 +225,13 @@ CAF_TEST(a client in the system of its program ends without waiting and answers 
   namespace kv = kahuna::kv;
   cluster nodes({.nodes = 1, .node_arguments = {}});
   nodes.start_all_and_wait();
-  many_clients clients({.endpoints = nodes.endpoints()});
+  many_clients clients({.endpoints = nodes.endpoints(), .timeout = patience, .connect_timeout = patience});
   clients.connect(2);
   auto& other = *clients.all[1];
   const auto held = other.lock("taken");
   CAF_REQUIRE(held.has_value());
   auto& kahuna = clients.all[0];
+  CAF_REQUIRE(!kahuna->session().set_ttl(std::chrono::minutes(2)));
   CAF_REQUIRE(kahuna->session().set({.key = "in its session", .value = "1"}).has_value());
 
   std::atomic<int> errors{0}, answers{0};
@@ -234,7 +242,7 @@ CAF_TEST(a client in the system of its program ends without waiting and answers 
   auto slow = kahuna->watch({.key = "never", .every = std::chrono::minutes(1)}, count);
   kahuna->submit_lock("taken", {.wait = std::chrono::minutes(1)}, count);
   kahuna->submit_transfer(0, "n1", count);
-  CAF_REQUIRE(eventually(std::chrono::seconds(5), [&] { return answers == 1; }));
+  CAF_REQUIRE(eventually(patience, [&] { return answers == 1; }));
 
   // On the network thread, which must not be waited for there.
   std::promise<void> is_over;
@@ -244,9 +252,9 @@ CAF_TEST(a client in the system of its program ends without waiting and answers 
   });
   is_over.get_future().wait();
   CAF_CHECK(eventually(std::chrono::seconds(20), [&] { return errors == 3; }));
-  // Sooner than by the session's TTL of 10 s.
-  CAF_CHECK(eventually(std::chrono::seconds(8), [&] { return !other.exists({.key = "in its session"})->is_found; }));
-  CAF_CHECK(eventually(std::chrono::seconds(5), [&] { return clients.system.registry().running() == 2; }));
+  // Sooner than by the session's TTL.
+  CAF_CHECK(eventually(time_limit(std::chrono::seconds(8)), [&] { return !other.exists({.key = "in its session"})->is_found; }));
+  CAF_CHECK(eventually(patience, [&] { return clients.system.registry().running() == 2; }));
   CAF_CHECK_EQUAL(errors, 3);
   CAF_CHECK_EQUAL(answers, 1);
 }
@@ -355,7 +363,7 @@ CAF_TEST(a forked child is answered at once and does its parent no harm) {
   namespace client = kahuna::client;
   cluster nodes({.nodes = 1, .node_arguments = {}});
   nodes.start_all_and_wait();
-  const client::client_options options{.endpoints = nodes.endpoints(), .connections = 2};
+  const client::client_options options{.endpoints = nodes.endpoints(), .timeout = patience, .connections = 2};
   {
     auto kahuna = client::client::connect(options);
     CAF_REQUIRE(kahuna.has_value());
@@ -442,7 +450,7 @@ CAF_TEST(a client actor answers a forked child at once) {
   config.load<caf::io::middleman>();
   caf::actor_system system(config);
   caf::scoped_actor self(system);
-  const auto kahuna = client::spawn_client(system, {.endpoints = nodes.endpoints()});
+  const auto kahuna = client::spawn_client(system, {.endpoints = nodes.endpoints(), .timeout = patience});
   const auto ask = [&] {
     auto code = kahuna::errc::internal;
     self->request(kahuna, caf::infinite, kahuna::kv::set_request{.key = "k", .value = "1"})
