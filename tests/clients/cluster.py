@@ -14,6 +14,7 @@ import time
 import unittest
 import urllib.request
 from pathlib import Path
+from typing import BinaryIO
 from unittest import mock
 
 # It overrides the number of nodes that a test would start. Each partition has at most three replicas.
@@ -38,7 +39,7 @@ def claim_port(port: int) -> bool:
 def free_ports_in_a_row(count: int) -> int:
     """Returns the first of them."""
     while True:
-        first = random.randrange(10000, 30000)
+        first = random.randrange(10000, 30000 - count)
         if all(claim_port(port) for port in range(first, first + count)):
             return first
 
@@ -61,6 +62,19 @@ def use_test_hooks_or_skip(case: unittest.TestCase) -> None:
     setting = mock.patch.dict(os.environ, KAHUNA_BIN=folder)
     setting.start()
     case.addCleanup(setting.stop)
+
+
+def open_log(log: Path) -> BinaryIO:
+    """Opens a node's log for appending. A new one becomes a link into the folder that stays if the test fails (tests/run_test.py)."""
+    if (folder := os.environ.get("KAHUNA_TEST_LOGS")) and not log.is_symlink() and not log.exists():
+        log.symlink_to(Path(folder, f"{log.parent.name}-{log.name}"))
+    return open(log, "ab")
+
+
+def keep_log(name: str, text: str) -> None:
+    """Adds a log that can't be opened with open_log() to the folder that stays if the test fails."""
+    if folder := os.environ.get("KAHUNA_TEST_LOGS"):
+        Path(folder, name).write_text(text, encoding="utf-8")
 
 
 class Cluster:
@@ -93,6 +107,10 @@ class Cluster:
         assert process is not None
         return process.poll()
 
+    def check_running(self, number: int) -> None:
+        if (status := self.exit_status(number)) is not None:
+            raise RuntimeError(f"node n{number + 1} has exited with status {status}:\n{self._log_of(number).read_text()[-2000:]}")
+
     def shell_command(self, *words: str) -> list[str]:
         return [os.path.join(os.path.dirname(self._node), "kahuna-cli"), "-c", ",".join(self.native_addresses[:self._founders]), *words]
 
@@ -114,7 +132,6 @@ class Cluster:
             "partition-threads": os.environ.get("KAHUNA_TEST_THREADS", "2" if number == 1 else "0"),
             # A busy machine may pause a leader, and ephemeral keys and locks end with an election.
             "election-timeout": os.environ.get("TEST_ELECTION_TIMEOUT_MS", "1000"),
-            "log-level": "error",
         }
         if len(self._listen) > 3:
             options["zone"] = f"z{number % 3}"
@@ -122,7 +139,11 @@ class Cluster:
         # A large disk would count as nearly full with 20 GiB free.
         os.environ["KAHUNA_TEST_DISK_GIB"] = "20"
         # A node must not outlive the test.
-        self._processes[number] = subprocess.Popen([self._node, *words], stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
+        with open_log(self._log_of(number)) as log:
+            self._processes[number] = subprocess.Popen([self._node, *words], stdout=log, stderr=log, preexec_fn=end_with_parent)
+
+    def _log_of(self, number: int) -> Path:
+        return Path(self._folder, f"n{number + 1}.log")
 
     def kill(self, number: int) -> None:
         process = self._processes[number]
@@ -147,6 +168,7 @@ class Cluster:
                         return
             except OSError:
                 pass
+            self.check_running(number)
             if time.monotonic() > deadline:
                 raise TimeoutError(f"node n{number + 1} is not ready after {seconds} s")
             time.sleep(0.05)
@@ -155,6 +177,8 @@ class Cluster:
         """Waits until every node sees that one node leads all partitions, and that they share one log."""
         deadline = time.monotonic() + seconds
         while not all(is_settled(address) for address in self.addresses):
+            for number in range(len(self._processes)):
+                self.check_running(number)
             if time.monotonic() > deadline:
                 raise TimeoutError(f"the leaders have not come to rest after {seconds} s")
             time.sleep(0.1)

@@ -17,7 +17,7 @@ import urllib.request
 from contextlib import ExitStack
 from pathlib import Path
 
-from cluster import end_with_parent, free_ports, free_ports_in_a_row, programs_or
+from cluster import end_with_parent, free_ports, free_ports_in_a_row, open_log, programs_or
 
 SOURCE, PROGRAMS, NODE = Path(sys.argv[1]).resolve(), programs_or(sys.argv[2]), sys.argv[3]
 NAMES = ("feature_flags", "fenced_job", "seat_booking")
@@ -52,12 +52,22 @@ def start_cluster(stack, folder, port):
     """Returns the process id of each node, by its name. scripts/run stays for as long as its shell has a terminal."""
     ours, theirs = pty.openpty()
     command = [SOURCE / "scripts/run", "--bin", PROGRAMS, "--data-dir", folder / "data", "--port", port]
-    run = start(stack, command, stdin=theirs, stdout=subprocess.DEVNULL, env={**os.environ, "KAHUNA_TEST_DISK_GIB": "20", "HOME": folder})
+    (folder / "data").mkdir()
+    for number in range(3):
+        open_log(folder / f"data/n{number + 1}.log").close()
+    # A busy machine may pause a leader, and only the test is to cause an election.
+    environment = {**os.environ, "KAHUNA_ELECTION_TIMEOUT": "1000", "KAHUNA_TEST_DISK_GIB": "20", "HOME": folder}
+    run = start(stack, command, stdin=theirs, stdout=subprocess.DEVNULL, env=environment)
     os.close(theirs)
     stack.callback(os.close, ours)
-    stack.callback(lambda: (os.write(ours, b"\x04"), run.wait(60)))  # Ctrl-D ends the shell and the nodes
+    stack.callback(lambda: run.poll() is None and (os.write(ours, b"\x04"), run.wait(60)))  # Ctrl-D ends the shell and the nodes
+
+    def knows_all(number):
+        assert run.poll() is None, f"scripts/run has ended with status {run.returncode}"
+        return answer_of(f"http://127.0.0.1:{port + 2 * number + 1}/v1/nodes")["count"] == 3
+
     for number in range(3):
-        wait_for("the start of the nodes", lambda: answer_of(f"http://127.0.0.1:{port + 2 * number + 1}/v1/nodes")["count"] == 3)
+        wait_for("the start of the nodes", lambda: knows_all(number))
     nodes = {}
     for child in Path(f"/proc/{run.pid}/task/{run.pid}/children").read_text().split():
         try:
@@ -79,6 +89,7 @@ def start_nginx(stack, folder, port, first_port):
         f"daemon off; master_process off; pid {folder}/nginx.pid; events {{}} http {{ {paths} access_log {folder}/access.log; {setting} }}"
     )
     nginx = shutil.which("nginx", path=f"/usr/sbin:{SOURCE}/build/nginx/usr/sbin") or sys.exit("nginx is missing; scripts/test fetches it")
+    open_log(folder / "error.log").close()
     start(stack, [nginx, "-e", folder / "error.log", "-p", folder, "-c", folder / "nginx.conf"])
 
 

@@ -9,11 +9,12 @@ import tempfile
 import time
 import unittest
 import urllib.request
+from pathlib import Path
 
-from cluster import programs_or
+from cluster import open_log, programs_or
 
 PROGRAMS = programs_or(sys.argv.pop(1))
-NODE = [f"{PROGRAMS}/kahuna-node", "--temporary", "--log-level", "error"]
+NODE = [f"{PROGRAMS}/kahuna-node", "--temporary"]
 
 
 class Temporary(unittest.TestCase):
@@ -23,7 +24,9 @@ class Temporary(unittest.TestCase):
         self.environment = {**os.environ, "TMPDIR": self.place, "KAHUNA_CERTS": "/nowhere", "KAHUNA_DATA_DIR": "/nowhere"}
 
     def start(self, command=NODE):
-        process = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, env=self.environment))
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        with open_log(Path(folder, f"{self._testMethodName}.log")) as log:
+            process = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, env=self.environment))
         self.addCleanup(process.kill)
         return process
 

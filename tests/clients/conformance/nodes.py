@@ -81,6 +81,7 @@ class Nodes:
         self._cluster.start(node)
         deadline = time.monotonic() + PATIENCE
         while not ((answer := await self.send(node, "GET", "/ready")) and answer.status == 200):
+            self._cluster.check_running(node)
             if time.monotonic() > deadline:
                 raise Violation(f"node n{node + 1} is not ready {PATIENCE:.0f} s after its restart: {answer and answer.body!r}")
             await asyncio.sleep(0.1)
@@ -95,6 +96,7 @@ class Nodes:
         self._cluster.start(node)
         deadline = time.monotonic() + PATIENCE
         while f'"{name}"' not in json.dumps((await self.ask("GET", "/v1/cluster"))["partitions"]):
+            self._cluster.check_running(node)
             if time.monotonic() > deadline:
                 raise Violation(f"node {name} has no replica {PATIENCE:.0f} s after its start")
             await asyncio.sleep(1)

@@ -20,7 +20,7 @@ sys.path.insert(1, str(HERE.parent))
 sys.dont_write_bytecode = True
 
 from clients import Clients  # noqa: E402
-from cluster import Cluster, free_ports, programs_or  # noqa: E402
+from cluster import Cluster, free_ports, keep_log, programs_or  # noqa: E402
 from driver_process import Driver  # noqa: E402
 from http_proxy import HttpProxy  # noqa: E402
 from native_proxy import NativeProxy  # noqa: E402
@@ -123,6 +123,8 @@ async def judge(seed: Seed, command: list[str], ports: list[int], folder: Path, 
             seed.violations.insert(0, verdict.decode().strip() or f"the checker ended with status {checking.returncode}")
     if seed.violations:
         (folder / "trace.txt").write_text("".join(f"{line.rstrip()}\n" for line in sorted(seed.trace, key=lambda line: line[:9])))
+        for file in folder.iterdir():
+            keep_log(f"{folder.name}-{file.name}", file.read_text(errors="replace"))
     else:
         shutil.rmtree(folder)
 

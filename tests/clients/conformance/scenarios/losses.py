@@ -10,9 +10,10 @@ from nodes import Violation
 from scenarios import Scenario
 from scenarios.locks import CLAIM_CODES
 from seed import Seed, eventually, together
+from timing import time_limit
 
 # Twice the TTL of a session, since other seeds go on killing nodes.
-NOTICED_WITHIN = 20.0
+NOTICED_WITHIN = time_limit(20.0)
 KINDS: dict[str, tuple[str, dict[str, Any]]] = {
     "exclusive": ("lock", {}),
     "shared": ("lock", {"shared": True}),
