@@ -9,6 +9,7 @@ import random
 import re
 import subprocess
 import sys
+import threading
 import time
 import unittest
 import urllib.request
@@ -16,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cluster import Cluster, end_with_parent, programs_or
+from timing import ASSERTS_TIMES, time_limit
 
 SOURCE, PROGRAMS = Path(sys.argv[1]), programs_or(sys.argv[2])
 IS_FULL = bool(os.environ.get("KAHUNA_FULL"))
@@ -79,19 +81,20 @@ class Recipes(unittest.TestCase):
         self.assertEqual(self.db.get("stock/a").text, "0")
 
     def test_all_callers_of_the_booking_get_their_turn(self):
-        end = time.monotonic() + (60 if IS_FULL else 8)
+        # A caller that starves misses its timeout only if the load lasts longer than that.
+        end = time.monotonic() + (60 if IS_FULL else 8 if ASSERTS_TIMES else 0)
+        calls, start = [0] * 64, threading.Barrier(64)
         # Each caller books the same seat again, so that the bucket does not grow.
         script = SCRIPTS["booking"].replace("SET @seat", "DELETE @seat SET @seat")
 
         def book(number):
-            calls = 0
-            with kahuna.connect(self.nodes.addresses) as db:
-                while time.monotonic() < end:
+            with kahuna.connect(self.nodes.addresses, timeout=time_limit(5)) as db:
+                start.wait()
+                while sum(calls) < 20 * 64 or time.monotonic() < end:
                     db.script(script, {"show": "hamlet", "seat": f"hamlet/{number}", "customer": f"c{number}"})
-                    calls += 1
-            return calls
+                    calls[number] += 1
 
-        calls = at_once(64, book)
+        at_once(64, book)
         print(f"booking: {sum(calls)} calls, {min(calls)} to {max(calls)} for each caller")
         self.assertGreaterEqual(min(calls), max(calls) / 4)
 
@@ -110,12 +113,26 @@ class Recipes(unittest.TestCase):
             self.addCleanup(started[-1].kill)
             return started[-1]
 
+        def attempts():
+            return int(entry.text) if (entry := self.db.get("attempts")) else 0
+
+        def is_empty():
+            return not self.db.script("GET BY BUCKET 'mail/jobs' REVERSE LIMIT 1")
+
+        def let_them_work():
+            """On a busy machine, workers that are killed at a fixed pace would do nothing but start."""
+            enough = attempts() + jobs // 30
+            for _ in range(20):
+                time.sleep(0.5)
+                if attempts() >= enough or is_empty():
+                    return
+
         # The last jobs arrive out of order, after the workers have passed their numbers.
         at_once(jobs - 100, lambda i: put(numbers[i]), 8)
         started, began, failovers = [], time.monotonic(), 0
         workers = [start(name) for name in range(8)]
         for turn in range(1, 1000):
-            time.sleep(0.5)
+            let_them_work()
             victim = dice.randrange(8)
             self.assertIsNone(workers[victim].poll())
             workers[victim].kill()
@@ -126,16 +143,15 @@ class Recipes(unittest.TestCase):
                 failovers += 1
             if turn == 4:
                 at_once(100, lambda i: put(numbers[-1 - i]), 8)
-            if turn > 4 and not self.db.script("GET BY BUCKET 'mail/jobs' REVERSE LIMIT 1"):
+            if turn > 4 and is_empty():
                 break
         for worker in started:
             worker.kill()
             worker.wait()
-        attempts = int(self.db.get("attempts").text)
         seconds = time.monotonic() - began
-        print(f"queue: {jobs} jobs, {attempts} attempts, {turn} killed workers, {failovers} killed leaders, {seconds:.0f} s")
+        print(f"queue: {jobs} jobs, {attempts()} attempts, {turn} killed workers, {failovers} killed leaders, {seconds:.0f} s")
         self.assertEqual({entry.key: entry.text for entry in self.db.list(bucket="done")}, {f"done/{number}": "1" for number in numbers})
-        self.assertLessEqual(attempts, 1.5 * jobs)
+        self.assertLessEqual(attempts(), 1.5 * jobs)
 
     def test_no_job_is_left_behind_a_number_that_ends_in_zeros(self):
         def run(name, **parameters):
@@ -180,6 +196,7 @@ class Recipes(unittest.TestCase):
         while leader is None:
             with urllib.request.urlopen(f"{self.nodes.addresses[0]}/v1/cluster", timeout=30) as answer:
                 leader = json.load(answer)["partitions"][0]["leader"]
+            time.sleep(0 if leader else 0.05)
         number = int(leader[1:]) - 1
         self.nodes.kill(number)
         self.nodes.start(number)

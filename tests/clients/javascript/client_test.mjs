@@ -94,9 +94,9 @@ async function lateAnswers(db) {
     await t.set('late/a', '1');
     await assert.rejects(impatient.set('late/a', '2'), error => error instanceof RequestTimeout && error.applied === 'unknown');
   }, { timeout: 30_000, locking: 'pessimistic' });
-  const silent = connect(addresses.split(',')[0], { timeout: 100, discover: false, fetch: async () => { throw new Error('cut off'); } });
+  const silent = connect(addresses.split(',')[0], { timeout: 1000, discover: false, fetch: async () => { throw new Error('cut off'); } });
   await assert.rejects(silent.set('a', '1'), RequestTimeout);
-  await assert.rejects(silent.get('a'), Unavailable);
+  await assert.rejects(silent.get('a', { timeout: 100 }), Unavailable);
 }
 
 async function keysOfEtcdClients(db) {
@@ -175,10 +175,14 @@ async function faults(db) {
   };
   const watching = follow().catch(error => assert.ok(stop.signal.aborted, String(error)));
   const work = [...[0, 1, 2, 3].map(i => add(`sums/${i}`)), hold(db), hold(other)];
+  const goOn = async () => {
+    for (const [sums, holds] = [added + 50, tokens.length + 2]; added < sums || tokens.length < holds;)
+      await Promise.race([sleep(10), ...work]);
+  };
   for (const node of [0, 1, 2]) {
-    await sleep(1000);
+    await goOn();
     await order(`kill ${node}`);
-    await sleep(1000);
+    await goOn();
     await order(`start ${node}`);
   }
   isOver = true;

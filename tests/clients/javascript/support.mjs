@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,6 +14,7 @@ export const addresses = process.argv[2].split(',');
 export const [, , , modulePath, programs] = process.argv;
 export const kahuna = await import(`file://${modulePath}`);
 export const run = promisify(execFile);
+export { timeLimit } from '../timing.mjs';
 export { assert, sleep };
 
 /** Requests have time on a machine that is busy with others, too. */
@@ -57,6 +58,11 @@ export const failure = (Kind, applied) => error => {
   assert.equal(error.applied, applied);
   return true;
 };
+
+/** Appends to a log in the folder that stays if the test fails (tests/run_test.py). */
+export function keepLog(name, text) {
+  if (process.env.KAHUNA_TEST_LOGS) appendFileSync(`${process.env.KAHUNA_TEST_LOGS}/${name}.log`, text);
+}
 
 export async function freePort() {
   const server = createServer();
@@ -138,8 +144,12 @@ export class Fixture {
       return exited;
     });
     let log = '';
-    for (const output of [node.stdout, node.stderr]) output.on('data', piece => { log += piece; });
-    await eventually(() => log.includes(' ready on ') || assert.equal(node.exitCode, null, log));
+    for (const output of [node.stdout, node.stderr])
+      output.on('data', piece => {
+        log += piece;
+        keepLog(this.bucket, piece);
+      });
+    await eventually(() => log.includes(' ready on ') || assert.equal(node.exitCode ?? node.signalCode, null, log));
     return { native, http };
   }
 

@@ -17,7 +17,7 @@ from typing import Any, Callable
 import kahuna
 import kahuna.aio
 from cluster import example_in
-from support import PATIENCE, nodes, source
+from support import PATIENCE, nodes, source, until
 
 
 class Operations(unittest.TestCase):
@@ -261,6 +261,12 @@ class Operations(unittest.TestCase):
 
 
 class Faults(unittest.TestCase):
+    @classmethod
+    def tearDownClass(cls) -> None:
+        # Leaders that still move would disturb the following tests.
+        if len(nodes.addresses) <= 3:
+            nodes.wait_until_settled()
+
     def test_other_nodes_are_found(self) -> None:
         db = kahuna.connect(nodes.addresses[0])
         self.addCleanup(db.close)
@@ -300,16 +306,16 @@ class Faults(unittest.TestCase):
     def test_only_a_timeout_leaves_the_outcome_of_a_write_open(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as silent:
             address = f"http://127.0.0.1:{silent.getsockname()[1]}"
-            db = kahuna.connect(address, discover=False, timeout=0.2)
-            for write in (lambda: db.set("a", "1"), lambda: db.set("a", "1", ephemeral=True), lambda: db.command("set a 1", timeout=0.2)):
+            db = kahuna.connect(address, discover=False, timeout=1)
+            for write in (lambda: db.set("a", "1"), lambda: db.set("a", "1", ephemeral=True), lambda: db.command("set a 1", timeout=1)):
                 with self.assertRaises(kahuna.RequestTimeout) as late:
                     write()
                 self.assertEqual(late.exception.applied, "unknown")
             with self.assertRaises(kahuna.Unavailable):
-                db.get("a")
+                db.get("a", timeout=0.2)
 
             async def work() -> None:
-                async with kahuna.aio.connect(address, discover=False, timeout=0.2) as other:
+                async with kahuna.aio.connect(address, discover=False, timeout=1) as other:
                     await other.set("a", "1")
 
             with self.assertRaises(kahuna.RequestTimeout):
@@ -358,6 +364,10 @@ class Faults(unittest.TestCase):
                     tokens.append(held.token)
                 await asyncio.sleep(0.01)
 
+        async def go_on() -> None:
+            sums, holds = added + 50, len(tokens) + 2
+            await until(lambda: added >= sums and len(tokens) >= holds or any(task.done() for task in work), 2 * PATIENCE)
+
         def connect() -> kahuna.aio.Client:
             return kahuna.aio.connect(nodes.addresses, timeout=PATIENCE)
 
@@ -365,9 +375,9 @@ class Faults(unittest.TestCase):
             watching = asyncio.create_task(follow(db))
             work = [asyncio.create_task(add(db, f"sums/{i}")) for i in range(4)] + [asyncio.create_task(hold(at)) for at in (db, other)]
             for number in range(3):
-                await asyncio.sleep(1)
+                await go_on()
                 nodes.kill(number)
-                await asyncio.sleep(1)
+                await go_on()
                 nodes.start(number)
                 await asyncio.to_thread(nodes.wait_until_ready, number)
             is_over = True

@@ -76,7 +76,7 @@ def run_python(*arguments):
 class Examples(Case):
     def test_they_check_their_own_results(self):
         examples = glob.glob(os.path.join(source, "client/python/examples/*.py"))
-        runs = [in_thread(lambda path=path: run_python(path, nodes.addresses[0], "0.3")) for path in examples]
+        runs = [in_thread(lambda path=path: run_python(path, nodes.addresses[0], "1")) for path in examples]
         self.assertEqual([(run.result().returncode, run.result().stderr) for run in runs], [(0, "")] * 3)
 
 
@@ -103,7 +103,7 @@ class EventLoops(Case):
         changes = db.watch(key=self.key())
 
         async def begin():
-            session = await db.session(ttl=3)
+            session = await db.session(ttl=6)
             return await db.add(self.key()), await db.lock(self.key(), session=session), await db.mirror(self.key(""))
 
         async def go_on():

@@ -9,6 +9,7 @@ import kahuna
 import kahuna.aio
 from scripted_proxy import HOLD, HOLD_ANSWER, LOSE_ANSWER, Answer, Request, always, first, refusal
 from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, until
+from timing import time_limit
 
 
 def is_claim(request):
@@ -29,7 +30,7 @@ def is_check(request):
 
 class Releases(Case):
     def test_they_go_on_in_the_background(self):
-        db = self.proxied(timeout=3)
+        db = self.proxied(timeout=5)
         session = db.session(ttl=300)
         db.set(self.key("of session"), "1", session=session)
         things = db.lock(self.key()), db.lock(self.key("k2"), expires=300), db.keep(self.key("kept"), "1"), session
@@ -38,7 +39,7 @@ class Releases(Case):
             self.assertRaises(kahuna.Unavailable, ending.result, PATIENCE)
         self.assertFalse(things[0].is_sure)
         self.proxy.heal()
-        eventually(lambda: not self.holders() and not self.stored(), 8)  # before the client's session could expire
+        eventually(lambda: not self.holders() and not self.stored(), time_limit(8))  # before the client's session could expire
         for thing in things:
             thing.end()
 
@@ -58,7 +59,7 @@ class Releases(Case):
             release = asyncio.create_task(held.release())
             await until(lambda: self.proxy.seen(is_deletion))
             release.cancel()
-            await until(lambda: not self.holders(), 8)
+            await until(lambda: not self.holders(), time_limit(8))
 
 
 class Claims(Case):
@@ -95,7 +96,7 @@ class Claims(Case):
 
     def test_the_part_that_remembers_a_refusal_is_renewed(self):
         db = self.proxied()
-        with self.db.lock(self.key()), db.session(ttl=1.5) as session:
+        with self.db.lock(self.key()), db.session(ttl=6) as session:
             self.assertRaises(kahuna.Busy, db.lock, self.key(), wait=0, session=session)
             eventually(lambda: self.proxy.seen(lambda request: is_renewal(request) and b"-" in request.body))
 
@@ -124,8 +125,8 @@ class Claims(Case):
         claim.result(PATIENCE).release()
 
     def test_a_lock_for_a_time_is_sure_after_a_long_wait(self):
-        self.db.lock(self.key(), expires=2.2)
-        with self.db.lock(self.key(), expires=2) as held:
+        self.db.lock(self.key(), expires=4.2)
+        with self.db.lock(self.key(), expires=4) as held:
             self.assertTrue(held.is_sure)
 
     def test_an_extension_without_an_answer_may_have_shortened_the_lock(self):
@@ -185,7 +186,7 @@ class Losses(Case):
     def test_a_lock_that_is_not_confirmed_is_in_doubt(self):
         db = self.proxied()
         self.proxy.rule = always(is_check, Answer(502))
-        held = db.lock(self.key(), session=db.session(ttl=4))
+        held = db.lock(self.key(), session=db.session(ttl=6))
         self.assertTrue(held.wait_until_lost(PATIENCE))
         self.proxy.heal()
         eventually(lambda: held.is_sure)
@@ -231,7 +232,7 @@ class Sessions(Case):
     def test_a_use_in_one_partition_does_not_renew_the_others(self):
         db = self.proxied()
         self.proxy.rule = always(is_renewal, Answer(502))
-        session = db.session(ttl=2)
+        session = db.session(ttl=5)
         held = db.lock(self.key(), session=session)
         part = self.proxy.replay(self.proxy.seen(is_claim)[0])["part"]
         with self.db.session() as trial:
@@ -247,15 +248,15 @@ class Sessions(Case):
         self.assertFalse(held.is_sure)
 
     def test_a_session_that_was_not_used_yet_does_not_expire(self):
-        with self.db.session(ttl=1) as session:
-            self.db.lock(self.key("clock"), expires=1.1)
+        with self.db.session(ttl=3) as session:
+            self.db.lock(self.key("clock"), expires=3.1)
             self.db.lock(self.key("clock")).release()
             with self.db.lock(self.key(), session=session) as held:
                 self.assertTrue(held.is_sure)
 
     def test_a_key_whose_answer_was_lost_is_renewed_and_ends_with_its_session(self):
         db = self.proxied()
-        with db.session(ttl=1.5) as session:
+        with db.session(ttl=6) as session:
             self.proxy.rule = first(lambda request: True, Answer(403, is_passed_on=True))
             self.assertRaises(kahuna.KahunaError, db.set, self.key(), "1", session=session)
             eventually(lambda: self.proxy.seen(lambda request: is_renewal(request) and b"-" in request.body))
@@ -297,4 +298,4 @@ class Sessions(Case):
         db.keep(self.key("other"), "1")
         self.proxy.rule = first(lambda request: "/v1/keys/" in request.target, Answer(403, is_passed_on=True))
         self.assertRaises(kahuna.KahunaError, db.keep, self.key(), "1")
-        eventually(lambda: self.stored() == {"other": "1"}, 8)
+        eventually(lambda: self.stored() == {"other": "1"}, time_limit(8))

@@ -13,6 +13,7 @@ import kahuna
 import kahuna.aio
 from scripted_proxy import HOLD, LOSE_ANSWER, Answer, Edit, Lines, Proxy, always, first, refusal
 from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, until
+from timing import time_limit
 
 
 def anything(request):
@@ -44,7 +45,7 @@ class ForeignAnswers(Case):
         self.assertRaises(kahuna.Overloaded, self.proxied().set, self.key(), "1", timeout=3)
         # More calls than are sent at once.
         self.proxy.rule = always(anything, throttled(60_000))
-        db = self.proxied(timeout=2)
+        db = self.proxied(timeout=4)
         calls = [in_thread(lambda: db.get(self.key())) for _ in range(70)]
         self.assertEqual({type(call.exception(PATIENCE)) for call in calls}, {kahuna.Overloaded})
         self.proxy.rule = always(anything, Answer(200, b'{"key":"a"}\n' + throttled(1).body + b"\n"))
@@ -105,7 +106,7 @@ class ForeignAnswers(Case):
 class Addresses(Case):
     def test_a_single_address_is_tried_again_if_a_node_behind_it_hangs(self):
         self.proxy.rule = first(anything, HOLD)
-        self.assertEqual(self.proxied(timeout=4).add(self.key()), 1)
+        self.assertEqual(self.proxied(timeout=8).add(self.key()), 1)
 
     def test_a_path_is_kept(self):
         def unwrap(request):
@@ -145,7 +146,7 @@ class Addresses(Case):
         db, learned = self.client_that_has_learned(user="ann", password="password")
         learned.rule = always(anything, Edit(head=lambda head: {**head, "Kahuna-Cluster": "another"}))
         with self.assertRaises(kahuna.Unavailable):
-            db.set(self.key(), "astray", timeout=1)
+            db.set(self.key(), "astray", timeout=3)
         self.assertEqual([(request.target, *request.head) for request in learned.requests], [("/v1/nodes", "Host")])
 
     def test_a_learned_address_that_changes_its_cluster_is_dropped(self):
@@ -170,7 +171,7 @@ class Addresses(Case):
 
         learned.rule = move_meanwhile
         with self.assertRaisesRegex(kahuna.KahunaError, "now leads to another cluster") as raised:
-            db.set(self.key(), "in doubt", timeout=3)
+            db.set(self.key(), "in doubt")
         self.assertEqual(raised.exception.applied, "unknown")
         db.set(self.key(), "still reached")
 
@@ -340,7 +341,7 @@ class Lists(Case):
 class ManyCalls(Case):
     @in_loop
     async def test_tasks_are_queued(self):
-        async with self.aio(timeout=5) as db:
+        async with self.aio(timeout=time_limit(5)) as db:
 
             async def read():
                 return [entry async for entry in db.list(bucket=self.key("empty"))]
@@ -351,8 +352,8 @@ class ManyCalls(Case):
         self.assertLess(self.proxy.connections_max, 200)
 
     def test_threads_are_queued_and_their_timeouts_count_from_their_turns(self):
-        self.proxy.rule = lambda request: time.sleep(0.5)
-        db = self.proxied(timeout=2.5)
+        self.proxy.rule = lambda request: time.sleep(1.5)
+        db = self.proxied(timeout=7.5)
         calls = [in_thread(lambda: db.get(self.key())) for _ in range(400)]
         self.assertEqual([call.result(PATIENCE) for call in calls], [None] * 400)
         self.assertLessEqual(self.proxy.connections_max, 64)
@@ -364,7 +365,7 @@ class ManyCalls(Case):
             began = time.monotonic()
             calls = [db.set(self.key(), "1") for _ in range(2000)] + [db.transaction(lambda t: t.get(self.key())) for _ in range(1000)]
             failures = await asyncio.gather(*calls, return_exceptions=True)
-            self.assertLess(time.monotonic() - began, 7.5)  # one after the other they take 15 s
+            self.assertLess(time.monotonic() - began, time_limit(7.5))  # one after the other they take 15 s
         self.assertEqual({type(error) for error in failures} - {kahuna.RequestTimeout}, {kahuna.Unavailable})
         unknown = sum(error.applied == "unknown" for error in failures)
         self.assertGreaterEqual(unknown, len(self.proxy.seen(lambda request: request.method == "PUT")))
@@ -373,9 +374,9 @@ class ManyCalls(Case):
     @in_loop
     async def test_the_time_that_a_burst_takes_to_be_queued_does_not_count(self):
         async def rest_of_the_burst():
-            time.sleep(2.1)
+            time.sleep(5.1)
 
-        async with self.aio(timeout=2) as db:
+        async with self.aio(timeout=5) as db:
             self.assertEqual(await asyncio.gather(*(db.get(self.key()) for _ in range(70)), rest_of_the_burst()), [None] * 71)
 
     @in_loop
@@ -384,7 +385,7 @@ class ManyCalls(Case):
         async with self.aio() as db:
             stuck = [asyncio.create_task(db.get(self.key("stuck"))) for _ in range(200)]
             await until(lambda: len(self.proxy.requests) >= 64)
-            async with db.session(ttl=3) as session, db.lock(self.key(), session=session), db.watch(key=self.key()) as changes:
+            async with db.session(ttl=6) as session, db.lock(self.key(), session=session), db.watch(key=self.key()) as changes:
                 await db.transaction(lambda t: t.set(self.key(), "1"))
                 self.assertEqual((await changes.__anext__()).text, "1")
                 await until(lambda: self.proxy.seen(lambda request: request.method == "PUT" and "/v1/sessions/" in request.target))
@@ -413,6 +414,6 @@ class ManyCalls(Case):
         before = len(os.listdir("/proc/self/fd"))
         for _ in range(20):
             self.proxy.rule = first(anything, Answer(502))
-            kahuna.connect(self.proxy.address, discover=False).get(self.key())
+            kahuna.connect(self.proxy.address, discover=False, timeout=PATIENCE).get(self.key())
         asyncio.run(in_asyncio())
         eventually(lambda: len(os.listdir("/proc/self/fd")) <= before)

@@ -158,8 +158,10 @@ class Retries(Case):
             self.assertEqual([len({one[part] for one in self.identities()}) for part in ("number", "since")], [3, 1])
 
     def test_the_outcome_at_the_timeout(self):
-        for call in self.calls(self.proxied(timeout=2)):
-            for answer, kind, applied in ((refusal(409, "aborted"), kahuna.Aborted, "no"), (Answer(502), kahuna.RequestTimeout, "unknown")):
+        # The last attempt after an abort may have only a tenth of the timeout for its answer.
+        cases = (6, refusal(409, "aborted"), kahuna.Aborted, "no"), (2, Answer(502), kahuna.RequestTimeout, "unknown")
+        for timeout, answer, kind, applied in cases:
+            for call in self.calls(self.proxied(timeout=timeout)):
                 self.proxy.rule = always(is_whole, answer)
                 with self.assertRaises(kind) as raised:
                     call()

@@ -15,7 +15,7 @@ import unittest
 
 import kahuna
 import kahuna.aio
-from cluster import end_with_parent, free_ports
+from cluster import end_with_parent, free_ports, open_log
 from support import PATIENCE, eventually, in_child, in_loop, in_thread, programs
 
 
@@ -62,8 +62,10 @@ class Secured(unittest.TestCase):
         ports = free_ports(3)
         listen, http, https = (f"127.0.0.1:{port}" for port in ports)
         options = {"certs": f"{folder}/certs/n1", "data-dir": f"{folder}/data", "node-id": "n1", "listen": listen, "http": http}
-        command = [f"{programs}/kahuna-node", "--log-level", "error", *(word for name in options for word in (f"--{name}", options[name]))]
-        node = ending.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, preexec_fn=end_with_parent))
+        command = [f"{programs}/kahuna-node", *(word for name in options for word in (f"--{name}", options[name]))]
+        log = pathlib.Path(folder, "n1.log")
+        with open_log(log) as output:
+            node = ending.enter_context(subprocess.Popen(command, stdout=output, stderr=output, preexec_fn=end_with_parent))
         ending.callback(node.kill)
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
         tls.load_cert_chain(f"{folder}/certs/n1/tls.crt", f"{folder}/certs/n1/tls.key")
@@ -74,7 +76,9 @@ class Secured(unittest.TestCase):
             assert done.returncode == 0, done
             return json.loads(done.stdout)
 
-        eventually(lambda: shell("--certs", "certs/admin", "-c", listen, "set", "ready", "1").returncode == 0)
+        eventually(lambda: node.poll() is not None or " ready on " in log.read_text())
+        assert node.poll() is None, log.read_text()
+        admin("set ready 1")
         secret = admin("user add shop with secret")["secret"]
         admin("grant read, write on prefix shop/ to shop")
         cls.folder, cls.shell, cls.own_address = folder, staticmethod(shell), f"https://{http}"

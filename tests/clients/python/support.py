@@ -98,7 +98,7 @@ class Case(unittest.TestCase):
 
     @staticmethod
     def close(db):
-        with contextlib.suppress(kahuna.Unavailable):  # some tests give a client very little time
+        with contextlib.suppress(kahuna.Unavailable, kahuna.RequestTimeout):  # some tests give a client very little time
             db.close()
 
     def proxied(self, **options):

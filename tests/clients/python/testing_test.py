@@ -11,6 +11,7 @@ import time
 import unittest
 from unittest import mock
 
+from cluster import keep_log
 from kahuna.testing import NodeFailed, TemporaryNode
 from support import PATIENCE, eventually, in_child, in_thread, programs, source
 
@@ -35,6 +36,11 @@ class Temporary(unittest.TestCase):
         patch.start()
         self.addCleanup(patch.stop)
 
+    def start(self, *options):
+        node = TemporaryNode(options=options)
+        self.addCleanup(lambda: keep_log(f"{self.id()}.log", node.log()))
+        return node
+
     def left_behind(self):
         """The folders of this test's nodes, and the processes that it has started."""
         processes = []
@@ -47,7 +53,7 @@ class Temporary(unittest.TestCase):
 
     def test_it_serves_until_the_end_of_its_block(self):
         # The thread that has started it ends first.
-        with in_thread(lambda: TemporaryNode(options=["--partitions", "2"])).result(PATIENCE) as node:
+        with in_thread(lambda: self.start("--partitions", "2")).result(PATIENCE) as node:
             held = node.connect(timeout=PATIENCE).lock("a")
             in_child(node.stop)
             self.assertIsNone(node.redis)
@@ -60,7 +66,7 @@ class Temporary(unittest.TestCase):
         eventually(lambda: not self.left_behind())
 
     def test_it_takes_little_space_and_tells_its_redis_address(self):
-        with TemporaryNode(options=["--redis", "127.0.0.1:0"]) as node:
+        with self.start("--redis", "127.0.0.1:0") as node:
             self.assertRegex(node.redis, r"^redis://127\.0\.0\.1:[1-9]\d*$")
             node.connect(timeout=PATIENCE).set("a", "1")
             # A permanent node makes its spare file after a second.

@@ -8,6 +8,7 @@ import time
 import kahuna
 from scripted_proxy import HOLD, HOLD_ANSWER, LOSE_ANSWER, Answer, always, first, refusal
 from support import PATIENCE, Case, in_loop, in_thread, until
+from timing import time_limit
 
 
 def is_step(request):
@@ -119,7 +120,7 @@ class Failures(Case):
             lost = first(is_commit, LOSE_ANSWER)
             self.proxy.rule = lambda request: lost(request) or always(is_commit, later)(request)
             with self.assertRaises(kahuna.KahunaError) as failed:
-                self.proxied(timeout=1).transaction(self.pay, timeout=PATIENCE)
+                self.proxied(timeout=3).transaction(self.pay, timeout=PATIENCE)
             self.assertEqual((failed.exception.applied, self.runs, self.stored()["a"]), ("unknown", count, str(10 * count)))
 
     def test_a_commit_that_is_refused_runs_the_body_again_with_its_age(self):
@@ -184,7 +185,7 @@ class Failures(Case):
     async def test_cancelling_the_first_step_frees_its_locks(self):
         def is_locked():
             try:
-                return not self.db.set(self.key(), "other", timeout=0.3)
+                return not self.db.set(self.key(), "other", timeout=1)
             except kahuna.RequestTimeout:
                 return True
 
@@ -240,7 +241,7 @@ class Many(Case):
 
             await db.transaction(body)
 
-        async with self.aio(timeout=10) as db:
+        async with self.aio(timeout=time_limit(10)) as db:
             await asyncio.gather(*map(move, range(500)))
         self.assertEqual(len(self.stored()), 550)
         self.assertLess(open_max, 250)

@@ -9,6 +9,7 @@ import tracemalloc
 import kahuna
 from scripted_proxy import HOLD, Answer, Lines, Proxy, always, first, refusal
 from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, programs, until
+from timing import time_limit
 
 
 def is_watch(request):
@@ -152,7 +153,7 @@ class Watches(Case):
             loop = in_thread(lambda: [has_begun.set() for _ in changes])
             self.assertTrue(has_begun.wait(PATIENCE))
             close(changes)
-            loop.result(5)
+            loop.result(time_limit(5))
             eventually(lambda: not self.proxy.connections)
 
     @in_loop

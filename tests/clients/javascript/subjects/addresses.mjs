@@ -83,7 +83,7 @@ export async function learnedAddressOutlastsAnOutage(f) {
   given.stop();
   const endOutage = learned.outage();
   const reading = db.get(f.key('a'));
-  await eventually(() => learned.calls.length > 1, 10_000);
+  await eventually(() => learned.calls.length > 1);
   endOutage();
   assert.equal((await reading).text, '1');
 }
@@ -204,5 +204,5 @@ export async function passwordComesFromAFile(f) {
 export async function aSingleAddressIsTriedAgainIfANodeBehindItHangs(f) {
   const { proxy, db } = await f.proxied();
   proxy.once(/^PATCH/, () => {});
-  assert.equal(await db.add(f.key('a'), 1, { timeout: 4000 }), 1);
+  assert.equal(await db.add(f.key('a'), 1, { timeout: 8000 }), 1);
 }

@@ -19,12 +19,12 @@ export async function pauseThatEndsLateIsNoOutage(f) {
   const { proxy, db } = await f.proxied();
   // A node's delayed refusal would not arrive in time.
   proxy.on(/^/, () => {});
-  proxy.once(/^/, throttled(1760));
-  await assert.rejects(db.set(f.key('a'), '1', { timeout: 2000 }), failure(Overloaded, 'no'));
+  proxy.once(/^/, throttled(5760));
+  await assert.rejects(db.set(f.key('a'), '1', { timeout: 6000 }), failure(Overloaded, 'no'));
 }
 
 export async function queuedCallsAreThrottledToo(f) {
-  const { proxy, db } = await f.proxied({ timeout: 2000 });
+  const { proxy, db } = await f.proxied({ timeout: 4000 });
   proxy.on(/^/, throttled(60_000));
   await Promise.all(range(70).map(() => assert.rejects(db.get(f.key('a')), Overloaded)));
 }

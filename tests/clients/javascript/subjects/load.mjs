@@ -1,22 +1,25 @@
 // Many calls at once. These tests run one after the other.
 
 import { getEventListeners } from 'node:events';
-import { addresses, assert, eventually, failure, gate, kahuna, range } from '../support.mjs';
+import { addresses, assert, eventually, failure, gate, kahuna, range, sleep, timeLimit } from '../support.mjs';
 
 const { Unavailable } = kahuna;
 
 export async function callsAreQueued(f) {
-  const { proxy, db } = await f.proxied({ timeout: 3000 });
-  // All calls together take longer than the timeout.
+  const timeout = 8000;
+  const { proxy, db } = await f.proxied({ timeout });
   let delay = 500;
   proxy.on(/^GET/, call => setTimeout(() => call.answer(404, { status: 'not found' }), delay));
   const { signal } = new AbortController();
   const held = await db.lock(f.key('lock'));
   let answered = 0;
   const calls = Promise.all(range(3000).map(() => db.get('a', { signal }).then(() => answered++)));
+  const timeoutHasPassed = sleep(timeout);
   await held.release();
   await db.lock(f.key('lock'), () => db.transaction(t => t.add(f.key('a')).then(() => db.get('a'))));
   assert.ok(answered < 3000, 'locks and transactions have waited for the queue');
+  // All calls together take longer than the timeout.
+  await Promise.race([timeoutHasPassed, calls]);
   delay = 60;
   await calls;
   assert.ok(proxy.mostSockets < 80, `${proxy.mostSockets} connections`);
@@ -46,8 +49,9 @@ export async function queuedCallsFailTogether(f) {
     const began = performance.now();
     const calls = [...range(5000).map(() => db.get('a')), ...range(2000).map(() => db.transaction(t => t.get('a')))];
     await Promise.all(calls.map(call => assert.rejects(call, failure(Unavailable, 'no'))));
-    // One after the other they would take 40 s.
-    assert.ok(performance.now() - began < 10_000);
+    // One after the other they would take 40 s, and each would be sent.
+    assert.ok(performance.now() - began < timeLimit(10_000));
+    assert.ok(proxy.calls.length < calls.length, `${proxy.calls.length} requests`);
     assert.ok(proxy.mostSockets < 300, `${proxy.mostSockets} connections`);
   }
 }

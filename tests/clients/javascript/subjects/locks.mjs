@@ -1,6 +1,6 @@
 // Locks, sessions, kept keys and elections.
 
-import { addresses, assert, eventually, failure, gate, kahuna, range, sleep, take } from '../support.mjs';
+import { addresses, assert, eventually, failure, gate, kahuna, range, sleep, take, timeLimit } from '../support.mjs';
 
 const { Busy, KahunaError, Lost, Unavailable } = kahuna;
 const claiming = /^PUT \/v1\/locks/;
@@ -111,8 +111,8 @@ export async function waitsForHours(f) {
 export async function surenessOfLocksWithAnExpiry(f) {
   const { proxy, db } = await f.proxied();
   const first = await f.db.lock(f.key('lock'));
-  const waiting = db.lock(f.key('lock'), { expires: 3000 });
-  await sleep(3100);
+  const waiting = db.lock(f.key('lock'), { expires: 5000 });
+  await sleep(5100);
   await first.release();
   const held = await waiting;
   assert.ok(held.isSure);
@@ -129,7 +129,7 @@ export async function surenessOfLocksWithAnExpiry(f) {
 
 export async function otherPartitionsDoNotMakeALockSure(f) {
   const { proxy, db } = await f.proxied();
-  const session = await db.session({ ttl: 3000 });
+  const session = await db.session({ ttl: 6000 });
   const partOf = new Map();
   proxy.on(/session=/, async call => {
     const { status, text } = await call.apply();
@@ -176,7 +176,7 @@ export async function releaseByAnOperatorIsNoticed(f) {
 export async function lockThatIsNotConfirmedIsInDoubt(f) {
   const { proxy, db } = await f.proxied();
   const endOutage = proxy.on(checking, unavailable);
-  const held = await db.lock(f.key('lock'), { session: await db.session({ ttl: 4000 }) });
+  const held = await db.lock(f.key('lock'), { session: await db.session({ ttl: 8000 }) });
   await eventually(() => held.signal.aborted, 30_000);
   endOutage();
   await eventually(() => held.isSure);
@@ -276,7 +276,7 @@ export async function closeEndsEverything(f) {
   await db.close();
   assert.deepEqual([await f.text('attached'), await f.text('kept'), await f.isHeld('lock'), signal.aborted], [null, null, false, true]);
   await Promise.all(waits);
-  await eventually(async () => await f.claims('busy') === 0, 20_000);
+  await eventually(async () => await f.claims('busy') === 0, timeLimit(20_000));
   await eventually(() => proxy.sockets.size === 0);
   await db.lock(f.key('lock'), held => held.check());
   assert.equal(await f.text('kept'), null);

@@ -156,9 +156,10 @@ export async function theOutcomeAtTheTimeout(f) {
   const { proxy, db } = await f.proxied();
   for (const call of countingCalls(f, db)) {
     proxy.on(whole, one => one.refuse(409, 'aborted'));
-    await assert.rejects(call({ timeout: 2000 }), failure(Aborted, 'no'));
+    // The last attempt may have only a tenth of the timeout for its answer.
+    await assert.rejects(call({ timeout: 10_000 }), failure(Aborted, 'no'));
     proxy.on(whole, one => one.answer(502));
-    await assert.rejects(call({ timeout: 500 }), failure(RequestTimeout, 'unknown'));
+    await assert.rejects(call({ timeout: 2000 }), failure(RequestTimeout, 'unknown'));
   }
 }
 

@@ -1,7 +1,7 @@
 // The temporary node of kahuna/testing.
 
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
-import { assert, eventually, kahuna, modulePath, programs, run } from '../support.mjs';
+import { assert, eventually, kahuna, keepLog, modulePath, programs, run } from '../support.mjs';
 
 const moduleName = `file://${modulePath.replace(/kahuna\.js$/, 'testing.mjs')}`;
 const program = `${programs}/kahuna-node`;
@@ -23,7 +23,7 @@ async function withoutRemains(f, text, env) {
   return output;
 }
 
-export async function itServesUntilItIsStopped() {
+export async function itServesUntilItIsStopped(f) {
   const { temporaryNode } = await import(moduleName);
   const node = await temporaryNode({ program, options: ['--partitions', '2'] });
   try {
@@ -35,6 +35,7 @@ export async function itServesUntilItIsStopped() {
     await assert.rejects(kahuna.connect(node.url, { timeout: 100 }).get('a'), kahuna.Unavailable);
   } finally {
     await node.stop();
+    keepLog(f.bucket, node.log());
   }
 }
 

@@ -185,7 +185,7 @@ export async function expiredTransactionIsAborted(f) {
     await t.set(f.key('a'), '1');
     await eventually(async () => (await f.db.set(f.key('a'), 'other')).done);
     await sleep(200);
-  }, { timeout: 200, locking: 'pessimistic' }), failure(Aborted, 'no'));
+  }, { timeout: 3000, locking: 'pessimistic' }), failure(Aborted, 'no'));
   assert.equal(await f.text('a'), 'other');
 }
 

@@ -159,11 +159,11 @@ export async function slowListOutlastsItsTimeout(f) {
   const { proxy, db } = await f.proxied();
   const value = 'x'.repeat(500_000);
   await Promise.all(range(30).map(i => f.db.set(f.key(10 + i), value)));
-  const list = db.list({ prefix: f.prefix, timeout: 3000 });
+  const list = db.list({ prefix: f.prefix, timeout: 6000 });
   await take(list, 1);
   // The node does this to a connection that is not read.
   proxy.cutAll();
-  await sleep(3100);
+  await sleep(6100);
   assert.equal((await all(list)).length, 29);
 }
 

@@ -1,6 +1,6 @@
 // Watches and mirrors.
 
-import { all, assert, eventually, failure, freePort, gate, kahuna, range, sleep, take } from '../support.mjs';
+import { all, assert, eventually, failure, freePort, gate, kahuna, range, sleep, take, timeLimit } from '../support.mjs';
 
 const { HistoryCollected, InvalidArgument, RequestTimeout, Unavailable } = kahuna;
 const watching = /^GET \/v1\/watch/;
@@ -120,7 +120,7 @@ export async function leavesANodeWithoutAMajority(f) {
   proxy.on(watching, call => call.response.writeHead(200).write(`${JSON.stringify(changed('set', 'a', '2'))}\n`));
   proxy.once(watching, call => call.response.writeHead(200).write(`${JSON.stringify(current('1'))}\n${waiting.repeat(3)}`));
   const next = db.watch({ prefix: '' }).next();
-  await eventually(() => proxy.calls.length === 2, 15_000);
+  await eventually(() => proxy.calls.length === 2, timeLimit(15_000));
   assert.equal((await next).value.key, 'a');
 }
 
@@ -140,7 +140,7 @@ export async function slowReaderHoldsTheNodeBack(f) {
     send();
   });
   const watch = db.watch({ prefix: '' });
-  await eventually(() => isStuck, 20_000);
+  await eventually(() => isStuck);
   assert.ok(sent < 1000, `${sent} changes were taken`);
   assert.deepEqual((await take(watch, 300)).map(change => Number(change.modified) - 2), range(300));
 }
