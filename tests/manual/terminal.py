@@ -84,11 +84,16 @@ class Terminal:
         os.close(self._device)
 
     def _processes(self) -> list[int]:
-        """The living processes of this terminal's session, except bash itself."""
+        """The living processes of this terminal's session, except bash itself.
+
+        The oldest come first, whatever their ids. If the shell of scripts/run ended first, a signal would cut short the script's
+        wait for its nodes.
+        """
         processes = []
         for status in Path("/proc").glob("[0-9]*/stat"):
             with contextlib.suppress(OSError):
-                state, _, _, session = status.read_bytes().rpartition(b")")[2].split()[:4]
+                fields = status.read_bytes().rpartition(b")")[2].split()
+                state, session, started = fields[0], fields[3], fields[19]
                 if int(session) == self._bash.pid and state != b"Z":
-                    processes.append(int(status.parent.name))
-        return [process for process in processes if process != self._bash.pid]
+                    processes.append((int(started), int(status.parent.name)))
+        return [process for _, process in sorted(processes) if process != self._bash.pid]
