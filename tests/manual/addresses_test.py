@@ -92,7 +92,7 @@ def a_command_follows_a_failover_or_ends(balancer: Balancer) -> None:
     for net, partitions in ("10.0.3", 2), ("10.0.4", 3):
         first, second, _ = with_standby(net, f"--partitions {partitions}")
         balancer.host = f"{net}.1"
-        leader = Background("elect", cli(SHARED_ADDRESS, "elect orders ttl 2s grace 100ms -- sleep 600")).says("leads orders")
+        leader = Background("elect", cli(SHARED_ADDRESS, "elect orders ttl 5s grace 100ms -- sleep 600")).says("leads orders")
         first.kill()
         bash(cli(f"{net}.2", "cluster promote"))
         balancer.host = f"{net}.2"

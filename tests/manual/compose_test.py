@@ -75,6 +75,8 @@ def main() -> None:
     first, second, third = services
     for service in services:
         service.start()
+    for service in services:
+        service.node.says(" ready on ")
     wait_until("all are healthy", lambda: all(service.is_healthy() for service in services))
     balancer.start_balancer()
     wait_until("the balancer serves", lambda: ask_redis("SET", "session", "ann") == "+OK")
@@ -90,6 +92,7 @@ def main() -> None:
     second.node.kill()
     wait_until("a node without a quorum is unhealthy", lambda: not third.is_healthy())
     first.start()
+    first.node.says(" ready on ")
     wait_until("the restarted node is healthy", first.is_healthy)
     assert bash("curl -sf http://127.0.0.1:4871/v1/keys/greeting") == "hello"
 

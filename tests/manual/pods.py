@@ -12,13 +12,17 @@ import re
 import shutil
 import ssl
 import subprocess
+import sys
 import urllib.request
 from pathlib import Path
 from typing import Any
 
 import yaml
 
-from recipes import SOURCE, bash, wait_until
+sys.path.append(str(Path(__file__).resolve().parent.parent / "clients"))
+
+from cluster import open_log  # noqa: E402
+from recipes import SOURCE, bash, wait_until  # noqa: E402
 
 DOMAINS = ("", ".default", ".default.svc", ".default.svc.cluster.local")
 
@@ -45,7 +49,7 @@ class Pod:
         config.write_text(mounted((SOURCE / "debian/kahuna-node.conf").read_text()))
         assert "data-dir = /" not in config.read_text(), "no volume has the data directory"
         variables = {name: mounted(value) for name, value in self._variables(config_maps).items()}
-        with self.log.open("w") as log:
+        with open_log(self.log.absolute()) as log:
             self.process = subprocess.Popen([*self.enter, "kahuna-node", "--config", str(config)], env={**os.environ, **variables},
                                             stdout=log, stderr=log)
 

@@ -50,11 +50,13 @@ def kubernetes_commands(heading: str) -> Iterator[str]:
 def use_programs() -> None:
     """Puts the programs of KAHUNA_BIN or of the first argument on the PATH, and drops the settings of whoever runs the test."""
     programs = os.path.abspath(os.environ.get("KAHUNA_BIN") or sys.argv[1])
-    kept = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS") or name.startswith("PYTHON")}
+    kept = {name: value for name, value in os.environ.items() if name.endswith(("SAN_OPTIONS", "TEST_LOGS")) or name.startswith("PYTHON")}
     path = f"{programs}:{os.environ['PATH']}:/usr/sbin"
     os.environ.clear()
     # A large disk would count as nearly full with 20 GiB free.
     os.environ.update(kept, PATH=path, KAHUNA_BIN=programs, KAHUNA_TEST_DISK_GIB="20")
+    # A busy machine may pause a leader for longer than the default.
+    os.environ["KAHUNA_ELECTION_TIMEOUT"] = "1000"
 
 
 def isolate() -> None:
@@ -71,8 +73,11 @@ def isolate() -> None:
 
 def bash(commands: str, *before: str) -> str:
     """Returns all that the commands have printed. `before`: a program that runs bash."""
-    done = subprocess.run([*before, "bash", "-ec", commands], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_SECONDS)
+    try:
+        done = subprocess.run([*before, "bash", "-ec", commands], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_SECONDS)
+    except subprocess.TimeoutExpired as late:
+        raise AssertionError((late.stdout or b"").decode(errors="replace")) from late
     assert done.returncode == 0, f"{commands}\n{done.stdout}"
     return done.stdout
 

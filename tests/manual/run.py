@@ -7,23 +7,26 @@ Each page gets a new cluster, and a folder that looks like a checkout. README.md
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import re
 import shlex
 import shutil
 import sys
 import tempfile
+import time
+import urllib.request
 from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "clients"))
 
-from cluster import TEST_NODES, free_ports_in_a_row  # noqa: E402
+from cluster import TEST_NODES, free_ports_in_a_row, is_settled, keep_log  # noqa: E402
 from markdown import Block, read_page  # noqa: E402
 from outputs import Outputs  # noqa: E402
 from pages import tested_pages  # noqa: E402
-from terminal import Failure, Terminal  # noqa: E402
+from terminal import PATIENCE_SECONDS, Failure, Terminal  # noqa: E402
 from unite_programs import name_of  # noqa: E402
 
 DIRECTIVES = {"skip", "file", "terminal", "running", "any-node", "own-cluster"}
@@ -103,10 +106,28 @@ class Reader:
         if terminal.prompt != "kahuna> ":
             raise Failure("\n".join(["scripts/run has failed:", *output]))
 
+    def _is_settled(self) -> bool:
+        address = f"http://127.0.0.1:{self._port + 1}"
+        if TEST_NODES <= 3:
+            return is_settled(address)
+        with urllib.request.urlopen(f"{address}/v1/cluster", timeout=PATIENCE_SECONDS) as answer:
+            led = Counter(partition["leader"] for partition in json.load(answer)["partitions"])
+        return None not in led and len(led) == TEST_NODES and max(led.values()) - min(led.values()) <= 1
+
+    def _wait_until_settled(self) -> None:
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while not self._is_settled():
+            if time.monotonic() > deadline:
+                raise Failure(f"the leaders have not come to rest after {PATIENCE_SECONDS} s")
+            time.sleep(0.2)
+
     def follow(self, path: Path) -> None:
         blocks = read_page(path).blocks
         if blocks and "own-cluster" not in blocks[0].directives:
             self._prepare_as_in_quick_start()
+            # Leaders move some seconds after the start. That aborts an open transaction, which a transcript does not repeat.
+            if any("kahuna> begin" in block.text for block in blocks):
+                self._wait_until_settled()
         elif blocks and TEST_NODES:
             print("  the page is left out: it chooses its own nodes")
             return
@@ -208,6 +229,8 @@ def main() -> int:
                 reader.follow(path)
             finally:
                 reader.close()
+                for log in Path(folder).rglob("n[0-9].log") if reader.failures or sys.exc_info()[0] else ():
+                    keep_log(f"{path.stem}-{log.name}", log.read_text(errors="replace"))
         for failure in reader.failures:
             print(failure, flush=True)
         counts += reader.counts

@@ -6,12 +6,16 @@ import contextlib
 import os
 import socket
 import subprocess
+import sys
 import tempfile
 import threading
 from collections.abc import Iterator
 from pathlib import Path
 
-from recipes import bash, wait_until
+sys.path.append(str(Path(__file__).resolve().parent.parent / "clients"))
+
+from cluster import open_log  # noqa: E402
+from recipes import bash, wait_until  # noqa: E402
 
 SHARED_NAME, SHARED_ADDRESS = "kahuna.example", "10.0.9.1"
 
@@ -36,16 +40,17 @@ def sites() -> Iterator[None]:
 class Background:
     def __init__(self, name: str, command: str) -> None:
         self._log = Path(f"{name}.log")
-        with self._log.open("w") as log:
+        with open_log(self._log.absolute()) as log:
+            self._begin = log.tell()  # an earlier program may have had the same name
             self.process = subprocess.Popen(["bash", "-c", f"exec {command}"], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     @property
     def said(self) -> str:
-        return self._log.read_text()
+        return self._log.read_bytes()[self._begin:].decode(errors="replace")
 
     def says(self, text: str, times: int = 1) -> Background:
         wait_until(f"{self._log} has '{text}'", lambda: self.process.poll() is not None or self.said.count(text) >= times)
-        assert self.said.count(text) >= times, f"{self._log} has ended without '{text}'"
+        assert self.said.count(text) >= times, f"{self._log} has ended without '{text}':\n{self.said[-2000:]}"
         return self
 
     def kill(self) -> None:

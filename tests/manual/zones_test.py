@@ -6,11 +6,15 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
-from recipes import SOURCE, bash, blocks_under, isolate, use_programs, wait_until
-from sites import Background, sites
+sys.path.append(str(Path(__file__).resolve().parent.parent / "clients"))
+
+from cluster import open_log  # noqa: E402
+from recipes import SOURCE, bash, blocks_under, isolate, use_programs, wait_until  # noqa: E402
+from sites import Background, sites  # noqa: E402
 
 
 def ask(words: str) -> str:
@@ -58,12 +62,12 @@ def five_nodes_survive_a_zone() -> None:
     zones_become("; b, c must not fail")
     assert "\ndown zones   a\n" in ask("status")
 
-    nodes[1] = start(commands.text.splitlines()[1].replace(" --zone a", ""))
+    nodes[1] = start(commands.text.splitlines()[1].replace(" --zone a", "")).says(" ready on ")
     zones_become("n2 has no zone, so start each node with --zone")
     nodes[1].kill()
     nodes[1] = start(commands.text.splitlines()[1]).says(" ready on ")
     zones_become("; b must not fail")
-    nodes[0] = start(ask_json("cluster replace n1 n6=10.0.1.3:4870")["start"] + " --election-timeout 1s")
+    nodes[0] = start(ask_json("cluster replace n1 n6=10.0.1.3:4870")["start"] + " --election-timeout 1s").says(" ready on ")
     zones_become("a (n2, n6), b (n3, n4), c (n5); any one zone may fail")
     for node in nodes:
         node.kill()
@@ -98,6 +102,10 @@ def growing_never_spreads_the_data() -> None:
 
 def the_run_script_says_its_way() -> None:
     del os.environ["KAHUNA_CONNECT"]
+    for folder in Path("spread").absolute(), Path("whole").absolute():
+        folder.mkdir()
+        for number in range(1, 6):
+            open_log(folder / f"n{number}.log").close()
     run = f"{SOURCE}/scripts/run --bin {os.environ['KAHUNA_BIN']} --data-dir {Path.cwd()}/"
     assert "the data is spread, with each key on 3 of the nodes" in bash(f"{run}spread --nodes 5")
     for options in "--nodes 5 --replicas 5", "":
