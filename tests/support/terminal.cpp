@@ -34,6 +34,8 @@ terminal::terminal(const std::vector<std::string>& command, const std::map<std::
     // The child of a process with threads: nothing but plain system calls until exec.
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(127);
+    // A test that a script starts in the background ignores these signals, and the program would inherit that.
+    for (const int number : {SIGINT, SIGQUIT}) ::signal(number, SIG_DFL);
     for (int fd = STDERR_FILENO + 1; fd < 1024; ++fd) ::close(fd);
     ::execve(arguments[0], arguments.data(), variables.data());
     ::_exit(127);

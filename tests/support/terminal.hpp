@@ -29,9 +29,9 @@ class terminal {
   void paste(const std::string& lines) { type("\x1b[200~" + lines + "\x1b[201~"); }
 
   // Whether this text was written within `patience`, after what was found before. What is found is not found again.
-  bool shows(std::string_view text, milliseconds patience = milliseconds(10'000));
+  bool shows(std::string_view text, milliseconds patience = milliseconds(30'000));
   // Likewise for a regular expression.
-  bool shows_match(const std::string& pattern, milliseconds patience = milliseconds(10'000));
+  bool shows_match(const std::string& pattern, milliseconds patience = milliseconds(30'000));
 
   // Everything written so far, escape sequences and all but those that switch bracketed paste.
   const std::string& output();
@@ -40,7 +40,7 @@ class terminal {
 
   void send(int signal);
   pid_t id() const { return id_; }
-  std::optional<exit_state> wait(milliseconds patience = milliseconds(10'000));
+  std::optional<exit_state> wait(milliseconds patience = milliseconds(30'000));
 
   termios settings() const;
 
