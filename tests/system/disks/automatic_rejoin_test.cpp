@@ -34,7 +34,7 @@ int damage_tables(const fs::path& data, const std::string& family) {
 }
 
 void write_some(cluster& nodes) {
-  auto writer = connect_or_fail(nodes.endpoints());
+  auto writer = connect_or_fail(nodes.endpoints(), timeout);
   for (int i = 0; i < 100; ++i) CAF_REQUIRE(writer.set(set_of("key-" + std::to_string(i), "value")).has_value());
 }
 
@@ -52,12 +52,14 @@ std::string last_line(const std::string& text) {
 }
 
 void await_new_data(cluster& nodes) {
-  if (!eventually(timeout, [&] { return has_said(nodes, "damaged data replaced"); })) CAF_FAIL(nodes.log(victim));
+  const auto is_replaced = [&] { return has_said(nodes, "damaged data replaced"); };
+  eventually(timeout, [&] { return is_replaced() || !nodes.is_running(victim); }, milliseconds(20));
+  if (!is_replaced()) CAF_FAIL(nodes.log(victim));
 }
 
 // By the view of another node, each partition has three replicas, and the victim one of them.
 bool is_whole_again(const cluster& nodes) {
-  const auto answer = http_get(nodes.http_port(1), "/v1/cluster", milliseconds(2000));
+  const auto answer = http_get(nodes.http_port(1), "/v1/cluster", timeout);
   if (!answer) return false;
   const auto seen = nlohmann::json::parse(answer->body, nullptr, false);
   if (!seen.is_object() || seen["members"].size() != 3) return false;
@@ -81,7 +83,7 @@ void heal_under_load(const std::string& logs) {
   await_new_data(nodes);
   CAF_MESSAGE(nodes.node_name(victim) << " is whole again after " << elapsed_ms(began, steady_clock::now()) << " ms");
   CAF_CHECK(has_said(nodes, "rejoining"));
-  CAF_CHECK(is_whole_again(nodes));
+  CAF_CHECK(eventually(timeout, [&] { return is_whole_again(nodes); }, milliseconds(50)));
   CAF_CHECK(!fs::exists(nodes.data_directory(victim) / "damaged"));
   CAF_CHECK(load.wait_for_answers(200, timeout));
   // Its new data counts.
@@ -122,7 +124,7 @@ CAF_TEST(a leader that meets a damaged record rejoins by itself) {
   const auto leads = [&] { return nodes.run_cli(1, {"cluster", "transfer-leader", "0", nodes.node_name(victim)}).status == 0; };
   CAF_CHECK(eventually(timeout, leads, milliseconds(100)));
   await_new_data(nodes);
-  CAF_CHECK(is_whole_again(nodes));
+  CAF_CHECK(eventually(timeout, [&] { return is_whole_again(nodes); }, milliseconds(50)));
 }
 
 CAF_TEST(a node whose data does not open rejoins by itself) {
@@ -133,7 +135,7 @@ CAF_TEST(a node whose data does not open rejoins by itself) {
   CAF_REQUIRE_GREATER(damage_tables(nodes.data_directory(victim) / "data", "meta"), 0);
   nodes.start(victim);
   await_new_data(nodes);
-  CAF_CHECK(is_whole_again(nodes));
+  CAF_CHECK(eventually(timeout, [&] { return is_whole_again(nodes); }, milliseconds(50)));
 
   // Damaged again so soon, it ends.
   CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, timeout).value_or(""), "");

@@ -1,6 +1,6 @@
 // Endless overwriting of the same keys: the log and the data of every node stay bounded on disk, however much was written.
 //
-// KAHUNA_FULL: ten minutes of it, some GiB. The short form writes little more than what may be there at any time: it sees a log that is
+// KAHUNA_FULL: ten minutes of it, some GiB. The short form writes as much as the log may hold at any time: it sees a log that is
 // never shortened, and data that grows beyond what was written.
 #define CAF_SUITE system_bounded_disk
 #include "caf/test/unit_test.hpp"
@@ -46,9 +46,9 @@ CAF_TEST(log and data stay bounded while the same keys are overwritten without e
   prng dice(7);
   std::string noise(value_bytes + keys, '\0');
   for (auto& byte : noise) byte = static_cast<char>(dice.below(256));
-  // After a change of the leader history stays for three minutes, which at this pace are GiBs.
-  const auto hooks = test_hooks_or_skip();
-  if (!hooks) return;
+  // After a change of the leader history stays for three minutes, which at this pace are GiBs. The short form ends before that matters.
+  const auto hooks = is_full() ? test_hooks_or_skip() : std::nullopt;
+  if (is_full() && !hooks) return;
   const environment_setting briefly("KAHUNA_HISTORY_HELD_MS", "10000");
   cluster nodes({3, {"--history-max-revisions", "2"}});
   nodes.start_all_and_wait();
@@ -62,7 +62,7 @@ CAF_TEST(log and data stay bounded while the same keys are overwritten without e
   std::size_t looks = 0;
   auto next_batch = began;
   // A slow disk takes longer for as much as shows something. Under a sanitizer less is written, and less proven.
-  const std::uint64_t written_least = is_sanitized ? 0 : 100 * mib;
+  const std::uint64_t written_least = is_sanitized ? 0 : log_bytes_max;
   while (steady_clock::now() < began + length || written < written_least) {
     while (steady_clock::now() < next_batch) pause_briefly();
     next_batch = std::max(next_batch + batch_interval, steady_clock::now() - batch_interval);

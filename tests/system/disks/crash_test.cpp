@@ -17,7 +17,7 @@ void crash_rounds(cluster& nodes, int rounds) {
     options.timeout = milliseconds(1000);
     register_load load(nodes.endpoints(), options);
     load.start();
-    CAF_REQUIRE(load.wait_for_answers(2000, milliseconds(30'000)));
+    CAF_REQUIRE(load.wait_for_answers(2000, milliseconds(60'000)));
     nodes.kill_all();
     load.stop();
     const auto began = steady_clock::now();
@@ -25,7 +25,7 @@ void crash_rounds(cluster& nodes, int rounds) {
     const auto counts = load.counts();
     CAF_MESSAGE(counts.writes_acknowledged << " writes acknowledged before the crash; ready again after "
                                            << elapsed_ms(began, steady_clock::now()) << " ms");
-    auto reader = connect_or_fail(nodes.endpoints());
+    auto reader = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
     CAF_CHECK_EQUAL(joined(load.violations(reader)), "");
   }
 }

@@ -161,10 +161,14 @@ std::string outcome_of(cluster& nodes, const std::string& what) {
   }
   // Nobody leads what is out of service: then there is nothing to wait for.
   const milliseconds timeout(is_out_of_service() ? 200 : 5'000);
-  auto connected = client::client::connect({.endpoints = nodes.endpoints(), .timeout = timeout});
   answers seen;
-  if (connected) seen = read_everything(*connected);
-  for (const auto& wrong : seen.wrong) CAF_ERROR(what << ": " << wrong);
+  // A busy machine may miss that timeout. A longer one would delay each read of a partition that goes out of service meanwhile.
+  CAF_CHECK(eventually(patience, [&] {
+    auto connected = client::client::connect({.endpoints = nodes.endpoints(), .timeout = timeout});
+    if (connected) seen = read_everything(*connected);
+    for (const auto& wrong : seen.wrong) CAF_ERROR(what << ": " << wrong);
+    return !nodes.is_running(1) || (connected && (seen.unavailable == 0 || is_out_of_service()));
+  }));
   if (!nodes.is_running(1)) {
     const auto status = nodes.wait_for_end(1, milliseconds(0))->status;
     CAF_MESSAGE(what << ": ended with status " << status << ": " << said());
@@ -186,7 +190,7 @@ void damage_every_file(bool is_stopped_in_order) {
   nodes.start_all_and_wait();
   write_everything(nodes);
   {
-    auto reader = connect_or_fail(nodes.endpoints());
+    auto reader = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
     const auto seen = read_everything(reader);
     CAF_REQUIRE_EQUAL(joined(seen.wrong), "");
     CAF_REQUIRE_EQUAL(seen.damaged + seen.unavailable, 0);

@@ -6,12 +6,12 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <functional>
 
 #include "core/base/prng.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/preload/preload.hpp"
+#include "tests/support/random_bytes.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/cluster/small_disk.hpp"
 
@@ -28,13 +28,11 @@ std::string said_since(const cluster& nodes, int node, std::size_t bytes) { retu
 constexpr std::size_t disk_bytes = 192 << 20;  // of which 48 MiB are kept free; the node stops below 12 MiB
 
 // 2 MiB, as new revisions of the same keys.
-std::vector<kv::set_request> large_sets(const std::function<char()>& next_byte = [] { return 'v'; }) {
+std::vector<kv::set_request> large_sets(prng* noise = nullptr) {
+  constexpr std::size_t bytes = 64 << 10;
   std::vector<kv::set_request> batch;
-  for (int i = 0; i < 32; ++i) {
-    std::string value(64 << 10, '\0');
-    std::ranges::generate(value, next_byte);
-    batch.push_back(set_of("large-" + std::to_string(i), value));
-  }
+  for (int i = 0; i < 32; ++i)
+    batch.push_back(set_of("large-" + std::to_string(i), noise != nullptr ? random_bytes(*noise, bytes) : std::string(bytes, 'v')));
   return batch;
 }
 
@@ -53,7 +51,7 @@ bool fill_until_it_ends(cluster& nodes, int node) {
   prng dice(1);
   const auto deadline = steady_clock::now() + patience;
   while (nodes.is_running(node) && steady_clock::now() < deadline) {
-    static_cast<void>(writer.set_many(large_sets([&] { return static_cast<char>(dice.below(256)); })));
+    static_cast<void>(writer.set_many(large_sets(&dice)));
     static_cast<void>(nodes.wait_until_caught_up(node, patience));
   }
   return !nodes.is_running(node);
@@ -74,7 +72,7 @@ void check_it_is_as_good_as_any(cluster& nodes, register_load& load, int mended)
   CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(mended, patience).value_or(""), "");
   CAF_CHECK(load.wait_for_answers(200, patience));
   // One of three that is full, and one that is away, leave no majority that takes data.
-  CAF_CHECK(eventually(patience, [&] { return read_metrics(nodes.http_port(mended)).sum("kahuna_disk_room") < 2; }));
+  CAF_CHECK(eventually(patience, [&] { return read_metrics(nodes.http_port(mended)).sum("kahuna_disk_room") < 2; }, milliseconds(100)));
   nodes.kill(mended == 1 ? 2 : 1);
   CAF_CHECK(load.wait_for_answers(200, patience));
   load.stop();
@@ -126,7 +124,7 @@ CAF_TEST(a node whose disk is full stops and the others go on and nothing is los
   CAF_CHECK(eventually(patience, [&] {
     const auto seen = nodes.view(victim);
     return seen && !seen->led().contains(nodes.node_name(victim));
-  }));
+  }, milliseconds(50)));
   CAF_CHECK(load.wait_for_answers(200, patience));
   CAF_REQUIRE(fill_until_it_ends(nodes, victim));
   check_stopped(nodes, victim, log_bytes, 5, "No space left on device");

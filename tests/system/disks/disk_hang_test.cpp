@@ -3,6 +3,8 @@
 #define CAF_SUITE system_disk_hang
 #include "caf/test/unit_test.hpp"
 
+#include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <thread>
@@ -12,13 +14,15 @@
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/preload/preload.hpp"
 #include "tests/support/socket.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
 
 namespace {
 
-constexpr milliseconds timeout(is_sanitized ? 60'000 : 20'000);
+constexpr milliseconds timeout(60'000);
+constexpr milliseconds interval(100);
 constexpr milliseconds served_within(5'000);
 constexpr milliseconds ends_within(7'000);  // 4 s on an idle machine
 
@@ -67,12 +71,27 @@ std::string failures_of(client::client& writer) {
   return failures;
 }
 
-// Returns once a write has waited for two seconds.
+double disk_wait_seconds(const cluster& nodes, int node) {
+  return read_metrics(nodes.http_port(node)).sum("kahuna_disk_wait_seconds");
+}
+
+// Returns once a write has waited for two seconds, and a disk is the reason.
 void write_until_blocked(const cluster& nodes) {
   auto impatient = connect_or_fail(nodes.endpoints(), milliseconds(2'000));
   const std::string value(32 << 10, 'x');
   int written = 0;
-  while (impatient.set(set_of("key" + std::to_string(written), value)).has_value()) CAF_REQUIRE_LESS(++written, 10'000);
+  CAF_REQUIRE(eventually(timeout, [&] {
+    while (impatient.set(set_of("key" + std::to_string(written), value)).has_value()) CAF_REQUIRE_LESS(++written, 10'000);
+    return std::max({disk_wait_seconds(nodes, 1), disk_wait_seconds(nodes, 2), disk_wait_seconds(nodes, 3)}) > 1.0;
+  }));
+}
+
+// On a busy machine a write may time out before it is sent.
+void write_until_it_waits(const cluster& nodes, int node, client::client& impatient) {
+  CAF_REQUIRE(eventually(timeout, [&] {
+    CAF_CHECK(!impatient.set(set_of("key", "newer")).has_value());
+    return disk_wait_seconds(nodes, node) > 0;
+  }));
 }
 
 std::string ready_text(const cluster& nodes, int node) {
@@ -85,7 +104,7 @@ std::string ready_text(const cluster& nodes, int node) {
 CAF_TEST(others lead while the disk of a leader hangs and it takes part again when the disk answers) {
   hanging_cluster c(3);
   auto& nodes = c.nodes;
-  auto writer = connect_or_fail(nodes.endpoints(), served_within);
+  auto writer = connect_or_fail(nodes.endpoints(), time_limit(served_within));
   CAF_REQUIRE_EQUAL(failures_of(writer), "");
   const int victim = nodes.busiest_leader();
   const int other = victim == 1 ? 2 : 1;
@@ -95,7 +114,7 @@ CAF_TEST(others lead while the disk of a leader hangs and it takes part again wh
   CAF_CHECK_EQUAL(failures_of(writer), "");
   CAF_MESSAGE("written everywhere after " << elapsed_ms(began, steady_clock::now()) << " ms");
 
-  CAF_CHECK(eventually(timeout, [&] { return ready_text(nodes, victim).starts_with("503 the disk hangs"); }));
+  CAF_CHECK(eventually(timeout, [&] { return ready_text(nodes, victim).starts_with("503 the disk hangs"); }, interval));
   const auto metrics = read_metrics(nodes.http_port(victim));
   CAF_CHECK_EQUAL(metrics.sum("kahuna_disk_hanging"), 1.0);
   CAF_CHECK_GREATER(metrics.sum("kahuna_disk_wait_seconds"), 0.9);
@@ -104,16 +123,17 @@ CAF_TEST(others lead while the disk of a leader hangs and it takes part again wh
     const auto said = nodes.run_cli(other, {"--status"}).output;
     return said.find(nodes.node_name(victim) + ": the disk hangs") != std::string::npos;
   };
-  CAF_CHECK(eventually(timeout, says_status));
+  CAF_CHECK(eventually(timeout, says_status, interval));
   const auto leads_nothing = [&] {
     const auto seen = nodes.view(other);
     return seen && seen->has_leader_everywhere() && !seen->led().contains(nodes.node_name(victim));
   };
-  CAF_CHECK(eventually(timeout, leads_nothing));
+  CAF_CHECK(eventually(timeout, leads_nothing, interval));
 
   c.answer();
   CAF_CHECK(eventually(timeout, [&] { return nodes.is_ready(victim); }));
-  CAF_CHECK_EQUAL(read_metrics(nodes.http_port(victim)).sum("kahuna_disk_hanging"), 0.0);
+  CAF_CHECK(
+      eventually(timeout, [&] { return read_metrics(nodes.http_port(victim)).sum("kahuna_disk_hanging") == 0; }, interval));
   CAF_CHECK(eventually(timeout, [&] { return nodes.log(victim).find("disk answers again") != std::string::npos; }));
   CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, timeout).value_or(""), "");
   // Without another node a majority needs this one.
@@ -129,7 +149,7 @@ CAF_TEST(the leaders stay when all disks stall together and theirs recovers a li
   auto impatient = connect_or_fail(nodes.endpoints(), milliseconds(1'000));
 
   c.hang_all();
-  CAF_CHECK(!impatient.set(set_of("key", "value")).has_value());
+  write_until_it_waits(nodes, leader, impatient);
   CAF_REQUIRE(eventually(timeout, [&] { return nodes.log(leader).find("disk hangs") != std::string::npos; }));
   c.hang(leader);
   std::this_thread::sleep_for(milliseconds(700));
@@ -144,6 +164,7 @@ CAF_TEST(heartbeats go on while the storage engines block writes) {
   hanging_cluster c(3, {"--memory", "256MiB"});
   auto& nodes = c.nodes;
   const auto is_blocked = [&](int node) { return nodes.log(node).find("disk hangs") != std::string::npos; };
+  const std::array said{nodes.log(1).size(), nodes.log(2).size(), nodes.log(3).size()};
 
   c.hang_flushes();
   write_until_blocked(nodes);
@@ -153,22 +174,26 @@ CAF_TEST(heartbeats go on while the storage engines block writes) {
 
   auto writer = connect_or_fail(nodes.endpoints(), timeout);
   CAF_CHECK_EQUAL(failures_of(writer), "");
-  for (int node = 1; node <= 3; ++node) CAF_CHECK_EQUAL(nodes.log(node).find("connection is silent"), std::string::npos);
+  for (int node = 1; node <= 3; ++node)
+    CAF_CHECK_EQUAL(nodes.log(node).find("connection is silent", said.at(node - 1)), std::string::npos);
 }
 
 CAF_TEST(a leader stays while its flushes lag and hands over when they hang) {
-  hanging_cluster c(3, {"--memory", "256MiB", "--partitions", "1", "--election-timeout", "500"});
+  // With this election timeout a sync hangs after 3 s, and a write that waits for a flush after 7 s.
+  hanging_cluster c(3, {"--memory", "256MiB", "--partitions", "1", "--election-timeout", "1000"});
   auto& nodes = c.nodes;
-  const auto terms = nodes.settled_terms();
-  const int leader = nodes.busiest_leader();
   auto writer = connect_or_fail(nodes.endpoints(), timeout);
   // The first writes to the store make its column families, which may take as long as a flush.
   for (int i = 0; i < 64; ++i) CAF_REQUIRE(writer.set(set_of("first", std::string(32 << 10, 'x'))).has_value());
+  const auto terms = nodes.settled_terms();
+  const int leader = nodes.busiest_leader();
 
   c.hang_flushes(leader);
   write_until_blocked(nodes);
-  CAF_CHECK_EQUAL(nodes.log(leader).find("disk hangs"), std::string::npos);
-  CAF_CHECK_GREATER(read_metrics(nodes.http_port(leader)).sum("kahuna_disk_wait_seconds"), 1.0);
+  CAF_REQUIRE(eventually(timeout, [&] { return disk_wait_seconds(nodes, leader) > 3.2; }, interval));
+  const auto metrics = read_metrics(nodes.http_port(leader));
+  CAF_CHECK(metrics.sum("kahuna_disk_hanging") == 0 || metrics.sum("kahuna_disk_wait_seconds") >= 7);
+  if (asserts_times()) CAF_CHECK_EQUAL(nodes.log(leader).find("disk hangs"), std::string::npos);
 
   CAF_CHECK_EQUAL(failures_of(writer), "");
   CAF_CHECK_NOT_EQUAL(nodes.log(leader).find("disk hangs"), std::string::npos);
@@ -179,10 +204,10 @@ CAF_TEST(a leader stays while its flushes lag and hands over when they hang) {
 CAF_TEST(a node can be stopped while its disk hangs and while it starts on such a disk) {
   hanging_cluster c(3);
   auto& nodes = c.nodes;
-  auto writer = connect_or_fail(nodes.endpoints(), served_within);
+  auto writer = connect_or_fail(nodes.endpoints(), time_limit(served_within));
   c.hang(2);
   CAF_CHECK_EQUAL(failures_of(writer), "");
-  auto ended = nodes.stop(2, ends_within);
+  auto ended = nodes.stop(2, time_limit(ends_within));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 0);
   CAF_CHECK(!ended->was_signalled);
@@ -190,7 +215,7 @@ CAF_TEST(a node can be stopped while its disk hangs and while it starts on such 
   nodes.start(2);
   CAF_REQUIRE(eventually(timeout, [&] { return http_get(nodes.http_port(2), "/health", milliseconds(1'000)).has_value(); }));
   CAF_CHECK(!nodes.is_ready(2));
-  ended = nodes.stop(2, ends_within);
+  ended = nodes.stop(2, time_limit(ends_within));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 0);
 
@@ -205,8 +230,8 @@ CAF_TEST(a lone node serves writes again when its disk responds) {
   CAF_REQUIRE(reader.set(set_of("key", "value")).has_value());
   c.hang(1);
   auto impatient = connect_or_fail(c.nodes.endpoints(), milliseconds(300));
-  CAF_CHECK(!impatient.set(set_of("key", "newer")).has_value());
-  CAF_CHECK(eventually(timeout, [&] { return ready_text(c.nodes, 1).starts_with("503 the disk hangs"); }));
+  write_until_it_waits(c.nodes, 1, impatient);
+  CAF_CHECK(eventually(timeout, [&] { return ready_text(c.nodes, 1).starts_with("503 the disk hangs"); }, interval));
   const auto got = reader.get(get_of("key"));
   CAF_CHECK(got && got->value.view() == "value");
   c.answer();

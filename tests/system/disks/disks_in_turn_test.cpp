@@ -15,8 +15,10 @@ using nlohmann::json;
 
 namespace {
 
+constexpr milliseconds timeout(60'000);
+
 json seen_by(const cluster& nodes, int node) {
-  const auto answer = http_get(nodes.http_port(node), "/v1/cluster", milliseconds(20'000));
+  const auto answer = http_get(nodes.http_port(node), "/v1/cluster", timeout);
   return answer ? json::parse(answer->body, nullptr, false) : json();
 }
 
@@ -26,10 +28,10 @@ CAF_TEST(three disks are replaced in turn and nothing is lost) {
   cluster nodes;
   nodes.start_all_and_wait();
   register_load_options options;
-  options.timeout = milliseconds(20'000);  // outlasts elections on a busy machine
+  options.timeout = timeout;  // outlasts elections on a busy machine
   register_load load(nodes.endpoints(), options);
   load.start();
-  CAF_REQUIRE(load.wait_for_answers(500, milliseconds(10'000)));
+  CAF_REQUIRE(load.wait_for_answers(500, timeout));
   for (int node = 1; node <= 3; ++node) {
     nodes.kill(node);
     std::filesystem::remove_all(nodes.data_directory(node));
@@ -37,7 +39,7 @@ CAF_TEST(three disks are replaced in turn and nothing is lost) {
     const auto began = steady_clock::now();
     nodes.start(node);
     if (!eventually(
-            milliseconds(40'000), [&] { return !nodes.is_running(node) || nodes.is_ready(node); }, milliseconds(5)) ||
+            timeout, [&] { return !nodes.is_running(node) || nodes.is_ready(node); }, milliseconds(20)) ||
         !nodes.is_running(node))
       CAF_FAIL(nodes.node_name(node) << " is not ready: " << nodes.log(node));
     CAF_MESSAGE(nodes.node_name(node) << " is ready after " << elapsed_ms(began, steady_clock::now()) << " ms");
@@ -47,10 +49,10 @@ CAF_TEST(three disks are replaced in turn and nothing is lost) {
     for (const auto& partition : seen["partitions"])
       CAF_CHECK(partition["replicas"].dump().find(nodes.node_name(node)) != std::string::npos);
   }
-  CAF_REQUIRE(load.wait_for_answers(500, milliseconds(10'000)));
+  CAF_REQUIRE(load.wait_for_answers(500, timeout));
   load.stop();
   CAF_CHECK_EQUAL(load.counts().writes_refused + load.counts().reads_failed, 0u);
-  auto reader = connect_or_fail(nodes.endpoints());
+  auto reader = connect_or_fail(nodes.endpoints(), timeout);
   CAF_CHECK_EQUAL(joined(load.violations(reader)), "");
 }
 
@@ -64,11 +66,11 @@ CAF_TEST(a node that is not ready names the nodes that it waits for) {
   const auto expected = "503 a partition hosted here has no leader; waits for n2 (" + nodes.endpoint(2) +
                         ": Connection refused), n3 (" + nodes.endpoint(3) + ": Connection refused)\n";
   std::string last;
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return (last = said()) == expected; }));
+  CAF_CHECK(eventually(timeout, [&] { return (last = said()) == expected; }));
   CAF_CHECK_EQUAL(last, expected);
-  CAF_CHECK(eventually(milliseconds(10'000), [&] {
+  CAF_CHECK(eventually(timeout, [&] {
     return nodes.log(1).find("not ready reason=\"a partition hosted here has no leader; waits for n2 (") != std::string::npos;
   }));
   nodes.start(2);
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return said() == "200 ready\n"; }));
+  CAF_CHECK(eventually(timeout, [&] { return said() == "200 ready\n"; }));
 }

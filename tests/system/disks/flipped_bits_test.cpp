@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <future>
 #include <map>
 
@@ -71,6 +72,20 @@ std::pair<fs::path, std::uintmax_t> choose_place(const fs::path& directory, prng
   return {file, dice.chance(1, 2) ? dice.below(size) : dice.chance(1, 2) ? near : size - 1 - near};
 }
 
+// The reserve is large and has no content, so its copy is a sparse file.
+void copy_data(const fs::path& from, const fs::path& to) {
+  fs::create_directory(to);
+  for (const auto& entry : fs::directory_iterator(from)) {
+    const auto target = to / entry.path().filename();
+    if (target.filename() == "reserve") {
+      std::ofstream(target).close();
+      fs::resize_file(target, entry.file_size());
+    } else {
+      fs::copy(entry.path(), target, fs::copy_options::recursive);
+    }
+  }
+}
+
 // Returns false if the node has refused its directory. A node with a damaged partition runs without becoming ready.
 bool start_damaged(cluster& nodes, std::size_t log_bytes) {
   nodes.start(1);
@@ -96,21 +111,21 @@ CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flip
     CAF_REQUIRE(nodes.stop(1).has_value());
     nodes.start_all_and_wait();
   }
-  const auto before = std::to_string(connect_or_fail(nodes.endpoints()).read_clock()->value);
+  const auto before = std::to_string(connect_or_fail(nodes.endpoints(), patience).read_clock()->value);
   set_keys(nodes, values, 5);
   const auto expected = run_commands(nodes, before, "30s");
   for (const auto& [name, answer] : expected)
     if (answer.status != 0 || answer.output.empty()) CAF_FAIL(name << ": " << answer.error);
   CAF_REQUIRE(nodes.stop(1).has_value());
   const auto directory = nodes.data_directory(1), intact = nodes.directory() / "intact";
-  fs::copy(directory, intact, fs::copy_options::recursive);
+  copy_data(directory, intact);
 
   const char* given = std::getenv("KAHUNA_FLIPS");
   const std::uint64_t first = chosen_seed(1), count = given != nullptr ? std::strtoull(given, nullptr, 10) : 16;
   std::map<std::string, int> outcomes;
   for (auto seed = first; seed < first + count; ++seed) {
     fs::remove_all(directory);
-    fs::copy(intact, directory, fs::copy_options::recursive);
+    copy_data(intact, directory);
     prng dice(seed);
     const auto [file, offset] = choose_place(directory, dice);
     flip_bits(file, offset, 1u << dice.below(8));
@@ -121,7 +136,8 @@ CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flip
       continue;
     }
     bool has_failed = false;
-    for (const auto& [name, answer] : run_commands(nodes, before, "1s")) {
+    // A command that only times out on a busy machine proves nothing, but an impaired node lets some wait to their end.
+    for (const auto& [name, answer] : run_commands(nodes, before, nodes.is_ready(1) ? "5s" : "1s")) {
       has_failed |= answer.status != 0;
       if (answer.status < 0 || (answer.status == 0 && answer.output != expected.at(name).output))
         CAF_ERROR("seed " << seed << ": " << name << " is wrong or hangs after a flip in " << file.string() << " at "
@@ -129,7 +145,7 @@ CAF_TEST(no command succeeds with a wrong or partial answer after a bit has flip
     }
     if (nodes.log(1).find("partition out of service", log_bytes) != std::string::npos && nodes.is_running(1)) {
       const auto is_impaired = [&] { return nodes.run_cli(1, {"status"}).output.find("impaired") != std::string::npos; };
-      if (!eventually(milliseconds(10'000), [&] { return !nodes.is_running(1) || is_impaired(); }))
+      if (!eventually(patience, [&] { return !nodes.is_running(1) || is_impaired(); }, milliseconds(100)))
         CAF_ERROR("seed " << seed << ": status hides a partition that is out of service");
       ++outcomes["status reported a partition out of service"];
     }

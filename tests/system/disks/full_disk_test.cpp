@@ -13,13 +13,15 @@
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/cluster/small_disk.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/random_bytes.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
 
 namespace {
 
-constexpr milliseconds timeout(30'000);
+constexpr milliseconds timeout(60'000);
+constexpr milliseconds interval(100);
 constexpr std::size_t disk_bytes = 256 << 20;  // of which 64 MiB are kept free; a node ends below 16 MiB
 constexpr std::size_t left_on_full_disk = 40 << 20;
 
@@ -56,7 +58,7 @@ CAF_TEST(full disks refuse only requests that add data and accept them again whe
   const auto disks = mount_all(nodes);
   if (disks.empty()) return;
   nodes.start_all_and_wait();
-  auto user = connect_or_fail(nodes.endpoints(), milliseconds(10'000));
+  auto user = connect_or_fail(nodes.endpoints(), timeout);
   std::vector<std::string> keys;
   for (int i = 0; i < 40; ++i) keys.push_back("key-" + std::to_string(i));
   for (const auto& key : keys) CAF_REQUIRE(takes(user, key));
@@ -65,12 +67,12 @@ CAF_TEST(full disks refuse only requests that add data and accept them again whe
   for (int node = 1; node <= nodes.size(); ++node)
     CAF_REQUIRE(eventually(timeout, [&] { return std::filesystem::exists(nodes.data_directory(node) / "reserve"); }));
   for (const auto& disk : disks) disk->fill(left_on_full_disk);
-  CAF_REQUIRE(eventually(timeout, [&] {
-    return std::all_of(keys.begin(), keys.end(), [&](const auto& key) { return is_read_only(user, key); });
-  }));
+  CAF_REQUIRE(eventually(
+      timeout, [&] { return std::all_of(keys.begin(), keys.end(), [&](const auto& key) { return is_read_only(user, key); }); },
+      interval));
   // Two full disks of three suffice; each node checks its own.
   for (int node = 1; node <= nodes.size(); ++node)
-    CAF_CHECK(eventually(timeout, [&] { return read_metrics(nodes.http_port(node)).sum("kahuna_disk_room") == 2; }));
+    CAF_CHECK(eventually(timeout, [&] { return read_metrics(nodes.http_port(node)).sum("kahuna_disk_room") == 2; }, interval));
   for (const auto& key : keys) CAF_CHECK_EQUAL(value_of(user, key), "more");
   kv::delete_request erase;
   erase.key = keys.front();
@@ -80,13 +82,14 @@ CAF_TEST(full disks refuse only requests that add data and accept them again whe
   nodes.kill_all();
   for (const auto& disk : disks) disk->fill(1 << 20);
   nodes.start_all_and_wait();
-  auto later = connect_or_fail(nodes.endpoints(), milliseconds(10'000));
+  auto later = connect_or_fail(nodes.endpoints(), timeout);
   CAF_CHECK_EQUAL(value_of(later, keys.back()), "more");
-  CAF_CHECK(eventually(timeout, [&] { return is_read_only(later, keys.back()); }));
+  CAF_CHECK(eventually(timeout, [&] { return is_read_only(later, keys.back()); }, interval));
 
   for (const auto& disk : disks) disk->free_again();
   CAF_CHECK(eventually(
-      timeout, [&] { return std::all_of(keys.begin(), keys.end(), [&](const auto& key) { return takes(later, key); }); }));
+      timeout, [&] { return std::all_of(keys.begin(), keys.end(), [&](const auto& key) { return takes(later, key); }); },
+      interval));
   for (int node = 1; node <= nodes.size(); ++node) CAF_CHECK(nodes.is_running(node));
 }
 
@@ -100,11 +103,8 @@ CAF_TEST(a snapshot that does not fit leaves a small disk able to start) {
   // A leader keeps more of its log for a follower that has answered within an election timeout, and would send no snapshot.
   std::this_thread::sleep_for(milliseconds(3'000));
   prng dice(9);
-  for (int i = 0; i < 300; ++i) {
-    std::string value(500'000, '\0');
-    for (auto& byte : value) byte = static_cast<char>(dice.below(256));
-    CAF_REQUIRE(user.set(set_of("blob-" + std::to_string(i), value)).has_value());
-  }
+  for (int i = 0; i < 300; ++i)
+    CAF_REQUIRE(user.set(set_of("blob-" + std::to_string(i), random_bytes(dice, 500'000))).has_value());
   for (int start = 0; start < 3; ++start) {
     const auto said = nodes.log(3).size();
     nodes.start(3);

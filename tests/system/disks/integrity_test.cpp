@@ -17,11 +17,13 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr milliseconds patience(60'000);
+constexpr milliseconds interval(100);
 const std::string marked_value = "a value that no client reads";
 
 struct checked_cluster : cluster {
-  explicit checked_cluster(const std::string& interval)
-      : cluster({.node_arguments = {"--partitions", "4", "--election-timeout", "3000", "--file-check-interval", interval}}) {
+  explicit checked_cluster(const std::string& check_interval)
+      : cluster(
+            {.node_arguments = {"--partitions", "4", "--election-timeout", "3000", "--file-check-interval", check_interval}}) {
     start_all_and_wait();
     std::string lines;
     // Values of this size keep the marked one out of the blocks that a node reads by itself.
@@ -69,8 +71,10 @@ struct checked_cluster : cluster {
     CAF_REQUIRE(!(*store)->write(*batch, persistence::sync::no) && !(*store)->flush());
   }
 
-  bool comes_to_log(const std::string& text) const {
-    return eventually(patience, [&] { return log(follower).find(text) != std::string::npos; });
+  bool comes_to_log(const std::string& text) {
+    const auto is_logged = [&] { return log(follower).find(text) != std::string::npos; };
+    eventually(patience, [&] { return is_logged() || !is_running(follower); }, interval);
+    return is_logged();
   }
 
   int follower = 0;
@@ -87,7 +91,8 @@ bool says(const run_result& ran, const std::string& text) {
 CAF_TEST(the background check finds a flipped bit in the table of a follower) {
   checked_cluster nodes("200ms");
   nodes.start_follower();
-  CAF_REQUIRE(eventually(patience, [&] { return nodes.metric(nodes.follower, "kahuna_file_check_timestamp_seconds") > 0; }));
+  CAF_REQUIRE(
+      eventually(patience, [&] { return nodes.metric(nodes.follower, "kahuna_file_check_timestamp_seconds") > 0; }, interval));
   CAF_CHECK_GREATER(nodes.metric(nodes.follower, "kahuna_file_check_bytes_total"), 400'000.0 - 2000);
   CAF_CHECK_EQUAL(nodes.metric(nodes.follower, "kahuna_data_replaced_timestamp_seconds"), 0.0);
   nodes.flip_marked_bit();
@@ -125,18 +130,18 @@ CAF_TEST(a verification under load names the replica that differs) {
   const auto ran = nodes.verify();
   CAF_CHECK_EQUAL(ran.status, 1);
   CAF_CHECK(says(ran, ": " + name + " differs from "));
-  CAF_CHECK(eventually(patience, [&] { return nodes.metric(nodes.follower, "kahuna_replica_differs") == 1; }));
+  CAF_CHECK(eventually(patience, [&] { return nodes.metric(nodes.follower, "kahuna_replica_differs") == 1; }, interval));
   CAF_CHECK_EQUAL(nodes.metric(nodes.follower % 3 + 1, "kahuna_replica_differs"), 0.0);
   // The verdict names only the first trouble, which is a slow disk for a moment if the machine is busy.
-  CAF_CHECK(
-      eventually(patience, [&] { return says(nodes.run_cli(1, {"status"}), "degraded: " + name + ": its data differs"); }));
+  CAF_CHECK(eventually(
+      patience, [&] { return says(nodes.run_cli(1, {"status"}), "degraded: " + name + ": its data differs"); }, interval));
 
   // As the message says.
   CAF_REQUIRE(nodes.stop(nodes.follower).has_value());
   fs::remove_all(nodes.data_directory(nodes.follower));
   nodes.set_arguments(nodes.follower, {"--rejoin"});
   nodes.start_follower();
-  CAF_CHECK(eventually(patience, [&] { return nodes.run_cli(1, {"--check", "status"}).status == 0; }));
+  CAF_CHECK(eventually(patience, [&] { return nodes.run_cli(1, {"--check", "status"}).status == 0; }, interval));
   CAF_CHECK(says(nodes.verify(), "the replicas agree"));
   load.stop();
   auto reader = connect_or_fail(nodes.endpoints(), milliseconds(20'000));

@@ -17,6 +17,7 @@
 #include "tests/support/chosen_seed.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/powered_disk.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/preload/preload.hpp"
 
@@ -87,7 +88,7 @@ class powered_cluster {
     load_->stop();
     CAF_MESSAGE(cuts << " cuts, " << load_->counts().writes_acknowledged << " writes acknowledged");
     auto reader = connect_or_fail(nodes_.endpoints(), timeout);
-    const auto verified = nodes_.run_cli(1, {"-e", "cluster verify"});
+    const auto verified = nodes_.run_cli(1, {"--timeout", "60s", "-e", "cluster verify"});
     return joined(load_->violations(reader)) +
            (verified.status == 0 ? "" : "cluster verify: " + verified.output + verified.error);
   }
@@ -109,6 +110,7 @@ class powered_cluster {
     const auto aim_file = path("aim-" + std::to_string(watched));
     std::ofstream(aim_file) << moment.file;
     start_all();
+    const load_pace::full_speed writes_under_way;
     std::optional<process> compacting;
     const auto deadline = steady_clock::now() + timeout;
     for (auto syncs = dice_.between(1, moment.is_during_start ? 4 : 8); syncs > 0;) {
@@ -139,9 +141,10 @@ class powered_cluster {
   // A node that replaces its data would hide the damage.
   std::string trouble_of_start() {
     for (int node = 1; node <= nodes_.size(); ++node) {
-      eventually(timeout, [&] { return !nodes_.is_running(node) || nodes_.is_ready(node); });
+      bool is_ready = false;
+      eventually(timeout, [&] { return !nodes_.is_running(node) || (is_ready = nodes_.is_ready(node)); }, milliseconds(20));
       const auto log = nodes_.log(node);
-      if (!nodes_.is_ready(node) || log.find("rejoining") != std::string::npos)
+      if (!is_ready || log.find("rejoining") != std::string::npos)
         return nodes_.node_name(node) + " has not started with its data:\n" +
                log.substr(log.size() - std::min<std::size_t>(log.size(), 2'000));
     }

@@ -1,8 +1,10 @@
 // Small disks take more expiring values than they can hold, because the history of the shortest rule gives way. Skipped without
 // the privilege to mount.
 #define CAF_SUITE system_short_history
+#include <algorithm>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "caf/test/unit_test.hpp"
@@ -30,12 +32,14 @@ CAF_TEST(sessions give way before a write is refused and the configuration keeps
   prng dice(5);
   std::string value(52'000, '\0');
   for (auto& byte : value) byte = static_cast<char>(dice.below(256));
-  const auto began = steady_clock::now();
+  auto due = steady_clock::now();
   for (int i = 0; i < sessions; ++i) {
     if (i % 400 == 0) CAF_REQUIRE(user.set(set_of("config/limit", std::to_string(i))).has_value());
     const auto written = user.set({.key = "session:" + std::to_string(i), .value = value, .expires_ms = 1'000});
     if (!written) CAF_FAIL("session " << i << ": " << written.error().message);
-    while (steady_clock::now() < began + milliseconds(20) * i) pause_briefly(milliseconds(5));
+    // History gives way only after pauses, so time that a busy machine has lost must not be made up for in a burst.
+    due = std::max(due + milliseconds(20), steady_clock::now() - milliseconds(1'000));
+    std::this_thread::sleep_until(due);
     if (i != sessions * 3 / 4) continue;
     nodes.kill(nodes.busiest_leader());
     nodes.start_all_and_wait();

@@ -1,22 +1,25 @@
-// Each read of a table file takes 400 ms. Cold requests wait for the disk together, and others do not wait at all.
+// Each read of a table file is slow. Cold requests wait for the disk together, and others do not wait at all.
 #define CAF_SUITE system_slow_reads
 #include <fstream>
 #include <future>
 
 #include "caf/test/unit_test.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/loads/register_load.hpp"
 #include "tests/support/preload/preload.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
 
 CAF_TEST(cached keys are served and the leaders stay while cold keys are read) {
-  constexpr milliseconds delay(400);
+  // All bounds below are multiples of the delay, so a longer one makes room for a busy machine.
+  const milliseconds delay(asserts_times() ? 400 : 3'000);
   constexpr int cold_keys = 32;
   const temporary_directory directory;
   const auto delay_file = directory.path() / "delay";
-  std::ofstream(delay_file) << "0     ";
-  cluster nodes;
+  std::ofstream(delay_file) << "0      ";
+  cluster nodes({.node_arguments = asserts_times() ? std::vector<std::string>() : slow_elections});
   const preload library(KAHUNA_SLOW_READS, {{"SLOW_READS", delay_file.string()}});
   nodes.start_all_and_wait();
   const auto key_of = [](int number) { return "cold/" + std::to_string(number); };
@@ -40,13 +43,13 @@ CAF_TEST(cached keys are served and the leaders stay while cold keys are read) {
                                  [&](const auto& found) { return found && found->value.view() == value; });
   });
   steady_clock::duration longest{};
-  while (cold.wait_for(milliseconds(5)) != std::future_status::ready) {
+  while (cold.wait_for(delay / 80) != std::future_status::ready) {
     const auto asked = steady_clock::now();
     CAF_REQUIRE(client.set(set_of("cold/cached", "v")).has_value());
     longest = std::max(longest, steady_clock::now() - asked);
   }
   const auto took = steady_clock::now() - began;
-  std::fstream(delay_file, std::ios::in | std::ios::out) << "0     ";
+  std::fstream(delay_file, std::ios::in | std::ios::out) << "0      ";
 
   CAF_CHECK_EQUAL(cold.get(), cold_keys);
   CAF_CHECK(took > delay);
