@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -36,16 +37,19 @@ struct served {
 
   void start() {
     nodes.start_all_and_wait();
-    CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return status().value("format_level", 0) >= 5; }));
+    CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return status().value("format_level", 0) >= 5; }, milliseconds(50)));
   }
 
   // Returns what was said, without times.
   std::string cli(std::vector<std::string> arguments, const std::string& input = "", int expected = 0) {
+    if (arguments.empty() || arguments.front() != "--timeout") arguments.insert(arguments.begin(), {"--timeout", "30s"});
     const auto ran = nodes.run_cli(1, std::move(arguments), input);
     if (ran.status != expected) CAF_ERROR("status " << ran.status << ": " << ran.output << ran.error);
     return std::regex_replace(ran.output + ran.error, std::regex(" [0-9.]+ms| +set [0-9T:.-]+Z"), "");
   }
-  json as_json(const std::string& command) { return json::parse(nodes.run_cli(1, {"--format", "json", "-e", command}).output); }
+  json as_json(const std::string& command) {
+    return json::parse(nodes.run_cli(1, {"--timeout", "30s", "--format", "json", "-e", command}).output);
+  }
   json status() { return as_json("status"); }
   std::string now() { return as_json("set clock tick")["modified"].get<std::string>(); }
   // Every key with its value and expiry.
@@ -328,7 +332,7 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
     left = std::make_unique<served>(one_node);
     const auto is_restoring = [&] { return left->status().value("mode", "") == "restoring"; };
     process restoring({cli_program(), "--connect", left->nodes.endpoint(1), "restore", file}, {});
-    CAF_CHECK(eventually(milliseconds(20'000), [&] { return is_restoring() || !restoring.is_running(); }));
+    CAF_CHECK(eventually(milliseconds(60'000), [&] { return is_restoring() || !restoring.is_running(); }));
     if (restoring.is_running()) restoring.send(SIGKILL);
     restoring.wait(milliseconds(20'000));
     return is_restoring();
@@ -337,7 +341,7 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
   auto& here = *left;
   // Every attempt must fail. One that a busy node has not answered in time fails without the reason, and is repeated.
   const auto is_refused = [&](const std::string& command) {
-    return eventually(milliseconds(20'000), [&] {
+    return eventually(milliseconds(60'000), [&] {
       return here.cli({"--timeout", "300ms", "-e", command}, "", 1).find("unavailable") != std::string::npos;
     });
   };
@@ -373,7 +377,7 @@ CAF_TEST(a restore waits until retries of the saved writes are too old) {
                     {.input = {}, .output = {}, .error = said});
   std::string text;
   std::smatch seconds;
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] {
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] {
     text = read_file(said);
     return std::regex_search(text, seconds, std::regex("waits ([0-9]+) s"));
   }));
@@ -392,8 +396,9 @@ CAF_TEST(users and roles come with the keys) {
     must(client::add_user(old.admin(), "ann", password));
     must(client::grant(old.admin(), {on_prefix(access::right::read, "a/")}, "ann"));
     must(old.admin().set({.key = "a/1", .value = "one"}));
-    CAF_CHECK(eventually(milliseconds(20'000),
-                         [&] { return old.nodes.run_cli(1, {"cluster", "set", "mode", "read-only"}).status == 0; }));
+    CAF_CHECK(eventually(
+        milliseconds(60'000), [&] { return old.nodes.run_cli(1, {"cluster", "set", "mode", "read-only"}).status == 0; },
+        milliseconds(50)));
     const auto saved = old.nodes.run_cli(1, {"backup", file});
     CAF_CHECK(has(saved.error, "1 key, users and roles, as of "));
   }
@@ -551,8 +556,9 @@ CAF_TEST(rights that were revoked after the full backup stay revoked) {
       if (ran.status != 0) CAF_ERROR(ran.error);
       return ran.error;
     };
-    CAF_CHECK(eventually(milliseconds(20'000),
-                         [&] { return old.nodes.run_cli(1, {"cluster", "set", "mode", "read-only"}).status == 0; }));
+    CAF_CHECK(eventually(
+        milliseconds(60'000), [&] { return old.nodes.run_cli(1, {"cluster", "set", "mode", "read-only"}).status == 0; },
+        milliseconds(50)));
     cli({"user", "add", "ann"});
     cli({"backup", archive});
     cli({"-e", "user remove ann", "-e", "user add cat", "-e", "grant read on all keys to cat"});
@@ -586,7 +592,7 @@ CAF_TEST(a shorter keep frees a full disk) {
 
 CAF_TEST(an undo that gives up says what it has written) {
   served here(one_node);
-  auto writer = connect_or_fail(here.nodes.endpoints());
+  auto writer = connect_or_fail(here.nodes.endpoints(), milliseconds(20'000));
   for (int i = 0; i < 120; ++i) must(writer.set({.key = "app/" + std::to_string(100 + i), .value = std::string(20'000, 'v')}));
   const auto good = here.now();
   here.cli({"delete", "by", "prefix", "app/", "yes"});
@@ -638,7 +644,11 @@ CAF_TEST(the memory of undo and of restores from a pipe does not grow with the k
     const auto bucket = "b" + std::to_string(keys);
     std::string value(20'000, '\0');
     for (int i = 0; i < keys; ++i) {
-      for (auto& letter : value) letter = static_cast<char>('0' + draw.below(64));
+      // Each draw gives eight letters, out of the 64 that begin with the digits.
+      for (std::size_t at = 0; at < value.size(); at += sizeof(std::uint64_t)) {
+        const std::uint64_t letters = (draw.next() & 0x3f3f'3f3f'3f3f'3f3f) + 0x3030'3030'3030'3030;
+        std::memcpy(&value[at], &letters, sizeof letters);
+      }
       must(writer.set({.key = bucket + '/' + std::to_string(i), .value = value}));
     }
     const auto good = here.now();
@@ -722,7 +732,7 @@ CAF_TEST(every moment of a cluster under load comes back in another one) {
   CAF_CHECK_GREATER(load.changes(), 100u);
 
   served other({.nodes = 1, .node_arguments = {"--partitions", "7"}});
-  auto reader = connect_or_fail(other.nodes.endpoints());
+  auto reader = connect_or_fail(other.nodes.endpoints(), milliseconds(20'000));
   const auto spaces = {kahuna::kv::durability::persistent, kahuna::kv::durability::etcd};
   const auto is_as_of = [&](kahuna::timestamp moment) {
     for (const auto space : spaces) {

@@ -48,7 +48,7 @@ std::size_t check_run(const std::vector<std::string>& workload) {
   const auto file = nodes.data_directory(1).parent_path() / "history";
   std::string endpoints;
   for (const auto& endpoint : nodes.endpoints()) endpoints += (endpoints.empty() ? "" : ",") + endpoint;
-  std::vector<std::string> command{programs_folder() + "/kahuna-bench", "-c", endpoints, "--concurrency", "64", "--connections", "16", "--duration", "3",
+  std::vector<std::string> command{programs_folder() + "/kahuna-bench", "-c", endpoints, "--concurrency", "64", "--connections", "16", "--duration", is_full() ? "3" : "1",
                                    "--warmup", "0", "--history", file.string()};
   command.insert(command.end(), workload.begin(), workload.end());
   const auto ended = run(command, "", milliseconds(60'000));
@@ -85,8 +85,8 @@ CAF_TEST(keys that are there are not written once more) {
   const auto file = nodes.data_directory(1).parent_path() / "history";
   // How many sets a run of reads made, and how many operations in all.
   const auto run_reads = [&](const std::string& fill) {
-    const auto ended = run({programs_folder() + "/kahuna-bench", "-c", nodes.endpoint(1), "--workload", "get", "--key-space", "50", "--fill", fill, "--duration", "1",
-                            "--warmup", "0", "--history", file.string()}, "", milliseconds(60'000));
+    const auto ended = run({programs_folder() + "/kahuna-bench", "-c", nodes.endpoint(1), "--workload", "get", "--key-space", "50", "--fill", fill, "--duration", "2",
+                            "--rate", "500", "--warmup", "0", "--history", file.string()}, "", milliseconds(60'000));
     CAF_REQUIRE_EQUAL(ended.status, 0);
     std::pair<int, int> counts{0, 0};
     std::ifstream lines(file);

@@ -2,10 +2,13 @@
 #define CAF_SUITE system_session
 #include "caf/test/unit_test.hpp"
 
+#include <cstdlib>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using nlohmann::json;
@@ -38,6 +41,19 @@ int free_ports() {
     while (next < first + 6 && free_port() == next) ++next;
     if (next == first + 6) return first;
   }
+}
+
+// Runs scripts/run, and copies the logs of its nodes to the folder that a failed test keeps.
+run_result run_script(const std::vector<std::string>& command, const temporary_directory& directory) {
+  auto ran = run(command, "", milliseconds(120'000));
+  const char* kept = std::getenv("KAHUNA_TEST_LOGS");
+  if (kept == nullptr) return ran;
+  for (const std::string log : {"n1.log", "n2.log", "n3.log"}) {
+    std::error_code missing;
+    std::filesystem::copy_file(directory.path() / "data" / log, kept / (directory.path().filename() += '-' + log),
+                               std::filesystem::copy_options::overwrite_existing, missing);
+  }
+  return ran;
 }
 
 }  // namespace
@@ -90,7 +106,7 @@ CAF_TEST(what one node was told all nodes know) {
 CAF_TEST(no node within reach is exit status 3) {
   const auto nobody = run({cli_program(), "--connect", "127.0.0.1:" + std::to_string(free_port()), "--timeout", "500", "--get", "a"});
   CAF_CHECK_EQUAL(nobody.status, 3);
-  CAF_CHECK(nobody.elapsed < milliseconds(5000));  // the default timeout
+  CAF_CHECK(nobody.elapsed < time_limit(milliseconds(5000)));  // the default timeout
 }
 
 CAF_TEST(the run script shows a session and goes on with its data) {
@@ -98,17 +114,17 @@ CAF_TEST(the run script shows a session and goes on with its data) {
   const int port = free_ports();
   const std::vector<std::string> command{"/bin/bash", KAHUNA_SOURCE_DIR "/scripts/run", "--bin", programs_folder(), "--data-dir",
                                          (directory.path() / "data").string(), "--port", std::to_string(port)};
-  const auto first = run(command, "", milliseconds(60'000));
+  const auto first = run_script(command, directory);
   CAF_MESSAGE(first.output);
   CAF_CHECK_EQUAL(first.status, 0);
   CAF_CHECK(first.output.find("\nr0 10.0.0.7:8080 ") != std::string::npos);
   CAF_CHECK(first.output.find("kahuna> lock migration ex 5s note worker-1\nlocked ") != std::string::npos);
   CAF_CHECK(first.output.find(" worker-1\nkahuna> eset ") != std::string::npos);
-  const auto second = run(command, "", milliseconds(60'000));
+  const auto second = run_script(command, directory);
   CAF_CHECK_EQUAL(second.status, 0);
   CAF_CHECK(second.output.find("\nr1 10.0.0.7:8080 ") != std::string::npos);
   // The folder knows its ports.
-  const auto third = run({command.begin(), command.end() - 2}, "", milliseconds(60'000));
+  const auto third = run_script({command.begin(), command.end() - 2}, directory);
   CAF_CHECK_EQUAL(third.status, 0);
 }
 
@@ -122,7 +138,7 @@ CAF_TEST(the run script shows what a user of a secured cluster may not do) {
                          programs_folder() + "/kahuna-cli", (directory.path() / "data").string()}, "", milliseconds(60'000));
   CAF_REQUIRE_EQUAL(made.status, 0);
   for (const std::string revision : {"r0", "r1"}) {
-    const auto shown = run(command, "", milliseconds(60'000));
+    const auto shown = run_script(command, directory);
     CAF_MESSAGE(shown.output << shown.error);
     CAF_CHECK_EQUAL(shown.status, 0);
     CAF_CHECK(shown.output.find("\n" + revision + " blue ") != std::string::npos);

@@ -37,9 +37,8 @@ struct fixture {
 
   // Within a second a cluster reaches its format level. Only then it records changes, marks sessions' keys and takes settings.
   void await_level() {
-    CAF_CHECK(eventually(std::chrono::seconds(20), [&] {
-      return json::parse(cli({"--format", "json", "-e", "status"}).output).value("format_level", 0) >= 5;
-    }));
+    const auto level = [&] { return json::parse(cli({"--format", "json", "-e", "status"}).output).value("format_level", 0); };
+    CAF_CHECK(eventually(std::chrono::seconds(60), [&] { return level() >= 5; }, milliseconds(50)));
   }
 
   std::string exported(std::vector<std::string> more = {}) {
@@ -499,8 +498,9 @@ CAF_TEST(the first permanent error ends an import at once) {
     std::ofstream writer(pipe);
     writer << lines << std::flush;
     if (signal != 0) {
-      CAF_CHECK(eventually(std::chrono::seconds(20),
-                           [&] { return cli({"exists", "piped"}).output.find("exists") != std::string::npos; }));
+      CAF_CHECK(eventually(
+          std::chrono::seconds(20), [&] { return cli({"exists", "piped"}).output.find("exists") != std::string::npos; },
+          milliseconds(50)));
       import.send(signal);
     }
     const auto ended = import.wait(std::chrono::seconds(20));

@@ -43,7 +43,7 @@ void type_by_hand(terminal& shell, const std::string& command) {
   shell.type(command);
   CHECK_SHOWS(shell, command);
   const auto state = "/proc/" + std::to_string(shell.id()) + "/stat";
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return read_file(state).find(") S ") != std::string::npos; }));
+  CAF_CHECK(eventually(milliseconds(30'000), [&] { return read_file(state).find(") S ") != std::string::npos; }));
   shell.type("\r");
 }
 

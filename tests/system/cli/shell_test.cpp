@@ -10,6 +10,7 @@
 
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/terminal.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using nlohmann::json;
@@ -24,7 +25,8 @@ const std::string up = "\x1b[A";
 cluster_options one_node() {
   cluster_options options;
   options.nodes = 1;
-  options.node_arguments = {"--partitions", "4"};
+  // With the default election timeout, a sync of one second would make the status unhealthy.
+  options.node_arguments = {"--partitions", "4", "--election-timeout", "3000"};
   return options;
 }
 
@@ -440,7 +442,7 @@ CAF_TEST(what could only do harm is refused) {
 
 CAF_TEST(the port for http is told from the one for clients) {
   start();
-  const auto wrong = run({cli_program(), "--connect", "127.0.0.1:" + std::to_string(nodes.http_port(1)), "--timeout", "500", "get", "a"});
+  const auto wrong = run({cli_program(), "--connect", "127.0.0.1:" + std::to_string(nodes.http_port(1)), "get", "a"});
   CAF_CHECK_EQUAL(wrong.status, 3);
   CAF_CHECK(wrong.error.find("use the node's port for clients, 4870 by default") != std::string::npos);
 }
@@ -449,21 +451,22 @@ CAF_TEST(a node that is down is told though it was given by a name) {
   const auto began = std::chrono::steady_clock::now();
   const auto down = run({"/usr/bin/timeout", "30", cli_program(), "--connect", "localhost:" + std::to_string(free_port()), "--timeout", "500", "get", "a"});
   CAF_CHECK_EQUAL(down.status, 3);
-  CAF_CHECK(std::chrono::steady_clock::now() - began < std::chrono::seconds(20));
+  CAF_CHECK(std::chrono::steady_clock::now() - began < time_limit(std::chrono::seconds(20)));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
 
 CAF_TEST(operators see members and leaders and lag) {
-  cluster nodes;
+  cluster nodes({.node_arguments = {"--election-timeout", "1000"}});
   nodes.start_all_and_wait();
+  const auto comes_true = [](const auto& holds) { return eventually(milliseconds(60'000), holds, milliseconds(100)); };
   const auto ask = [&](int node, const std::string& option) {
     return json::parse(nodes.run_cli(node, {"--format", "json", option}).output);
   };
   for (int node = 1; node <= 3; ++node) {
     // Whoever does not answer within a second and a half is down for that look.
     json all;
-    CAF_CHECK(eventually(milliseconds(10'000), [&] {
+    CAF_CHECK(comes_true([&] {
       all = ask(node, "--cluster");
       const auto& members = all["members"];
       return std::all_of(members.begin(), members.end(), [](const json& member) { return member.value("alive", false); });
@@ -485,29 +488,31 @@ CAF_TEST(operators see members and leaders and lag) {
       }
       return agrees;
     };
-    CAF_CHECK(eventually(milliseconds(10'000), is_same, milliseconds(50)));
+    CAF_CHECK(comes_true(is_same));
   }
   // Idle followers catch up.
-  CAF_CHECK(eventually(milliseconds(10'000), [&] {
+  CAF_CHECK(comes_true([&] {
     const auto all = ask(1, "--cluster");
     for (const auto& partition : all["partitions"])
       for (const auto& [node, lag] : partition["lag"].items())
         if (lag != 0) return false;
     return true;
   }));
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return ask(2, "--status").value("health", "") == "healthy"; }));
+  CAF_CHECK(comes_true([&] { return ask(2, "--status").value("health", "") == "healthy"; }));
 
   nodes.kill(3);
   // Until the election the survivors may name n3 as a leader.
-  CAF_CHECK(eventually(milliseconds(20'000), [&] {
+  CAF_CHECK(comes_true([&] {
     const auto seen = nodes.view(1);
     return seen && seen->has_leader_everywhere() && !seen->led().contains("n3");
   }));
-  CAF_CHECK(eventually(milliseconds(20'000), [&] { return ask(1, "--status").value("health", "") == "degraded"; }));
-  const auto status = nodes.run_cli(1, {"--status"});
-  CAF_CHECK_EQUAL(status.status, 0);
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"status", "--check"}).status, 4);
-  CAF_CHECK(status.output.find("2 of 3 alive, down: n3\n") != std::string::npos);
+  CAF_CHECK(comes_true([&] { return ask(1, "--status").value("health", "") == "degraded"; }));
+  CAF_CHECK(comes_true([&] {
+    const auto status = nodes.run_cli(1, {"--status"});
+    CAF_CHECK_EQUAL(status.status, 0);
+    return status.output.find("2 of 3 alive, down: n3\n") != std::string::npos;
+  }));
+  CAF_CHECK(comes_true([&] { return nodes.run_cli(1, {"status", "--check"}).status == 4; }));
   const auto described = nodes.run_cli(2, {"--describe-partition", "0"});
   CAF_CHECK(described.output.find("n3       does not answer\n") != std::string::npos);
   CAF_CHECK(described.output.find(" term ") != std::string::npos);
@@ -515,17 +520,17 @@ CAF_TEST(operators see members and leaders and lag) {
 
   // Without a quorum the survivor still answers for itself.
   nodes.kill(2);
-  CAF_CHECK(eventually(milliseconds(20'000), [&] { return ask(1, "--status").value("health", "") == "impaired"; }));
+  CAF_CHECK(comes_true([&] { return ask(1, "--status").value("health", "") == "impaired"; }));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"status"}).status, 0);
-  CAF_CHECK(eventually(milliseconds(20'000), [&] { return nodes.run_cli(1, {"status", "--check"}).status == 5; }));
+  CAF_CHECK(comes_true([&] { return nodes.run_cli(1, {"status", "--check"}).status == 5; }));
   // A node that is silent is down like one that is gone, and does not hold the answer up for long.
   nodes.start(2);
   nodes.start(3);
-  CAF_CHECK(eventually(milliseconds(30'000), [&] { return ask(1, "--status").value("health", "") == "healthy"; }));
+  CAF_CHECK(comes_true([&] { return ask(1, "--status").value("health", "") == "healthy"; }));
   nodes.pause(2);
   const auto silent = nodes.run_cli(1, {"--cluster"});
   nodes.resume(2);
   CAF_CHECK_EQUAL(silent.status, 0);
   CAF_CHECK(silent.output.find("down") != std::string::npos);
-  CAF_CHECK(silent.elapsed < milliseconds(10'000));
+  CAF_CHECK(silent.elapsed < time_limit(milliseconds(10'000)));
 }

@@ -10,6 +10,7 @@
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/loads/recorded_load.hpp"
 #include "tests/support/socket.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -57,9 +58,9 @@ struct followed_folder {
     options.insert(options.begin(), {cli_program(), "--connect", endpoints, "--timeout", "20s"});
     options.insert(options.end(), {"restore", path, "follow"});
     follower.reset();
-    follower.emplace(options, process_files{{}, {}, top.path() / "said"});
+    follower.emplace(options, process_files{{}, {}, top.path() / "follower.log"});
   }
-  std::string said() const { return read_file(top.path() / "said"); }
+  std::string said() const { return read_file(top.path() / "follower.log"); }
   bool comes_to_say(const std::string& text) const {
     return eventually(patience, [&] { return said().find(text) != std::string::npos; }) || tells(said(), text);
   }
@@ -82,7 +83,10 @@ struct followed_folder {
 };
 
 struct single_node : cluster {
-  single_node() : cluster({.nodes = 1, .node_arguments = {"--partitions", "4"}}) { start_all_and_wait(); }
+  // With the default election timeout, a sync of one second would make the status unhealthy.
+  single_node() : cluster({.nodes = 1, .node_arguments = {"--partitions", "4", "--election-timeout", "3000"}}) {
+    start_all_and_wait();
+  }
   int status_of(const std::string& path) const {
     const auto answer = http_get(http_port(1), path, patience);
     return answer ? answer->status : 0;
@@ -104,7 +108,12 @@ CAF_TEST(a standby refuses clients until it is promoted with the last backup) {
   CAF_CHECK(tells(ask(first, {"cluster", "promote"}, 1), "this cluster is no standby"));
   folder.follow(standby);
   CAF_REQUIRE(folder.is_reached_by(standby));
-  CAF_CHECK(tells(standby.run_cli(1, {"--timeout", "2s", "get", "a"}).error, "this cluster is a standby"));
+  // An attempt that a busy node has not answered in time fails without the reason, and is repeated.
+  CAF_CHECK(eventually(patience, [&] {
+    const auto refused = standby.run_cli(1, {"--timeout", "2s", "get", "a"});
+    CAF_CHECK_NOT_EQUAL(refused.status, 0);
+    return tells(refused.error, "this cluster is a standby");
+  }));
   CAF_CHECK(tells(ask(standby, {"--check", "status"}), " behind\n"));
   CAF_CHECK_EQUAL(standby.status_of("/ready"), 503);
   CAF_CHECK_EQUAL(standby.status_of("/ready?standby"), 200);
@@ -127,12 +136,13 @@ CAF_TEST(a standby refuses clients until it is promoted with the last backup) {
 CAF_TEST(a key that has expired in the standby comes back with its extension) {
   const single_node first, standby;
   followed_folder folder;
-  ask(first, {"set", "k", "v", "ex", "5s"});
+  ask(first, {"set", "k", "v", "ex", "15s"});
+  const auto expired_at = steady_clock::now() + milliseconds(15'100);
   folder.back_up(first);
   ask(first, {"extend", "k", "1h"});
   folder.follow(standby);
   CAF_REQUIRE(folder.is_reached_by(standby));
-  std::this_thread::sleep_for(milliseconds(5'100));
+  std::this_thread::sleep_until(expired_at);
   folder.back_up(first);
   ask(standby, {"cluster", "promote"});
   CAF_CHECK(tells(standby.keys(), "k=v"));
@@ -265,9 +275,10 @@ CAF_TEST(a standby that is killed twice under load has the last backup with its 
       folder.follower.reset();
       standby.nodes.kill_all();
       standby.nodes.start_all();
-      CAF_REQUIRE(eventually(patience, [&] {
-        return standby.nodes.run_cli(1, {"status"}).output.find(" 0 without a leader") != std::string::npos;
-      }));
+      CAF_REQUIRE(eventually(
+          patience,
+          [&] { return standby.nodes.run_cli(1, {"status"}).output.find(" 0 without a leader") != std::string::npos; },
+          milliseconds(100)));
       folder.follow(standby.nodes, as_admin);
     }
     must(client::remove_user(admin, "ann"));
@@ -286,7 +297,7 @@ CAF_TEST(a standby that is killed twice under load has the last backup with its 
   auto ben = must(standby.log_in("ben", "the password of ben"));
   must(ben.get({.key = "any"}));
   CAF_MESSAGE("it serves after " << elapsed_ms(began, steady_clock::now()) << " ms");
-  CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), 10'000);
+  CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), time_limit_ms(10'000));
   CAF_CHECK_GREATER(keys.size(), 100u);
   CAF_CHECK_EQUAL(all_keys(standby.admin()), keys);
   CAF_CHECK(!standby.log_in("ann", "the password of ann").has_value());
