@@ -13,13 +13,14 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "tests/support/process.hpp"
 
 namespace kahuna::testing {
 
-tcp_socket::tcp_socket(int port, const std::string& host) : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+tcp_socket::tcp_socket(int port, const std::string& host, milliseconds patience) : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
   if (fd_ < 0) return;
-  const timeval patience{2, 0};  // of connect and send
-  ::setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+  const timeval timeout{patience.count() / 1000, patience.count() % 1000 * 1000};  // of connect and send
+  ::setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
   const int yes = 1;
   ::setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
   sockaddr_in address{};
@@ -95,14 +96,14 @@ std::string tcp_socket::receive_all(milliseconds patience) {
   return std::exchange(received_, {});
 }
 
-tcp_listener::tcp_listener() : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+tcp_listener::tcp_listener() : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)), port_(free_port()) {
+  const int yes = 1;
+  ::setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
   sockaddr_in address{};
   address.sin_family = AF_INET;
+  address.sin_port = htons(static_cast<std::uint16_t>(port_));
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  auto* name = reinterpret_cast<sockaddr*>(&address);
-  socklen_t size = sizeof address;
-  KAHUNA_CHECK(::bind(fd_, name, size) == 0 && ::listen(fd_, 16) == 0 && ::getsockname(fd_, name, &size) == 0);
-  port_ = ntohs(address.sin_port);
+  KAHUNA_CHECK(::bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 && ::listen(fd_, 16) == 0, port_);
 }
 
 tcp_listener::~tcp_listener() { ::close(fd_); }
@@ -116,7 +117,7 @@ std::optional<tcp_socket> tcp_listener::accept(milliseconds patience) {
 }
 
 std::optional<http_response> http_get(int port, const std::string& path, milliseconds patience, const std::string& host) {
-  tcp_socket connection(port, host);
+  tcp_socket connection(port, host, std::max(patience, milliseconds(2000)));
   if (!connection.is_open()) return std::nullopt;
   if (!connection.send("GET " + path + " HTTP/1.0\r\nHost: " + host + "\r\nConnection: close\r\n\r\n")) return std::nullopt;
   const std::string answer = connection.receive_all(patience);

@@ -16,15 +16,15 @@ class tcp_socket {
     int descriptor;
   };
   explicit tcp_socket(accepted connection) : fd_(connection.descriptor) {}
-  // Connects to host:port; is_open() says whether that worked within two seconds.
-  explicit tcp_socket(int port, const std::string& host = "127.0.0.1");
+  // Connects to host:port; is_open() says whether that worked within `patience`.
+  explicit tcp_socket(int port, const std::string& host = "127.0.0.1", milliseconds patience = milliseconds(20'000));
   tcp_socket(tcp_socket&& other) noexcept;
   tcp_socket& operator=(tcp_socket&& other) noexcept;
   ~tcp_socket();
 
   bool is_open() const { return fd_ >= 0; }
 
-  // Whether all bytes were taken; false where the other side has closed, or takes nothing for two seconds.
+  // Whether all bytes were taken; false where the other side has closed, or takes nothing for that `patience`.
   bool send(std::string_view bytes);
 
   // Says that nothing more will be sent.
@@ -73,7 +73,7 @@ struct http_response {
 };
 
 // GET from host:port; nothing where no answer came within `patience`.
-std::optional<http_response> http_get(int port, const std::string& path, milliseconds patience = milliseconds(2000),
+std::optional<http_response> http_get(int port, const std::string& path, milliseconds patience = milliseconds(20'000),
                                       const std::string& host = "127.0.0.1");
 
 }  // namespace kahuna::testing

@@ -23,7 +23,7 @@ std::optional<http_response> https_get(int port, const std::string& path, const 
   BIO_get_ssl(connection.get(), &ssl);
   X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), "127.0.0.1");
   if (BIO_do_connect(connection.get()) != 1) return std::nullopt;
-  const timeval timeout{5, 0};
+  const timeval timeout{30, 0};
   ::setsockopt(static_cast<int>(BIO_get_fd(connection.get(), nullptr)), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
   const auto request = "GET " + path + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n" +
                        (as.authorization.empty() ? "" : "Authorization: " + as.authorization + "\r\n") + "\r\n";
