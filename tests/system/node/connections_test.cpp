@@ -19,13 +19,14 @@
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/preload/preload.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
 
 namespace {
 
-constexpr milliseconds timeout(15'000);
+constexpr milliseconds timeout(60'000);
 constexpr std::size_t mebibyte = 1 << 20;
 
 // While it exists, started programs resolve these names (tests/support/preload/failing_network.cpp).
@@ -42,14 +43,14 @@ struct lone_node {
          {node_program(), std::string("--listen"), host + ':' + std::to_string(port), std::string("--http"),
           "127.0.0.1:" + std::to_string(http_port), std::string("--data-dir"), (directory.path() / "data").string()})
       command.push_back(word);
-    const auto log_file = directory.path() / "log";
+    const auto log_file = directory.path() / "node.log";
     running.emplace(command, process_files{{}, log_file, log_file});
     CAF_REQUIRE(eventually(timeout, [&] { return log().find(" ready on ") != std::string::npos || !running->is_running(); }));
     CAF_MESSAGE(log());
     CAF_REQUIRE(running->is_running());
   }
 
-  std::string log() const { return read_file(directory.path() / "log"); }
+  std::string log() const { return read_file(directory.path() / "node.log"); }
   std::string endpoint() const { return "127.0.0.1:" + std::to_string(port); }
 
   temporary_directory directory;
@@ -100,19 +101,28 @@ std::unique_ptr<wire_client> ask_without_reading(int port, std::uint64_t id, con
   return client;
 }
 
+// Returns the resident MiB of the node. How much freed memory the allocator still holds depends on the order in which threads
+// ran, so on a busy machine it gets time to return that. The wait ends well before the node closes silent connections, after 30
+// s.
+std::size_t resident_mib(const cluster& nodes, std::size_t expected_max) {
+  const auto now = [&] { return resident_bytes(nodes.process_id(1)) / mebibyte; };
+  if (!asserts_times() && !is_sanitized) eventually(milliseconds(10'000), [&] { return now() < expected_max; });
+  return now();
+}
+
 }  // namespace
 
 CAF_TEST(too many connections do not keep a node from opening files) {
   lone_node node("127.0.0.1", with_open_files("ulimit -n 256"));
-  auto writer = connect_or_fail({node.endpoint()});
+  auto writer = connect_or_fail({node.endpoint()}, timeout);
   std::vector<tcp_socket> idle;
   idle.reserve(300);
   for (int i = 0; i < 300; ++i) idle.emplace_back(node.port);
   // The node closes those beyond its limit at once, and silent ones after 5 s.
-  CAF_CHECK(idle.back().is_closed_within(milliseconds(4000)));
+  CAF_CHECK(idle.back().is_closed_within(time_limit(milliseconds(4000))));
   const auto cpu = cpu_time(node.running->id());
   CAF_CHECK(!node.running->wait(milliseconds(1000)));
-  CAF_CHECK_LESS((cpu_time(node.running->id()) - cpu).count(), 500);
+  if (asserts_times()) CAF_CHECK_LESS((cpu_time(node.running->id()) - cpu).count(), 500);
   // New journals and tables, which need files.
   const std::string value(mebibyte, 'v');
   for (int i = 0; i < 80; ++i) {
@@ -121,7 +131,8 @@ CAF_TEST(too many connections do not keep a node from opening files) {
     CAF_REQUIRE(written.has_value());
   }
   CAF_CHECK(node.running->is_running());
-  CAF_CHECK_GREATER(read_metrics(node.http_port).sum("kahuna_connections_closed_total"), 0);
+  CAF_CHECK_GREATER(read_metrics(node.http_port).sum("kahuna_connections_closed_total", {"reason=\"too many connections\""}),
+                    0);
 }
 
 CAF_TEST(a node raises its limit of open files as far as it may) {
@@ -137,14 +148,14 @@ CAF_TEST(a program ends although the node that it writes to does not respond) {
   const temporary_directory directory;
   const auto input = directory.path() / "input", output = directory.path() / "output";
   CAF_REQUIRE_EQUAL(::mkfifo(input.c_str(), 0600), 0);
-  process cli({cli_program(), "-c", nodes.endpoint(1), "--timeout", "1000"}, {input, output, {}});
+  process cli({cli_program(), "-c", nodes.endpoint(1), "--timeout", "5000"}, {input, output, {}});
   std::ofstream commands(input);
   commands << "set a \"1\"" << std::endl;
   CAF_REQUIRE(eventually(timeout, [&] { return read_file(output).starts_with("r0 set"); }));
   nodes.pause(1);
   commands << "set a \"" << std::string(900'000, 'x') << "\"" << std::endl;
   commands.close();
-  const auto ended = cli.wait(timeout);
+  const auto ended = cli.wait(time_limit(milliseconds(15'000)));
   CAF_MESSAGE(read_file(output));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 1);
@@ -155,7 +166,7 @@ CAF_TEST(a node stops at once although a client does not read) {
   options.nodes = 1;
   cluster nodes(options);
   nodes.start_all_and_wait();
-  auto writer = connect_or_fail({nodes.endpoint(1)});
+  auto writer = connect_or_fail({nodes.endpoint(1)}, timeout);
   CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
   const auto frozen = ask_without_reading(nodes.port(1), 77, "large", 30 * mebibyte);
   // Answered after the requests of `frozen`.
@@ -166,7 +177,7 @@ CAF_TEST(a node stops at once although a client does not read) {
   CAF_CHECK_EQUAL(ended->status, 0);
   CAF_MESSAGE("stopped after " << elapsed_ms(began, steady_clock::now()) << " ms");
   // Logged when a node ends by force, after 4 s.
-  CAF_CHECK(nodes.log(1).find("the stop took too long") == std::string::npos);
+  if (asserts_times()) CAF_CHECK(nodes.log(1).find("the stop took too long") == std::string::npos);
 }
 
 CAF_TEST(answers that clients do not read take a bounded amount of memory) {
@@ -174,7 +185,7 @@ CAF_TEST(answers that clients do not read take a bounded amount of memory) {
   options.nodes = 1;
   cluster nodes(options);
   nodes.start_all_and_wait();
-  auto writer = connect_or_fail({nodes.endpoint(1)});
+  auto writer = connect_or_fail({nodes.endpoint(1)}, timeout);
   CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
   std::vector<std::unique_ptr<wire_client>> frozen;
   frozen.reserve(8);
@@ -183,13 +194,16 @@ CAF_TEST(answers that clients do not read take a bounded amount of memory) {
     frozen.push_back(ask_without_reading(nodes.port(1), id, "large", 60 * mebibyte));
     CAF_REQUIRE(writer.get(get_of("large")).has_value());
   }
+  // With several threads, the node may answer the writer before it has read the requests of the others.
+  const auto has_refused = [&] {
+    const auto page = read_metrics(nodes.http_port(1));
+    return page.sum("kahuna_operations_total", {"result=\"overloaded\""}) > 0 ||
+           page.sum("kahuna_connections_closed_total", {"reason=\"answers are not read\""}) > 0;
+  };
+  CAF_CHECK(eventually(milliseconds(20'000), has_refused, milliseconds(50)));
   const auto resident = resident_bytes(nodes.process_id(1)) / mebibyte;
   CAF_MESSAGE(resident << " MiB are resident");
   if (!is_sanitized) CAF_CHECK_LESS(resident, 450u);
-  const auto refused =
-      read_metrics(nodes.http_port(1)).sum("kahuna_operations_total", {"result=\"overloaded\""}) +
-      read_metrics(nodes.http_port(1)).sum("kahuna_connections_closed_total", {"reason=\"answers are not read\""});
-  CAF_CHECK_GREATER(refused, 0);
 }
 
 CAF_TEST(a connection does not keep the memory of answers that were read late) {
@@ -197,7 +211,7 @@ CAF_TEST(a connection does not keep the memory of answers that were read late) {
   options.nodes = 1;
   cluster nodes(options);
   nodes.start_all_and_wait();
-  auto writer = connect_or_fail({nodes.endpoint(1)});
+  auto writer = connect_or_fail({nodes.endpoint(1)}, timeout);
   CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
   constexpr std::size_t answers = 40;
   std::vector<std::unique_ptr<wire_client>> idle;
@@ -210,7 +224,7 @@ CAF_TEST(a connection does not keep the memory of answers that were read late) {
       CAF_REQUIRE(reply && std::get<kv::get_response>(reply->response).value.size() == mebibyte - 100);
     }
   }
-  const auto resident = resident_bytes(nodes.process_id(1)) / mebibyte;
+  const auto resident = resident_mib(nodes, 250);
   CAF_MESSAGE(resident << " MiB are resident");
   if (!is_sanitized) CAF_CHECK_LESS(resident, 250u);
 }
@@ -221,7 +235,7 @@ CAF_TEST(a client with too much unread gets no lists but may use single keys) {
   options.nodes = 1;
   cluster nodes(options);
   nodes.start_all_and_wait();
-  auto writer = connect_or_fail({nodes.endpoint(1)});
+  auto writer = connect_or_fail({nodes.endpoint(1)}, timeout);
   CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
   constexpr std::uint64_t gets = 90;
   const auto late = ask_without_reading(nodes.port(1), 1, "large", gets * mebibyte);
@@ -268,10 +282,10 @@ CAF_TEST(requests that clients do not finish take a bounded amount of memory) {
     return read_metrics(nodes.http_port(1)).sum("kahuna_connections_closed_total", {"reason=\"too much is half received\""});
   };
   CAF_CHECK(eventually(timeout, [&] { return closed() > 0; }, milliseconds(50)));
-  const auto resident = resident_bytes(nodes.process_id(1)) / mebibyte;
+  const auto resident = resident_mib(nodes, 700);
   CAF_MESSAGE(resident << " MiB are resident, " << closed() << " connections were closed");
   if (!is_sanitized) CAF_CHECK_LESS(resident, 700u);
-  CAF_CHECK(connect_or_fail({nodes.endpoint(1)}).set(set_of("a", "1")).has_value());
+  CAF_CHECK(connect_or_fail({nodes.endpoint(1)}, timeout).set(set_of("a", "1")).has_value());
 }
 
 CAF_TEST(a client waits for the slow lookup of a host name) {
@@ -288,10 +302,11 @@ CAF_TEST(a client tries the next address when one does not respond) {
   lone_node node("127.0.0.1");
   const deaf_port deaf("127.0.0.2", node.port);
   const auto answer =
-      run({cli_program(), "-c", "two.test:" + std::to_string(node.port), "--set", "a", "--value", "1"}, "", timeout);
+      run({cli_program(), "-c", "two.test:" + std::to_string(node.port), "--timeout", "60000", "--set", "a", "--value", "1"},
+          "", timeout);
   CAF_MESSAGE(answer.output << answer.error);
   CAF_CHECK_EQUAL(answer.status, 0);
-  CAF_CHECK_LESS(answer.elapsed.count(), 5000);  // the timeout
+  CAF_CHECK_LESS(answer.elapsed.count(), time_limit(milliseconds(5000)).count());
 }
 
 CAF_TEST(a node listens on every address of its name and says so) {

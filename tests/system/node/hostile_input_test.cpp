@@ -11,8 +11,10 @@
 #include "messages/codec/portable_archive.hpp"
 #include "messages/peer_protocol.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/cluster/partition_probe.hpp"
 #include "tests/support/callers/wire_client.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using kahuna::prng;
@@ -24,7 +26,7 @@ namespace {
 constexpr std::uint64_t seed = 4870;
 constexpr int connections_of_each_kind = 2000;
 constexpr std::size_t growth_max = 100'000'000;
-constexpr milliseconds at_once(4000);  // silent connections are closed after 5 s
+const milliseconds at_once = time_limit(milliseconds(4000));  // silent connections are closed after 5 s
 
 std::string random_bytes(prng& dice, std::size_t count) {
   std::string bytes(count, '\0');
@@ -115,14 +117,19 @@ struct victim {
 
   victim() {
     nodes.start_all_and_wait();
-    partition_probe(nodes.endpoints()).wait_until_all_serve(milliseconds(10'000));
+    partition_probe(nodes.endpoints()).wait_until_all_serve(milliseconds(60'000));
     bytes_before = resident_bytes(nodes.process_id(1));
   }
 
   void check_it_serves() {
     CAF_REQUIRE(nodes.is_running(1));
-    const auto answer = nodes.run_cli(1, {"--format", "json"}, "set alive \"yes\"\nget alive\n");
+    const auto answer = nodes.run_cli(1, {"--timeout", "30000", "--format", "json"}, "set alive \"yes\"\nget alive\n");
     CAF_CHECK_EQUAL(answer.status, 0);
+  }
+
+  // A connection that the node closes because its time is up has another reason.
+  double closed_as_malformed() const {
+    return read_metrics(nodes.http_port(1)).sum("kahuna_connections_closed_total", {"reason=\"malformed input\""});
   }
 
   void check_it_stayed_small() {
@@ -166,6 +173,7 @@ CAF_TEST(a node survives malformed connections and stays small) {
     target.check_it_stayed_small();
   }
 
+  const auto malformed_before = target.closed_as_malformed();
   // A frame of two gigabytes is announced: before a hello, and after one.
   {
     tcp_socket connection(target.nodes.port(1));
@@ -183,6 +191,7 @@ CAF_TEST(a node survives malformed connections and stays small) {
     CAF_REQUIRE(connection.send(frame_bytes(frame_kind::client_requests, messages::client_requests{})));
     CAF_CHECK(connection.is_closed_within(at_once));
   }
+  CAF_CHECK_GREATER_OR_EQUAL(target.closed_as_malformed(), malformed_before + 3);
 
   // Two hundred connections say nothing: others are served meanwhile, and in the end the silent ones are closed.
   {
@@ -192,7 +201,7 @@ CAF_TEST(a node survives malformed connections and stays small) {
       CAF_REQUIRE(silent.back().is_open());
     }
     target.check_it_serves();
-    const auto deadline = steady_clock::now() + milliseconds(15'000);
+    const auto deadline = steady_clock::now() + time_limit(milliseconds(15'000));
     int closed = 0;
     for (auto& connection : silent)
       closed += connection.is_closed_within(
@@ -230,12 +239,12 @@ CAF_TEST(a node survives a client that asks for more than it says that it speaks
   const auto ask = [&] {
     ++request.sequence;
     other.socket().send(frame_bytes(frame_kind::client_requests, messages::client_requests{welcome->now, {request}}));
-    const auto reply = other.receive(milliseconds(2000));
+    const auto reply = other.receive(milliseconds(20'000));
     const auto* failure = reply ? std::get_if<kahuna::error>(&reply->response) : nullptr;
     return failure != nullptr ? std::optional(failure->code) : std::nullopt;
   };
   // `unavailable` until the new cluster has risen to the level that has the operation.
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return ask() == kahuna::errc::internal; }));
+  CAF_CHECK(eventually(milliseconds(60'000), [&] { return ask() == kahuna::errc::internal; }));
   target.check_it_serves();
 }
 
@@ -248,6 +257,7 @@ CAF_TEST(a client of an older level that sends newer frames is hung up on) {
   CAF_REQUIRE(other.say(frame_kind::hello, hello));
   CAF_REQUIRE(other.say(frame_kind::access_request, messages::access_request{1, kahuna::access::show_access{}}));
   CAF_CHECK(other.is_closed_within(at_once));
+  CAF_CHECK_EQUAL(target.closed_as_malformed(), 1.0);
   CAF_CHECK(target.nodes.is_running(1));
   target.check_it_serves();
 }

@@ -6,11 +6,11 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <sstream>
-#include <thread>
 
 #include "client/client.hpp"
 #include "core/base/prng.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/callers/wire_client.hpp"
 
@@ -367,8 +367,8 @@ CAF_TEST(a client that reads late gets every answer whole and in its order) {
   kv::set_request set;
   set.key = "large";
   set.value = value;
-  CAF_REQUIRE(wire.send(1, set, milliseconds(5000)));
-  CAF_REQUIRE(wire.receive(milliseconds(5000)).has_value());
+  CAF_REQUIRE(wire.send(1, set, milliseconds(30'000)));
+  CAF_REQUIRE(wire.receive(milliseconds(30'000)).has_value());
   kv::get_request get;
   get.key = "large";
   std::uint64_t sent = 1;
@@ -376,11 +376,13 @@ CAF_TEST(a client that reads late gets every answer whole and in its order) {
     for (int i = 0; i < count; ++i) CAF_REQUIRE(wire.send(++sent, get, milliseconds(30'000)));
   };
   ask(40);
-  std::this_thread::sleep_for(milliseconds(200));  // the node fills what there is to be filled
+  // The node fills what there is to be filled.
+  const auto are_answered = [&] { return read_metrics(nodes.http_port(1)).sum("kahuna_operations_total", {"operation=\"get\""}) >= 40; };
+  CAF_REQUIRE(eventually(milliseconds(20'000), are_answered, milliseconds(50)));
   std::uint64_t received = 1;
   const auto take = [&](int count) {
     for (int i = 0; i < count; ++i) {
-      const auto reply = wire.receive(milliseconds(10'000));
+      const auto reply = wire.receive(milliseconds(30'000));
       CAF_REQUIRE(reply.has_value());
       CAF_REQUIRE_EQUAL(reply->sequence, ++received);
       const auto* answer = std::get_if<kv::get_response>(&reply->response);

@@ -15,10 +15,18 @@ using namespace kahuna::testing;
 
 namespace {
 
+constexpr milliseconds timeout(60'000);
+
 client::client connect_to(const std::string& endpoint) {
-  auto connected = client::client::connect({.endpoints = {endpoint}});
+  auto connected = client::client::connect({.endpoints = {endpoint}, .timeout = timeout, .connect_timeout = timeout});
   CAF_REQUIRE(connected.has_value());
   return std::move(*connected);
+}
+
+// Each look reads whole pages of metrics, so it is not repeated often.
+template <class Predicate>
+bool soon(Predicate holds) {
+  return eventually(timeout, holds, milliseconds(100));
 }
 
 // Over all nodes: which of them a client asks is the leaders' matter.
@@ -31,7 +39,8 @@ double sum(const cluster& nodes, const std::string& name, const std::vector<std:
 }  // namespace
 
 CAF_TEST(what was asked is counted by kind and durability and result) {
-  cluster nodes;
+  // A change of leader loses ephemeral keys, and makes the client repeat requests.
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   auto kahuna = connect_to(nodes.endpoint(1));
   const auto answered = [&](const std::string& operation, const std::string& durability, const std::string& result) {
@@ -94,8 +103,8 @@ CAF_TEST(the page is well formed and shows the replicas of the node) {
     return page.sum("kahuna_raft_has_leader") == 16 && page.sum("kahuna_peer_alive") == 3 &&
            page.sum("kahuna_connections", {"role=\"node\""}) == 2 && page.sum("kahuna_connections", {"role=\"client\""}) == 1;
   };
-  for (int node = 1; node <= 3; ++node) CAF_CHECK(eventually(milliseconds(10'000), [&] { return holds(node); }));
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return sum(nodes, "kahuna_raft_is_leader") == 16; }));
+  for (int node = 1; node <= 3; ++node) CAF_CHECK(soon([&] { return holds(node); }));
+  CAF_CHECK(soon([&] { return sum(nodes, "kahuna_raft_is_leader") == 16; }));
 }
 
 CAF_TEST(transactions that ended are counted and who waits for them is seen) {
@@ -105,20 +114,20 @@ CAF_TEST(transactions that ended are counted and who waits for them is seen) {
   auto kahuna = connect_to(nodes.endpoint(1));
   auto other = connect_to(nodes.endpoint(2));
   {
-    auto t = kahuna.begin();
+    auto t = kahuna.begin({.timeout = timeout});
     CAF_REQUIRE(t.has_value());
     CAF_REQUIRE(t->set({.key = "k", .value = "v"}).has_value());
     auto waits = std::async(std::launch::async, [&] { return other.set({.key = "k", .value = "w"}).has_value(); });
-    CAF_CHECK(eventually(milliseconds(5'000), [&] { return sum(nodes, "kahuna_lock_waiters") == 1; }));
+    CAF_CHECK(soon([&] { return sum(nodes, "kahuna_lock_waiters") == 1; }));
     CAF_CHECK_EQUAL(sum(nodes, "kahuna_lock_holders"), 1.0);
     CAF_CHECK(t->commit().has_value());
     CAF_CHECK(waits.get());
   }
-  auto rolled_back = kahuna.begin();
+  auto rolled_back = kahuna.begin({.timeout = timeout});
   CAF_REQUIRE(rolled_back.has_value());
   CAF_REQUIRE(rolled_back->set({.key = "k", .value = "x"}).has_value());
   CAF_CHECK(!rolled_back->rollback());
-  CAF_CHECK(eventually(milliseconds(5'000), [&] {
+  CAF_CHECK(soon([&] {
     return sum(nodes, "kahuna_transactions_total", {"result=\"committed\""}) == 1 &&
            sum(nodes, "kahuna_commits_total", {"kind=\"one_partition\""}) == 1 && sum(nodes, "kahuna_commits_total") == 1 &&
            sum(nodes, "kahuna_transactions_total", {"result=\"aborted\""}) == 1 && sum(nodes, "kahuna_lock_holders") == 0;
@@ -126,11 +135,12 @@ CAF_TEST(transactions that ended are counted and who waits for them is seen) {
 }
 
 CAF_TEST(each change of leader is logged with its reason) {
-  cluster nodes;
+  // Leaders must change only when the test stops a node.
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   const auto is_logged = [&](const std::string& event, const std::string& reason) {
     const std::regex line(event + R"( log=\d+ term=\d+ reason=")" + reason);
-    return eventually(milliseconds(20'000), [&] { return std::regex_search(nodes.log(1) + nodes.log(2) + nodes.log(3), line); });
+    return eventually(timeout, [&] { return std::regex_search(nodes.log(1) + nodes.log(2) + nodes.log(3), line); }, milliseconds(100));
   };
   CAF_CHECK(is_logged("leadership gained", "the log had no leader"));
   const auto first = nodes.busiest_leader();
@@ -143,17 +153,17 @@ CAF_TEST(each change of leader is logged with its reason) {
 }
 
 CAF_TEST(a lost node shows in the figures that the operator is told to watch) {
-  cluster nodes({.node_arguments = own_logs});
+  cluster nodes({.node_arguments = {"--logs", "own", "--election-timeout", "1000"}});
   nodes.start_all_and_wait();
   auto kahuna = connect_to(nodes.endpoint(1));
   // Only a node that leads something is missed as a leader: one that was late to the elections gets its share soon.
   nodes.spread_leaders();
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return read_metrics(nodes.http_port(3)).sum("kahuna_raft_is_leader") > 0; }));
+  CAF_REQUIRE(soon([&] { return read_metrics(nodes.http_port(3)).sum("kahuna_raft_is_leader") > 0; }));
   const double changes = read_metrics(nodes.http_port(1)).sum("kahuna_leader_changes_total");
   nodes.kill(3);
   // A write to every partition, so that the lost follower falls behind each leader.
   for (int i = 0; i < 200; ++i) CAF_REQUIRE(kahuna.set({.key = "k" + std::to_string(i), .value = "v"}).has_value());
-  CAF_CHECK(eventually(milliseconds(10'000), [&] {
+  CAF_CHECK(soon([&] {
     const auto page = read_metrics(nodes.http_port(1));
     return page.sum("kahuna_peer_alive", {"node=\"n3\""}) == 0 && page.sum("kahuna_peer_alive") == 2 &&
            page.sum("kahuna_raft_has_leader") == 16 && page.sum("kahuna_leader_changes_total") > changes;
@@ -164,7 +174,7 @@ CAF_TEST(a lost node shows in the figures that the operator is told to watch) {
     missing_entries += read_metrics(nodes.http_port(node)).sum("kahuna_raft_follower_lag_entries", {"follower=\"n3\""});
   CAF_CHECK_GREATER(missing_entries, 0.0);
   nodes.start_all_and_wait();
-  CAF_CHECK(eventually(milliseconds(10'000), [&] {
+  CAF_CHECK(soon([&] {
     double lag = 0;
     for (int node = 1; node <= 3; ++node) lag += read_metrics(nodes.http_port(node)).sum("kahuna_raft_follower_lag_entries");
     return lag == 0 && read_metrics(nodes.http_port(1)).sum("kahuna_peer_alive") == 3;

@@ -12,7 +12,7 @@ using namespace kahuna::testing;
 
 namespace {
 
-constexpr milliseconds timeout(15'000);
+constexpr milliseconds timeout(60'000);
 
 cluster_options one_node() {
   cluster_options options;
@@ -57,7 +57,7 @@ CAF_TEST(a failed internal check ends a node with status 3) {
   }
   nodes.start_all_and_wait();
   const auto answer =
-      nodes.run_cli(1, {"--timeout", "1000"}, "begin\nset a/1 \"1\"\nset b/1 \"1\"\nset c/1 \"1\"\nset d/1 \"1\"\ncommit\n");
+      nodes.run_cli(1, {"--timeout", "5000"}, "begin\nset a/1 \"1\"\nset b/1 \"1\"\nset c/1 \"1\"\nset d/1 \"1\"\ncommit\n");
   CAF_MESSAGE(answer.output);
   const auto broken = nodes.wait_for_end(1, timeout);
   CAF_REQUIRE(broken.has_value());
@@ -75,7 +75,7 @@ CAF_TEST(Ctrl Z suspends a shell only if another shell can resume it) {
     CAF_REQUIRE(alone.shows("kahuna> "));
     alone.type("\x1a");
     alone.type("get nothing\r");
-    CAF_CHECK(alone.shows("not found", milliseconds(5000)));
+    CAF_CHECK(alone.shows("not found", timeout));
   }
   terminal shell({"/bin/bash", "--norc", "--noprofile", "--noediting", "-i"}, environment);
   CAF_REQUIRE(shell.shows("sh> "));

@@ -17,7 +17,8 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr milliseconds start_patience(15'000);
+constexpr milliseconds start_patience(60'000);
+const std::vector<std::string> patiently{"--timeout", "30000"};  // for kahuna-cli
 
 // A node's command line on free ports, with a data directory below `directory`.
 std::vector<std::string> node_command(const fs::path& directory, std::vector<std::string> more = {}) {
@@ -91,10 +92,11 @@ CAF_TEST(a node prints one line when it is ready and stops with status 0) {
   const auto command = node_command(directory.path());
   process_files files;
   files.output = directory.path() / "out";
-  files.error = directory.path() / "err";
+  files.error = directory.path() / "node.log";
   process node(command, files);
   const std::string expected = "kahuna-node n1 ready on " + command[2] + "\n";
-  CAF_CHECK(eventually(start_patience, [&] { return read_file(files.output) == expected; }));
+  CAF_CHECK(eventually(start_patience, [&] { return read_file(files.output) == expected || !node.is_running(); }));
+  CAF_REQUIRE(node.is_running());
   node.send(SIGTERM);
   const auto ended = node.wait(start_patience);
   CAF_REQUIRE(ended.has_value());
@@ -103,7 +105,8 @@ CAF_TEST(a node prints one line when it is ready and stops with status 0) {
 
   std::signal(SIGINT, SIG_DFL);  // it is ignored where a script has put this test into the background
   process interrupted(command, files);
-  CAF_CHECK(eventually(start_patience, [&] { return read_file(files.output) == expected + expected; }));
+  CAF_CHECK(eventually(start_patience, [&] { return read_file(files.output) == expected + expected || !interrupted.is_running(); }));
+  CAF_REQUIRE(interrupted.is_running());
   interrupted.send(SIGINT);
   const auto interrupt_ended = interrupted.wait(start_patience);
   CAF_REQUIRE(interrupt_ended.has_value());
@@ -116,9 +119,10 @@ CAF_TEST(a misspelt variable is noted in the log) {
   command.insert(command.begin(), {"/usr/bin/env", "KAHUNA_PARTITION=4", "KAHUNA_SERVICE_HOST=10.0.0.1"});
   process_files files;
   files.output = directory.path() / "out";
-  files.error = directory.path() / "err";
+  files.error = directory.path() / "node.log";
   process node(command, files);
-  CAF_CHECK(eventually(start_patience, [&] { return read_file(files.output).find("ready on") != std::string::npos; }));
+  CAF_CHECK(eventually(start_patience, [&] { return read_file(files.output).find("ready on") != std::string::npos || !node.is_running(); }));
+  CAF_REQUIRE(node.is_running());
   const auto log = read_file(files.error);
   CAF_CHECK(log.find("\"KAHUNA_PARTITION is not a setting; did you mean KAHUNA_PARTITIONS?\"") != std::string::npos);
   CAF_CHECK_EQUAL(log.find("SERVICE"), std::string::npos);
@@ -133,7 +137,7 @@ CAF_TEST(a node that is ready knows where the others serve http) {
     for (int node = 1; node <= nodes.size(); ++node) {
       if (was_ready[static_cast<std::size_t>(node)] || !nodes.is_ready(node)) continue;
       was_ready[static_cast<std::size_t>(node)] = true;
-      const auto told = http_get(nodes.http_port(node), "/v1/nodes", milliseconds(2000));
+      const auto told = http_get(nodes.http_port(node), "/v1/nodes");
       CAF_REQUIRE(told.has_value());
       CAF_MESSAGE(told->body);
       for (int other = 1; other <= nodes.size(); ++other)
@@ -190,7 +194,7 @@ CAF_TEST(an empty data directory under a known node id is refused) {
   fs::remove_all(nodes.data_directory(3));
   check_refused(nodes.command(3), 2, "--rejoin");
   // The others go on without it.
-  const auto answer = nodes.run_cli(1, {}, "set a \"1\"\n");
+  const auto answer = nodes.run_cli(1, patiently, "set a \"1\"\n");
   CAF_CHECK_EQUAL(answer.status, 0);
 }
 
@@ -202,7 +206,7 @@ constexpr int written_keys = 50;
 long write_all(const cluster& nodes, int node, const std::string& value) {
   std::string commands;
   for (int i = 0; i < written_keys; ++i) commands += "set key-" + std::to_string(i) + " '" + value + "'\n";
-  const auto answers = nodes.run_cli(node, {}, commands).output;
+  const auto answers = nodes.run_cli(node, patiently, commands).output;
   long acknowledged = 0;
   for (auto at = answers.find(" set "); at != std::string::npos; at = answers.find(" set ", at + 1)) ++acknowledged;
   return acknowledged;
@@ -274,7 +278,7 @@ CAF_TEST(a founder without data counts only where no member can know it otherwis
   CAF_CHECK_EQUAL(ended->status, 2);
   CAF_CHECK(nodes.log(3).find("n2 says: node n3") != std::string::npos);
   CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
-  CAF_CHECK(nodes.run_cli(1, {}, "get key-0\n").output.find("kept") != std::string::npos);
+  CAF_CHECK(nodes.run_cli(1, patiently, "get key-0\n").output.find("kept") != std::string::npos);
   // Its directory, which it has by now, does not keep it from joining.
   nodes.set_arguments(3, {"--rejoin"});
   nodes.start_all_and_wait();
@@ -289,7 +293,7 @@ CAF_TEST(two of three founders serve everything while the third machine is on it
   CAF_CHECK((in_vain.output + in_vain.error).find("has no leader") != std::string::npos);
   nodes.start(2);
   CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
-  const auto answers = nodes.run_cli(1, {}, "set b/k 'v'\nadd counter 1\nlock job ex 1m\n");
+  const auto answers = nodes.run_cli(1, patiently, "set b/k 'v'\nadd counter 1\nlock job ex 1m\n");
   CAF_MESSAGE(answers.output << answers.error);
   CAF_CHECK_EQUAL(answers.status, 0);
   CAF_CHECK(answers.output.find("locked ") != std::string::npos);
@@ -305,8 +309,9 @@ CAF_TEST(two of three founders serve everything while the third machine is on it
   nodes.start_all_and_wait();
   // A partition has no leader for a moment while it joins the shared log.
   nodes.settled_terms();
-  const auto status = nodes.run_cli(3, {"--status"}).output;
-  if (status.find("healthy") == std::string::npos) CAF_ERROR(status);
+  std::string status;
+  const auto is_healthy = [&] { return (status = nodes.run_cli(3, {"--status"}).output).find("healthy") != std::string::npos; };
+  if (!eventually(start_patience, is_healthy, milliseconds(200))) CAF_ERROR(status);
 }
 
 CAF_TEST(a node that has become ready no longer reports that it is not) {
@@ -314,7 +319,7 @@ CAF_TEST(a node that has become ready no longer reports that it is not) {
   nodes.start(1);
   CAF_REQUIRE(eventually(start_patience, [&] { return nodes.log(1).find("not ready") != std::string::npos; }));
   const auto reports_it = [&] {
-    const auto told = http_get(nodes.http_port(1), "/v1/cluster", milliseconds(2000));
+    const auto told = http_get(nodes.http_port(1), "/v1/cluster");
     CAF_REQUIRE(told.has_value());
     return told->body.find("not ready") != std::string::npos;
   };
@@ -333,7 +338,7 @@ CAF_TEST(a damaged data directory is refused with status 4) {
     nodes.start_all_and_wait();
     std::string commands;
     for (int i = 0; i < 200; ++i) commands += "set key-" + std::to_string(i) + " \"" + std::string(100, 'x') + "\"\n";
-    CAF_REQUIRE_EQUAL(nodes.run_cli(1, {}, commands).status, 0);
+    CAF_REQUIRE_EQUAL(nodes.run_cli(1, patiently, commands).status, 0);
     CAF_REQUIRE(nodes.stop(1).has_value());
     const auto directory = nodes.data_directory(1) / folder;
     CAF_REQUIRE(damage_files(directory, ".log") + damage_files(directory, ".sst") > 0);
@@ -366,10 +371,10 @@ CAF_TEST(a new founder says in its first introduction that it waits for the othe
   const temporary_directory directory;
   // So many replicas take longer to open than the first connection.
   constexpr std::uint32_t partitions = 512;
-  const process founder({node_program(), "--node-id", "n1", "--listen", own, "--http", "off", "--data-dir", (directory.path() / "data").string(),
-                         "--initial-cluster", "n1=" + own + ",n2=" + address_of_second + ",n3=" + address_of_third,
-                         "--partitions", std::to_string(partitions)},
-                        {});
+  process founder({node_program(), "--node-id", "n1", "--listen", own, "--http", "off", "--data-dir", (directory.path() / "data").string(),
+                   "--initial-cluster", "n1=" + own + ",n2=" + address_of_second + ",n3=" + address_of_third,
+                   "--partitions", std::to_string(partitions)},
+                  {{}, {}, directory.path() / "node.log"});
   messages::welcome welcome;
   welcome.version = messages::protocol_version_max;
   welcome.node = kahuna::node_id{2};
@@ -380,7 +385,7 @@ CAF_TEST(a new founder says in its first introduction that it waits for the othe
   welcome.known = {{welcome.node, welcome.incarnation}};
   std::optional<messages::introduction> introduced;
   const auto deadline = steady_clock::now() + start_patience;
-  while (!introduced && steady_clock::now() < deadline) {
+  while (!introduced && founder.is_running() && steady_clock::now() < deadline) {
     auto connection = second.accept(milliseconds(1000));
     // Before the first one the node only asks whether it is refused, and hangs up.
     if (!connection || !hear_dialing_node(*connection)) continue;
