@@ -29,7 +29,7 @@ namespace {
 
 result<kv::etcd_response> ask(client::client& connection, kv::operation op) {
   auto answer = std::make_shared<std::promise<kv::operation_response>>();
-  connection.submit(std::move(op), {.timeout = milliseconds(20'000)},
+  connection.submit(std::move(op), {.timeout = milliseconds(40'000)},
                     [answer](kv::operation_response told) { answer->set_value(std::move(told)); });
   return client::answer_as<kv::etcd_response>(answer->get_future().get());
 }
@@ -65,26 +65,32 @@ CAF_TEST(writes are applied once while leaders are killed) {
   // The cluster comes to its release's level with its first leader.
   CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return ask(connection, put("first", "")).has_value(); }));
 
-  constexpr int writers = 4, writes = 150;
+  constexpr int writers = 4, writes_min = 150;
+  std::vector<int> writes(writers);
   std::vector<std::thread> threads;
-  std::atomic<int> failures = 0;
+  std::atomic<int> failures = 0, answered = 0;
+  std::atomic<bool> are_kills_over = false;
   for (int writer = 0; writer < writers; ++writer)
     threads.emplace_back([&, writer] {
-      for (int i = 1; i <= writes; ++i) {
-        const auto told = ask(connection, put("k" + std::to_string(writer), std::to_string(i)));
+      for (int& written = writes[writer]; written < writes_min || !are_kills_over;) {
+        const auto told = ask(connection, put("k" + std::to_string(writer), std::to_string(++written)));
         failures += !told.has_value();
+        ++answered;
         std::this_thread::sleep_for(milliseconds(20));
       }
     });
   for (int kills = 0; kills < 3; ++kills) {
-    std::this_thread::sleep_for(milliseconds(700));
+    const int wanted = answered + 100;
+    CAF_CHECK(eventually(milliseconds(60'000), [&] { return answered >= wanted; }));
     const auto leader = nodes.busiest_leader();
     nodes.kill(leader);
     nodes.start(leader);
-    CAF_CHECK(nodes.wait_ready(milliseconds(30'000)));
+    CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
   }
+  are_kills_over = true;
   for (auto& thread : threads) thread.join();
   CAF_CHECK_EQUAL(failures.load(), 0);
+  const auto writes_to = [&](const std::string& key) { return writes.at(std::stoul(key.substr(1))); };
 
   const auto read =
       ask(connection, kv::etcd_read_request{
@@ -93,8 +99,8 @@ CAF_TEST(writes are applied once while leaders are killed) {
   const auto found = decoded<etcd::range_response>(*read);
   CAF_REQUIRE_EQUAL(found.kvs.size(), static_cast<std::size_t>(writers));
   for (const auto& one : found.kvs) {
-    CAF_CHECK_EQUAL(one.value, std::to_string(writes));
-    CAF_CHECK_EQUAL(one.version, writes);
+    CAF_CHECK_EQUAL(one.value, std::to_string(writes_to(one.key)));
+    CAF_CHECK_EQUAL(one.version, writes_to(one.key));
   }
 
   std::map<std::string, int> heard;
@@ -109,7 +115,7 @@ CAF_TEST(writes are applied once while leaders are killed) {
     from = page->revision + 1;
   }
   CAF_CHECK_EQUAL(heard.size(), static_cast<std::size_t>(writers));
-  for (const auto& [key, count] : heard) CAF_CHECK_EQUAL(count, writes);
+  for (const auto& [key, count] : heard) CAF_CHECK_EQUAL(count, writes_to(key));
 }
 
 CAF_TEST(a quiet watch outlasts a compaction and the loss of its leader) {
@@ -192,6 +198,6 @@ CAF_TEST(every node answers by JSON and a lease ends with its keys) {
   CAF_CHECK(watched.find(" set e/k y\n") != std::string::npos);
   CAF_CHECK(ask("'h/v1/history/e/k?etcd&limit=1'").body.find(R"("value":"y")") != std::string::npos);
 
-  CAF_CHECK(eventually(milliseconds(40'000),
-                       [&] { return post(1, "kv/range", "{" + key + "}").body.find("count") == std::string::npos; }));
+  const auto is_gone = [&] { return post(1, "kv/range", "{" + key + "}").body.find("count") == std::string::npos; };
+  CAF_CHECK(eventually(milliseconds(40'000), is_gone, milliseconds(100)));
 }

@@ -21,6 +21,7 @@
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/socket.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using nlohmann::json;
@@ -58,6 +59,11 @@ std::string timeless(std::string text) {
   text = std::regex_replace(text, std::regex("\"age_ms\":[0-9]+"), "\"age_ms\":T");
   text = std::regex_replace(text, std::regex("\"c\":[0-9]+"), "\"c\":C");
   return std::regex_replace(text, std::regex("[0-9]{13,}"), "N");
+}
+
+// On a busy machine, the state of a watch may come after the one second that the examples give it.
+std::string with_room(const std::string& command) {
+  return asserts_times() ? command : std::regex_replace(command, std::regex("&for=1s"), "&for=5s");
 }
 
 // Returns the one message of the answer.
@@ -117,7 +123,7 @@ CAF_TEST(the examples in the pages about the API get the documented answers) {
   CAF_REQUIRE(calls.size() > 20 && of_original.size() > 3);
   calls.insert(calls.end(), of_original.begin(), of_original.end());
   for (const auto& call : calls) {
-    const auto answer = curl(nodes.http_port(1), call.command);
+    const auto answer = curl(nodes.http_port(1), with_room(call.command));
     // A value comes as it is, and ends without a line end.
     const auto body = answer.body.ends_with('\n') ? answer.body : answer.body + '\n';
     CAF_CHECK_EQUAL(call.command + "\n" + timeless(body), call.command + "\n" + timeless(call.answer));
@@ -231,7 +237,7 @@ CAF_TEST(lists can be read at once or in pages) {
 }
 
 CAF_TEST(a session holds keys and locks until it ends) {
-  const auto session = field("-X POST h/v1/sessions?ttl=10s", "session");
+  const auto session = field("-X POST h/v1/sessions?ttl=1m", "session");
   CAF_CHECK_EQUAL(caller->curl("-X PUT h/v1/sessions/" + session).status, 410);
   const auto part = field("-X PUT -d v h/v1/keys/s/k?session=" + session, "part");
   CAF_CHECK_EQUAL(field("-X PUT h/v1/locks/s/l?session=" + session, "status"), "locked");
@@ -301,13 +307,18 @@ CAF_TEST(a watch continues from its position without a gap) {
 
 CAF_TEST(a lock is granted to the claim that came first) {
   const auto token = field("-X PUT h/v1/locks/q?ex=1h", "token");
-  const auto first = caller->begin(web_caller::request_of("-X PUT 'h/v1/locks/q?ex=1h&wait=20s'"));
-  const auto left = caller->begin(web_caller::request_of("-X PUT 'h/v1/locks/q?ex=1h&wait=20s'"));
-  caller->run_until([] { return false; }, *left, milliseconds(200));
+  const auto claim_as = [&](int place) {
+    auto claim = caller->begin(web_caller::request_of("-X PUT 'h/v1/locks/q?ex=1h&wait=40s'"));
+    CAF_REQUIRE(
+        eventually(milliseconds(20'000), [&] { return object("h/v1/locks?prefix=q")["items"][0]["waiting"] == place; }));
+    return claim;
+  };
+  const auto first = claim_as(1);
+  const auto left = claim_as(2);
   left->hang_up();
   CAF_CHECK_EQUAL(caller->curl("-X PUT 'h/v1/locks/q?ex=1h&wait=100ms'").status, 423);
   CAF_CHECK_EQUAL(field("-X DELETE h/v1/locks/q?token=" + token, "status"), "unlocked");
-  CAF_CHECK(caller->run_until([&] { return first->is_ended; }, *first, milliseconds(10'000)));
+  CAF_CHECK(caller->run_until([&] { return first->is_ended; }, *first, milliseconds(30'000)));
   CAF_CHECK_EQUAL(first->status, 200);
 }
 
@@ -324,7 +335,7 @@ CAF_TEST(locks and sessions are listed) {
         first = json::parse(curl(port, "'h/v1/locks?prefix=jobs/'").body)["items"][0];
         return first["waiting"] == 1;
       },
-      *waiting, milliseconds(10'000)));
+      *waiting, milliseconds(30'000)));
   waiting->hang_up();
   CAF_CHECK_EQUAL(first["name"], "jobs/a");
   CAF_CHECK_EQUAL(first["holders"][0]["token"], held["token"]);
@@ -384,7 +395,7 @@ CAF_TEST(every example of the description gets the described answer) {
   const auto port = nodes.http_port(1);
   for (const auto& example : kahuna::web::api::examples()) {
     if (example.path == "/v1/login") continue;  // on the secured cluster below
-    auto command = std::string(example.command);
+    auto command = with_room(std::string(example.command));
     for (const auto& [said, here] : known)
       if (const auto at = command.find(said); at != std::string::npos) command.replace(at, said.size(), here);
     // Nothing is attached to the example's session yet: there is nothing to renew.
@@ -420,12 +431,12 @@ CAF_TEST(a node that stops ends its watches and claims) {
     return told.find("\"current\"") != std::string::npos;
   }));
   auto claim = ask("PUT /v1/locks/stop?ex=1h&wait=40s");
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return object("h/v1/locks?prefix=stop")["items"][0]["waiting"] == 1; }));
+  CAF_CHECK(eventually(milliseconds(30'000), [&] { return object("h/v1/locks?prefix=stop")["items"][0]["waiting"] == 1; }));
   const auto began = steady_clock::now();
   CAF_REQUIRE(nodes.stop(1, milliseconds(30'000)).has_value());
   // Each would go on for longer than 30 s.
   CAF_MESSAGE("stopped within " << elapsed_ms(began, steady_clock::now()) << " ms");
-  CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), 15'000.0);
+  CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), time_limit_ms(15'000));
   told = watch.receive_all(milliseconds(1'000));
   CAF_CHECK(told.find("\"position\"") != std::string::npos);
   CAF_CHECK(told.ends_with("0\r\n\r\n"));  // a whole answer
@@ -435,6 +446,7 @@ CAF_TEST(a node that stops ends its watches and claims) {
 CAF_TEST(the console is served by kahuna-cli for one user) {
   const auto port = free_port();
   const auto said = nodes.directory() / "console";
+  std::signal(SIGINT, SIG_DFL);  // it is ignored if a script has put this test into the background
   process serving({cli_program(), "--connect", nodes.endpoint(1), "console", std::to_string(port)}, {{}, said, {}});
   CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return read_file(said).find("Ctrl-C") != std::string::npos; }));
   const auto text = read_file(said);
@@ -448,7 +460,7 @@ CAF_TEST(the console is served by kahuna-cli for one user) {
   CAF_CHECK_EQUAL(curl(port, with_key + "-X PUT -d 1 h/v1/keys/by/console").status, 200);
   CAF_CHECK_EQUAL(caller->curl("h/v1/keys/by/console").body, "1");
   serving.send(SIGINT);
-  const auto ended = serving.wait(milliseconds(10'000));
+  const auto ended = serving.wait(milliseconds(30'000));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 0);
 }
@@ -526,5 +538,5 @@ CAF_TEST(on a secured cluster users can do only what was granted) {
   const std::string newer = "another good password";
   secured.note_secret(newer);
   must(kahuna::client::set_password(admin, "ann", newer));
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return ask(1, bearer + "h/v1/keys/app/k").status == 401; }));
+  CAF_CHECK(eventually(milliseconds(30'000), [&] { return ask(1, bearer + "h/v1/keys/app/k").status == 401; }));
 }

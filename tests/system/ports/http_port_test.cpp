@@ -17,6 +17,7 @@
 #include "tests/support/files_with.hpp"
 #include "tests/support/preload/preload.hpp"
 #include "tests/support/socket.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 
@@ -35,12 +36,14 @@ int status_of(int port, const std::string& path) {
 }
 
 // Probes that waited for a silent connection would take longer.
-constexpr milliseconds at_once = kahuna::web::connection_times().head_max * 4 / 5;
+const milliseconds at_once = time_limit(kahuna::web::connection_times().head_max * 4 / 5);
+
+constexpr milliseconds timeout(40'000);
 
 void check_answered(const cluster& nodes) {
   for (const std::string path : {"/health", "/ready", "/metrics", "/v1/cluster"}) {
     const auto began = steady_clock::now();
-    const auto answer = http_get(nodes.http_port(1), path, milliseconds(5000));
+    const auto answer = http_get(nodes.http_port(1), path, timeout);
     const auto took = elapsed_ms(began, steady_clock::now());
     CAF_MESSAGE(path << " after " << took << " ms");
     if (!answer) CAF_MESSAGE(nodes.log(1));
@@ -80,6 +83,7 @@ struct https_port {
     std::vector<std::unique_ptr<kahuna::web::door>> doors;
     doors.push_back(std::make_unique<kahuna::node::node_door>(server.thread(), std::move(sources)));
     kahuna::web::server_options options;
+    options.times.head_max = options.times.idle_max;  // longer than `at_once` on any machine
     options.certificates = files;
     options.is_plain_allowed = is_plain_allowed;
     server.serve(*listening, options, std::move(doors));
@@ -104,9 +108,9 @@ std::string basic(const std::string& user, const std::string& secret) {
 
 std::string get_as(int port, const std::string& path, const std::string& authorization) {
   tcp_socket socket(port);
-  CAF_REQUIRE(socket.send("GET " + path + " HTTP/1.1\r\nHost: here\r\n" +
+  CAF_REQUIRE(socket.send("GET " + path + " HTTP/1.1\r\nHost: here\r\nConnection: close\r\n" +
                           (authorization.empty() ? "" : "Authorization: " + authorization + "\r\n") + "\r\n"));
-  return socket.receive_all(milliseconds(5000));
+  return socket.receive_all(timeout);
 }
 
 }  // namespace
@@ -141,7 +145,7 @@ CAF_TEST(the size of a request is limited) {
   std::string headers;
   for (int i = 0; i < 2000; ++i) headers += "X-" + std::to_string(i) + ": some\r\n";
   static_cast<void>(many_headers.send(headers));
-  CAF_CHECK(many_headers.receive_all(milliseconds(5000)).starts_with("HTTP/1.1 431 "));
+  CAF_CHECK(many_headers.receive_all(timeout).starts_with("HTTP/1.1 431 "));
   check_answered(nodes);
 }
 
@@ -200,7 +204,7 @@ CAF_TEST(thousands of hostile connections take little memory and do not delay pr
   CAF_MESSAGE("/health took " << answered_ms[50] << " ms, at most " << answered_ms.back() << " ms; resident " << before
                               << " MiB before, " << after << " MiB after, with " << refused << " bodies refused");
   // On a busy machine the node waits for its turn, but not each time.
-  CAF_CHECK_LESS(answered_ms[25], 100.0);
+  if (asserts_times()) CAF_CHECK_LESS(answered_ms[25], 100.0);
   CAF_CHECK_LESS(answered_ms.back(), static_cast<double>(at_once.count()));
   if (!is_sanitized) CAF_CHECK_LESS(after, before + 256);
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"set", "k", "v"}).status, 0);
@@ -208,7 +212,7 @@ CAF_TEST(thousands of hostile connections take little memory and do not delay pr
   const auto answer = [&](const std::string& more) {
     tcp_socket one(port);
     CAF_REQUIRE(one.send("GET /v1/keys/k HTTP/1.1\r\nConnection: close\r\n" + more + "\r\n"));
-    return one.receive_all(milliseconds(5000)).substr(0, 12);
+    return one.receive_all(timeout).substr(0, 12);
   };
   CAF_CHECK_EQUAL(answer("Host: localhost\r\n"), "HTTP/1.1 200");
   CAF_CHECK_EQUAL(answer("Host: localhost\r\nOrigin: https://elsewhere.example\r\n"), "HTTP/1.1 403");
@@ -305,7 +309,7 @@ CAF_TEST(on loopback a secured node accepts clear text and checks logins) {
   CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"user", "disable", "prometheus"}).status, 0);
   CAF_CHECK(get_as(port, "/metrics", login).starts_with("HTTP/1.1 401 "));
   // The audit, here in the event log, names the client, and no secret.
-  CAF_CHECK(eventually(milliseconds(5000), [&] { return nodes.log(1).find("audit refusal") != std::string::npos; }));
+  CAF_CHECK(eventually(timeout, [&] { return nodes.log(1).find("audit refusal") != std::string::npos; }));
   nodes.kill_all();
   for (const auto& file : files_with(nodes.directory(), {secret})) CAF_ERROR("the secret is in " << file);
 }

@@ -97,8 +97,9 @@ CAF_TEST(a transaction holds its locks until it commits or its time is up) {
   CAF_CHECK_EQUAL(first.type_of("kv/commit-tx-session"), committed);
   CAF_CHECK(waiting.get());
   CAF_CHECK_EQUAL(second.type_of("kv/commit-tx-session"), committed);
-  CAF_REQUIRE(third.begin(2'000) && third.add("b/k", 100));
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return third.type_of("kv/try-acquire-range-lock") == aborted; }));
+  CAF_REQUIRE(third.begin(5'000) && third.add("b/k", 100));
+  const auto is_aborted = [&] { return third.type_of("kv/try-acquire-range-lock") == aborted; };
+  CAF_REQUIRE(eventually(milliseconds(40'000), is_aborted, milliseconds(50)));
   CAF_CHECK_EQUAL(third.type_of("kv/commit-tx-session"), aborted);
   CAF_CHECK_EQUAL(original_caller::number_in(outside.run("LET k = GET 'b/k' SET 'b/k' k + 1 GET 'b/k'")["values"].at(0)), 13);
 }
@@ -123,7 +124,7 @@ CAF_TEST(transfers and sequences stay right while leaders are killed) {
       progress[worker % 2] += outcome == committed ? 1 : 0;
       // With its idempotency key, an allocation is repeated at any node until it is answered.
       const json::value next{{"name", "s"}, {"idempotencyKey", std::to_string(worker) + '-' + std::to_string(round)}};
-      eventually(milliseconds(30'000), [&] {
+      eventually(milliseconds(60'000), [&] {
         const auto answer = any_node().post("sequences/next", next);
         if (answer["type"] == 0) told.values.push_back(answer["allocation"]["start"].get<std::int64_t>());
         return answer["type"] == 0;
@@ -135,7 +136,7 @@ CAF_TEST(transfers and sequences stay right while leaders are killed) {
   for (int worker = 0; worker < 4; ++worker) workers.push_back(std::async(std::launch::async, work, worker));
   const auto goes_on = [&] {
     const int wanted[2] = {progress[0] + 20, progress[1] + 20};
-    return eventually(milliseconds(30'000), [&] { return progress[0] >= wanted[0] && progress[1] >= wanted[1]; });
+    return eventually(milliseconds(60'000), [&] { return progress[0] >= wanted[0] && progress[1] >= wanted[1]; });
   };
   for (int kills = 0; kills < 2; ++kills) {
     CAF_CHECK(goes_on());

@@ -2,10 +2,6 @@
 #define CAF_SUITE system_server
 #include "caf/test/unit_test.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include <atomic>
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
@@ -17,6 +13,7 @@
 #include "ports/common/stream_writer.hpp"
 #include "ports/web_system.hpp"
 #include "tests/support/eventually.hpp"
+#include "tests/support/process.hpp"
 #include "tests/support/socket.hpp"
 
 using namespace kahuna;
@@ -130,12 +127,8 @@ class trial_door final : public web::door {
 
 struct fixture {
   explicit fixture(web::server_options options = {}) {
-    auto listening = messages::listen_on("127.0.0.1", 0);
+    auto listening = messages::listen_on("127.0.0.1", static_cast<std::uint16_t>(port));
     CAF_REQUIRE(listening.has_value());
-    sockaddr_in bound{};
-    socklen_t size = sizeof bound;
-    CAF_REQUIRE_EQUAL(::getsockname(listening->front().socket, reinterpret_cast<sockaddr*>(&bound), &size), 0);
-    port = ntohs(bound.sin_port);
     options.answered = [this](std::string_view, int) { ++answered; };
     std::vector<std::unique_ptr<web::door>> doors;
     doors.push_back(std::make_unique<trial_door>(system.thread(), seen));
@@ -155,7 +148,7 @@ struct fixture {
     return one.receive_all(timeout);
   }
 
-  int port = 0;
+  int port = free_port();
   figures seen;
   std::atomic<int> answered{0};
   web::web_system system{1, silent_log()};
@@ -238,7 +231,7 @@ CAF_TEST(no more is produced than a slow caller reads) {
   // Until the socket is full.
   CAF_REQUIRE(eventually(timeout, [&] {
     std::this_thread::sleep_for(100ms);
-    return std::exchange(before, seen.pieces.load()) == seen.pieces.load();
+    return std::exchange(before, seen.pieces.load()) == seen.pieces.load() && before != 0;
   }));
   CAF_CHECK_LESS(before, 200);
   CAF_REQUIRE(slow.receive(static_cast<std::size_t>(before + 20) * piece_bytes, timeout).has_value());
