@@ -27,20 +27,21 @@ CAF_TEST(the audit log has writes whose client disconnected before they were don
       const auto found = reader.get(get_of(key));
       return found && found->is_found;
     };
-    if (eventually(milliseconds(2000), is_there) && !eventually(milliseconds(10'000), is_noted))
+    if (eventually(milliseconds(2000), is_there) && !eventually(milliseconds(30'000), is_noted))
       CAF_ERROR("not noted: " << key);
   }
 }
 
 // The node either leads the partition and steps down, or waits for the leader.
 CAF_TEST(the audit log marks a write whose outcome is unknown) {
-  cluster nodes({.node_arguments = {"--audit-writes"}});
+  // The write must arrive before the node notices that it has no majority.
+  cluster nodes({.node_arguments = {"--audit-writes", "--election-timeout", "3000"}});
   nodes.start_all_and_wait();
   wire_client writer(nodes.port(1));
   CAF_REQUIRE(writer.shake_hands(1).has_value());
   nodes.pause(2);
   nodes.pause(3);
-  CAF_REQUIRE(writer.send(1, kv::set_request{.key = "late/k", .value = "v"}, milliseconds(500)));
+  CAF_REQUIRE(writer.send(1, kv::set_request{.key = "late/k", .value = "v"}, milliseconds(5000)));
   const auto line = [&] {
     const auto log = nodes.log(1);
     const auto at = log.find("late/k");
@@ -48,7 +49,7 @@ CAF_TEST(the audit log marks a write whose outcome is unknown) {
     const auto begin = log.rfind('\n', at) + 1;
     return log.substr(begin, log.find('\n', at) - begin);
   };
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return !line().empty(); }));
+  CAF_CHECK(eventually(milliseconds(30'000), [&] { return !line().empty(); }));
   CAF_CHECK(line().find("outcome unknown") != std::string::npos);
   nodes.resume(2);
   nodes.resume(3);

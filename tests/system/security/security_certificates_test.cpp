@@ -17,6 +17,7 @@
 #include "tests/support/cluster/certificates.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using kahuna::messages::frame_kind;
@@ -32,7 +33,7 @@ bool has(const std::string& text, std::string_view part) { return text.find(part
 
 // Sends a hello with this certificate, which our own clients would check first.
 run_result dial_with_openssl(const std::string& endpoint, const std::string& certs, std::vector<std::string> further = {},
-                             milliseconds time = milliseconds(8000)) {
+                             milliseconds time = timeout) {
   std::vector<std::string> command{"/usr/bin/openssl", "s_client", "-quiet", "-connect", endpoint};
   if (!certs.empty()) command.insert(command.end(), {"-cert", certs + "/tls.crt", "-key", certs + "/tls.key"});
   command.insert(command.end(), further.begin(), further.end());
@@ -110,7 +111,7 @@ std::string answer_to_member(const cluster& nodes, const std::string& certs, con
   hello.election_timeout_ms = 300;
   hello.is_probe = true;
   CAF_REQUIRE(asking.say(frame_kind::hello, hello));
-  const auto answer = asking.hear(milliseconds(5000));
+  const auto answer = asking.hear(timeout);
   CAF_REQUIRE(answer.has_value());
   if (answer->kind != frame_kind::refusal) return "welcome";
   return messages::decode<messages::refusal>(answer->body)->reason.message;
@@ -126,14 +127,14 @@ void check_node_speaks_for_itself(const cluster& nodes, const certificates& ours
 void check_impostor(const cluster& nodes, const certificates& ours, const std::string& certs, std::string_view words) {
   wire_client client(nodes.port(1), ours.folder() / "admin");
   CAF_REQUIRE(client.say(frame_kind::hello, client_hello(8)));
-  const auto welcome = client.hear(milliseconds(5000));
+  const auto welcome = client.hear(timeout);
   CAF_REQUIRE(welcome.has_value() && welcome->kind == frame_kind::welcome);
 
   tcp_listener door;
   const temporary_directory directory;
   const auto told = directory.path() / "told";
   process asking({cli_program(), "--certs", (ours.folder() / "admin").string(), "-c",
-                  "127.0.0.1:" + std::to_string(door.port()), "--timeout", "2000", "--get", "k"},
+                  "127.0.0.1:" + std::to_string(door.port()), "--timeout", "5000", "--get", "k"},
                  {{}, told, told});
   while (asking.is_running()) {
     auto taken = door.accept(milliseconds(50));
@@ -143,7 +144,7 @@ void check_impostor(const cluster& nodes, const certificates& ours, const std::s
     security::tls_channel channel(*own, security::tls_side::accepting);
     std::vector<char> sealed;
     const auto answer = frame_of_bytes(static_cast<std::uint8_t>(welcome->kind), welcome->body);
-    while (const auto received = taken->receive_next(milliseconds(1000))) {
+    while (const auto received = taken->receive_next(timeout)) {
       bool is_greeted = false;
       const auto failed = channel.open(*received, [&](std::string_view) { is_greeted = true; });
       sealed.clear();
@@ -177,8 +178,8 @@ CAF_TEST(only valid certificates of the cluster are accepted) {
   check_impostor(nodes, ours, ours.folder() / "ann", "the certificate is of user ann, but only a node may answer");
   check_impostor(nodes, ours, ours.folder() / "n2", "says that it is n1, and has the certificate of node n2");
 
-  CAF_CHECK(half.is_closed_within(milliseconds(8000)));
-  CAF_CHECK(silent.is_closed_within(milliseconds(8000)));
+  CAF_CHECK(half.is_closed_within(time_limit(milliseconds(8000))));
+  CAF_CHECK(silent.is_closed_within(time_limit(milliseconds(8000))));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--status"}).status, 0);
 }
 
@@ -212,7 +213,7 @@ CAF_TEST(a client with certificates never sends clear text) {
     tcp_listener door;
     const temporary_directory directory;
     const auto told = directory.path() / "told";
-    process asking({cli_program(), "--certs", admin, "-c", "127.0.0.1:" + std::to_string(door.port()), "--timeout", "1000",
+    process asking({cli_program(), "--certs", admin, "-c", "127.0.0.1:" + std::to_string(door.port()), "--timeout", "3000",
                     "--set", "key", "--value", "value"},
                    {{}, told, told});
     int connections = 0, spoken = 0;
@@ -220,7 +221,7 @@ CAF_TEST(a client with certificates never sends clear text) {
       auto taken = door.accept(milliseconds(20));
       if (!taken) continue;
       ++connections;
-      auto said = taken->receive_next(milliseconds(1000)).value_or("");
+      auto said = taken->receive_next(timeout).value_or("");
       // The client may time out before its first bytes.
       spoken += said.empty() ? 0 : 1;
       taken->send(answer);
@@ -271,7 +272,7 @@ CAF_TEST(certificates that Kubernetes mounts are taken or the message says how t
   }
   const certificates ours;
   const temporary_directory mounted;
-  const auto certs = mounted.path() / "certs", disk = mounted.path() / "disk", log = mounted.path() / "log";
+  const auto certs = mounted.path() / "certs", disk = mounted.path() / "disk", log = mounted.path() / "node.log";
   const auto version = certs / "..version", folder = version / "kahuna-0";
   fs::create_directories(version);
   fs::copy(ours.node("kahuna-0"), folder);
@@ -299,7 +300,7 @@ CAF_TEST(certificates that Kubernetes mounts are taken or the message says how t
 
   mount_with(0440);
   process running(node, {{}, log, log});
-  CAF_CHECK(eventually(milliseconds(20'000), [&] { return has(read_file(log), " ready on ") || !running.is_running(); }));
+  CAF_CHECK(eventually(timeout, [&] { return has(read_file(log), " ready on ") || !running.is_running(); }));
   CAF_CHECK_EQUAL(ask(endpoint, ours.user("admin")).status, 0);
   if (has(read_file(log), "open to others")) CAF_ERROR(read_file(log));
 }
@@ -315,7 +316,7 @@ CAF_TEST(both sides announce the end of a connection) {
   // This connection ends first.
   CAF_CHECK_EQUAL(ask(nodes.endpoint(1), admin).status, 0);
   nodes.stop(1);
-  while (client.hear(milliseconds(5000))) {
+  while (client.hear(timeout)) {
   }
   CAF_CHECK_EQUAL(client.failure(), "the other side has closed the connection");
   CAF_CHECK(!has(nodes.log(1), "malformed input"));
@@ -384,7 +385,7 @@ CAF_TEST(a client whose handshakes are cut or delayed retries by TLS until it is
     const temporary_directory directory;
     const auto told = directory.path() / "told";
     process asking({cli_program(), "--certs", ours.folder() / "admin", "-c", "127.0.0.1:" + std::to_string(door.port()),
-                    "--timeout", "10000", "--set", std::string(name), "--value", "v"},
+                    "--timeout", "30000", "--set", std::string(name), "--value", "v"},
                    {{}, told, told});
     std::deque<relay> relays;
     while (asking.is_running())
@@ -469,7 +470,7 @@ CAF_TEST(certificates and their authority are changed under load) {
   for (const auto& name : names) renew(after, name);
   for (const auto& name : names) replace_file(before.folder() / name / "ca.crt", before.authority() + after.authority());
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints(), {.certs = before.folder() / "admin"});
+  register_load load(nodes.endpoints(), {.timeout = timeout, .certs = before.folder() / "admin"});
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, timeout));
   const auto terms = nodes.settled_terms();

@@ -2,13 +2,12 @@
 #define CAF_SUITE system_security_logins
 #include "caf/test/unit_test.hpp"
 
-#include <atomic>
 #include <filesystem>
 #include <sstream>
-#include <thread>
 
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/terminal.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using kahuna::errc;
@@ -16,6 +15,8 @@ using kahuna::access::right;
 namespace client = kahuna::client;
 
 namespace {
+
+constexpr milliseconds timeout(60'000);
 
 void check_in_no_log(const cluster& nodes, const std::string& text) {
   for (int node = 1; node <= nodes.size(); ++node)
@@ -62,11 +63,11 @@ CAF_TEST(users log in by password or secret until these are revoked and no file 
   CAF_CHECK_EQUAL(wrong.error().message, unknown.error().message);
   // The audit log names the user.
   for (const std::string name : {"ann", "noone"})
-    CAF_CHECK(eventually(milliseconds(5000), [&] { return is_refusal_audited(all.nodes, "user " + name); }));
+    CAF_CHECK(eventually(timeout, [&] { return is_refusal_audited(all.nodes, "user " + name); }));
 
   // Disabling, removal or a new password logs users out, even on open connections.
   const auto is_out = [](client::client& who) {
-    return eventually(milliseconds(5000), [&] { return !who.get(get_of("t/k")).has_value(); });
+    return eventually(time_limit(milliseconds(5000)), [&] { return !who.get(get_of("t/k")).has_value(); });
   };
   must(client::disable_user(admin, "shop"));
   CAF_CHECK(!shop.get(get_of("t/k")).has_value());
@@ -89,14 +90,13 @@ CAF_TEST(users log in by password or secret until these are revoked and no file 
     const auto guessed = all.log_in(name, "a guess that is wrong", one_node);
     return !guessed && guessed.error().code == errc::unauthenticated;
   };
-  std::vector<std::thread> guessing;
-  std::atomic<int> refused{0};
-  for (const std::string name : {"ann", "bob"})
-    for (int i = 0; i < 10; ++i)
-      guessing.emplace_back([&, name] { refused += eventually(milliseconds(30'000), [&] { return is_refused(name); }); });
-  for (auto& thread : guessing) thread.join();
-  CAF_REQUIRE_EQUAL(refused.load(), 20);
+  // Failures count for a minute, and each guess is expensive, so each user is checked right after the guesses for that user.
+  const auto guess_ten_times = [&](const std::string& name) {
+    for (int i = 0; i < 10; ++i) CAF_REQUIRE(eventually(timeout, [&] { return is_refused(name); }));
+  };
+  guess_ten_times("bob");
   CAF_CHECK(!all.log_in("bob", password, one_node).has_value());
+  guess_ten_times("ann");
   CAF_CHECK(all.log_in("ann", later, one_node).has_value());
 
   // Values are on disk, but in no log. The cluster's end checks that passwords and secrets are nowhere.
@@ -115,7 +115,7 @@ CAF_TEST(the shell keeps commands in its history and neither passwords nor secre
     return terminal(options, {{"TERM", "xterm"}, {"INPUTRC", "/dev/null"}, {"KAHUNA_HISTORY", history}, {"NO_COLOR", "1"}});
   };
   const auto answer = [](terminal& shell, const std::string& question, const std::string& typed) {
-    if (!shell.shows(question)) CAF_FAIL("no [" << question << "] in " << shell.output());
+    if (!shell.shows(question, timeout)) CAF_FAIL("no [" << question << "] in " << shell.output());
     shell.type(typed + "\r");
   };
   for (const auto& text : {password, misplaced}) all.note_secret(text);
@@ -128,17 +128,17 @@ CAF_TEST(the shell keeps commands in its history and neither passwords nor secre
     answer(admin, "kahuna> ", wrong + misplaced);
   answer(admin, "kahuna> ", "grant read on key k to ann");
   answer(admin, "kahuna> ", "user add shop with secret");
-  CAF_REQUIRE(admin.shows("shop added"));
+  CAF_REQUIRE(admin.shows("shop added", timeout));
   const auto secret = admin.output().substr(admin.output().rfind("kahuna_"), 71);
   CAF_REQUIRE(all.log_in("shop", secret).has_value());
 
   auto ann = open({"--certs", all.ours.folder() / "authority", "--user", "ann"});
   answer(ann, "password of ann: ", password);
   answer(ann, "kahuna> ", "get k");
-  CAF_REQUIRE(ann.shows("not found"));
+  CAF_REQUIRE(ann.shows("not found", timeout));
   for (auto* shell : {&admin, &ann}) {
     shell->type("\x04");
-    CAF_REQUIRE(shell->wait().has_value());
+    CAF_REQUIRE(shell->wait(timeout).has_value());
   }
   CAF_CHECK_EQUAL(read_file(history),
                   "user add ann with password\ngrant read on key k to ann\nuser add shop with secret\nget k\n");
@@ -148,12 +148,12 @@ CAF_TEST(a connected user who is disabled is soon refused with the reason) {
   secured_cluster all;
   must(client::add_user(all.admin(), "ann"));
   must(client::grant(all.admin(), {on_prefix(right::read, "a/")}, "ann"));
-  auto ann = all.connect_as("ann");
+  auto ann = connect_or_fail(all.nodes.endpoints(), timeout, all.ours.user("ann"));
   must(ann.get(get_of("a/k")));
   must(client::disable_user(all.admin(), "ann"));
   const auto began = steady_clock::now();
   const auto refused = ann.get(get_of("a/k"));
-  CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), 5000.0);  // the deadline
+  CAF_CHECK_LESS(elapsed_ms(began, steady_clock::now()), time_limit_ms(5000));  // not at its deadline
   CAF_REQUIRE(!refused.has_value());
   CAF_CHECK(refused.error().code == errc::unauthenticated);
   CAF_CHECK(refused.error().message.find("user ann is disabled") != std::string::npos);
@@ -188,9 +188,9 @@ CAF_TEST(a watch ends when its password changes and names only that reason) {
   process watching({"/usr/bin/env", "KAHUNA_PASSWORD=" + password, cli_program(), "--certs", all.ours.folder() / "authority",
                     "--user", "ann", "-c", all.nodes.endpoint(1), "-e", "watch by prefix a/ state"},
                    {{}, said, said});
-  CAF_REQUIRE(eventually(milliseconds(15'000), [&] { return read_file(said).find("a/k") != std::string::npos; }));
+  CAF_REQUIRE(eventually(timeout, [&] { return read_file(said).find("a/k") != std::string::npos; }));
   must(client::set_password(all.admin(), "ann", later));
-  CAF_REQUIRE(watching.wait(milliseconds(15'000)).has_value());
+  CAF_REQUIRE(watching.wait(time_limit(milliseconds(15'000))).has_value());
   const auto text = read_file(said);
   CAF_MESSAGE(text);
   CAF_CHECK(text.find("the name or the password is wrong") != std::string::npos);

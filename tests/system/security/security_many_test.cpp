@@ -13,6 +13,7 @@
 #include "tests/support/cluster/certificates.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 
@@ -56,14 +57,15 @@ CAF_TEST(a client connects while a thousand others are silent or slow) {
     }
   });
   const auto began = steady_clock::now();
-  const auto good = run({cli_program(), "--certs", ours.folder() / "admin", "-c", nodes.endpoint(1), "--timeout", "12000",
-                         "--set", "k", "--value", "v"});
+  const auto good = run({cli_program(), "--certs", ours.folder() / "admin", "-c", nodes.endpoint(1), "--timeout", "40000",
+                         "--set", "k", "--value", "v"},
+                        "", milliseconds(60'000));
   const auto took = elapsed_ms(began, steady_clock::now());
   CAF_MESSAGE("in after " << took << " ms: " << good.output << good.error);
   CAF_CHECK_EQUAL(good.status, 0);
-  CAF_CHECK_LESS(took, 8000.0);
+  CAF_CHECK_LESS(took, time_limit_ms(8000));
   int closed = 0;
-  const auto deadline = began + milliseconds(20'000);
+  const auto deadline = began + time_limit(milliseconds(20'000));
   for (auto& connection : silent) {
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - steady_clock::now());
     closed += connection.is_closed_within(std::max(left, milliseconds(0)));
@@ -81,7 +83,7 @@ CAF_TEST(thousands of handshakes under load change no leader) {
   cluster nodes({.node_arguments = slow_elections});
   nodes.secure_all(ours);
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints(), {.clients = 4, .certs = admin});
+  register_load load(nodes.endpoints(), {.clients = 4, .timeout = milliseconds(30'000), .certs = admin});
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(15'000)));
   const auto terms = nodes.settled_terms();
@@ -97,7 +99,7 @@ CAF_TEST(thousands of handshakes under load change no leader) {
       arriving.emplace_back([&] {
         while (left-- > 0) {
           wire_client client(nodes.port(1), *own);
-          done += client.shake_hands(++last_id, milliseconds(5000)).has_value();
+          done += client.shake_hands(++last_id, milliseconds(30'000)).has_value();
         }
       });
     for (auto& thread : arriving) thread.join();

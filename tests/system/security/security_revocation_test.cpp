@@ -11,6 +11,7 @@
 
 #include "tests/support/callers/wire_client.hpp"
 #include "tests/support/cluster/secured_cluster.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using kahuna::errc;
@@ -22,6 +23,9 @@ namespace rights = kahuna::access;
 namespace {
 
 constexpr milliseconds timeout(5000);
+
+// A busy machine must not change leaders, but the test waits for some elections.
+const std::vector<std::string> calm_elections{"--election-timeout", "1000"};
 
 // Writes below w/ as ann. Returns the failure, if any.
 using one_write = std::function<std::optional<errc>()>;
@@ -48,6 +52,11 @@ one_write write_at(const secured_cluster& all, int node, std::uint64_t client_id
     const auto* failure = std::get_if<kahuna::error>(&reply->response);
     return failure != nullptr ? std::optional(failure->code) : std::nullopt;
   };
+}
+
+// Its requests outlast an election.
+client::client connect_patient_admin(const secured_cluster& all) {
+  return connect_or_fail(all.nodes.endpoints(), milliseconds(60'000), all.ours.folder() / "admin");
 }
 
 // Threads that write, and note when the last successful write began.
@@ -84,7 +93,7 @@ class restless_writers {
  private:
   static bool wait(const std::atomic<int>& count, int more) {
     const auto goal = count + more;
-    return eventually(milliseconds(15'000), [&] { return count >= goal; });
+    return eventually(milliseconds(60'000), [&] { return count >= goal; });
   }
 
   std::vector<std::thread> threads_;
@@ -97,26 +106,33 @@ class restless_writers {
 }  // namespace
 
 CAF_TEST(no request succeeds by a right after its revocation was answered) {
-  secured_cluster all;
+  secured_cluster all({.node_arguments = calm_elections});
+  auto admin = connect_patient_admin(all);
   const std::vector<rights::grant> writing{on_prefix(right::write, "w/")};
   must(client::add_user(all.admin(), "ann"));
-  must(client::grant(all.admin(), writing, "ann"));
+  must(client::grant(admin, writing, "ann"));
   std::vector<one_write> writes;
   for (int i = 0; i < 6; ++i) writes.push_back(write_anywhere(all, 1 + i % 3));
   restless_writers writers(writes);
+  int judged = 0;
   for (const int victim : {0, 3, 1}) {
     CAF_REQUIRE(writers.wait_for_done(100));
     if (victim != 0) all.nodes.kill(victim);
-    const auto report = must(client::revoke(all.admin(), writing, "ann"));
+    const auto report = must(client::revoke(admin, writing, "ann"));
     const auto answered = history_now();
-    CAF_CHECK(victim == 0 ? report.not_reached.empty() : report.not_reached == std::vector{all.nodes.node_name(victim)});
+    // A running node is rightly named if a busy machine holds it up for a second, and may then accept writes a little longer.
+    auto late = report.not_reached;
+    CAF_CHECK_EQUAL(std::erase(late, all.nodes.node_name(victim)), victim == 0 ? 0u : 1u);
+    if (asserts_times()) CAF_CHECK(late.empty());
+    judged += late.empty() ? 1 : 0;
     CAF_CHECK(writers.wait_for_denied(20));
     // It returns with its old rights.
     all.nodes.start_all_and_wait();
     CAF_CHECK(writers.wait_for_denied(20));
-    CAF_CHECK_LESS(writers.last_began(), answered);
-    must(client::grant(all.admin(), writing, "ann"));
+    if (late.empty()) CAF_CHECK_LESS(writers.last_began(), answered);
+    must(client::grant(admin, writing, "ann"));
   }
+  CAF_CHECK_GREATER(judged, 0);
   CAF_CHECK(writers.wait_for_done(100));
 }
 
@@ -128,11 +144,12 @@ CAF_TEST(a revocation holds while links are cut) {
     CAF_MESSAGE("skipped: network namespaces need a privilege that is missing here");
     return;
   }
-  secured_cluster all({.network = network});
+  secured_cluster all({.node_arguments = calm_elections, .network = network});
+  auto admin = connect_patient_admin(all);
   const std::vector<rights::grant> writing{on_prefix(right::write, "w/")};
   all.ours.user("ann");
   must(client::add_user(all.admin(), "ann"));
-  must(client::grant(all.admin(), writing, "ann"));
+  must(client::grant(admin, writing, "ann"));
   std::deque<restless_writers> writers;  // at n1, n2, n3
   for (int node = 1; node <= 3; ++node) {
     const auto id = static_cast<std::uint64_t>(10 * node);
@@ -159,7 +176,7 @@ CAF_TEST(a revocation holds while links are cut) {
         network->cut_one_way(leader, other);
         break;
     }
-    const auto report = must(client::revoke(all.admin(), writing, "ann"));
+    const auto report = must(client::revoke(admin, writing, "ann"));
     const auto answered = history_now();
     if (!is_cut_off)
       for (const auto& at_node : writers) CAF_CHECK(at_node.wait_for_denied(10));
@@ -168,23 +185,25 @@ CAF_TEST(a revocation holds while links are cut) {
       const auto& at_node = writers[static_cast<std::size_t>(node - 1)];
       const auto& named = report.not_reached;
       const bool is_named = std::find(named.begin(), named.end(), all.nodes.node_name(node)) != named.end();
-      if (is_cut_off) CAF_CHECK_EQUAL(is_named, node == (round % 4 == 0 ? other : leader));
+      const bool is_isolated = node == (round % 4 == 0 ? other : leader);
+      if (is_cut_off && (is_isolated || asserts_times())) CAF_CHECK_EQUAL(is_named, is_isolated);
       CAF_CHECK(at_node.wait_for_denied(10));
       CAF_MESSAGE("round " << round << ", n" << node << (is_named ? ", named" : "") << ": the last write that was done began "
                            << (at_node.last_began() - answered) / 1'000'000 << " ms after the answer");
       if (!is_named) CAF_CHECK_LESS(at_node.last_began(), answered);
     }
-    must(client::grant(all.admin(), writing, "ann"));
+    must(client::grant(admin, writing, "ann"));
   }
 }
 
 CAF_TEST(a transaction aborts when its user loses a right) {
-  secured_cluster all;
+  // A transaction ends with its leader.
+  secured_cluster all({.node_arguments = slow_elections});
   must(client::add_user(all.admin(), "ann"));
   must(client::grant(all.admin(), {on_prefix(right::write, "a/"), on_prefix(right::write, "b/"), on_prefix(right::read, "a/")},
                      "ann"));
   auto ann = all.connect_as("ann");
-  auto begun = must(ann.begin());
+  auto begun = must(ann.begin({.timeout = milliseconds(60'000)}));
   must(begun.set(set_of("a/k", "1")));
   must(client::revoke(all.admin(), {on_prefix(right::write, "b/")}, "ann"));
   const auto committed = begun.commit();

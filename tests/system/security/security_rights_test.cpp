@@ -212,7 +212,7 @@ parsed_table parse_table() {
 
 // --- the requests -------------------------------------------------------------------------------------------------
 
-constexpr milliseconds timeout(5000);
+constexpr milliseconds timeout(20'000);  // a node closes a silent connection after 30 s
 constexpr std::uint64_t writers_id = 1003;
 
 // Questions share no keys, so that no client waits for another.
@@ -668,7 +668,8 @@ CAF_TEST(each client can do exactly what was granted) {
 }
 
 CAF_TEST(two users with the same client id are separate clients) {
-  secured_cluster all;
+  // A transaction ends with its leader.
+  secured_cluster all({.node_arguments = slow_elections});
   for (const std::string name : {"ann", "bob"}) {
     all.ours.user(name);
     must(client::add_user(all.admin(), name));
@@ -693,6 +694,7 @@ CAF_TEST(two users with the same client id are separate clients) {
   kv::transaction_request step;
   step.transaction.id = {ann.observed(), 77, 1};
   step.transaction.anchor = routing::partition_of_key(ann.map(), "t/a");
+  step.transaction.timeout_ms = 60'000;
   step.step = kv::set_request{.key = "t/a", .value = "hers"};
   const auto begun = answer_to(ann, 2, step);
   CAF_REQUIRE(std::holds_alternative<kv::set_response>(begun));
