@@ -13,6 +13,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/loads/append_load.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/socket.hpp"
 
@@ -71,10 +72,14 @@ class zoned_load {
     CAF_REQUIRE(connected.has_value());
     db_.emplace(std::move(*connected));
     reader_ = std::jthread([=, this](const std::stop_token& stop) {
-      for (prng dice(zone); !stop.stop_requested(); pause_briefly()) read(registers[dice.below(registers.size())]);
+      prng dice(zone);
+      for (load_pace pace(50); !stop.stop_requested(); pace.rest(), pause_briefly())
+        read(registers[dice.below(registers.size())]);
     });
     banker_ = std::jthread([=, this](const std::stop_token& stop) {
-      for (prng dice(zone); !stop.stop_requested(); pause_briefly()) dice.chance(1, 10) ? audit(opened) : transfer(dice);
+      prng dice(zone);
+      for (load_pace pace(20, milliseconds(100)); !stop.stop_requested(); pace.rest(), pause_briefly())
+        dice.chance(1, 10) ? audit(opened) : transfer(dice);
     });
   }
   void stop() {
@@ -169,12 +174,13 @@ CAF_TEST(five nodes in zones answer correctly while they fail and grow and shrin
   appends.start();
 
   const auto rises = [](const std::atomic<int>& count, int by) {
+    const load_pace::full_speed hurried;
     return eventually(patience, [&, goal = count + by] { return count >= goal; });
   };
+  // A fault lasts long enough for elections, and for requests to time out.
+  const auto outlast_timeouts = [] { std::this_thread::sleep_for(milliseconds(6'000)); };
   const auto read_for_a_while = [&] {
-    // Long enough for elections, and for requests to time out.
-    std::this_thread::sleep_for(milliseconds(6'000));
-    CAF_REQUIRE(registers.wait_for_answers(100, patience));
+    CAF_REQUIRE(registers.wait_for_answers(is_full() ? 10'000 : 300, patience));
     for (const auto& load : zoned) CAF_REQUIRE(rises(load.answered_reads, 20));
   };
   const auto work_for_a_while = [&] {
@@ -202,6 +208,7 @@ CAF_TEST(five nodes in zones answer correctly while they fail and grow and shrin
   nodes.start(sixth);
   CAF_REQUIRE(eventually(patience, [&] { return nodes.view(sixth).has_value(); }, milliseconds(50)));
   nodes.kill(2);
+  outlast_timeouts();
   work_for_a_while();
   nodes.start(2);
   order(nodes, add, "added");
@@ -211,6 +218,7 @@ CAF_TEST(five nodes in zones answer correctly while they fail and grow and shrin
     CAF_MESSAGE("a link between two zones is cut");
     const int leader = nodes.busiest_leader();
     network->cut(leader, leader % nodes.size() + 1);
+    outlast_timeouts();
     read_for_a_while();
     network->heal();
     work_for_a_while();

@@ -12,6 +12,7 @@
 #include "tests/support/cluster/partition_probe.hpp"
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/loads/append_load.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/recorded_load.hpp"
 #include "tests/support/loads/register_load.hpp"
 
@@ -22,18 +23,21 @@ namespace {
 
 constexpr milliseconds patience(90'000);
 // Outlasts a restart of all nodes, so that clients retry the writes that it has interrupted.
-constexpr milliseconds timeout(30'000);
-constexpr milliseconds session_ttl(10'000);
+constexpr milliseconds timeout(60'000);
+// Outlasts that restart too, also on a busy machine.
+constexpr milliseconds session_ttl(20'000);
 
 // Repeats a step on its own thread and connection. The step returns whether it got anywhere.
 class repeater {
  public:
   repeater(const cluster& nodes, std::function<bool(client::client&)> step)
       : db_(connect_or_fail(nodes.endpoints(), timeout)), thread_([this, step = std::move(step)](const std::stop_token& stop) {
-          for (; !stop.stop_requested(); pause_briefly()) steps_ += step(db_) ? 1 : 0;
+          for (load_pace pace(10, milliseconds(200)); !stop.stop_requested(); pace.rest(), pause_briefly())
+            steps_ += step(db_) ? 1 : 0;
         }) {}
 
   bool wait_for_steps(int count) const {
+    const load_pace::full_speed hurried;
     return eventually(patience, [&, goal = steps_ + count] { return steps_ >= goal; });
   }
   void stop() { thread_ = {}; }
@@ -192,11 +196,12 @@ class session_holder {
 };
 
 void require_spread_partitions(const cluster& nodes) {
-  CAF_REQUIRE(eventually(patience, [&] {
+  const auto are_spread = [&] {
     const auto seen = nodes.view(1);
     return seen && seen->has_leader_everywhere() && seen->led().size() == 5 &&
            !std::ranges::all_of(seen->partitions, &partition_view::is_hosted);
-  }));
+  };
+  CAF_REQUIRE(eventually(patience, are_spread, milliseconds(100)));
 }
 
 // Restores each moment in turn, and compares the keys with those that a watch has seen then.
@@ -210,7 +215,7 @@ void check_restores(const std::string& archive, const std::vector<timestamp>& mo
   };
   for (const auto moment : moments) {
     const auto said = other.run_cli(
-        1, {"--timeout", "30s", "restore", archive, "by", "prefix", "", "as", "of", std::to_string(moment.value), "yes"});
+        1, {"--timeout", "60s", "restore", archive, "by", "prefix", "", "as", "of", std::to_string(moment.value), "yes"});
     if (said.status != 0) CAF_FAIL(said.error);
     auto expected = recorded.at(moment, kv::durability::persistent);
     std::erase_if(expected, is_left_out);
@@ -230,7 +235,7 @@ CAF_TEST(five nodes with three replicas keep every promise while one or all of t
   nodes.start_all_and_wait();
   require_spread_partitions(nodes);
   auto db = connect_or_fail(nodes.endpoints(), timeout);
-  recorded_load recorded(nodes.endpoints());
+  recorded_load recorded(nodes.endpoints(), {}, /*is_paced=*/true);
   watch_load watched(db);
   partition_probe probe(nodes.endpoints());
   session_holder holder(nodes);
@@ -252,7 +257,7 @@ CAF_TEST(five nodes with three replicas keep every promise while one or all of t
   const temporary_directory folder;
   const auto archive = folder.path().string();
   const auto back_up = [&](int node) {
-    const auto said = nodes.run_cli(node, {"--timeout", "30s", "backup", archive, "keep", "14d"});
+    const auto said = nodes.run_cli(node, {"--timeout", "60s", "backup", archive, "keep", "14d"});
     if (said.status != 0) CAF_FAIL(said.error);
   };
   std::vector<timestamp> moments;

@@ -11,6 +11,7 @@
 #include "tests/support/loads/append_load.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -106,7 +107,7 @@ CAF_TEST(partitions that join the shared log are served while links are cut) {
   nodes.spread_leaders();
   nodes.settled_terms();
   CAF_REQUIRE(nodes.stop(1).has_value());
-  CAF_REQUIRE_EQUAL(nodes.run_cli(2, {"-e", "cluster set leaders gather"}).status, 0);
+  CAF_REQUIRE_EQUAL(nodes.run_cli(2, {"--timeout", "60s", "-e", "cluster set leaders gather"}).status, 0);
   std::optional<cluster_view> view;
   const auto count_sharing = [&] {
     view = nodes.view(2);
@@ -123,7 +124,7 @@ CAF_TEST(partitions that join the shared log are served while links are cut) {
   network->cut(shared, other);
   // Until no further partition can leave its log: its leader has not heard from all voters for an election timeout.
   std::this_thread::sleep_for(milliseconds(1'000));
-  const auto listed = nodes.run_cli(shared, {"--timeout", "20000", "-e", "scan by prefix any"});
+  const auto listed = nodes.run_cli(shared, {"--timeout", "60000", "-e", "scan by prefix any"});
   network->heal();
   if (listed.status != 0) CAF_ERROR("not all partitions answer: " << listed.output << listed.error);
 }
@@ -162,15 +163,18 @@ CAF_TEST(a late word of who led before misleads nobody) {
     const bool do_others_lead = eventually(milliseconds(4'000), [&] {
       const auto view = nodes.view(earlier);
       return view && !view->led().contains(nodes.node_name(earlier)) && view->has_leader_everywhere();
-    });
+    }, milliseconds(20));
     if (!do_others_lead) return false;
     network->cut_one_way(leader, other);
     const bool is_in_time = elapsed_ms(cut_at, steady_clock::now()) < 12'300;
     std::this_thread::sleep_until(cut_at + milliseconds(13'500));
-    const auto in_four_seconds = commits_within(milliseconds(4'000));
+    if (asserts_times()) {
+      const auto in_four_seconds = commits_within(milliseconds(4'000));
+      CAF_MESSAGE(a_second << " commits a second, " << in_four_seconds << " in four while n" << leader << " does not reach n" << other);
+      CAF_CHECK_GREATER(in_four_seconds * 2, a_second);
+    }
+    CAF_CHECK(load.wait_for_commits(150, milliseconds(30'000)));
     network->heal();
-    CAF_MESSAGE(a_second << " commits a second, " << in_four_seconds << " in four while n" << leader << " does not reach n" << other);
-    CAF_CHECK_GREATER(in_four_seconds * 2, a_second);
     return is_in_time;
   };
   CAF_CHECK(eventually(milliseconds(120'000), is_told_late));

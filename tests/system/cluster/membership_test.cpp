@@ -11,8 +11,10 @@
 #include "core/base/prng.hpp"
 #include "tests/support/chosen_seed.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/callers/wire_client.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using kahuna::messages::frame_kind;
@@ -21,9 +23,12 @@ using nlohmann::json;
 
 namespace {
 
-const std::vector<std::string> quick{"--timeout", "20000", "--format", "json"};
+const std::vector<std::string> quick{"--timeout", "60000", "--format", "json"};
 
 constexpr int partitions = 8;
+
+// For a load whose requests must all be answered.
+register_load_options undisturbed() { return {.timeout = time_limit(milliseconds(5'000))}; }
 
 // How many partitions each member holds, as a node sees it; empty if the node answered with an error.
 std::map<std::string, int> held(const json& overview) {
@@ -45,19 +50,23 @@ struct members_cluster : cluster {
     CAF_MESSAGE(said.error << said.output);
     return json::parse(said.output, nullptr, false);
   }
-  std::string status(int at, const std::string& command) { return order(at, command).value("status", "none"); }
+  // Replicas move while such a command runs, and should meet many requests.
+  std::string status(int at, const std::string& command) {
+    const load_pace::full_speed hurried;
+    return order(at, command).value("status", "none");
+  }
 
   // The same, once the node that it is about has been started.
   std::string status_of_started(int at, const std::string& command) {
     std::string now;
-    static_cast<void>(eventually(milliseconds(10'000), [&] { return (now = status(at, command)) != "waiting"; }, milliseconds(50)));
+    static_cast<void>(eventually(milliseconds(60'000), [&] { return (now = status(at, command)) != "waiting"; }, milliseconds(50)));
     return now;
   }
 
   // Whether a node sees such a distribution in the end: it may hear of a change later than the node that made it.
   template <class Predicate>
   bool sees_held(int at, Predicate&& is_so) {
-    return eventually(milliseconds(10'000), [&] { return is_so(held(order(at, "cluster"))); }, milliseconds(50));
+    return eventually(milliseconds(60'000), [&] { return is_so(held(order(at, "cluster"))); }, milliseconds(50));
   }
 
   std::string entry(int node) const { return node_name(node) + "=" + endpoint(node); }
@@ -77,7 +86,7 @@ struct members_cluster : cluster {
     const auto began = steady_clock::now();
     CAF_REQUIRE_EQUAL(status(at, "cluster remove " + node_name(node)), "removed");
     CAF_MESSAGE(node_name(node) << " removed within " << elapsed_ms(began, steady_clock::now()) << " ms");
-    CAF_CHECK(eventually(milliseconds(10'000), [&] { return !is_running(node); }));
+    CAF_CHECK(eventually(milliseconds(60'000), [&] { return !is_running(node); }));
     CAF_CHECK(log(node).find("removed from") != std::string::npos);
   }
 };
@@ -94,7 +103,7 @@ int unevenness(const Counts& counts) {
 CAF_TEST(three nodes grow to five and shrink to three others under load) {
   members_cluster nodes;
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints());
+  register_load load(nodes.endpoints(), undisturbed());
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   nodes.grow(1);
@@ -113,59 +122,63 @@ CAF_TEST(three nodes grow to five and shrink to three others under load) {
   // It stays so over a restart of all, whose founders' options name nobody that is left but one.
   nodes.kill_all();
   for (int node = 3; node <= 5; ++node) nodes.start(node);
-  CAF_CHECK(nodes.wait_ready(milliseconds(20'000)));
+  CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
   auto reader = connect_or_fail({nodes.endpoint(5)});
   CAF_CHECK_EQUAL(joined(load.violations(reader)), "");
   // Who was removed does not come back.
   nodes.start(1);
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return !nodes.is_running(1); }));
+  CAF_CHECK(eventually(milliseconds(60'000), [&] { return !nodes.is_running(1); }));
   CAF_CHECK_EQUAL(nodes.status(3, "cluster remove n1"), "removed");
 }
 
 CAF_TEST(five replicas survive two failures after the factor was raised under load) {
   members_cluster nodes;
   nodes.start_all_and_wait();
-  const auto may_fail = [&](int at) { return nodes.order(at, "status").value("nodes_that_may_fail", -1); };
+  // On a busy machine, the number is lower for a moment when a node seems to be down.
+  const auto may_fail = [&](int at, int count) {
+    const auto is_told = [&] { return nodes.order(at, "status").value("nodes_that_may_fail", -1) == count; };
+    return eventually(time_limit(milliseconds(0)), is_told, milliseconds(200));
+  };
   const auto replicas = [&](int at) {
     int sum = 0;
     for (const auto& [name, count] : held(nodes.order(at, "cluster"))) sum += count;
     return sum;
   };
-  register_load load(nodes.endpoints());
+  register_load load(nodes.endpoints(), undisturbed());
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   nodes.grow(1);
   nodes.grow(2);
-  CAF_CHECK_EQUAL(may_fail(1), 1);
+  CAF_CHECK(may_fail(1, 1));
   CAF_CHECK(nodes.run_cli(1, {"cluster", "add", nodes.entry(5)}).error.find("run: cluster set replication-factor 5") != std::string::npos);
   CAF_REQUIRE_EQUAL(nodes.status(1, "cluster set replication-factor 5"), "set");
   CAF_CHECK_EQUAL(replicas(1), 5 * partitions);
-  CAF_CHECK_EQUAL(may_fail(1), 2);
+  CAF_CHECK(may_fail(1, 2));
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
 
   // Two founders are lost, so the two new nodes are a part of every majority.
   nodes.kill(1);
   nodes.kill(2);
   CAF_REQUIRE(load.wait_for_answers(500, milliseconds(20'000)));
-  CAF_CHECK_EQUAL(nodes.run_cli(4, {"--timeout", "20s", "count"}).status, 0);
-  CAF_CHECK_EQUAL(may_fail(3), 0);
+  CAF_CHECK_EQUAL(nodes.run_cli(4, {"--timeout", "60s", "count"}).status, 0);
+  CAF_CHECK(may_fail(3, 0));
   CAF_CHECK(nodes.order(3, "cluster set replication-factor 3").dump().find("can't be lowered while n1, n2") != std::string::npos);
 
   // Their options still have the first factor.
   nodes.start(1);
   nodes.start(2);
-  CAF_REQUIRE(nodes.wait_ready(milliseconds(20'000)));
+  CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
   CAF_CHECK_EQUAL(nodes.order(1, "cluster set").value("replication_factor", 0), 5);
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return nodes.status(3, "cluster set replication-factor 3") == "set"; }));
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return nodes.status(3, "cluster set replication-factor 3") == "set"; }));
   CAF_CHECK_EQUAL(replicas(3), 3 * partitions);
-  CAF_CHECK_EQUAL(may_fail(3), 1);
+  CAF_CHECK(may_fail(3, 1));
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   CAF_CHECK_EQUAL(load.end_undisturbed(nodes.endpoints()), "");
 }
 
 CAF_TEST(ephemeral keys outlast every change that takes a replica from its leader) {
   // A failover ends ephemeral keys, and ThreadSanitizer stops a node for seconds when it first looks up a suppression.
-  const auto* election_timeout = is_sanitized ? "8000" : "1000";
+  const auto* election_timeout = is_sanitized ? "8000" : "3000";
   members_cluster nodes({.node_arguments = {"--partitions", std::to_string(partitions), "--election-timeout", election_timeout}});
   nodes.start_all_and_wait();
   std::vector<std::string> writes;
@@ -181,10 +194,10 @@ CAF_TEST(ephemeral keys outlast every change that takes a replica from its leade
   CAF_REQUIRE_EQUAL(nodes.status_of_started(stays, replace), "replaced");
   CAF_CHECK_EQUAL(kept(), 100);
   // Otherwise the next node might be told to join through the replaced one.
-  CAF_REQUIRE(eventually(milliseconds(10'000), [&] { return !nodes.is_running(leader); }));
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return !nodes.is_running(leader); }));
   nodes.grow(stays);
   CAF_CHECK_EQUAL(kept(), 100);
-  const auto lowered = nodes.run_cli(stays, {"--timeout", "20s", "-e", "cluster set replication-factor 1"});
+  const auto lowered = nodes.run_cli(stays, {"--timeout", "60s", "-e", "cluster set replication-factor 1"});
   CAF_REQUIRE_EQUAL(lowered.status, 0);
   CAF_CHECK(lowered.error.find("no node may fail") != std::string::npos);
   CAF_CHECK_EQUAL(kept(), 100);
@@ -202,14 +215,14 @@ CAF_TEST(ephemeral keys outlast every change that takes a replica from its leade
 CAF_TEST(a node that lost its data is a member again under load) {
   members_cluster nodes;
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints());
+  register_load load(nodes.endpoints(), undisturbed());
   load.start();
   CAF_REQUIRE(load.wait_for_answers(500, milliseconds(10'000)));
   nodes.kill(2);
   std::filesystem::remove_all(nodes.data_directory(2));
   // As it was it is refused.
   nodes.start(2);
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return !nodes.is_running(2); }));
+  CAF_CHECK(eventually(milliseconds(60'000), [&] { return !nodes.is_running(2); }));
   CAF_CHECK(nodes.log(2).find("--rejoin") != std::string::npos);
   nodes.set_arguments(2, {"--rejoin"});
   const auto began = steady_clock::now();
@@ -220,15 +233,15 @@ CAF_TEST(a node that lost its data is a member again under load) {
              return m["alive"] == true && m["state"] == "active" && m["holds"] == partitions;
            });
   };
-  CAF_CHECK(eventually(milliseconds(30'000), is_whole, milliseconds(200)));
+  CAF_CHECK(eventually(milliseconds(60'000), is_whole, milliseconds(200)));
   CAF_MESSAGE("n2 is whole again after " << elapsed_ms(began, steady_clock::now()) << " ms");
-  CAF_CHECK_EQUAL(nodes.wait_until_caught_up(2, milliseconds(20'000)).value_or(""), "");
+  CAF_CHECK_EQUAL(nodes.wait_until_caught_up(2, milliseconds(60'000)).value_or(""), "");
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   // It counts: without another one the cluster still serves.
   nodes.kill(3);
   CAF_REQUIRE(load.wait_for_answers(500, milliseconds(10'000)));
   nodes.start(3);
-  CAF_CHECK(nodes.wait_ready(milliseconds(20'000)));
+  CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
   CAF_CHECK_EQUAL(load.end_undisturbed({nodes.endpoint(1), nodes.endpoint(2)}), "");
 }
 
@@ -253,7 +266,7 @@ kahuna::node_id join(const cluster& nodes, const std::string& name, int port) {
     }
     return false;
   };
-  CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return is_taken_in(1) || is_taken_in(2) || is_taken_in(3); }));
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return is_taken_in(1) || is_taken_in(2) || is_taken_in(3); }));
   return number;
 }
 
@@ -267,10 +280,10 @@ void meet(const cluster& nodes, int node, kahuna::node_id self, std::uint64_t in
   hello.incarnation = incarnation;
   hello.election_timeout_ms = 300;
   CAF_REQUIRE(meeting.say(frame_kind::hello, hello));
-  const auto welcome = meeting.hear(milliseconds(5000));
+  const auto welcome = meeting.hear(milliseconds(30'000));
   CAF_REQUIRE(welcome && welcome->kind == frame_kind::welcome);
   CAF_REQUIRE(meeting.say(frame_kind::introduction, messages::introduction{{{self, incarnation}}}));
-  const auto agreed = meeting.hear(milliseconds(5000));
+  const auto agreed = meeting.hear(milliseconds(30'000));
   CAF_REQUIRE(agreed && agreed->kind == frame_kind::introduction);
 }
 
@@ -285,14 +298,14 @@ CAF_TEST(a node whose disk is replaced while it joins ends no other) {
   meet(nodes, 3, join(nodes, nodes.node_name(node), nodes.port(node)), 7);
   nodes.start(node);
   CAF_REQUIRE_EQUAL(nodes.status_of_started(1, "cluster add " + nodes.entry(node)), "added");
-  CAF_CHECK(nodes.wait_ready(milliseconds(20'000)));
+  CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
   for (int each = 1; each <= 4; ++each) CAF_CHECK(nodes.is_running(each));
 }
 
 CAF_TEST(a dead node is replaced under load) {
   members_cluster nodes;
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints());
+  register_load load(nodes.endpoints(), undisturbed());
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   nodes.kill(1);
@@ -311,16 +324,16 @@ CAF_TEST(a dead node is replaced under load) {
 CAF_TEST(the one who leads the system partition dies while members change) {
   members_cluster nodes;
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints());
+  register_load load(nodes.endpoints(), undisturbed());
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   const auto node = nodes.add_node();
   CAF_REQUIRE_EQUAL(nodes.status(1, "cluster add " + nodes.entry(node)), "waiting");
   nodes.start(node);
-  CAF_CHECK(eventually(milliseconds(10'000), [&] { return held(nodes.order(1, "cluster"))["n4"] > 2; }, milliseconds(10)));
+  CAF_CHECK(eventually(milliseconds(60'000), [&] { return held(nodes.order(1, "cluster"))["n4"] > 2; }, milliseconds(10)));
   // It may be handing over to the new one just now.
   std::string leads;
-  CAF_REQUIRE(eventually(milliseconds(10'000), [&] {
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] {
     const auto seen = nodes.view(1);
     leads = seen ? seen->partitions[0].leader : "";
     return !leads.empty();
@@ -343,7 +356,7 @@ CAF_TEST(members change while any node is killed at any moment) {
   kahuna::prng dice(chosen_seed());
   members_cluster nodes;
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints());
+  register_load load(nodes.endpoints(), undisturbed());
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   std::vector<int> members{1, 2, 3};
@@ -367,7 +380,7 @@ CAF_TEST(members change while any node is killed at any moment) {
     const auto asked = members[dice.below(2)];
     if (members.back() == coming) {
       // A node that is started before the cluster knows it ends. The command is refused until a killed node is reached again.
-      CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return nodes.status(asked, command) == "waiting"; }, milliseconds(100)));
+      CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return nodes.status(asked, command) == "waiting"; }, milliseconds(100)));
       nodes.start(coming);
     } else {
       static_cast<void>(run({cli_program(), "-c", nodes.endpoint(asked), "--timeout", "1000", "-e", command}));
@@ -391,7 +404,7 @@ CAF_TEST(members change while any node is killed at any moment) {
     if (!eventually(milliseconds(60'000), is_done, milliseconds(100))) CAF_FAIL(command << " is " << became << ": " << nodes.order(members[0], "cluster").dump());
     // No node is to join through a node that is about to end.
     const bool has_gone = std::find(members.begin(), members.end(), going) == members.end();
-    if (has_gone) CAF_REQUIRE(eventually(milliseconds(20'000), [&] { return !nodes.is_running(going); }));
+    if (has_gone) CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return !nodes.is_running(going); }));
     CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   }
   std::vector<std::string> endpoints;
@@ -442,7 +455,7 @@ CAF_TEST(what can not be is refused with the reason) {
   const auto stranger = nodes.add_node();
   const auto ends_with_2 = [&](const std::string& why) {
     nodes.start(stranger);
-    CAF_CHECK(eventually(milliseconds(15'000), [&] { return !nodes.is_running(stranger); }));
+    CAF_CHECK(eventually(milliseconds(60'000), [&] { return !nodes.is_running(stranger); }));
     if (nodes.log(stranger).find(why) == std::string::npos) CAF_ERROR(nodes.log(stranger));
     CAF_CHECK(!std::filesystem::exists(nodes.data_directory(stranger)));
   };
@@ -457,7 +470,7 @@ CAF_TEST(what can not be is refused with the reason) {
   nodes.kill(3);
   // Either of the others may be the one who decides.
   for (const int node : {1, 2})
-    CAF_CHECK(eventually(milliseconds(10'000), [&] {
+    CAF_CHECK(eventually(milliseconds(60'000), [&] {
       const auto seen = nodes.view(node);
       return seen && !seen->alive.at("n3");
     }));

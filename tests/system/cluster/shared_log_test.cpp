@@ -19,7 +19,9 @@
 #include "tests/checkers/bank_checker.hpp"
 #include "tests/support/chosen_seed.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/loads/load_pace.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -28,8 +30,8 @@ namespace {
 
 using document = nlohmann::json;
 
-constexpr milliseconds timeout(20'000);
-constexpr milliseconds request_timeout(10'000);
+constexpr milliseconds timeout(60'000);
+const milliseconds request_timeout = time_limit(milliseconds(10'000));
 
 // Moves money between accounts in all partitions, and follows them by a watch, which must see every commit whole.
 class bank {
@@ -46,6 +48,7 @@ class bank {
   bank& operator=(const bank&) = delete;
 
   bool wait_for_transfers(std::uint64_t count) const {
+    const load_pace::full_speed hurried;
     const auto goal = transfers_ + count;
     return eventually(timeout, [&] { return transfers_ >= goal; });
   }
@@ -98,7 +101,7 @@ class bank {
 
   void move() {
     prng dice(1);
-    while (!is_over_) {
+    for (load_pace pace(25, milliseconds(20)); !is_over_; pace.rest()) {
       const auto from = dice.below(accounts);
       const auto to = (from + 1 + dice.below(accounts - 1)) % accounts;
       const auto done =
@@ -168,7 +171,7 @@ struct growing_cluster : cluster {
 
   // Returns what the first node answers to an operator's command.
   document order(const std::string& command) const {
-    const auto said = run_cli(1, {"--timeout", "20000", "--format", "json", "-e", command});
+    const auto said = run_cli(1, {"--timeout", "60000", "--format", "json", "-e", command});
     auto answer = document::parse(said.output, nullptr, false);
     if (!answer.is_object()) CAF_FAIL(command << ": " << said.output << said.error);
     return answer;
@@ -203,12 +206,16 @@ struct growing_cluster : cluster {
       if (is_running(node)) running.push_back(node);
     const auto victim = running[dice_.below(running.size())];
     const auto wait_before = dice_.below(1500), wait_after = dice_.below(1000);
-    pause_briefly(milliseconds(wait_before));
+    {
+      // Partitions change their logs meanwhile, and should meet many requests.
+      const load_pace::full_speed hurried;
+      pause_briefly(milliseconds(wait_before));
+    }
     CAF_MESSAGE("kill -9 of " << node_name(victim) << " after " << wait_before << " ms, for " << wait_after << " ms");
     kill_unless_ended(victim);
     pause_briefly(milliseconds(wait_after));
     start(victim);
-    CAF_REQUIRE(eventually(timeout, [&] { return !is_running(victim) || is_ready(victim); }));
+    CAF_REQUIRE(eventually(timeout, [&] { return !is_running(victim) || is_ready(victim); }, milliseconds(20)));
   }
 
   void remove(int node) {
@@ -225,6 +232,7 @@ struct growing_cluster : cluster {
 
   // One after the other.
   void restart_with_logs(const std::string& logs) {
+    const load_pace::full_speed hurried;
     for (int node = 1; node <= 3; ++node) {
       give_options(node, {"--logs", logs});
       CAF_REQUIRE(stop(node).has_value());
@@ -277,7 +285,13 @@ CAF_TEST(clients get no errors while partitions join and leave a shared log) {
   const auto founders = nodes.endpoints();
   register_load load(founders, {.clients = 2, .timeout = request_timeout});
   bank accounts(founders);
-  auto holder = connect_or_fail(founders, request_timeout);
+  // Its session has to outlast an election on a busy machine.
+  auto connected = client::client::connect({.endpoints = founders,
+                                            .timeout = request_timeout,
+                                            .connect_timeout = timeout,
+                                            .session = {.ttl = time_limit(milliseconds(kv::session_ttl_ms_default))}});
+  CAF_REQUIRE(connected.has_value());
+  auto& holder = *connected;
   auto held = holder.lock("writer", {.note = "test"});
   CAF_REQUIRE(held.has_value());
   const auto token = held->token();
@@ -347,5 +361,5 @@ CAF_TEST(partitions share the logs of their leaders while a larger cluster chang
   accounts.stop();
   CAF_CHECK_EQUAL(accounts.check(), "");
   CAF_CHECK_EQUAL(load.end_undisturbed(staying), "");
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--timeout", "20000", "-e", "cluster verify"}).status, 0);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--timeout", "60000", "-e", "cluster verify"}).status, 0);
 }
