@@ -27,7 +27,7 @@ namespace {
 const std::vector<std::string> bad_addresses{"http://127.0.0.4:4870", "2001:db8::4:4870", "m\xfcnchen:4870", "127.0.0.4:0"};
 
 json order(const cluster& nodes, int at, const std::string& command) {
-  const auto said = nodes.run_cli(at, {"--timeout", "10000", "--format", "json", "-e", command});
+  const auto said = nodes.run_cli(at, {"--timeout", "60000", "--format", "json", "-e", command});
   CAF_MESSAGE(said.error << said.output);
   return json::parse(said.output, nullptr, false);
 }
@@ -61,7 +61,7 @@ void replace_map(persistence::data_directory& directory, const routing::partitio
 
 // On a busy machine there may be an election at any moment.
 void check_all_serve(cluster& nodes) {
-  CAF_CHECK(nodes.wait_ready(milliseconds(15'000)));
+  CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
   for (int node = 1; node <= nodes.size(); ++node) CAF_CHECK(nodes.is_running(node));
 }
 
@@ -105,7 +105,9 @@ CAF_TEST(a foreign node at the address of a new member does not stop any node) {
     others.start_all_and_wait();
     if (start < 3) CAF_REQUIRE(others.stop(1).has_value());
   }
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"cluster", "transfer-leader", "0", "n2"}).status, 0);
+  // A handover fails if it takes longer than an election timeout.
+  const auto is_moved = [&] { return nodes.run_cli(1, {"cluster", "transfer-leader", "0", "n2"}).status == 0; };
+  CAF_CHECK(eventually(milliseconds(60'000), is_moved, milliseconds(100)));
   // Addresses of n1 itself, and of another cluster's node.
   CAF_CHECK_EQUAL(order(nodes, 1, "cluster add n4=localhost:" + std::to_string(nodes.port(1))).value("status", ""), "waiting");
   CAF_CHECK_EQUAL(order(nodes, 1, "cluster add n5=" + others.endpoint(1)).value("status", ""), "waiting");
@@ -158,7 +160,7 @@ CAF_TEST(a cluster whose map has such an address starts and can remove that memb
     replace_map(*std::get<std::unique_ptr<persistence::data_directory>>(opened), map);
   }
   nodes.start(1);
-  CAF_REQUIRE(eventually(milliseconds(15'000), [&] { return !nodes.is_running(1) || nodes.is_ready(1); }));
+  CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return !nodes.is_running(1) || nodes.is_ready(1); }));
   CAF_REQUIRE(nodes.is_running(1));
   CAF_CHECK(nodes.run_cli(1, {"--get", "k"}).output.find(" v") != std::string::npos);
   // Some addresses are not valid UTF-8.

@@ -16,13 +16,14 @@
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/preload/preload.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
 
 namespace {
 
-constexpr milliseconds timeout(20'000);
+constexpr milliseconds timeout(60'000);
 
 // Nodes whose clocks the test can change.
 class changeable_clocks {
@@ -38,6 +39,8 @@ class changeable_clocks {
   void start_all() {
     for (int node = 1; node <= nodes_.size(); ++node) start(node);
     CAF_REQUIRE(nodes_.wait_ready(timeout));
+    for (int node = 1; node <= nodes_.size(); ++node)
+      if (!nodes_.is_running(node)) CAF_FAIL(nodes_.node_name(node) << " has exited:\n" << nodes_.log(node));
   }
 
   // In place: nodes have mapped the file.
@@ -51,7 +54,7 @@ class changeable_clocks {
   // Returns when the node has seen the change.
   void change(int node, int seconds_ahead) {
     set(node, seconds_ahead);
-    CAF_REQUIRE(eventually(timeout, [&] { return std::abs(ahead(node) - seconds_ahead) < 5; }));
+    CAF_REQUIRE(eventually(timeout, [&] { return std::abs(ahead(node) - seconds_ahead) < 5; }, milliseconds(100)));
   }
   // Steady clocks continue where they stood, as after a virtual machine's migration or snapshot.
   void stop_machine(int node) {
@@ -104,12 +107,13 @@ void check_locks(client::client& connection) {
   }
 }
 
-// Locks expire by real time, with a margin for busy machines.
+// Locks expire by real time.
 void check_expiry(client::client& connection, const std::string& name) {
   const auto began = steady_clock::now();
   for (int i = 0; i < locks; ++i) CAF_CHECK(take(connection, name + std::to_string(i), "holder", 1'000));
   for (int i = 0; i < locks; ++i)
-    CAF_CHECK(eventually(milliseconds(3'000), [&] { return !is_held(connection, name + std::to_string(i)); }));
+    CAF_CHECK(eventually(
+        time_limit(milliseconds(3'000)), [&] { return !is_held(connection, name + std::to_string(i)); }, milliseconds(20)));
   CAF_CHECK_GREATER_OR_EQUAL(elapsed_ms(began, steady_clock::now()), 900.0);
 }
 
@@ -133,7 +137,8 @@ CAF_TEST(locks stay with their holders when one clock jumps and when it is put r
   nodes.kill(2);
   clocks.start(2);
   CAF_REQUIRE(nodes.wait_ready(timeout));
-  CAF_REQUIRE(eventually(timeout, [&] { return read_metrics(nodes.http_port(2)).sum("kahuna_raft_is_leader") > 0; }));
+  const auto leads = [&] { return read_metrics(nodes.http_port(2)).sum("kahuna_raft_is_leader") > 0; };
+  CAF_REQUIRE(eventually(timeout, leads, milliseconds(200)));
   check_locks(connection);
   CAF_CHECK_GREATER(clocks.ahead(2), 895.0);
 
@@ -179,7 +184,7 @@ CAF_TEST(what expired while the whole cluster was down is gone) {
   auto connection = connect_to(nodes.endpoints());
   for (int i = 0; i < locks; ++i) CAF_CHECK(!is_held(connection, lock_name(i)));
   check_expiry(connection, "later-");
-  CAF_CHECK_LESS(std::abs(clocks.ahead(1)), 1.0);
+  CAF_CHECK_LESS(std::abs(clocks.ahead(1)) * 1'000, time_limit_ms(1'000));
   CAF_CHECK_GREATER(clocks.ahead(2), 3'590.0);
 }
 

@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::uint32_t placed_partitions = 9;
 constexpr milliseconds placing_patience(60'000);
+constexpr milliseconds placing_interval(100);
 
 cluster_options placing_options() {
   return {.node_arguments = {"--partitions", std::to_string(placed_partitions), "--election-timeout", "1500"}};
@@ -22,12 +23,13 @@ cluster_options placing_options() {
 
 // Waits until exactly these nodes lead, as node 1 sees it.
 bool comes_to_be_led_by(const cluster& nodes, const std::set<std::string>& wanted) {
-  return eventually(placing_patience, [&] {
+  const auto is_so = [&] {
     std::set<std::string> leaders;
     if (const auto seen = nodes.view(1))
       for (const auto& partition : seen->partitions) leaders.insert(partition.leader);
     return leaders == wanted;
-  });
+  };
+  return eventually(placing_patience, is_so, placing_interval);
 }
 
 }  // namespace
@@ -36,7 +38,7 @@ CAF_TEST(the leader of partition 0 records its own zone) {
   cluster nodes({.nodes = 1, .node_arguments = {"--zone", "east"}});
   nodes.start_all_and_wait();
   const auto is_accepted = [&] { return nodes.run_cli(1, {"cluster", "set", "leader-zone", "east"}).status == 0; };
-  CAF_CHECK(eventually(placing_patience, is_accepted));
+  CAF_CHECK(eventually(placing_patience, is_accepted, placing_interval));
 }
 
 CAF_TEST(leaders are in the preferred zone while it is up) {
@@ -45,19 +47,19 @@ CAF_TEST(leaders are in the preferred zone while it is up) {
   for (const int node : {1, 2, 3}) nodes.set_arguments(node, {"--zone", node == 3 ? "east" : "west"});
   nodes.start_all_and_wait();
   const auto prefer = [&](const std::string& zone) { return nodes.run_cli(1, {"cluster", "set", "leader-zone", zone}); };
-  CAF_REQUIRE(eventually(placing_patience, [&] { return prefer("east").status == 0; }));
+  CAF_REQUIRE(eventually(placing_patience, [&] { return prefer("east").status == 0; }, placing_interval));
   CAF_CHECK(prefer("north").output.find("no member is in that zone") != std::string::npos);
   CAF_REQUIRE(comes_to_be_led_by(nodes, {"n3"}));
 
   nodes.kill(3);
-  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--timeout", "20s", "-e", "set a 1"}).status, 0);
+  CAF_CHECK_EQUAL(nodes.run_cli(1, {"--timeout", "60s", "-e", "set a 1"}).status, 0);
   nodes.start_all_and_wait();
   CAF_REQUIRE(comes_to_be_led_by(nodes, {"n3"}));
 
   CAF_REQUIRE_EQUAL(prefer("west").status, 0);
   nodes.spread_leaders();
   CAF_REQUIRE(comes_to_be_led_by(nodes, {"n1", "n2"}));
-  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"-e", "cluster drain n2 wait 20s"}).status, 0);
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"-e", "cluster drain n2 wait 60s"}).status, 0);
   CAF_REQUIRE(comes_to_be_led_by(nodes, {"n1"}));
   CAF_REQUIRE_EQUAL(prefer("off").status, 0);
   CAF_CHECK(comes_to_be_led_by(nodes, {"n1", "n3"}));

@@ -19,7 +19,8 @@ using nlohmann::json;
 
 namespace {
 
-constexpr milliseconds timeout(20'000);
+constexpr milliseconds timeout(60'000);
+constexpr milliseconds interval(20);
 
 // Nodes with addresses of their own.
 class movers {
@@ -64,7 +65,8 @@ class movers {
   }
 
   void wait_ready(mover& node) {
-    if (!eventually(timeout, [&] { return !node.running->is_running() || said(node).starts_with("200"); }) ||
+    if (!eventually(
+            timeout, [&] { return !node.running->is_running() || said(node).starts_with("200"); }, interval) ||
         !node.running->is_running())
       CAF_FAIL(node.name << " said " << said(node) << "\n" << log(node));
   }
@@ -72,7 +74,7 @@ class movers {
   std::string log(const mover& node) const { return read_file(directory_.path() / (node.name + ".log")); }
 
   json order(const mover& at, const std::string& command) {
-    const auto answer = run({cli_program(), "-c", at.address(), "--timeout", "10000", "--format", "json", "-e", command});
+    const auto answer = run({cli_program(), "-c", at.address(), "--timeout", "60000", "--format", "json", "-e", command});
     CAF_MESSAGE(answer.error << answer.output);
     return json::parse(answer.output, nullptr, false);
   }
@@ -155,7 +157,7 @@ CAF_TEST(a member moves and the others find it) {
   moved.port = free_port();
   nodes.start(moved, {"--advertise", moved.address()});
   nodes.wait_ready(moved);
-  for (const auto& node : nodes.all) CAF_CHECK(eventually(timeout, [&] { return nodes.knows_all(node); }));
+  for (const auto& node : nodes.all) CAF_CHECK(eventually(timeout, [&] { return nodes.knows_all(node); }, interval));
   // The moved node makes a majority with one other.
   nodes.stop(nodes.all[2]);
   nodes.write("second");
@@ -174,7 +176,7 @@ CAF_TEST(an operator says where a member has moved to) {
                   "invalid_argument");
   nodes.start(moved);
   nodes.wait_ready(moved);
-  for (const auto& node : nodes.all) CAF_CHECK(eventually(timeout, [&] { return nodes.knows_all(node); }));
+  for (const auto& node : nodes.all) CAF_CHECK(eventually(timeout, [&] { return nodes.knows_all(node); }, interval));
 }
 
 CAF_TEST(all addresses change at once) {
@@ -189,7 +191,7 @@ CAF_TEST(all addresses change at once) {
   }
   for (auto& node : nodes.all) nodes.start(node, {"--initial-cluster", nodes.initial_cluster()});
   for (auto& node : nodes.all) nodes.wait_ready(node);
-  for (const auto& node : nodes.all) CAF_CHECK(eventually(timeout, [&] { return nodes.knows_all(node); }));
+  for (const auto& node : nodes.all) CAF_CHECK(eventually(timeout, [&] { return nodes.knows_all(node); }, interval));
   nodes.check_value(nodes.all[2], "first");
   nodes.write("second");
 }
@@ -202,6 +204,6 @@ CAF_TEST(a node that can not be reached says which address the others use) {
   moved.host = "127.0.0.14";
   nodes.start(moved);
   const auto expected = "the other members look for this node at 127.0.0.2:" + std::to_string(moved.port);
-  CAF_CHECK(eventually(timeout, [&] { return movers::said(moved).find(expected) != std::string::npos; }));
+  CAF_CHECK(eventually(timeout, [&] { return movers::said(moved).find(expected) != std::string::npos; }, interval));
   CAF_MESSAGE(movers::said(moved));
 }

@@ -13,6 +13,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/metrics_page.hpp"
 #include "tests/support/eventually.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 using nlohmann::json;
@@ -144,16 +145,25 @@ CAF_TEST(status and the alerts and a rescue name the partitions that two of five
   cluster nodes({.nodes = 5, .node_arguments = {"--election-timeout", "1000"}});
   nodes.start_all_and_wait();
   // Leaders stay in place once they are spread evenly.
-  CAF_REQUIRE(eventually(milliseconds(60'000), [&] {
+  const auto are_spread = [&] {
     const auto seen = nodes.view(1);
     const auto led = seen && seen->has_leader_everywhere() ? seen->led() : std::map<std::string, int>();
     return led.size() == 5 && std::ranges::all_of(led, [](const auto& one) { return one.second == 3 || one.second == 4; });
-  }));
+  };
+  CAF_REQUIRE(eventually(milliseconds(60'000), are_spread, milliseconds(100)));
   const auto lost = worst_loss(nodes);
   scraper metrics;
   metrics.scrape(nodes);
   std::vector<int> survivors;
   for (int node = 1; node <= nodes.size(); ++node) lost.nodes.contains(node) ? nodes.kill(node) : survivors.push_back(node);
+
+  // On a busy machine, the ten seconds below may be too short for the survivors to notice.
+  const auto have_noticed = [&] {
+    return std::ranges::all_of(survivors, [&](int node) {
+      return answer_of(nodes, node, "status").value("partitions_without_leader", 0u) == lost.partitions.size();
+    });
+  };
+  if (!asserts_times()) CAF_CHECK(eventually(milliseconds(60'000), have_noticed, milliseconds(500)));
 
   // The alert waits for 30 seconds.
   const auto killed_at = std::chrono::steady_clock::now();

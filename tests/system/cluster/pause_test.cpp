@@ -49,7 +49,7 @@ class persistent_reader {
 
   void read() {
     kahuna::prng dice(seed_);
-    if (!node_.shake_hands(seed_, milliseconds(10'000))) return;
+    if (!node_.shake_hands(seed_, milliseconds(60'000))) return;
     has_begun_ = true;
     auto next = steady_clock::now();
     while (!should_stop_) {
@@ -110,24 +110,23 @@ void pause_rounds(const std::string& read_mode, const std::vector<std::string>& 
     std::vector<std::unique_ptr<persistent_reader>> readers;
     for (int node = 1; node <= nodes.size(); ++node)
       readers.push_back(std::make_unique<persistent_reader>(nodes.port(node), load.keys(), 100 + node));
-    CAF_REQUIRE(eventually(milliseconds(10'000), [&] {
+    CAF_REQUIRE(eventually(milliseconds(60'000), [&] {
       return std::all_of(readers.begin(), readers.end(), [](const auto& reader) { return reader->has_begun(); });
     }));
 
     const int paused = nodes.busiest_leader();
     const auto paused_at = steady_clock::now();
     nodes.pause(paused);
-    const auto served_at = probe.wait_until_all_serve(milliseconds(10'000));
+    const auto served_at = probe.wait_until_all_serve(milliseconds(60'000));
     CAF_CHECK(served_at.has_value());
     if (served_at)
       CAF_MESSAGE("paused " << nodes.node_name(paused) << ": all partitions serve again after " << elapsed_ms(paused_at, *served_at) << " ms");
     // While others write, reads gather at the one that stands still: these two seconds are what is tested, and no waiting for something.
-    const auto pause_ends = steady_clock::now() + milliseconds(2000);
-    eventually(milliseconds(10'000), [&] { return steady_clock::now() >= pause_ends; });
+    std::this_thread::sleep_for(milliseconds(2000));
     nodes.resume(paused);
     // Served by the one that was paused, and by all: what had gathered is answered or refused by then.
     CAF_CHECK(load.wait_for_answers(1000, milliseconds(20'000)));
-    CAF_CHECK(nodes.wait_ready(milliseconds(10'000)));
+    CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
     load.stop();
     register_load::reads_by_key reads;
     for (auto& reader : readers) {

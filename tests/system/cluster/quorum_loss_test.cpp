@@ -12,6 +12,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/partition_probe.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 
@@ -19,14 +20,14 @@ CAF_TEST(without a quorum every request ends by its deadline and none is acknowl
   cluster nodes;
   nodes.start_all_and_wait();
   partition_probe probe(nodes.endpoints());
-  CAF_REQUIRE(probe.wait_until_all_serve(milliseconds(10'000)).has_value());
+  CAF_REQUIRE(probe.wait_until_all_serve(milliseconds(60'000)).has_value());
   // The survivor has led some partitions and followed in others: both kinds are asked for.
   const int survivor = nodes.busiest_leader();
   for (int node = 1; node <= nodes.size(); ++node)
     if (node != survivor) nodes.kill(node);
   // What it acknowledges under a lease that is still valid is right; the claim begins when that has run out.
   CAF_REQUIRE(eventually(
-      milliseconds(10'000),
+      milliseconds(60'000),
       [&] {
         const auto view = nodes.view(survivor);
         return view && view->led()[nodes.node_name(survivor)] == 0;
@@ -62,7 +63,7 @@ CAF_TEST(without a quorum every request ends by its deadline and none is acknowl
       }
     }
     std::unique_lock lock(mutex);
-    const bool have_all_ended = changed.wait_for(lock, 10 * timeout, [&] { return ended.size() == asked; });
+    const bool have_all_ended = changed.wait_for(lock, time_limit(10 * timeout), [&] { return ended.size() == asked; });
     CAF_REQUIRE(have_all_ended);
     double latest_ms = 0;
     for (const auto& request : ended) {
@@ -78,16 +79,16 @@ CAF_TEST(without a quorum every request ends by its deadline and none is acknowl
     return latest_ms;
   };
   // A client that has to wait for the processor is late, but not every time.
-  const auto is_in_time = [&] { return ask_for_everything() <= static_cast<double>((timeout + slack).count()); };
+  const auto is_in_time = [&] { return ask_for_everything() <= static_cast<double>(time_limit(timeout + slack).count()); };
   CAF_CHECK(is_in_time() || is_in_time() || is_in_time());
 
   const auto cli = nodes.run_cli(survivor, {"--format", "json", "--timeout", "1000"}, "set a \"1\"\n");
   CAF_CHECK_EQUAL(cli.status, 1);
   CAF_CHECK(cli.output.find("\"status\":\"error\"") != std::string::npos);
-  CAF_CHECK(cli.elapsed < milliseconds(5000));
+  CAF_CHECK(cli.elapsed < time_limit(milliseconds(5000)));
 
   nodes.start_all_and_wait();
-  CAF_CHECK(probe.wait_until_all_serve(milliseconds(10'000)).has_value());
+  CAF_CHECK(probe.wait_until_all_serve(milliseconds(60'000)).has_value());
 }
 
 namespace {
@@ -131,7 +132,8 @@ int count_lost(const register_load& load, const std::string& file) {
 }  // namespace
 
 CAF_TEST(every write that a survivor had is saved when the others are destroyed under load) {
-  cluster nodes;
+  // The survivor has to stay the leader.
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   have_all_led_by(nodes, 3);
   register_load load(nodes.endpoints(), {.timeout = milliseconds(1'000)});

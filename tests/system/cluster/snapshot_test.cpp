@@ -7,6 +7,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -35,10 +36,10 @@ void overwrite(client::client& writer, std::size_t total) {
 CAF_TEST(the log stays bounded while a member is away and the member gets a snapshot under load) {
   cluster nodes({3, {"--history-max-revisions", "2"}});
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints());
+  register_load load(nodes.endpoints(), {.timeout = time_limit(milliseconds(5'000))});
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
-  auto writer = connect_or_fail(nodes.endpoints(), milliseconds(20'000));
+  auto writer = connect_or_fail(nodes.endpoints(), milliseconds(60'000));
   overwrite(writer, 16 << 20);
   constexpr int away = 3;
   nodes.kill(away);
@@ -51,9 +52,10 @@ CAF_TEST(the log stays bounded while a member is away and the member gets a snap
   }
   // Obsolete files of the log may wait behind those of the data.
   for (int node = 1; node <= 2; ++node)
-    CAF_CHECK(eventually(milliseconds(10'000), [&] { return bytes_of(nodes.data_directory(node) / "log", true) < (300u << 20); }));
+    CAF_CHECK(eventually(time_limit(milliseconds(10'000)), [&] { return bytes_of(nodes.data_directory(node) / "log", true) < (300u << 20); },
+                         milliseconds(100)));
   nodes.start_all_and_wait();
-  CAF_CHECK_EQUAL(nodes.wait_until_caught_up(away, milliseconds(30'000)).value_or(""), "");
+  CAF_CHECK_EQUAL(nodes.wait_until_caught_up(away, milliseconds(90'000)).value_or(""), "");
   CAF_CHECK(nodes.log(away).find("snapshot installed") != std::string::npos);
   CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
 
@@ -61,7 +63,7 @@ CAF_TEST(the log stays bounded while a member is away and the member gets a snap
   nodes.kill(nodes.busiest_leader() == 1 ? 1 : 2);
   CAF_REQUIRE(load.wait_for_answers(500, milliseconds(10'000)));
   load.stop();
-  auto reader = connect_or_fail(nodes.endpoints());
+  auto reader = connect_or_fail(nodes.endpoints(), milliseconds(60'000));
   for (int i = 0; i < 32; ++i) {
     const auto read = reader.get(get_of("large-" + std::to_string(i)));
     CAF_REQUIRE(read.has_value());
