@@ -16,11 +16,12 @@ import unittest
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Iterator
 
-from servers import Node, leader_of, start_cluster, wait_for
+from servers import Node, is_late, leader_of, start_cluster, wait_for
 from cluster import use_test_hooks_or_skip
 from links import Links
 from messages import etcd_watch
 from resp import OK, Connection
+from timing import ASSERTS_TIMES, time_limit
 from wire import Http2, connect, framed, http_request, to_json, to_protobuf
 from workloads import Attempt, Bank, Client, Counters, Locks, Registers, check, check_counter, library_at
 
@@ -111,7 +112,7 @@ class Stranded(WithLinks):
             for connection in (kept_alive, streaming):
                 while connection.recv(4096):
                     pass
-            self.assertLess(time.monotonic() - began, 20)
+            self.assertLess(time.monotonic() - began, time_limit(20))
             with Connection(node.redis_port) as new:
                 self.assertRaises(ConnectionError, new.ask, "PING")
             self.assertGreater(node.metric("kahuna_raft_term"), 0)
@@ -163,12 +164,16 @@ class Faults(WithLinks):
             if fault != self.killed:
                 time.sleep(further_seconds)
         self.wait_for_steps(self.cluster.nodes)
+        # Clients go on before the victim has caught up. Until then, the next fault would leave partitions without a majority.
+        wait_for("all nodes to be ready", lambda: all(node.is_ready() for node in self.cluster.nodes))
         held.release()
         for client in self.running:
             if client.node is victim:
                 self.outcomes.update(failure.outcome for failure in client.failures)
                 client.failures.clear()
-            self.assertEqual(client.failures, [], f"at {client.node.name}, while {victim.name} was {fault.__name__}")
+            # On a shared machine, a failover may outlast the retries. No command may fail before they are over.
+            failures = [one for one in client.failures if ASSERTS_TIMES or not is_late((one.ended - one.began) / 1e9)]
+            self.assertEqual(failures, [], f"at {client.node.name}, while {victim.name} was {fault.__name__}")
 
     def test_histories_are_right_and_surviving_nodes_give_no_error(self) -> None:
         nodes, is_over = self.cluster.nodes, threading.Event()

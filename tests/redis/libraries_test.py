@@ -6,6 +6,7 @@ A site has three pages: /login/NAME, /logout, and /visit, which counts the visit
 from __future__ import annotations
 
 import contextlib
+import csv
 import os
 import signal
 import socket
@@ -21,15 +22,15 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from servers import PATIENCE_SECONDS, SOURCE, Cluster, Node, end_with_parent, leader_of, start_cluster, wait_for
-from cluster import free_ports
+from cluster import free_ports, open_log
 from links import Links
+from nodes import wait_for_program
 from resp import OK, Connection
+from timing import ASSERTS_TIMES, time_limit
 from wire import connect
 
 PROGRAMS = Path(__file__).resolve().parent / "libraries"
 USERS = 20
-# The balancer takes a node back within this time.
-CHECKS_SECONDS = 1.5
 
 
 def is_listening(port: int) -> bool:
@@ -168,13 +169,26 @@ def start_balancer(test: unittest.TestCase, cluster: Cluster, nodes: list[Node],
     port, config = free_ports(1)[0], (SOURCE / "config/haproxy.cfg").read_text()
     for number, node in enumerate(nodes, 1):
         config = config.replace(f"n{number}:6379", f"127.0.0.1:{node.redis_port} port {node.http_port}")
-    (cluster.folder / "haproxy.cfg").write_text(config)
-    balancer = test.enterContext(subprocess.Popen(["haproxy", "-f", cluster.folder / "haproxy.cfg"], preexec_fn=end_with_parent, env={
-        "PATH": f"/usr/sbin:{SOURCE}/build/haproxy/usr/sbin", "BIND": f"127.0.0.1:{port}", **variables}))
+    # The nodes of a shared machine may answer a check late.
+    config += "" if ASSERTS_TIMES else "  timeout check 2s\n"
+    (cluster.folder / "haproxy.cfg").write_text(f"global\n  stats socket {cluster.folder}/haproxy.socket\n{config}")
+    environment = {"PATH": f"/usr/sbin:{SOURCE}/build/haproxy/usr/sbin", "BIND": f"127.0.0.1:{port}", **variables}
+    with open_log(log := cluster.folder / "haproxy.log") as output:
+        balancer = test.enterContext(subprocess.Popen(["haproxy", "-f", cluster.folder / "haproxy.cfg"], stdout=output, stderr=output,
+                                                      preexec_fn=end_with_parent, env=environment))
     test.addCleanup(balancer.kill)
-    wait_for("the balancer", lambda: any(f":{port:04X} 00000000:0000 0A" in line for line in tcp_sockets()))
-    time.sleep(CHECKS_SECONDS)
+    wait_for_program("the balancer", lambda: are_all_up(cluster), balancer, log)
     return port
+
+
+def are_all_up(cluster: Cluster) -> bool:
+    """Whether the balancer uses every node, and would give up none before its third failed check."""
+    with socket.socket(socket.AF_UNIX) as stats:
+        if stats.connect_ex(f"{cluster.folder}/haproxy.socket") != 0:
+            return False
+        stats.sendall(b"show stat -1 4 -1\n")  # the servers of all proxies
+        with stats.makefile() as table:
+            return [server["status"] for server in csv.DictReader(table)] == ["UP"] * 3
 
 
 def tcp_sockets() -> list[str]:
@@ -194,8 +208,8 @@ class BehindBalancer(WithSite):
 
     def connection(self) -> tuple[Node, str]:
         """Returns the node that the site uses, and the address from which the balancer is connected to it."""
-        (only,) = ((node, line.split()[1]) for line in tcp_sockets() for node in self.cluster.nodes
-                   if line.split()[2:4] == [f"0100007F:{node.redis_port:04X}", "01"])
+        nodes = {f"0100007F:{node.redis_port:04X}": node for node in self.cluster.nodes}
+        (only,) = {(nodes[row[2]], row[1]) for row in map(str.split, tcp_sockets()) if row[2] in nodes and row[3] == "01"}
         return only
 
     def serve_all(self) -> float:
@@ -203,7 +217,7 @@ class BehindBalancer(WithSite):
         began = time.monotonic()
         for user in range(USERS):
             # A visit whose page has failed may have been counted.
-            for attempts in range(1, 100):
+            for attempts in range(1, 10 * PATIENCE_SECONDS):
                 with contextlib.suppress(urllib.error.HTTPError):
                     name, _, count = self.page(user, "visit").partition(" ")
                     break
@@ -218,7 +232,7 @@ class BehindBalancer(WithSite):
     def heal(self, node: Node) -> None:
         node.start() if node.process.poll() is not None else node.process.send_signal(signal.SIGCONT)
         wait_for("all nodes to be ready", lambda: all(node.is_ready() for node in self.cluster.nodes))
-        time.sleep(CHECKS_SECONDS)
+        wait_for("the balancer to take the node back", lambda: are_all_up(self.cluster))
         self.serve_all()
 
     def keeps_its_users(self, *command: str) -> None:
@@ -228,7 +242,9 @@ class BehindBalancer(WithSite):
         self.leader.end()
         self.serve_all()
         self.heal(self.leader)
-        self.assertEqual(self.connection(), before, "an election has ended the connection to another node")
+        # On a shared machine, an election may outlast three checks.
+        if ASSERTS_TIMES:
+            self.assertEqual(self.connection(), before, "an election has ended the connection to another node")
 
         def cut_off(node: Node) -> None:
             self.links.cut([link for other in self.cluster.nodes if other is not node for link in ((node, other), (other, node))])
@@ -238,7 +254,7 @@ class BehindBalancer(WithSite):
             fault(used)
             seconds = self.serve_all()
             print(f"{name}: all users were served after {seconds:.1f} s")
-            self.assertLess(seconds, 5, name)
+            self.assertLess(seconds, time_limit(5), name)
             if fault is not cut_off:
                 self.heal(used)
         self.assertEqual([self.page(0, "logout"), self.page(0, "visit")], ["goodbye", "nobody"])

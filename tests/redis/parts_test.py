@@ -10,8 +10,8 @@ import unittest
 from pathlib import Path
 
 from servers import end_with_parent, wait_for
-from cluster import free_ports
-from nodes import KIB, MIB, program
+from cluster import free_ports, open_log
+from nodes import KIB, MIB, program, wait_for_program
 from port_test import WithCluster
 from resp import OK, PONG, Connection, Error
 
@@ -100,11 +100,12 @@ class FullDisk(unittest.TestCase):
         if subprocess.run([*mounted, "true"], capture_output=True).returncode != 0:
             self.skipTest("it needs a mount namespace")
         command = [program("kahuna-node"), "--data-dir", f"{folder}/data", "--listen", f"127.0.0.1:{port}", "--http", "off",
-                   "--redis", f"127.0.0.1:{redis_port}", "--partitions", "2", "--log-level", "error"]
-        node = self.enterContext(subprocess.Popen([*mounted, *command], preexec_fn=end_with_parent))
+                   "--redis", f"127.0.0.1:{redis_port}", "--partitions", "2"]
+        with open_log(log := Path(folder, "node.log")) as output:
+            node = self.enterContext(subprocess.Popen([*mounted, *command], stdout=output, stderr=output, preexec_fn=end_with_parent))
         self.addCleanup(node.kill)
         disk = Path(f"/proc/{node.pid}/root{folder}")
-        wait_for("the node's reserve", (disk / "data/reserve").exists)
+        wait_for_program("the node's reserve", (disk / "data/reserve").exists, node, log)
 
         def connect() -> Connection | None:
             try:
@@ -112,7 +113,7 @@ class FullDisk(unittest.TestCase):
             except OSError:
                 return None
 
-        client = self.enterContext(wait_for("the port", connect))
+        client = self.enterContext(wait_for_program("the port", connect, node, log))
         keys = list(range(20))
         wait_for("a write", lambda: client.ask_all([["SET", key, "v"] for key in keys]) == [OK] * 20)
         free = os.statvfs(disk)

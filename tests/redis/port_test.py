@@ -17,11 +17,14 @@ import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor, wait
+from pathlib import Path
 
-from servers import PATIENCE_SECONDS, SOURCE, Cluster, RealServer, debians_server, start_cluster, terms_at_rest, terms_of, wait_for
+from servers import (PATIENCE_SECONDS, SOURCE, Cluster, RealServer, debians_server, is_late, start_cluster, terms_of, wait_for,
+                     wait_for_layout)
 from callers import CALLERS, Http, Native, basic
 from nodes import KIB, MIB, program
 from resp import NULL, NULL_ARRAY, OK, PONG, QUEUED, Connection, Error, encode
+from timing import ASSERTS_TIMES
 from wire import ask_http, connect, http_request
 
 numbers = itertools.count(1)
@@ -35,7 +38,7 @@ class WithCluster(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(start_cluster(**cls.settings))
+        cls.cluster = cls.enterClassContext(start_cluster(**{"are_elections_slow": True, **cls.settings}))
 
     def setUp(self) -> None:
         self.node, self.client, self.key = self.cluster.nodes[0], self.connect(), f"key{next(numbers)}"
@@ -96,14 +99,15 @@ class Connections(WithCluster):
         script = ["EVAL", "return redis.call('incr', KEYS[1])", 1, self.key]
         with self.connect() as hasty:
             hasty.send([["PING"], *[script] * 50])
-        wait_for("all commands", lambda: self.client.ask("GET", self.key) == b"50", 20)
+        wait_for("all commands", lambda: self.client.ask("GET", self.key) == b"50")
 
     def test_a_frozen_node_drops_the_commands_of_a_client_that_has_given_up(self) -> None:
         with self.connect() as impatient:
             self.assertEqual(impatient.ask("SET", self.key, "new"), OK)
             self.node.process.send_signal(signal.SIGSTOP)
             self.addCleanup(self.node.process.send_signal, signal.SIGCONT)
-            time.sleep(0.2)
+            threads = Path(f"/proc/{self.node.process.pid}/task")
+            wait_for("the node to stop", lambda: all("(stopped)" in status.read_text() for status in threads.glob("*/status")))
             impatient.send([["SET", self.key, "stale"]])
             time.sleep(1.2)
             impatient.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -450,7 +454,7 @@ class Options(WithCluster):
 
 
 class SeveralNodes(WithCluster):
-    settings = {"count": 3}
+    settings = {"count": 3, "are_elections_slow": not ASSERTS_TIMES}
 
     # Each repeats something expensive until it has used all of its steps, so no legal script runs longer.
     LOOPS = [f"{before} for i = 1,10000000 do {body} end" for before, body in (
@@ -497,11 +501,12 @@ class SeveralNodes(WithCluster):
             replies = client.read_until_closed()
             # Together the scripts may need more processor time than the five seconds for which a node waits.
             if replies:
-                self.refused(replies[0], "ERR .*1000000 steps" if time.monotonic() - began < 4.9 else "(ERR .*1000000 steps|TRYAGAIN)")
+                self.refused(replies[0], "(ERR .*1000000 steps|TRYAGAIN)" if is_late(time.monotonic() - began) else "ERR .*1000000 steps")
             else:
-                self.assertGreater(time.monotonic() - began, 4.9)
+                self.assertTrue(is_late(time.monotonic() - began))
 
-        before = terms_at_rest(self.cluster)
+        wait_for_layout(self.cluster)
+        before = terms_of(self.cluster)
         with ThreadPoolExecutor(16) as pool:
             calls = [pool.submit(call, number) for number in range(16)]
             while wait(calls, 0.05).not_done:

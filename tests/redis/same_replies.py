@@ -152,8 +152,7 @@ def main() -> int:
         parser.error("there is no real server; run scripts/test long, which unpacks one, or give --server")
     with multiprocessing.Pool(LANES) as pool, contextlib.ExitStack() as stack:
         # Ephemeral keys end with an election, which a busy machine must not cause.
-        settings = ["--election-timeout", "3s"] if options.nodes > 1 else []
-        nodes = [] if options.instead else stack.enter_context(start_cluster(options.nodes, settings)).nodes
+        nodes = [] if options.instead else stack.enter_context(start_cluster(options.nodes, are_elections_slow=True)).nodes
         lanes = pool.map(functools.partial(run_lane, options, [node.redis_port for node in nodes]), range(LANES))
         faults = [fault for node in nodes if (fault := node.fault())]
     counts = sum(lanes, collections.Counter())

@@ -2,44 +2,51 @@
 
 from __future__ import annotations
 
+import json
 import os
 import socket
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 from typing import Optional, Sequence
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "limits"))
 
-from nodes import PATIENCE_SECONDS, SOURCE, Cluster, Node, end_with_parent, wait_for  # noqa: E402
+from nodes import PATIENCE_SECONDS, SLOW_ELECTIONS, SOURCE, Cluster, Node, end_with_parent, wait_for  # noqa: E402
 from cluster import TEST_NODES, is_settled  # noqa: E402
+from layout import is_as_planned  # noqa: E402
 from resp import Connection  # noqa: E402
 
 
-def start_cluster(count: int = 1, options: Sequence[str] = (), **settings) -> Cluster:
+def start_cluster(count: int = 1, options: Sequence[str] = (), are_elections_slow: bool = False, **settings) -> Cluster:
     """KAHUNA_TEST_NODES overrides `count`. More than three nodes get enough partitions to share logs, and are used while leaders move."""
     count = TEST_NODES or count
-    cluster = Cluster(count, ["--partitions", "16" if count > 3 else "4", *options], has_redis=True, **settings)
+    elections = SLOW_ELECTIONS if are_elections_slow and count > 1 else []
+    cluster = Cluster(count, ["--partitions", "16" if count > 3 else "4", *elections, *options], has_redis=True, **settings)
     try:
         if 1 < count <= 3:
-            wait_for("the leaders to gather", lambda: all(is_settled(f"http://127.0.0.1:{node.http_port}") for node in cluster.nodes))
+            wait_for_layout(cluster)
     except BaseException:
         cluster.end()
         raise
     return cluster
 
 
-def terms_at_rest(cluster: Cluster) -> list[float]:
-    """Returns the result of terms_of() once no leader is about to move."""
-    def stay() -> Optional[list[float]]:
-        before = terms_of(cluster)
-        # Spread leaders move in steps, with pauses of five seconds. start_cluster() has waited for those that gather.
-        time.sleep(7 if len(cluster.nodes) > 3 else 0)
-        return before if terms_of(cluster) == before else None
+def wait_for_layout(cluster: Cluster) -> None:
+    """Waits until every node sees the planned leaders and logs, after which none of them is about to move."""
+    def sees_plan(node: Node) -> bool:
+        assert not cluster.faults(), cluster.faults()
+        if len(cluster.nodes) <= 3:
+            return is_settled(f"http://127.0.0.1:{node.http_port}")
+        return is_as_planned(json.loads(node.page("/v1/cluster")))
 
-    return wait_for("the leaders to come to rest", stay)
+    wait_for("the leaders to come to rest", lambda: all(map(sees_plan, cluster.nodes)))
+
+
+def is_late(seconds: float) -> bool:
+    """Whether a command has taken as long as a node retries it."""
+    return seconds > 4.9
 
 
 def terms_of(cluster: Cluster) -> list[float]:
