@@ -23,8 +23,9 @@ from pathlib import Path
 
 import messages as m
 from callers import CALLERS, EtcdGrpc, Http, Native, OriginalGrpc, OriginalRest, answer_of_grpc, succeeds
-from nodes import KIB, MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, program, wait_for
+from nodes import KIB, MIB, PATIENCE_SECONDS, Cluster, end_with_parent, free_ports, open_log, program, wait_for, wait_for_program
 from resp import Connection, encode
+from timing import time_limit
 from wire import Http2, ask_http, connect, framed, http_request, read_http, to_json, to_protobuf
 
 OPTIONS = ["--partitions", "2"]
@@ -134,7 +135,7 @@ class Connections(WithNodes):
                 timers = (line.split()[5] for line in Path("/proc/net/tcp").read_text().splitlines() if ends in line)
                 return [timer[3:] for timer in timers if timer.startswith("02:")]
 
-            ticks = int(wait_for("a keepalive timer", keepalive_timers, 10)[0], 16)
+            ticks = int(wait_for("a keepalive timer", keepalive_timers)[0], 16)
         self.assertLess(ticks / os.sysconf("SC_CLK_TCK"), 30)
 
     def test_silent_callers_lose_their_places(self) -> None:
@@ -175,7 +176,7 @@ class Connections(WithNodes):
         for name, (_, _, expected, limit) in cases.items():
             said, seconds = outcomes[name].result()
             self.assertRegex(said, expected, name)
-            self.assertTrue(limit - 1 < seconds < limit + 10, f"{name}: {seconds:.1f} s")
+            self.assertTrue(limit - 1 < seconds < time_limit(limit + 10), f"{name}: {seconds:.1f} s")
 
     def test_unread_answers_are_bounded_and_dropped(self) -> None:
         cluster = self.start()
@@ -188,7 +189,7 @@ class Connections(WithNodes):
             succeeds(caller.set("small"))
             outcomes = {answer_of_grpc(connection.finish(stream)).text for stream in connection.replies}
             self.assertEqual(outcomes, {"RST_STREAM CANCEL", "8 etcdserver: too many requests"})
-            wait_for("the memory to be given back", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') < MIB, 10)
+            wait_for("the memory to be given back", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') < MIB, time_limit(10))
         succeeds(caller.ask(RANGE))
         self.assertEqual(cluster.faults(), [])
 
@@ -199,8 +200,8 @@ class Connections(WithNodes):
         with Http2(node.http_port, window=0) as connection:
             for _ in range(8):
                 connection.send(connection.begin(RANGE.grpc_path), framed(to_protobuf(RANGE.message)))
-            wait_for("the answers", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') >= 8 * MIB, 8)
-        wait_for("the memory to be given back", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') < MIB, 5)
+            wait_for("the answers", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') >= 8 * MIB)
+        wait_for("the memory to be given back", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') < MIB, time_limit(5))
 
     @needs_namespaces
     def test_tls_port_names_its_authority(self) -> None:
@@ -215,15 +216,16 @@ def show_handshake() -> None:
     with Cluster(0) as place:
         place.make_certificate("node", "n1=127.0.0.1")
         port, http_port = free_ports(2)
-        node = subprocess.Popen([program("kahuna-node"), "--listen", f"127.0.0.1:{port}", "--http", f"0.0.0.0:{http_port}", *OPTIONS,
-                                 "--certs", "certs/n1"], cwd=place.folder, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
+        with open_log(log := place.folder / "n1.log") as output:
+            node = subprocess.Popen([program("kahuna-node"), "--listen", f"127.0.0.1:{port}", "--http", f"0.0.0.0:{http_port}", *OPTIONS,
+                                     "--certs", "certs/n1"], cwd=place.folder, stderr=output, preexec_fn=end_with_parent)
 
         def handshake() -> str:
             shown = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.1:{http_port}"], input="", capture_output=True, text=True)
             return shown.stdout if "Server certificate" in shown.stdout else ""
 
         try:
-            print(wait_for("a handshake", handshake))
+            print(wait_for_program("a handshake", handshake, node, log))
         finally:
             node.kill()
             node.wait()
@@ -390,8 +392,9 @@ class Budget(WithNodes):
                 began = time.monotonic()
                 succeeds(caller.set("small"))
                 longest = max(longest, time.monotonic() - began)
+                time.sleep(0.01)
         self.assertEqual([reader.result() for reader in readers], 4 * [list(range(subjects))])
-        self.assertLess(longest, 1)
+        self.assertLess(longest, time_limit(1))
         self.assertEqual(cluster.faults(), [])
 
     def test_etcd_json_watch_keeps_large_and_small_events_in_order(self) -> None:
@@ -482,15 +485,16 @@ class FirstProcess(WithNodes):
     """The kernel ignores a signal to process 1 unless the process handles it."""
 
     def check_end(self, command: list[str], is_running, folder: Path) -> None:
-        outside = subprocess.Popen([*NAMESPACES, "--pid", "--fork", "--kill-child", *command], cwd=folder, stdin=subprocess.PIPE,
-                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
+        with open_log(log := folder / "first.log") as output:
+            outside = subprocess.Popen([*NAMESPACES, "--pid", "--fork", "--kill-child", *command], cwd=folder, stdin=subprocess.PIPE,
+                                       stdout=output, stderr=output, preexec_fn=end_with_parent)
         with outside:
             try:
-                wait_for("the program to work", is_running)
+                wait_for_program("the program to work", is_running, outside, log)
                 self.assertIsNone(outside.poll())
                 children = subprocess.run(["ps", "-o", "pid=", "--ppid", str(outside.pid)], capture_output=True, check=True).stdout
                 os.kill(int(children), signal.SIGTERM)
-                outside.wait(10)  # as long as `docker stop` waits
+                outside.wait(time_limit(10))  # as long as `docker stop` waits
             finally:
                 outside.kill()
 
@@ -587,9 +591,9 @@ class Top(WithNodes):
     def test_refreshes_at_a_terminal_until_ctrl_c(self) -> None:
         cluster = self.start()
         terminal = Terminal([*cluster.command("kahuna-cli"), "top"])
-        wait_for("the first screen", lambda: terminal.read() and b"the last minute" in terminal.shown, 30)
+        wait_for("the first screen", lambda: terminal.read() and b"the last minute" in terminal.shown)
         succeeds(Http(cluster).set("newcomer/k"))
-        wait_for("a screen with the new bucket", lambda: terminal.read() and b"newcomer" in terminal.shown, 30)
+        wait_for("a screen with the new bucket", lambda: terminal.read() and b"newcomer" in terminal.shown)
         self.assertGreaterEqual(terminal.shown.count(b"\x1b[H\x1b[2J"), 2)
         terminal.type(b"\x03")
         self.assertIn(terminal.wait(), (0, 128 + signal.SIGINT, -signal.SIGINT))

@@ -14,7 +14,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable
 
-from nodes import MIB, PATIENCE_SECONDS, Cluster, wait_for
+from nodes import MIB, PATIENCE_SECONDS, SLOW_ELECTIONS, Cluster, wait_for
 from wire import Http2, ask_http, fields_of, framed, http_request, to_protobuf
 
 OPTIONS = ["--partitions", "2"]
@@ -105,7 +105,7 @@ class WithCluster(unittest.TestCase):
 class LargeRanges(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = Cluster(3, OPTIONS, memory=256 * MIB)
+        cls.cluster = Cluster(3, [*OPTIONS, *SLOW_ELECTIONS], memory=256 * MIB)
         cls.addClassCleanup(cls.cluster.end)
         cls.store = Store(cls.cluster)
         dice = random.Random(1)
@@ -182,7 +182,7 @@ class LargeRanges(unittest.TestCase):
 
 class LargeRevisions(WithCluster):
     def test_largest_deletion_is_replicated_and_watched(self) -> None:
-        store = Store(self.start(3, OPTIONS))
+        store = Store(self.start(3, [*OPTIONS, *SLOW_ELECTIONS]))
         store.put_many([f"many/{number:04}".ljust(4000, "k") for number in range(2000)])
         with Http2(store.port) as connection:
             stream = store.watch(connection, {**grpc_span("many/"), (6, ""): 1})
@@ -192,7 +192,7 @@ class LargeRevisions(WithCluster):
         self.assertEqual(store.count("many/"), 0)
 
     def test_events_of_a_lease_have_their_previous_values(self) -> None:
-        store = Store(self.start(3, OPTIONS))
+        store = Store(self.start(3, [*OPTIONS, *SLOW_ELECTIONS]))
         lease = store.ask("lease/grant", TTL=600)["ID"]
         store.put_many([f"events/{number:04}" for number in range(1000)], b"x" * 5000, lease)
         with Http2(store.port) as connection:
@@ -206,7 +206,7 @@ class LargeRevisions(WithCluster):
         self.assertTrue([event for one in fragments for event in one[11]] == events)
 
     def test_lease_with_many_keys_is_revoked(self) -> None:
-        store = Store(self.start(3, OPTIONS))
+        store = Store(self.start(3, [*OPTIONS, *SLOW_ELECTIONS]))
         lease = store.ask("lease/grant", TTL=600)["ID"]
         store.put_many([f"nodes/{number:05}".ljust(400, "k") for number in range(15_000)], lease=lease)
         self.assertEqual(store.count("nodes/"), 15_000)
@@ -216,7 +216,7 @@ class LargeRevisions(WithCluster):
 
 class Tools(WithCluster):
     def test_status_members_and_hashes_while_nodes_are_down(self) -> None:
-        cluster = self.start(3, [*OPTIONS, "--etcd-version", "3.6.7"])
+        cluster = self.start(3, [*OPTIONS, *SLOW_ELECTIONS, "--etcd-version", "3.6.7"])
         store = Store(cluster)
         self.assertEqual(json.loads(cluster.nodes[0].page("/version")), {"etcdserver": "3.6.7", "etcdcluster": "3.6.0"})
         self.assertEqual((cluster.nodes[0].page("/livez"), cluster.nodes[0].page("/readyz")), ("ok\n", "ready\n"))
@@ -243,7 +243,7 @@ class Tools(WithCluster):
         self.assertEqual(urls(), own)
 
     def test_leader_moves_and_headers_name_the_asked_node(self) -> None:
-        cluster = self.start(3)
+        cluster = self.start(3, SLOW_ELECTIONS)
         stores = [Store(cluster, node) for node in range(3)]
         self.assertEqual([store.ask("kv/range", key="AA==")["header"]["member_id"] for store in stores], ["1", "2", "3"])
         for target in ("2", "3"):

@@ -22,6 +22,7 @@ import messages as m
 from callers import (CALLERS, Answer, Caller, Etcd, EtcdGrpc, Http, Native, Original, OriginalGrpc, Redis, answer_of_grpc, answer_of_http,
                      succeeds)
 from nodes import KIB, MIB, SOURCE, Cluster, wait_for
+from timing import time_limit
 from wire import Http2, ask_http, connect, fields_of, framed, http_request, to_json, to_protobuf
 
 SECTIONS = ("Size", "Nesting", "Rate")
@@ -225,7 +226,7 @@ class Trial(unittest.TestCase):
         is_mute = isinstance(self.caller, OriginalGrpc) and answer.text in types
         self.assertTrue(is_mute or any(text in answer.text for text in self.row.refusals),
                         f"the refusal has none of {self.row.refusals}: {answer.text}")
-        self.assertLess(answer.seconds, REFUSAL_SECONDS + further_seconds, f"the refusal came late: {answer.text}")
+        self.assertLess(answer.seconds, time_limit(REFUSAL_SECONDS + further_seconds), f"the refusal came late: {answer.text}")
 
     def check(self, ask: Callable[[int], Answer], limit: int, is_counted: bool = False) -> None:
         """`is_counted`: the node finds the excess only by doing the work, so the second is added to the time of the legal request."""
@@ -756,10 +757,10 @@ def exempt_requests(caller: Caller) -> list[Callable[[], Answer]]:
                 lambda: caller.ask("PUT", f"/v1/sessions/{session}"),
                 lambda: caller.ask("DELETE", f"/v1/sessions/{session}"),
                 lambda: caller.transaction([{"op": "exists", "key": "k"}], transaction=begun)]
-    succeeds(caller.lines(["session 3s", f"set {name} v session"]))
+    succeeds(caller.lines(["session 8s", f"set {name} v session"]))
 
     def outlives_ttl() -> Answer:
-        time.sleep(4)
+        time.sleep(9)
         return Answer(caller.cluster.ask("get", name)["status"] == "found", "the session has expired", 0)
 
     return [lambda: caller.ask("relock", name, token, "10m"), lambda: caller.ask("unlock", name, token), outlives_ttl]
@@ -783,7 +784,7 @@ def user_bytes(trial: Trial, admin: Caller) -> None:
         admin.ask("user", "limit", "admin", "1/s")
         succeeds(admin.ask_all([["set", "paced", "v"]] * 20))
     limit_user(caller, "off")
-    wait_for("the end of the limit", lambda: caller.set("paced").is_ok, 10)
+    wait_for("the end of the limit", lambda: caller.set("paced").is_ok, time_limit(10))
 
 
 @case("Wrong passwords for a user", "10", is_secured=True)

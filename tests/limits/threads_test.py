@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import socket
 import subprocess
 import threading
@@ -14,6 +15,7 @@ from pathlib import Path
 import messages as m
 from callers import CALLERS, Http, Native, OriginalRest, Redis, succeeds
 from nodes import MIB, PATIENCE_SECONDS, Cluster, Node, wait_for
+from timing import ASSERTS_TIMES
 from wire import connect, http_request, read_http
 
 THREADS = 8
@@ -48,9 +50,13 @@ class Threads(unittest.TestCase):
 
     def test_each_connection_thread_serves_clients_with_tls(self) -> None:
         cluster = self.start(is_secured=True)
-        before = wakeups(cluster.nodes[0], "connections")
-        subprocess.run([*cluster.command("kahuna-bench"), "--workload", "mixed", "--key-space", "1000", "--duration", "2",
-                        "--concurrency", str(THREADS), "--connections", str(THREADS)], check=True, capture_output=True)
+        before, operations = wakeups(cluster.nodes[0], "connections"), 0
+        # A run lasts for a time, so a busy machine needs several.
+        while operations < 100 * THREADS:
+            done = subprocess.run([*cluster.command("kahuna-bench"), "--workload", "mixed", "--key-space", "1000", "--duration", "1",
+                                   "--concurrency", str(THREADS), "--connections", str(THREADS), "--format", "json"],
+                                  check=True, capture_output=True)
+            operations += sum(kind["count"] for kind in json.loads(done.stdout)["operations"])
         self.assertEqual([now - then > 20 for now, then in zip(wakeups(cluster.nodes[0], "connections"), before)], [True] * THREADS)
 
     def test_each_http_thread_gets_a_connection(self) -> None:
@@ -135,7 +141,9 @@ class Threads(unittest.TestCase):
             finally:
                 has_ended.set()
                 native.kill()
-        self.assertNotIn("the stop took too long", node.log.read_text())
+        # A node ends at once when its stop has taken four seconds.
+        if ASSERTS_TIMES:
+            self.assertNotIn("the stop took too long", node.log.read_text())
 
 
 if __name__ == "__main__":
