@@ -86,8 +86,7 @@ class Terminal:
     def _processes(self) -> list[int]:
         """The living processes of this terminal's session, except bash itself.
 
-        The oldest come first, whatever their ids. If the shell of scripts/run ended first, a signal would cut short the script's
-        wait for its nodes.
+        The newest come first, whatever their ids. A signal then reaches scripts/run after its shell, while it waits for its nodes.
         """
         processes = []
         for status in Path("/proc").glob("[0-9]*/stat"):
@@ -96,4 +95,4 @@ class Terminal:
                 state, session, started = fields[0], fields[3], fields[19]
                 if int(session) == self._bash.pid and state != b"Z":
                     processes.append((int(started), int(status.parent.name)))
-        return [process for _, process in sorted(processes) if process != self._bash.pid]
+        return [process for _, process in sorted(processes, reverse=True) if process != self._bash.pid]
