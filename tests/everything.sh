@@ -1,91 +1,130 @@
 #!/usr/bin/env bash
-# Runs all tests for which CI has no time. That takes hours, so you can interrupt it: the next call continues with the parts that have
-# not passed on the present source. `scripts/test everything` runs it.
+# Runs the checks that a change of the product or a release needs. `scripts/test` calls it.
 #
-#   scripts/test everything [--keep | --anew] [PART…]
+#   scripts/test change [--anew | --dry-run]                ci, asan, upgrade and tsan
+#   scripts/test everything [--anew | --dry-run] [PART…]    also lint, timing, browser, older_upgrades, package and debian13
 #
-#   PART     release, upgrade, asan, tsan, clang, browser, package or debian13; by default all. `scripts/test PART` runs one alone.
-#   --keep   keeps the parts that have passed on an earlier source, for example after you have corrected one test
-#   --anew   forgets all results
+#   --anew      also runs the parts whose results still hold
+#   --dry-run   only shows which parts would run, and why
 #
-# Several calls can run different parts at the same time.
+# A part's result holds until a file changes that can affect it. The previous release has passed all parts. An interrupted call
+# therefore continues when you repeat it. `scripts/test PART` runs a part without recording it, except for ci (.ci/run) and lint
+# (scripts/lint).
+#
 # The results and logs are in build/everything. The exit status is 1 if a part has failed, and 77 if a part could not run here.
 source "$(dirname "${BASH_SOURCE[0]}")/../scripts/common.sh"
 
-all_parts=(release upgrade asan tsan clang browser package debian13)
-declare -A shared_builds=([release]=dev [upgrade]=dev [browser]=dev [clang]=asan)
+change_parts=(ci asan upgrade tsan)
+all_parts=("${change_parts[@]}" lint timing browser older_upgrades package debian13)
 folder=build/everything
-parts=()
-keeps=
+
+if [[ ${1:-} == change ]]; then parts=("${change_parts[@]}"); else parts=("${all_parts[@]}"); fi
+named=()
 is_anew=
-for argument in "$@"; do
+is_dry=
+for argument in "${@:2}"; do
   case $argument in
     -h | --help) usage; exit 0 ;;
-    --keep) keeps=1 ;;
     --anew) is_anew=1 ;;
+    --dry-run) is_dry=1 ;;
     *)
-      printf '%s\n' "${all_parts[@]}" | grep -qxF -- "$argument" || die 2 "unknown argument '$argument'; see --help"
-      parts+=("$argument")
+      [[ " ${parts[*]} " == *" $argument "* ]] || die 2 "unknown argument '$argument'; see --help"
+      named+=("$argument")
       ;;
   esac
 done
-((${#parts[@]})) || parts=("${all_parts[@]}")
-
+((${#named[@]} == 0)) || parts=("${named[@]}")
+git rev-parse HEAD &>/dev/null || die 2 "this tree is not a clone, so its changes are unknown; use a clone"
 mkdir -p "$folder"
-[[ ! $is_anew ]] || rm -f "$folder"/*.{result,log,seconds}
 
-# Prints the commit, and a digest of the uncommitted changes if there are any.
-present_source() {
-  local commit
-  commit=$(git rev-parse --short=8 HEAD 2>/dev/null) || die 2 "this tree is not a clone, so its source has no name; use a clone"
-  if [[ $(git status --porcelain) ]]; then
-    commit+=+$({ git diff --binary HEAD && git ls-files -z --others --exclude-standard | xargs -0r sha256sum; } | sha256sum | cut -c 1-6)
-  fi
-  echo "$commit"
+product=(actors cli client config core messages node persistence ports)
+fixtures=(tests/support tests/checkers)
+upgrade_tests=('tests/system/*upgrade_test.cpp' scripts/released)
+# Each release changes the version, and so runs the parts that depend on this file.
+release=(CMakeLists.txt)
+
+# Prints the folders of the product that have threads, locks or actors, without their subfolders.
+threaded_folders() {
+  git grep --untracked -lE 'std::(j?thread|async|atomic|[a-z_]*mutex)|caf::' -- "${product[@]/%//*.[ch]pp}" |
+    sed 's|^|:(glob)|; s|[^/]*$|*.[ch]pp|' | sort -u
 }
 
-# read_result PART: sets `result`, `source` and `seconds`.
-read_result() {
-  result='not run' source=- seconds=0
-  [[ ! -e $folder/$1.result ]] || read -r result source <"$folder/$1.result"
-  [[ ! -e $folder/$1.seconds ]] || seconds=$(<"$folder/$1.seconds")
+# inputs_of PART: prints the paths that can affect it.
+inputs_of() {
+  case $1 in
+    ci) echo . ;;
+    asan) printf '%s\n' "${product[@]}" "${fixtures[@]}" cmake CMakePresets.json tests/{actor,fuzz,scenario,system,unit} tests/{l,ub}san.supp ;;
+    upgrade) printf '%s\n' "${product[@]}" "${fixtures[@]}" "${upgrade_tests[@]}" ;;
+    tsan) threaded_folders; printf '%s\n' scripts/instrumented-caf tests/tsan.supp ;;
+    lint) printf '%s\n' "${release[@]}" .clang-tidy scripts/tidy.py ;;
+    timing) printf '%s\n' "${release[@]}"; git grep --untracked -liE 'time_?limit|asserts_times' -- tests/{clients,limits,manual,redis,support,system} ;;
+    browser) printf '%s\n' "${release[@]}" ports/console tests/clients/console ;;
+    older_upgrades) printf '%s\n' "${release[@]}" "${upgrade_tests[@]}" core/base/format_level.hpp messages/codec ;;
+    package) printf '%s\n' "${release[@]}" cmake Containerfile debian scripts/{archive,package} tests/package ;;
+    debian13) printf '%s\n' "${release[@]}" cmake scripts/common.sh tests/debian13.sh ;;
+  esac
+  [[ $1 == ci ]] || echo ':(exclude)*.md'
 }
 
-# The time of a part includes its interrupted attempts, whose builds it continues.
+# Prints the name of a tree of git that has the files as they are now, also the uncommitted ones.
+present_tree() (
+  index=$(mktemp)
+  trap 'rm -f "$index"' EXIT
+  cp -p "$(git rev-parse --git-path index)" "$index"
+  export GIT_INDEX_FILE=$index
+  git add --all
+  git write-tree
+)
+
+# first_change PART TREE: prints a file that has changed since that tree, and that can affect the part.
+first_change() {
+  local inputs changed
+  mapfile -t inputs < <(inputs_of "$1")
+  changed=$(git diff --name-only "$2" "$(present_tree)" -- "${inputs[@]}" 2>/dev/null) || changed="the repository's history"
+  echo "${changed%%$'\n'*}"
+}
+
+# state_of PART: prints `passed`, or why the part has to run.
+state_of() {
+  local result=passed tree changed
+  tree=$(scripts/released --last-commit)
+  [[ ! -e $folder/$1.result ]] || read -r result tree <"$folder/$1.result"
+  changed=$(first_change "$1" "$tree")
+  if [[ $result == passed && $changed ]]; then echo "due, since $changed has changed"; else echo "$result"; fi
+}
+
 run_part() {
-  local part=$1 status=0 began present lock
-  exec {lock}>"$folder/${shared_builds[$part]:-$part}.lock"
-  flock --nonblock "$lock" || { say "$part waits for another run that uses its build"; flock "$lock"; }
-  began=$SECONDS
-  read_result "$part"
-  present=$(present_source)
-  [[ $result == passed && ($keeps || $source == "$present") ]] && return
-  [[ $result == interrupted ]] || seconds=0
+  local part=$1 status=0 result tree command=(scripts/test "$1")
+  [[ $part != ci ]] || command=(.ci/run)
+  [[ $part != lint ]] || command=(scripts/lint)
   say "running $part; its log is $folder/$part.log"
-  echo "interrupted $present" >"$folder/$part.result"
-  trap 'echo $((seconds + SECONDS - began)) >"$folder/$part.seconds"; exit 130' INT TERM HUP
-  # shellcheck disable=SC2065  # This is not the command test.
-  scripts/test "$part" >"$folder/$part.log" 2>&1 {lock}>&- || status=$?
-  trap - INT TERM HUP
-  echo $((seconds + SECONDS - began)) >"$folder/$part.seconds"
+  tree=$(present_tree)
+  echo "interrupted $tree" >"$folder/$part.result"
+  "${command[@]}" >"$folder/$part.log" 2>&1 </dev/null || status=$?
   case $status in
     0) result=passed ;;
     "$status_skipped") result=skipped ;;
     *) result=failed ;;
   esac
-  echo "$result $present" >"$folder/$part.result"
+  echo "$result $tree" >"$folder/$part.result"
   [[ $result == passed ]] || tail -n 15 "$folder/$part.log" >&2
 }
 
-for part in "${parts[@]}"; do (run_part "$part"); done
+if [[ ! $is_dry ]]; then
+  # The parts share builds, and timing needs the machine to itself.
+  exec {lock}>"$folder/lock"
+  flock --nonblock "$lock" || die 1 "another call is running the checks in this tree; wait until it has ended"
+  for part in "${parts[@]}"; do
+    if [[ $is_anew || $(state_of "$part") != passed ]]; then run_part "$part" {lock}>&-; fi
+  done
+fi
 
 status=0
-printf '%-9s %-12s %7s  %s\n' part result minutes source
 for part in "${parts[@]}"; do
-  read_result "$part"
-  printf '%-9s %-12s %7d  %s\n' "$part" "$result" $(((seconds + 30) / 60)) "$source"
-  sed -n -e 's/^skipped: /  &/p' -e 's/^[[:space:]]*[0-9]* - \(.*\) (Skipped)$/  not run completely: \1/p' "$folder/$part.log"
-  [[ $result == failed ]] && status=1
-  [[ $result == skipped && $status == 0 ]] && status=$status_skipped
+  state=$(state_of "$part")
+  printf '%-15s %s\n' "$part" "$state"
+  [[ ! -e $folder/$part.log ]] ||
+    sed -n -e 's/^skipped: /  &/p' -e 's/^[[:space:]]*[0-9]* - \(.*\) (Skipped)$/  not run completely: \1/p' "$folder/$part.log"
+  if [[ $state == skipped ]]; then ((status)) || status=$status_skipped; elif [[ $state != passed ]]; then status=1; fi
 done
-exit "$status"
+[[ $is_dry ]] || exit "$status"
