@@ -27,6 +27,8 @@ status_skipped=77
 # Prints the comment at the beginning of the script.
 usage() { awk 'NR > 1 && !/^#/ { exit } NR > 1 { sub(/^# ?/, ""); print }' "$script"; }
 
+TIMEFORMAT='== that took %0R s, and %0U + %0S s of CPU time'
+
 say() { printf '== %s\n' "$*" >&2; }
 
 # die STATUS MESSAGE…
@@ -121,7 +123,7 @@ build() {
   (($# <= 3)) || what="$# targets"
   say "building ${what:-everything} in $directory"
   # Compilers are faster with transparent huge pages, which many systems give only on request.
-  GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1} \
+  time GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1} \
     cmake --build "$directory" -j "$(nproc)" ${1:+--target "$@"} >&2 || die 1 "the build failed"
 }
 
