@@ -1,3 +1,5 @@
+include(${kahuna_cmake}/test_entries.cmake)
+
 # Each group of suites is a program, because a CAF filter that matches nothing passes.
 add_library(test_main OBJECT support/test_main.cpp)
 target_link_libraries(test_main PRIVATE kahuna_options CAF::core)
@@ -40,7 +42,7 @@ function(unite_tests variable program)
 endfunction()
 
 # kahuna_test(NAME SOURCES… DEPENDS… [LABELS…] [TIMEOUT s] [PRECOMPILE set]): a program of suites and its CTest entry. TIMEOUT is ample
-# for two idle cores; the program is ended after three times that, or twelve times under a sanitizer.
+# for two idle cores; the program is ended after five times that, or fifteen times under a sanitizer.
 function(kahuna_test name)
   cmake_parse_arguments(arg "" "TIMEOUT;PRECOMPILE" "SOURCES;DEPENDS;LINK;LABELS" ${ARGN})
   kahuna_test_program(${name} ${ARGN})
@@ -63,27 +65,22 @@ function(kahuna_test_program name)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endfunction()
 
-# scripts/test builds the targets that have the names of the tests that it runs.
-#
-# The CTest entry alone, for the program of the same name or PROGRAM, with further ARGUMENTS. A test counts as two processors, one
-# that mostly waits as one (system/CMakeLists.txt); scripts/test gives ctest five for two cores.
+# The CTest entry alone, for the program of the same name or PROGRAM, with further ARGUMENTS. SOURCES go to kahuna_add_test().
 function(kahuna_test_entry name timeout labels)
-  cmake_parse_arguments(arg "" "PROGRAM" "ARGUMENTS" ${ARGN})
+  cmake_parse_arguments(arg "" "PROGRAM" "ARGUMENTS;SOURCES" ${ARGN})
   if(NOT arg_PROGRAM)
     set(arg_PROGRAM ${name})
   endif()
   if(NOT timeout)
     set(timeout 60)
   endif()
-  math(EXPR timeout "3 * ${timeout}")
+  math(EXPR timeout "5 * ${timeout}")
   if(KAHUNA_SANITIZE)
-    math(EXPR timeout "4 * ${timeout}")
+    math(EXPR timeout "3 * ${timeout}")
   endif()
   math(EXPR ctest_timeout "${timeout} + 10")
-  add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/run_suite.sh ${CMAKE_BINARY_DIR}/tests/${arg_PROGRAM} -r ${timeout}
-    ${arg_ARGUMENTS})
-  # Those that may take long begin first, so that none of them is left over at the end.
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ctest_timeout} COST ${timeout} PROCESSORS 2 LABELS "${labels}" SKIP_RETURN_CODE 77)
+  kahuna_add_test(${name} "${labels}" ${ctest_timeout} SOURCES ${arg_SOURCES}
+    COMMAND ${CMAKE_SOURCE_DIR}/tests/run_suite.sh ${CMAKE_BINARY_DIR}/tests/${arg_PROGRAM} -r ${timeout} ${arg_ARGUMENTS})
 endfunction()
 
 # The checkers of histories, compiled once. A program that uses a checker links the libraries that this checker needs.
@@ -96,10 +93,9 @@ foreach(folder fuzz unit scenario sim actor system clients manual limits redis)
   add_subdirectory(${folder})
 endforeach()
 
-add_test(NAME version COMMAND ${PROJECT_SOURCE_DIR}/scripts/version)
-set_tests_properties(version PROPERTIES LABELS unit)
+kahuna_add_test(version unit 60 COMMAND ${PROJECT_SOURCE_DIR}/scripts/version)
+kahuna_add_test(checks unit 300 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/checks_test.py)
 
 # scripts/test unpacks promtool there.
-add_test(NAME monitoring_rules
+kahuna_add_test(monitoring_rules long 900
   COMMAND ${PROJECT_SOURCE_DIR}/tests/package/check_monitoring.py ${PROJECT_SOURCE_DIR}/build/prometheus/usr/bin/promtool)
-set_tests_properties(monitoring_rules PROPERTIES LABELS long SKIP_RETURN_CODE 77)

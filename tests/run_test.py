@@ -5,7 +5,7 @@ The fixtures write their nodes' logs to the folder KAHUNA_TEST_LOGS, which is RE
 The test's elapsed and CPU seconds go to RESULTS/costs/NAME.
 
 The test gets a session of its own. Linux shares the cores equally among sessions, so a test with many busy threads can't starve the
-nodes of another test. No process of that session outlives the test.
+nodes of another test. No process that a test has started outlives it.
 """
 import contextlib
 import ctypes
@@ -22,13 +22,19 @@ SKIPPED = 77
 PR_SET_CHILD_SUBREAPER = 36
 
 
-def end_session(leader):
-    with contextlib.suppress(ProcessLookupError):
-        os.killpg(leader, signal.SIGKILL)
-    # The CPU time of an orphan counts only once it is reaped.
-    with contextlib.suppress(ChildProcessError):
-        while True:
-            os.waitpid(-leader, 0)
+def children():
+    for status in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            if int(status.read_bytes().rpartition(b")")[2].split()[1]) == os.getpid():
+                yield int(status.parent.name)
+
+
+def end_orphans():
+    """This process adopts all that a test leaves. Their CPU time counts only once they are reaped."""
+    while orphans := list(children()):
+        for orphan in orphans:
+            os.kill(orphan, signal.SIGKILL)
+            os.waitpid(orphan, 0)
 
 
 def show_logs(folder):
@@ -47,14 +53,16 @@ def main():
     cost.parent.mkdir(exist_ok=True)
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
     began = time.monotonic()
-    test = subprocess.Popen(command, env={**os.environ, "KAHUNA_TEST_LOGS": str(logs)}, start_new_session=True)
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: os.killpg(test.pid, signal.SIGKILL))
+    # With a handler here, the test gets the default actions, even if a shell has started this in the background and ignores them.
+    for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: os.kill(test.pid, signal.SIGKILL))
+    environment = {**os.environ, "KAHUNA_TEST_LOGS": str(logs), "PYTHONDONTWRITEBYTECODE": "1"}
+    test = subprocess.Popen(command, env=environment, start_new_session=True)
     # Orphans are reaped as they end, because tests wait for processes to disappear.
     while (ended := os.wait())[0] != test.pid:
         pass
     status = os.waitstatus_to_exitcode(ended[1])
-    end_session(test.pid)
+    end_orphans()
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     cost.write_text(f"{time.monotonic() - began:.1f} {used.ru_utime + used.ru_stime:.1f}\n")
     if status in (0, SKIPPED):

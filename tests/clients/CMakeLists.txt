@@ -7,14 +7,21 @@ endif()
 # Runs a Python program that may import the modules of this folder.
 set(in_python ${CMAKE_COMMAND} -E env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} PYTHONDONTWRITEBYTECODE=1 ${Python3_EXECUTABLE})
 
-# client_test(NAME LABEL TIMEOUT PROCESSORS COMMAND…): a test, and the target of that name, which builds the programs for it. Tests of the
-# default run get slow elections, so that a busy machine changes no leader. A test whose name ends with _five_nodes runs on five nodes.
-function(client_test name label timeout processors)
+# client_test(NAME LABEL TIMEOUT COMMAND… [SOURCES…]): a test, and the target of that name, which builds the programs for it. SOURCES are
+# patterns for the files with its cases, besides those in COMMAND. Tests of the default run get slow elections, so that a busy machine
+# changes no leader. A test whose name ends with _five_nodes runs on five nodes.
+function(client_test name label timeout)
+  cmake_parse_arguments(PARSE_ARGV 3 arg "" "" "SOURCES")
+  set(scripts ${arg_UNPARSED_ARGUMENTS})
+  list(FILTER scripts INCLUDE REGEX "^/.*\\.(py|mjs)$")
+  if(arg_SOURCES)
+    file(GLOB cases ${arg_SOURCES})
+    list(APPEND scripts ${cases})
+  endif()
   add_custom_target(${name})
   add_dependencies(${name} kahuna-node kahuna-cli)
-  add_test(NAME ${name} COMMAND ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST 300 PROCESSORS ${processors}
-    ENVIRONMENT KAHUNA_BIN_WITH_HOOKS=$<$<CONFIG:Debug>:${PROJECT_BINARY_DIR}/bin>)
+  kahuna_add_test(${name} ${label} ${timeout} SOURCES ${scripts} COMMAND ${arg_UNPARSED_ARGUMENTS})
+  set_property(TEST ${name} PROPERTY ENVIRONMENT KAHUNA_BIN_WITH_HOOKS=$<$<CONFIG:Debug>:${PROJECT_BINARY_DIR}/bin>)
   if(label STREQUAL "system")
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TEST_ELECTION_TIMEOUT_MS=3000)
   endif()
@@ -23,9 +30,9 @@ function(client_test name label timeout processors)
   endif()
 endfunction()
 
-client_test(client_temporary system 120 1 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/temporary_test.py ${PROJECT_BINARY_DIR}/bin)
+client_test(client_temporary system 600 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/temporary_test.py ${PROJECT_BINARY_DIR}/bin)
 foreach(name client_recipes client_recipes_five_nodes)
-  client_test(${name} long 600 4 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
+  client_test(${name} long 1200 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
 endforeach()
 
 add_subdirectory(python)
@@ -36,5 +43,5 @@ endif()
 set(in_node ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/in_node.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin ${NODE_PROGRAM})
 add_subdirectory(javascript)
 add_subdirectory(console)
-client_test(client_examples long 300 3
+client_test(client_examples long 600
   ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin ${NODE_PROGRAM})

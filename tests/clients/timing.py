@@ -1,4 +1,4 @@
-"""Assertions on times and rates, as in tests/support/timing.hpp. A test that imports this module gets the label `timing`."""
+"""Assertions on times and rates, as in tests/support/timing.hpp. A test that uses this module gets the label `timing`."""
 
 import os
 

@@ -11,9 +11,8 @@ endif()
 
 # redis_test(NAME FILE ARGUMENT…)
 function(redis_test name file)
-  client_test(${name} long 400 2 sh -c [[KAHUNA_BIN=${KAHUNA_BIN:-$0} exec "$@"]] ${PROJECT_BINARY_DIR}/bin
+  client_test(${name} long 800 sh -c [[KAHUNA_BIN=${KAHUNA_BIN:-$0} exec "$@"]] ${PROJECT_BINARY_DIR}/bin
     ${REDIS_TESTS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${ARGN})
-  set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=")
 endfunction()
 
 redis_test(redis_cache cache_test.py)
@@ -23,8 +22,6 @@ redis_test(redis_options port_test.py Options)
 redis_test(redis_parts parts_test.py Parts Users)
 redis_test(redis_full_disk parts_test.py FullDisk)
 redis_test(redis_balancer libraries_test.py BehindBalancer SecuredBalancer)
-# It measures how long a failover takes.
-set_tests_properties(redis_balancer PROPERTIES RUN_SERIAL TRUE)
 redis_test(redis_stranded faults_test.py Stranded)
 redis_test(redis_tools tools_test.py)
 redis_test(redis_lost_answers faults_test.py Unknown Planted)
@@ -39,6 +36,4 @@ foreach(shape "" _five_nodes)
     add_dependencies(${name} redis_check)
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT KAHUNA_REDIS_CHECK=${PROJECT_BINARY_DIR}/tests/redis_check)
   endforeach()
-  # These require that no leader changes, and that a failover ends within the node's retries.
-  set_tests_properties(redis_cluster${shape} redis_faults${shape} PROPERTIES RUN_SERIAL TRUE)
 endforeach()

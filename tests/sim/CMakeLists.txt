@@ -51,5 +51,3 @@ kahuna_test(sim_cluster
 # With planted defects, which must be found.
 kahuna_test(sim_planted_cluster
   SOURCES planted_cluster_test.cpp all_cores.cpp first_seeds.cpp LINK kahuna_cluster_simulation LABELS sim TIMEOUT 600)
-# They take all cores.
-set_tests_properties(sim_cluster sim_planted_cluster PROPERTIES PROCESSORS 4)

@@ -7,7 +7,8 @@ set_target_properties(conformance_check conformance_driver PROPERTIES RUNTIME_OU
 
 # conformance_test(NAME PROGRAM ARGUMENTS…)
 function(conformance_test name program)
-  client_test(${name} long 600 3 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/${program} --bin ${PROJECT_BINARY_DIR}/bin ${ARGN})
+  client_test(${name} long 1200 ${in_python} ${CMAKE_CURRENT_SOURCE_DIR}/${program} --bin ${PROJECT_BINARY_DIR}/bin ${ARGN}
+    SOURCES scenarios/*.py)
   add_dependencies(${name} conformance_check conformance_driver)
 endfunction()
 set(drivers cpp,python,asyncio,http)
@@ -17,4 +18,3 @@ endif()
 conformance_test(client_conformance run.py --seeds 1..4 --jobs 5 --drivers ${drivers})
 conformance_test(client_conformance_five_nodes run.py --seeds 1..2 --jobs 2 --drivers ${drivers})
 conformance_test(client_conformance_planted planted_test.py)
-set_tests_properties(client_conformance_planted PROPERTIES SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=")

@@ -22,23 +22,23 @@ class load_pace {
   // Returns when the next step is due.
   void rest() {
     if (!is_paced()) return;
-    std::unique_lock lock(mutex_);
+    std::unique_lock lock(mutex);
     if (steps_left_ == 0) {
       const auto now = steady_clock::now();
-      ++resting_;
-      woken_.wait_until(lock, now - now.time_since_epoch() % tick_ + tick_, [&] { return holds_ > 0 || seen_ != bursts_; });
-      --resting_;
+      ++resting;
+      woken.wait_until(lock, now - now.time_since_epoch() % tick_ + tick_, [&] { return holds > 0 || seen_ != bursts; });
+      --resting;
     }
-    if (seen_ != bursts_) steps_left_ = burst_steps_;
-    seen_ = bursts_;
+    if (seen_ != bursts) steps_left_ = burst_steps_;
+    seen_ = bursts;
     if (steps_left_ > 0) --steps_left_;
   }
 
   // Starts a burst, and returns when the threads are at work, so that a fault which follows meets requests in progress.
   static void before_fault() {
-    std::unique_lock lock(mutex_);
-    ++bursts_;
-    if (resting_ == 0) return;
+    std::unique_lock lock(mutex);
+    ++bursts;
+    if (resting == 0) return;
     lock.unlock();
     const full_speed hurried;
     pause_briefly(milliseconds(10));
@@ -54,10 +54,10 @@ class load_pace {
 
    private:
     static void change(int by) {
-      const std::lock_guard guard(mutex_);
-      holds_ += by;
-      ++bursts_;
-      woken_.notify_all();
+      const std::lock_guard guard(mutex);
+      holds += by;
+      ++bursts;
+      woken.notify_all();
     }
   };
 
@@ -67,16 +67,16 @@ class load_pace {
     return answer;
   }
 
-  static inline std::mutex mutex_;
-  static inline std::condition_variable woken_;
-  static inline int resting_ = 0;  // threads
-  static inline int holds_ = 0;    // instances of full_speed
-  static inline std::uint64_t bursts_ = 0;
+  static inline std::mutex mutex;
+  static inline std::condition_variable woken;
+  static inline int resting = 0;  // threads
+  static inline int holds = 0;    // instances of full_speed
+  static inline std::uint64_t bursts = 0;
 
   int burst_steps_;
   milliseconds tick_;
   int steps_left_ = 0;
-  std::uint64_t seen_ = 0;  // the value of bursts_ at the last step
+  std::uint64_t seen_ = 0;  // the value of bursts at the last step
 };
 
 }  // namespace kahuna::testing

@@ -84,12 +84,12 @@ CAF_TEST(an inspection that a close cuts short does not report silent nodes as d
   CAF_REQUIRE(kahuna->inspect_cluster().has_value());
   nodes.pause(nodes.least_leader());
   const auto began = steady_clock::now();
-  std::promise<bool> has_succeeded;
-  kahuna->submit_load_inspection([&](const auto& overview) { has_succeeded.set_value(overview.has_value()); });
+  const auto has_succeeded = std::make_shared<std::promise<bool>>();
+  kahuna->submit_load_inspection([has_succeeded](const auto& overview) { has_succeeded->set_value(overview.has_value()); });
   // The other nodes answer the inspection meanwhile.
   for (int write = 0; write < 20; ++write) CAF_REQUIRE(kahuna->set({.key = "k", .value = "v"}).has_value());
   kahuna->close();
-  const bool is_answered = has_succeeded.get_future().get();
+  const bool is_answered = has_succeeded->get_future().get();
   // An inspection that has waited for three seconds is complete.
   CAF_CHECK(!is_answered || steady_clock::now() - began >= std::chrono::seconds(3));
 }

@@ -281,35 +281,8 @@ void check_released_client(int level) {
   }
 }
 
-}  // namespace
-
-CAF_TEST(data directories of released programs open without loss) {
-  check_golden_data(1);
-  check_golden_data(2);
-  check_golden_data(3);
-  check_golden_data(4, 18);
-  check_golden_data(5, 20);
-  check_golden_data(6, 23);
-  check_golden_data(7, 24);
-  check_golden_data(8, 26);
-}
-
-CAF_TEST(a released cluster is upgraded node by node under load) { check_upgrade(1); }
-CAF_TEST(a cluster of format level 2 is upgraded node by node under load) { check_upgrade(2); }
-
-CAF_TEST(a cluster of format level 3 is upgraded node by node under load) { check_upgrade(3); }
-
-CAF_TEST(a cluster of format level 4 is upgraded node by node under load) { check_upgrade(4); }
-
-CAF_TEST(a cluster of format level 5 is upgraded node by node under load) { check_upgrade(5); }
-
-CAF_TEST(a cluster of format level 6 is upgraded node by node under load) { check_upgrade(6); }
-
-CAF_TEST(a cluster of format level 7 is upgraded node by node under load) { check_upgrade(7); }
-
-// They have several leaders and logs, so coordinators and participants of different releases meet.
-CAF_TEST(five nodes with three replicas are upgraded node by node under load) {
-  constexpr int level = 7;
+// Five nodes with three replicas have several leaders and logs, so coordinators and participants of different releases meet.
+void check_upgrade_of_five_nodes(int level) {
   const auto old = released_programs(level);
   if (old.empty()) return;
   cluster nodes({5});
@@ -354,7 +327,39 @@ CAF_TEST(five nodes with three replicas are upgraded node by node under load) {
   if (verified.status != 0) CAF_ERROR(verified.output << verified.error);
 }
 
-CAF_TEST(a watch is told when keys from before the upgrade expire) {
+void check_older_releases(int first_level, void (*check)(int level)) {
+  for (int level = first_level, last = last_released_level(); level < last; ++level) {
+    CAF_MESSAGE("format level " << level);
+    check(level);
+  }
+}
+
+}  // namespace
+
+CAF_TEST(data directories of released programs open without loss) {
+  check_golden_data(1);
+  check_golden_data(2);
+  check_golden_data(3);
+  check_golden_data(4, 18);
+  check_golden_data(5, 20);
+  check_golden_data(6, 23);
+  check_golden_data(7, 24);
+  check_golden_data(8, 26);
+}
+
+CAF_TEST(a cluster of the previous release is upgraded node by node under load) { check_upgrade(last_released_level()); }
+CAF_TEST(five nodes of the previous release are upgraded node by node under load) {
+  check_upgrade_of_five_nodes(last_released_level());
+}
+CAF_TEST(clients of the previous release work with a new cluster) { check_released_client(last_released_level()); }
+
+CAF_TEST(a cluster of each older release is upgraded node by node under load) { check_older_releases(1, check_upgrade); }
+CAF_TEST(five nodes of an older release are upgraded node by node under load) {
+  check_older_releases(7, check_upgrade_of_five_nodes);
+}
+CAF_TEST(clients of each older release work with a new cluster) { check_older_releases(1, check_released_client); }
+
+CAF_TEST(a watch is told when keys of an older release expire) {
   const auto old = released_programs(3);
   if (old.empty()) return;
   cluster nodes({1});
@@ -366,14 +371,4 @@ CAF_TEST(a watch is told when keys from before the upgrade expire) {
   const auto watched = nodes.run_cli(1, {}, "watch by bucket before state for 16s\n");
   CAF_CHECK(watched.output.find("is before/k 1") != std::string::npos);
   CAF_CHECK(watched.output.find("expired before/k") != std::string::npos);
-}
-
-CAF_TEST(released clients work with a new cluster) {
-  check_released_client(1);
-  check_released_client(2);
-  check_released_client(3);
-  check_released_client(4);
-  check_released_client(5);
-  check_released_client(6);
-  check_released_client(7);
 }

@@ -74,17 +74,8 @@ void secure_in_three_steps(const std::string& released) {
   CAF_CHECK(refused.error.find("give --certs") != std::string::npos);
 }
 
-}  // namespace
-
-CAF_TEST(an open cluster is secured in three steps under load) { secure_in_three_steps(""); }
-
-CAF_TEST(an open cluster of the first release is secured as it is upgraded) {
-  if (const auto released = released_programs(1); !released.empty()) secure_in_three_steps(released);
-}
-
-// Their code for TLS records accepts less than others (messages/security/credentials.cpp).
-CAF_TEST(secured programs of format level 4 and of today understand each other) {
-  const auto released = released_programs(4);
+void check_secured_mixture(int level) {
+  const auto released = released_programs(level);
   if (released.empty()) return;
   const certificates ours;
   const std::string admin = ours.user("admin"), large(900'000, 'x');
@@ -123,6 +114,18 @@ CAF_TEST(secured programs of format level 4 and of today understand each other) 
       CAF_CHECK(nodes.log(node).find(trouble) == std::string::npos);
 }
 
-CAF_TEST(an open cluster of format level 3 is secured as it is upgraded) {
-  if (const auto released = released_programs(3); !released.empty()) secure_in_three_steps(released);
+}  // namespace
+
+CAF_TEST(an open cluster is secured in three steps under load) { secure_in_three_steps(""); }
+
+CAF_TEST(an open cluster of an older release is secured as it is upgraded) {
+  for (const int level : {1, 3})
+    if (const auto released = released_programs(level); !released.empty()) secure_in_three_steps(released);
 }
+
+CAF_TEST(secured programs of the previous release and of today understand each other) {
+  check_secured_mixture(last_released_level());
+}
+
+// The code for TLS records of format level 4 accepts less than others (messages/security/credentials.cpp).
+CAF_TEST(secured programs of an older release and of today understand each other) { check_secured_mixture(4); }
