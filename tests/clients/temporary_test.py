@@ -50,10 +50,19 @@ class Temporary(unittest.TestCase):
         self.assertEqual(os.listdir(self.place), [])
 
     def test_its_partitions_never_change_their_logs(self):
+        def terms_and_logs(url):
+            with urllib.request.urlopen(f"{url}/v1/status") as answer:
+                return {(one["term"], one.get("log")) for one in json.load(answer)["cluster"]["partitions"]}
+
         url = json.loads(self.start().stdout.readline())["url"]
         time.sleep(2)
-        with urllib.request.urlopen(f"{url}/v1/status") as answer:
-            self.assertEqual({(one["term"], one.get("log")) for one in json.load(answer)["cluster"]["partitions"]}, {(1, None)})
+        # A younger node that does change its logs shows that there was time for it.
+        sharing = json.loads(self.start([*NODE, "--logs", "shared"]).stdout.readline())["url"]
+        deadline = time.monotonic() + 60
+        while all(log is None for _, log in terms_and_logs(sharing)):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.05)
+        self.assertEqual(terms_and_logs(url), {(1, None)})
 
     def test_an_import_fails_if_its_input_breaks(self):
         command = [f"{PROGRAMS}/kahuna-cli", "-c", json.loads(self.start().stdout.readline())["endpoint"], "import"]

@@ -176,7 +176,8 @@ class Connections(WithNodes):
         for name, (_, _, expected, limit) in cases.items():
             said, seconds = outcomes[name].result()
             self.assertRegex(said, expected, name)
-            self.assertTrue(limit - 1 < seconds < time_limit(limit + 10), f"{name}: {seconds:.1f} s")
+            # A timer that is missing must not be replaced by the next longer one.
+            self.assertTrue(limit - 1 < seconds < min(time_limit(limit + 10), 30 if limit < 30 else 60), f"{name}: {seconds:.1f} s")
 
     def test_unread_answers_are_bounded_and_dropped(self) -> None:
         cluster = self.start()
@@ -197,11 +198,21 @@ class Connections(WithNodes):
         cluster = self.start()
         node = cluster.nodes[0]
         succeeds(EtcdGrpc(cluster).set("k", b"x" * MIB))
-        with Http2(node.http_port, window=0) as connection:
-            for _ in range(8):
-                connection.send(connection.begin(RANGE.grpc_path), framed(to_protobuf(RANGE.message)))
-            wait_for("the answers", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') >= 8 * MIB)
-        wait_for("the memory to be given back", lambda: node.metric('kahuna_request_memory_bytes{part="http"}') < MIB, time_limit(5))
+
+        def memory() -> float:
+            return node.metric('kahuna_request_memory_bytes{part="http"}')
+
+        def seconds_of_a_round() -> float:
+            began = time.monotonic()
+            with Http2(node.http_port, window=0) as connection:
+                for _ in range(8):
+                    connection.send(connection.begin(RANGE.grpc_path), framed(to_protobuf(RANGE.message)))
+                wait_for("the answers", lambda: memory() >= 8 * MIB)
+            wait_for("the memory to be given back", lambda: memory() < MIB, time_limit(5))
+            return time.monotonic() - began
+
+        # Unread answers are dropped after 10 s anyway. A busy machine may be that slow, but not each time.
+        self.assertTrue(any(seconds_of_a_round() < 10 for _ in range(3)))
 
     @needs_namespaces
     def test_tls_port_names_its_authority(self) -> None:

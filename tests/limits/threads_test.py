@@ -14,7 +14,7 @@ from pathlib import Path
 
 import messages as m
 from callers import CALLERS, Http, Native, OriginalRest, Redis, succeeds
-from nodes import MIB, PATIENCE_SECONDS, Cluster, Node, wait_for
+from nodes import MIB, PATIENCE_SECONDS, Cluster, Node, program, wait_for
 from timing import ASSERTS_TIMES
 from wire import connect, http_request, read_http
 
@@ -30,6 +30,11 @@ def wakeups(node: Node, name: str) -> list[int]:
 def sockets_to(port: int) -> int:
     rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
     return sum(row[2] == f"0100007F:{port:04X}" and row[3] == "01" for row in rows)
+
+
+def is_sanitized() -> bool:
+    asking = {"ASAN_OPTIONS": "help=1", "TSAN_OPTIONS": "help=1"}
+    return b"Sanitizer" in subprocess.run([program("kahuna-node"), "--version"], env=asking, capture_output=True).stderr
 
 
 class Threads(unittest.TestCase):
@@ -121,6 +126,12 @@ class Threads(unittest.TestCase):
         self.assertLessEqual(sockets_to(cluster.nodes[1].port), 256 // 32 + 1)
 
     def test_a_node_stops_while_all_interfaces_are_busy(self) -> None:
+        # A node ends by force when its stop has taken four seconds. On a busy machine that may happen, but not each time.
+        tries = 1 if ASSERTS_TIMES or is_sanitized() else 3
+        self.assertTrue(any("the stop took too long" not in self.stop_a_busy_node() for _ in range(tries)), "the stop took too long")
+
+    def stop_a_busy_node(self) -> str:
+        """Returns its log."""
         cluster = self.start(has_redis=True)
         node, has_ended = cluster.nodes[0], threading.Event()
 
@@ -141,9 +152,7 @@ class Threads(unittest.TestCase):
             finally:
                 has_ended.set()
                 native.kill()
-        # A node ends at once when its stop has taken four seconds.
-        if ASSERTS_TIMES:
-            self.assertNotIn("the stop took too long", node.log.read_text())
+        return node.log.read_text()
 
 
 if __name__ == "__main__":

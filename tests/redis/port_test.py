@@ -112,7 +112,8 @@ class Connections(WithCluster):
             time.sleep(1.2)
             impatient.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.node.process.send_signal(signal.SIGCONT)
-        time.sleep(0.5)
+        wait_for("the node to notice the reset", lambda: b"connected_clients:1\r\n" in self.client.ask("INFO", "clients"))
+        time.sleep(0.5)  # for a write that the node has wrongly begun
         self.assertEqual(self.client.ask("GET", self.key), b"new")
 
     def test_a_client_may_send_a_large_pipeline_before_it_reads(self) -> None:

@@ -17,7 +17,7 @@ from typing import Any, Callable
 import kahuna
 import kahuna.aio
 from cluster import example_in
-from support import PATIENCE, nodes, source, until
+from support import PATIENCE, eventually, nodes, source, until
 
 
 class Operations(unittest.TestCase):
@@ -214,7 +214,7 @@ class Operations(unittest.TestCase):
             waiting: list[int] = []
             thread = threading.Thread(target=lambda: waiting.append(other.lock("m", wait=30).token))
             thread.start()
-            time.sleep(0.3)
+            eventually(lambda: [lock.waiting for lock in self.db.locks("m") if lock.name == "m"] == [1])
             self.assertEqual(waiting, [])
         thread.join()
         self.assertGreater(waiting[0], held.token)

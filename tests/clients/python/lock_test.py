@@ -4,12 +4,16 @@ import asyncio
 import gc
 import re
 import time
+from unittest import mock
 
 import kahuna
 import kahuna.aio
 from scripted_proxy import HOLD, HOLD_ANSWER, LOSE_ANSWER, Answer, Request, always, first, refusal
 from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, until
 from timing import time_limit
+
+# What the client fails to release or delete must not go with the expiry of its own session.
+with_lasting_session = mock.patch("kahuna._own_session.DEFAULT_TTL", 300.0)
 
 
 def is_claim(request):
@@ -29,6 +33,7 @@ def is_check(request):
 
 
 class Releases(Case):
+    @with_lasting_session
     def test_they_go_on_in_the_background(self):
         db = self.proxied(timeout=5)
         session = db.session(ttl=300)
@@ -39,7 +44,8 @@ class Releases(Case):
             self.assertRaises(kahuna.Unavailable, ending.result, PATIENCE)
         self.assertFalse(things[0].is_sure)
         self.proxy.heal()
-        eventually(lambda: not self.holders() and not self.stored(), time_limit(8))  # before the client's session could expire
+        eventually(lambda: not self.holders() and not self.stored(), time_limit(8))
+        self.assertEqual({request.target.split("/")[2] for request in self.proxy.seen(is_deletion)}, {"keys", "locks", "sessions"})
         for thing in things:
             thing.end()
 
@@ -51,6 +57,7 @@ class Releases(Case):
         held.release()
         self.proxy.cut()
 
+    @with_lasting_session
     @in_loop
     async def test_a_cancelled_one_goes_on(self):
         async with self.aio() as db:
@@ -60,6 +67,7 @@ class Releases(Case):
             await until(lambda: self.proxy.seen(is_deletion))
             release.cancel()
             await until(lambda: not self.holders(), time_limit(8))
+            self.assertGreaterEqual(len(self.proxy.seen(is_deletion)), 2)
 
 
 class Claims(Case):
@@ -293,9 +301,11 @@ class Sessions(Case):
                 set_again(self.key(), "same")
             self.assertEqual(self.stored(), {"k": "same"})
 
+    @with_lasting_session
     def test_a_keep_that_failed_leaves_no_key(self):
         db = self.proxied()
         db.keep(self.key("other"), "1")
         self.proxy.rule = first(lambda request: "/v1/keys/" in request.target, Answer(403, is_passed_on=True))
         self.assertRaises(kahuna.KahunaError, db.keep, self.key(), "1")
         eventually(lambda: self.stored() == {"other": "1"}, time_limit(8))
+        self.assertTrue(self.proxy.seen(lambda request: is_deletion(request) and "/v1/keys/" in request.target))

@@ -5,6 +5,7 @@ import itertools
 import subprocess
 import threading
 import tracemalloc
+from unittest import mock
 
 import kahuna
 from scripted_proxy import HOLD, Answer, Lines, Proxy, always, first, refusal
@@ -146,15 +147,19 @@ class Watches(Case):
             used.append(tracemalloc.get_traced_memory()[0])
         self.assertLess(used[2] - used[0], 200_000)
 
+    @mock.patch("kahuna._feed.BEATS_MISSED_MAX", 100)
     def test_closing_ends_a_loop_in_another_thread(self):
+        """Neither a heartbeat nor the lack of one wakes the loop."""
         db = self.proxied()
         for close in lambda changes: changes.close(), lambda changes: db.close():
             changes, has_begun = db.watch(key=self.key(), current=True), threading.Event()
             loop = in_thread(lambda: [has_begun.set() for _ in changes])
             self.assertTrue(has_begun.wait(PATIENCE))
+            self.proxy.is_silent = True
             close(changes)
             loop.result(time_limit(5))
             eventually(lambda: not self.proxy.connections)
+            self.proxy.heal()
 
     @in_loop
     async def test_a_watch_that_is_dropped_or_cancelled_closes_its_connection(self):

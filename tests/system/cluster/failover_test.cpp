@@ -35,7 +35,7 @@ CAF_TEST(after kill -9 of the busiest leader every partition serves again and no
   std::vector<double> times_ms, undisturbed_ms;
   for (int round = 0; round < rounds(); ++round) {
     const auto asked_at = steady_clock::now();
-    const auto answered_at = probe.wait_until_all_serve(milliseconds(60'000));
+    const auto answered_at = probe.wait_until_all_serve(time_limit(milliseconds(20'000)));
     CAF_REQUIRE(answered_at.has_value());
     undisturbed_ms.push_back(elapsed_ms(asked_at, *answered_at));
     const int victim = nodes.busiest_leader();
@@ -43,14 +43,14 @@ CAF_TEST(after kill -9 of the busiest leader every partition serves again and no
     const auto led = seen ? seen->led()[nodes.node_name(victim)] : 0;
     const auto killed_at = steady_clock::now();
     nodes.kill(victim);
-    const auto served_at = probe.wait_until_all_serve(milliseconds(60'000));
+    const auto served_at = probe.wait_until_all_serve(time_limit(milliseconds(20'000)));
     CAF_REQUIRE(served_at.has_value());
     times_ms.push_back(elapsed_ms(killed_at, *served_at));
     CAF_MESSAGE("killed " << nodes.node_name(victim) << ", which led " << led << " partitions: all serve again after "
                           << times_ms.back() << " ms");
     nodes.start_all_and_wait();
     // The next victim must not be needed for a quorum: the one that came back has to have what the others have.
-    CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, milliseconds(60'000)).value_or(""), "");
+    CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, time_limit(milliseconds(20'000))).value_or(""), "");
     CAF_REQUIRE(load.wait_for_answers(200, milliseconds(10'000)));
   }
   load.stop();

@@ -282,8 +282,11 @@ CAF_TEST(transfers among ten keys of several logs queue instead of being aborted
   CAF_CHECK(eventually(patience, [&] {
     const auto aborted = total("kahuna_transactions_total", {"result=\"aborted\""});
     const auto reserved = total("kahuna_commits_total", {"kind=\"reserved\""});
+    const auto committed = [&] { return total("kahuna_transactions_total", {"result=\"committed\""}); };
+    const auto goal = committed() + 640;
     CAF_CHECK_EQUAL(transfer(), 0);
-    std::this_thread::sleep_for(milliseconds(300));
+    // A coordinator reports its commits and aborts together, with its next tick.
+    if (!eventually(milliseconds(10'000), [&] { return committed() >= goal; }, milliseconds(100))) return false;
     return total("kahuna_transactions_total", {"result=\"aborted\""}) == aborted &&
            total("kahuna_commits_total", {"kind=\"reserved\""}) >= reserved + 320;
   }));

@@ -11,6 +11,7 @@
 #include "tests/support/cluster/partition_probe.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/callers/wire_client.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 
@@ -117,7 +118,7 @@ void pause_rounds(const std::string& read_mode, const std::vector<std::string>& 
     const int paused = nodes.busiest_leader();
     const auto paused_at = steady_clock::now();
     nodes.pause(paused);
-    const auto served_at = probe.wait_until_all_serve(milliseconds(60'000));
+    const auto served_at = probe.wait_until_all_serve(time_limit(milliseconds(10'000)));
     CAF_CHECK(served_at.has_value());
     if (served_at)
       CAF_MESSAGE("paused " << nodes.node_name(paused) << ": all partitions serve again after " << elapsed_ms(paused_at, *served_at) << " ms");
@@ -126,7 +127,7 @@ void pause_rounds(const std::string& read_mode, const std::vector<std::string>& 
     nodes.resume(paused);
     // Served by the one that was paused, and by all: what had gathered is answered or refused by then.
     CAF_CHECK(load.wait_for_answers(1000, milliseconds(20'000)));
-    CAF_CHECK(nodes.wait_ready(milliseconds(60'000)));
+    CAF_CHECK(nodes.wait_ready(time_limit(milliseconds(10'000))));
     load.stop();
     register_load::reads_by_key reads;
     for (auto& reader : readers) {

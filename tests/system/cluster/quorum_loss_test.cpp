@@ -20,14 +20,14 @@ CAF_TEST(without a quorum every request ends by its deadline and none is acknowl
   cluster nodes;
   nodes.start_all_and_wait();
   partition_probe probe(nodes.endpoints());
-  CAF_REQUIRE(probe.wait_until_all_serve(milliseconds(60'000)).has_value());
+  CAF_REQUIRE(probe.wait_until_all_serve(time_limit(milliseconds(10'000))).has_value());
   // The survivor has led some partitions and followed in others: both kinds are asked for.
   const int survivor = nodes.busiest_leader();
   for (int node = 1; node <= nodes.size(); ++node)
     if (node != survivor) nodes.kill(node);
   // What it acknowledges under a lease that is still valid is right; the claim begins when that has run out.
   CAF_REQUIRE(eventually(
-      milliseconds(60'000),
+      time_limit(milliseconds(10'000)),
       [&] {
         const auto view = nodes.view(survivor);
         return view && view->led()[nodes.node_name(survivor)] == 0;
@@ -88,7 +88,7 @@ CAF_TEST(without a quorum every request ends by its deadline and none is acknowl
   CAF_CHECK(cli.elapsed < time_limit(milliseconds(5000)));
 
   nodes.start_all_and_wait();
-  CAF_CHECK(probe.wait_until_all_serve(milliseconds(60'000)).has_value());
+  CAF_CHECK(probe.wait_until_all_serve(time_limit(milliseconds(10'000))).has_value());
 }
 
 namespace {

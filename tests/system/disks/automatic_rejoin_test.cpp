@@ -10,6 +10,7 @@
 #include "tests/support/flip_bits.hpp"
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/socket.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -59,7 +60,7 @@ void await_new_data(cluster& nodes) {
 
 // By the view of another node, each partition has three replicas, and the victim one of them.
 bool is_whole_again(const cluster& nodes) {
-  const auto answer = http_get(nodes.http_port(1), "/v1/cluster", timeout);
+  const auto answer = http_get(nodes.http_port(1), "/v1/cluster", time_limit(milliseconds(2000)));
   if (!answer) return false;
   const auto seen = nlohmann::json::parse(answer->body, nullptr, false);
   if (!seen.is_object() || seen["members"].size() != 3) return false;
@@ -83,7 +84,7 @@ void heal_under_load(const std::string& logs) {
   await_new_data(nodes);
   CAF_MESSAGE(nodes.node_name(victim) << " is whole again after " << elapsed_ms(began, steady_clock::now()) << " ms");
   CAF_CHECK(has_said(nodes, "rejoining"));
-  CAF_CHECK(eventually(timeout, [&] { return is_whole_again(nodes); }, milliseconds(50)));
+  CAF_CHECK(eventually(time_limit(milliseconds(0)), [&] { return is_whole_again(nodes); }, milliseconds(50)));
   CAF_CHECK(!fs::exists(nodes.data_directory(victim) / "damaged"));
   CAF_CHECK(load.wait_for_answers(200, timeout));
   // Its new data counts.
@@ -124,7 +125,7 @@ CAF_TEST(a leader that meets a damaged record rejoins by itself) {
   const auto leads = [&] { return nodes.run_cli(1, {"cluster", "transfer-leader", "0", nodes.node_name(victim)}).status == 0; };
   CAF_CHECK(eventually(timeout, leads, milliseconds(100)));
   await_new_data(nodes);
-  CAF_CHECK(eventually(timeout, [&] { return is_whole_again(nodes); }, milliseconds(50)));
+  CAF_CHECK(eventually(time_limit(milliseconds(0)), [&] { return is_whole_again(nodes); }, milliseconds(50)));
 }
 
 CAF_TEST(a node whose data does not open rejoins by itself) {
@@ -135,7 +136,7 @@ CAF_TEST(a node whose data does not open rejoins by itself) {
   CAF_REQUIRE_GREATER(damage_tables(nodes.data_directory(victim) / "data", "meta"), 0);
   nodes.start(victim);
   await_new_data(nodes);
-  CAF_CHECK(eventually(timeout, [&] { return is_whole_again(nodes); }, milliseconds(50)));
+  CAF_CHECK(eventually(time_limit(milliseconds(0)), [&] { return is_whole_again(nodes); }, milliseconds(50)));
 
   // Damaged again so soon, it ends.
   CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(victim, timeout).value_or(""), "");

@@ -16,6 +16,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/flip_bits.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -163,7 +164,7 @@ std::string outcome_of(cluster& nodes, const std::string& what) {
   const milliseconds timeout(is_out_of_service() ? 200 : 5'000);
   answers seen;
   // A busy machine may miss that timeout. A longer one would delay each read of a partition that goes out of service meanwhile.
-  CAF_CHECK(eventually(patience, [&] {
+  CAF_CHECK(eventually(time_limit(milliseconds(0)), [&] {
     auto connected = client::client::connect({.endpoints = nodes.endpoints(), .timeout = timeout});
     if (connected) seen = read_everything(*connected);
     for (const auto& wrong : seen.wrong) CAF_ERROR(what << ": " << wrong);

@@ -490,7 +490,7 @@ CAF_TEST(a standby leads soon after the leader was killed) {
   program.screen().send(SIGKILL);
   nodes.kill(nodes.busiest_leader());
   const auto killed_at = steady_clock::now();
-  auto term = who.campaign(wait_max);
+  auto term = who.campaign(time_limit(milliseconds(20'000)));
   CAF_REQUIRE(term.has_value());
   CAF_MESSAGE("the standby leads after " << elapsed_ms(killed_at, steady_clock::now()) << " ms");
   CAF_CHECK_GREATER(term->token().value, token.value);
@@ -704,7 +704,7 @@ CAF_TEST(a command does not continue without its lock) {
                                                             file("beat") + " " + file("then")),
                  {});
     holder.send(signal);
-    const auto followed = next.wait(wait_max);
+    const auto followed = next.wait(time_limit(milliseconds(20'000)));
     CAF_REQUIRE(followed.has_value());
     CAF_CHECK_EQUAL(followed->status, 0);
     CAF_CHECK(!beats());
@@ -722,7 +722,7 @@ CAF_TEST(a lock that is taken away ends its command) {
   const auto held = kahuna.holders("job");
   CAF_REQUIRE(held && held->holders.size() == 1);
   CAF_REQUIRE(kahuna.unlock("job", held->holders[0].token).has_value());
-  const auto ended = holder.wait(wait_max);
+  const auto ended = holder.wait(time_limit(milliseconds(20'000)));
   CAF_REQUIRE(ended.has_value());
   CAF_CHECK_EQUAL(ended->status, 125);
   CAF_CHECK(!beats());

@@ -162,22 +162,27 @@ CAF_TEST(a program ends although the node that it writes to does not respond) {
 }
 
 CAF_TEST(a node stops at once although a client does not read) {
-  cluster_options options;
-  options.nodes = 1;
-  cluster nodes(options);
-  nodes.start_all_and_wait();
-  auto writer = connect_or_fail({nodes.endpoint(1)}, timeout);
-  CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
-  const auto frozen = ask_without_reading(nodes.port(1), 77, "large", 30 * mebibyte);
-  // Answered after the requests of `frozen`.
-  CAF_REQUIRE(writer.get(get_of("large")).has_value());
-  const auto began = steady_clock::now();
-  const auto ended = nodes.stop(1);
-  CAF_REQUIRE(ended.has_value());
-  CAF_CHECK_EQUAL(ended->status, 0);
-  CAF_MESSAGE("stopped after " << elapsed_ms(began, steady_clock::now()) << " ms");
-  // Logged when a node ends by force, after 4 s.
-  if (asserts_times()) CAF_CHECK(nodes.log(1).find("the stop took too long") == std::string::npos);
+  const auto stops_in_order = [] {
+    cluster_options options;
+    options.nodes = 1;
+    cluster nodes(options);
+    nodes.start_all_and_wait();
+    auto writer = connect_or_fail({nodes.endpoint(1)}, timeout);
+    CAF_REQUIRE(writer.set(set_of("large", std::string(mebibyte - 100, 'v'))).has_value());
+    const auto frozen = ask_without_reading(nodes.port(1), 77, "large", 30 * mebibyte);
+    // Answered after the requests of `frozen`.
+    CAF_REQUIRE(writer.get(get_of("large")).has_value());
+    const auto began = steady_clock::now();
+    const auto ended = nodes.stop(1);
+    CAF_REQUIRE(ended.has_value());
+    CAF_CHECK_EQUAL(ended->status, 0);
+    CAF_MESSAGE("stopped after " << elapsed_ms(began, steady_clock::now()) << " ms");
+    // Logged when a node ends by force, after 4 s.
+    return nodes.log(1).find("the stop took too long") == std::string::npos;
+  };
+  // On a busy machine a stop may take that long, but not each time.
+  const bool may_repeat = !asserts_times() && !is_sanitized;
+  CAF_CHECK(stops_in_order() || (may_repeat && (stops_in_order() || stops_in_order())));
 }
 
 CAF_TEST(answers that clients do not read take a bounded amount of memory) {

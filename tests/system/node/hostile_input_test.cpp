@@ -195,6 +195,10 @@ CAF_TEST(a node survives malformed connections and stays small) {
 
   // Two hundred connections say nothing: others are served meanwhile, and in the end the silent ones are closed.
   {
+    const auto closed_without_hello = [&] {
+      return read_metrics(target.nodes.http_port(1)).sum("kahuna_connections_closed_total", {"reason=\"no hello in time\""});
+    };
+    const auto before = closed_without_hello();
     std::vector<tcp_socket> silent;
     for (int i = 0; i < 200; ++i) {
       silent.emplace_back(target.nodes.port(1));
@@ -207,6 +211,8 @@ CAF_TEST(a node survives malformed connections and stays small) {
       closed += connection.is_closed_within(
           std::max(milliseconds(1), std::chrono::ceil<milliseconds>(deadline - steady_clock::now())));
     CAF_CHECK_EQUAL(closed, 200);
+    // After 30 s they would be closed for their silence.
+    CAF_CHECK(eventually(at_once, [&] { return closed_without_hello() >= before + 200; }, milliseconds(50)));
   }
 
   target.check_it_serves();

@@ -9,6 +9,7 @@
 #include <ctime>
 
 #include "tests/support/cluster/cluster_fixture.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 
@@ -47,7 +48,8 @@ CAF_TEST(three idle nodes with 16 partitions use less than a twentieth of a core
   cluster nodes;
   nodes.start_all_and_wait();
 
-  const double share_here = share_max * slowness();
+  // Beside other tests the same work takes more CPU time. A busy loop would still exceed twice the share.
+  const double share_here = share_max * slowness() * (asserts_times() || is_sanitized ? 1 : 2);
   CAF_MESSAGE("at most " << share_here * 100 << " % on a machine as fast as this one");
   std::vector<milliseconds> before;
   for (int node = 1; node <= nodes.size(); ++node) before.push_back(cpu_time(nodes.process_id(node)));

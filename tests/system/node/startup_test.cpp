@@ -11,6 +11,7 @@
 #include "tests/support/loads/register_load.hpp"
 #include "tests/support/socket.hpp"
 #include "tests/support/callers/wire_client.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna::testing;
 namespace fs = std::filesystem;
@@ -311,7 +312,7 @@ CAF_TEST(two of three founders serve everything while the third machine is on it
   nodes.settled_terms();
   std::string status;
   const auto is_healthy = [&] { return (status = nodes.run_cli(3, {"--status"}).output).find("healthy") != std::string::npos; };
-  if (!eventually(start_patience, is_healthy, milliseconds(200))) CAF_ERROR(status);
+  if (!eventually(time_limit(milliseconds(0)), is_healthy, milliseconds(200))) CAF_ERROR(status);
 }
 
 CAF_TEST(a node that has become ready no longer reports that it is not) {

@@ -538,5 +538,5 @@ CAF_TEST(on a secured cluster users can do only what was granted) {
   const std::string newer = "another good password";
   secured.note_secret(newer);
   must(kahuna::client::set_password(admin, "ann", newer));
-  CAF_CHECK(eventually(milliseconds(30'000), [&] { return ask(1, bearer + "h/v1/keys/app/k").status == 401; }));
+  CAF_CHECK(eventually(time_limit(milliseconds(10'000)), [&] { return ask(1, bearer + "h/v1/keys/app/k").status == 401; }));
 }

@@ -118,17 +118,23 @@ std::string get_as(int port, const std::string& path, const std::string& authori
 CAF_TEST(probes are answered while many connections are kept open) {
   cluster nodes(one_node());
   nodes.start_all_and_wait();
-  std::vector<tcp_socket> kept, silent;
-  kept.reserve(16);
-  silent.reserve(200);
-  for (int i = 0; i < 16; ++i) {
-    kept.emplace_back(nodes.http_port(1));
-    CAF_REQUIRE(kept.back().send("GET /health HTTP/1.1\r\nHost: here\r\n\r\n"));
-  }
-  check_answered(nodes);
-  // Silent ones, and many more than there is room for.
-  for (int i = 0; i < 200; ++i) silent.emplace_back(nodes.http_port(1));
-  check_answered(nodes);
+  // Probes that waited for the silent connections would leave them closed. A busy machine may be that slow too, but not each
+  // time.
+  const auto are_answered_meanwhile = [&] {
+    std::vector<tcp_socket> kept, silent;
+    kept.reserve(16);
+    silent.reserve(200);
+    for (int i = 0; i < 16; ++i) {
+      kept.emplace_back(nodes.http_port(1));
+      CAF_REQUIRE(kept.back().send("GET /health HTTP/1.1\r\nHost: here\r\n\r\n"));
+    }
+    check_answered(nodes);
+    // Silent ones, and many more than there is room for.
+    for (int i = 0; i < 200; ++i) silent.emplace_back(nodes.http_port(1));
+    check_answered(nodes);
+    return !silent.back().is_closed_within(milliseconds(0));
+  };
+  CAF_CHECK(are_answered_meanwhile() || are_answered_meanwhile() || are_answered_meanwhile());
 }
 
 CAF_TEST(the size of a request is limited) {

@@ -180,6 +180,10 @@ CAF_TEST(only valid certificates of the cluster are accepted) {
 
   CAF_CHECK(half.is_closed_within(time_limit(milliseconds(8000))));
   CAF_CHECK(silent.is_closed_within(time_limit(milliseconds(8000))));
+  // The limit on a handshake has closed them all, and not one of the limits of 30 s.
+  const auto has_logged = [&](const char* words) { return nodes.log(1).find(words) != std::string::npos; };
+  CAF_CHECK(eventually(timeout, [&] { return has_logged("no hello in time"); }));
+  CAF_CHECK(!has_logged("reason=silence") && !has_logged("a frame took too long"));
   CAF_CHECK_EQUAL(nodes.run_cli(1, {"--status"}).status, 0);
 }
 

@@ -2,8 +2,10 @@
 #define CAF_SUITE system_security_logins
 #include "caf/test/unit_test.hpp"
 
+#include <atomic>
 #include <filesystem>
 #include <sstream>
+#include <thread>
 
 #include "tests/support/cluster/secured_cluster.hpp"
 #include "tests/support/terminal.hpp"
@@ -92,7 +94,15 @@ CAF_TEST(users log in by password or secret until these are revoked and no file 
   };
   // Failures count for a minute, and each guess is expensive, so each user is checked right after the guesses for that user.
   const auto guess_ten_times = [&](const std::string& name) {
-    for (int i = 0; i < 10; ++i) CAF_REQUIRE(eventually(timeout, [&] { return is_refused(name); }));
+    std::atomic<int> left{10}, refused{0};
+    // Concurrent guesses must all count. On a busy machine, ten at once would exceed the node's 5 s for a handshake.
+    std::vector<std::jthread> guessing(asserts_times() ? 10 : 2);
+    for (auto& thread : guessing)
+      thread = std::jthread([&] {
+        while (left-- > 0) refused += eventually(timeout, [&] { return is_refused(name); });
+      });
+    guessing.clear();
+    CAF_REQUIRE_EQUAL(refused.load(), 10);
   };
   guess_ten_times("bob");
   CAF_CHECK(!all.log_in("bob", password, one_node).has_value());

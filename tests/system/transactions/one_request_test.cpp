@@ -293,7 +293,9 @@ CAF_TEST(transfers of all forms keep their sum while leaders are killed) {
 }
 
 CAF_TEST(long scripts change no leader) {
-  cluster nodes;
+  // Other work on this machine must change no leader.
+  const bool is_shared = !asserts_times() && !is_sanitized;
+  cluster nodes({.node_arguments = is_shared ? slow_elections : std::vector<std::string>()});
   nodes.start_all_and_wait();
   const auto terms = nodes.settled_terms();
   auto db = connect_to(nodes);
@@ -313,9 +315,10 @@ CAF_TEST(long scripts change no leader) {
       while (!is_over) ended += run(db, text).starts_with("failed") ? 1 : 0;
     });
   auto slowest = std::chrono::steady_clock::duration{};
-  // The load lasts for 10 s only if elections are counted.
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(asserts_times() ? 10 : 120);
-  for (int done = 0; std::chrono::steady_clock::now() < end && (asserts_times() || done < 10 || ended < 48); ++done) {
+  // The load outlasts several election timeouts. A busy machine gets more time to end enough scripts.
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+  const auto more = std::chrono::seconds(asserts_times() ? 0 : 110);
+  for (int done = 0; std::chrono::steady_clock::now() < (done < 10 || ended < 16 ? end + more : end); ++done) {
     const auto began = std::chrono::steady_clock::now();
     CAF_CHECK_EQUAL(run(db, "SET short 1 RETURN 1"), "committed 1");
     slowest = std::max(slowest, std::chrono::steady_clock::now() - began);
@@ -326,7 +329,7 @@ CAF_TEST(long scripts change no leader) {
   CAF_MESSAGE(ended.load() << " long scripts ended; the slowest short one took " << slowest / milliseconds(1) << " ms");
   CAF_CHECK_GREATER_OR_EQUAL(ended.load(), 16);
   CAF_CHECK(slowest < time_limit(std::chrono::seconds(2)));
-  if (asserts_times()) CAF_CHECK(nodes.settled_terms() == terms);
+  CAF_CHECK(nodes.settled_terms() == terms);
 }
 
 CAF_TEST(a script and a list of operations can require a lock) {

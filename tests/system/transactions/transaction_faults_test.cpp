@@ -12,6 +12,7 @@
 #include "tests/support/environment_setting.hpp"
 #include "tests/support/cluster/partition_probe.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -285,7 +286,7 @@ CAF_TEST(keys are free again soon after their coordinators node was killed) {
   CAF_MESSAGE(open.size() << " transactions hold shared locks on every partition");
   nodes.kill(killed);
   const auto died = steady_clock::now();
-  auto other = connect_or_fail({nodes.endpoint(killed % nodes.size() + 1)}, milliseconds(60'000));
+  auto other = connect_or_fail({nodes.endpoint(killed % nodes.size() + 1)}, time_limit(milliseconds(10'000)));
   for (const auto& key : probe.keys()) {
     const auto done = other.run_transaction([&](client::transaction& t) -> std::optional<error> {
       const auto set = t.set(set_of(key, "free"));

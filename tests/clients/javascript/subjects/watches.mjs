@@ -118,7 +118,12 @@ export async function leavesANodeWithoutAMajority(f) {
   const { proxy, db } = await f.proxied();
   const waiting = '{"status":"waiting"}\n';
   proxy.on(watching, call => call.response.writeHead(200).write(`${JSON.stringify(changed('set', 'a', '2'))}\n`));
-  proxy.once(watching, call => call.response.writeHead(200).write(`${JSON.stringify(current('1'))}\n${waiting.repeat(3)}`));
+  proxy.once(watching, ({ response }) => {
+    response.writeHead(200).write(`${JSON.stringify(current('1'))}\n${waiting.repeat(3)}`);
+    // After 25 s of silence the feed would leave any node.
+    const timer = setInterval(() => response.write(waiting), 20_000);
+    response.on('close', () => clearInterval(timer));
+  });
   const next = db.watch({ prefix: '' }).next();
   await eventually(() => proxy.calls.length === 2, timeLimit(15_000));
   assert.equal((await next).value.key, 'a');
