@@ -63,7 +63,7 @@ def weigh(results):
     for name, (elapsed, cpu) in costs_in(results).items():
         if outcomes.get(name) == "passed":
             # A test that mostly waits still needs a core for its bursts.
-            lines[name] = f"{name} {max(1, round(elapsed))} {max(2, round(10 * cpu / max(elapsed, 0.1)))}"
+            lines[name] = f"{name} {max(1, round(elapsed))} {max(2, round(10 * cpu / max(elapsed, 1)))}"
     COSTS.write_text(COSTS_HEADER + "".join(f"{line}\n" for _, line in sorted(lines.items())))
     return 0
 

@@ -18,5 +18,7 @@ kahuna_test(actor_replica_host
   DEPENDS actors LINK CAF::io PRECOMPILE client_test LABELS actor)
 # A gateway is a broker, which the test coordinator cannot run: it gets a loopback port.
 kahuna_test(actor_gateway
-  SOURCES gateway_doors_test.cpp gateway_logins_test.cpp gateway_waiting_test.cpp ../support/socket.cpp ../support/callers/wire_client.cpp
+  SOURCES gateway_doors_test.cpp gateway_logins_test.cpp gateway_waiting_test.cpp
+    ../support/process.cpp ../support/socket.cpp ../support/callers/wire_client.cpp
   DEPENDS actors connection security LINK CAF::io PRECOMPILE client_test LABELS actor)
+target_compile_definitions(actor_gateway PRIVATE KAHUNA_BIN_DIR="${CMAKE_BINARY_DIR}/bin")

@@ -64,10 +64,11 @@ def ask_redis(*words: str) -> str:
 
 
 def main() -> None:
-    if shutil.which("docker-compose"):
+    # Debian 12 has only version 1, which cannot read the file.
+    if shutil.which("docker-compose") and not bash("docker-compose version --short").startswith("1."):
         print(bash(f"docker-compose -f {FILE} config --quiet && docker-compose version"))
     else:
-        print("  -> skipped: docker-compose is not installed, so `config` has not validated compose.yaml")
+        print("  -> skipped: Docker Compose 2 is not installed, so `config` has not validated compose.yaml")
     bash("""mount -t tmpfs run /run
             ip link add name services address 02:00:00:00:00:01 up type bridge; ip address add 10.78.0.1/24 dev services""")
     described = yaml.safe_load(FILE.read_text())["services"]

@@ -33,7 +33,7 @@ def sites() -> Iterator[None]:
         except BaseException as failure:
             # A long output may be cut short, so the reason also comes before the logs.
             print(repr(failure))
-            print(bash("tail -n 12 *.log"))
+            print(bash("tail -n 12 *.log || true"))
             raise
 
 
