@@ -8,6 +8,7 @@ import os
 import re
 import resource
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -132,6 +133,11 @@ class Node:
         except OSError:
             return False
         return True
+
+    def pause(self) -> None:
+        """Returns once all threads have stopped. On a busy machine they may run on for a while."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def end(self) -> None:
         self.process.kill()

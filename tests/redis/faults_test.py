@@ -130,7 +130,7 @@ class Faults(WithLinks):
 
     @contextlib.contextmanager
     def paused(self, node: Node) -> Iterator[None]:
-        node.process.send_signal(signal.SIGSTOP)
+        node.pause()
         try:
             yield
         finally:

@@ -249,7 +249,7 @@ class BehindBalancer(WithSite):
         def cut_off(node: Node) -> None:
             self.links.cut([link for other in self.cluster.nodes if other is not node for link in ((node, other), (other, node))])
 
-        for name, fault in (("killed", Node.end), ("frozen", lambda node: node.process.send_signal(signal.SIGSTOP)), ("cut off", cut_off)):
+        for name, fault in (("killed", Node.end), ("frozen", Node.pause), ("cut off", cut_off)):
             used, _ = self.connection()
             fault(used)
             seconds = self.serve_all()

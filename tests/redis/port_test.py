@@ -17,7 +17,6 @@ import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor, wait
-from pathlib import Path
 
 from servers import (PATIENCE_SECONDS, SOURCE, Cluster, RealServer, debians_server, is_late, start_cluster, terms_of, wait_for,
                      wait_for_layout)
@@ -104,10 +103,8 @@ class Connections(WithCluster):
     def test_a_frozen_node_drops_the_commands_of_a_client_that_has_given_up(self) -> None:
         with self.connect() as impatient:
             self.assertEqual(impatient.ask("SET", self.key, "new"), OK)
-            self.node.process.send_signal(signal.SIGSTOP)
+            self.node.pause()
             self.addCleanup(self.node.process.send_signal, signal.SIGCONT)
-            threads = Path(f"/proc/{self.node.process.pid}/task")
-            wait_for("the node to stop", lambda: all("(stopped)" in status.read_text() for status in threads.glob("*/status")))
             impatient.send([["SET", self.key, "stale"]])
             time.sleep(1.2)
             impatient.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))

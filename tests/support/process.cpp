@@ -49,7 +49,23 @@ void keep_log(const std::filesystem::path& log) {
   std::filesystem::create_symlink(std::filesystem::path(folder) / (log.parent_path().filename() += '-' + log.filename().string()), log);
 }
 
+// Whether no thread of a process runs any more: others may go on for a moment after the signal.
+bool is_stopped(int process) {
+  std::error_code failure;
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/" + std::to_string(process) + "/task", failure)) {
+    const auto state = read_file((thread.path() / "stat").string());
+    const auto name_end = state.rfind(')');
+    if (name_end == std::string::npos || state.compare(name_end, 3, ") T") != 0) return false;
+  }
+  return !failure;
+}
+
 }  // namespace
+
+void send_signal(pid_t id, int signal) {
+  ::kill(id, signal);
+  if (signal == SIGSTOP) KAHUNA_CHECK(eventually(milliseconds(60'000), [&] { return is_stopped(id); }, milliseconds(1)), "still runs:", id);
+}
 
 process::process(const std::vector<std::string>& command, const process_files& files) {
   KAHUNA_CHECK(!command.empty());
@@ -102,7 +118,7 @@ bool process::is_running() { return !wait(milliseconds(0)); }
 
 void process::send(int signal) {
   KAHUNA_CHECK(id_ > 0 && !ended_);
-  ::kill(id_, signal);
+  send_signal(id_, signal);
 }
 
 std::optional<exit_state> process::wait(milliseconds patience) {

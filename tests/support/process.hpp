@@ -25,6 +25,9 @@ struct process_files {
   std::filesystem::path error;   // appended to; empty: thrown away. A failed test keeps it if its name ends with .log.
 };
 
+// After SIGSTOP, it returns only once all threads have stopped. On a busy machine they may run on for a while.
+void send_signal(pid_t id, int signal);
+
 // A child process. It dies with this object, and, should the test crash, with the thread that started it: so start
 // processes from a test's main thread only.
 class process {

@@ -114,7 +114,7 @@ std::size_t terminal::count(std::string_view text) {
 
 void terminal::send(int signal) {
   KAHUNA_CHECK(!ended_);
-  ::kill(id_, signal);
+  send_signal(id_, signal);
 }
 
 std::optional<exit_state> terminal::wait(milliseconds patience) {

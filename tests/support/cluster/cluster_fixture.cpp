@@ -211,26 +211,10 @@ std::optional<exit_state> cluster::wait_for_end(int node, milliseconds patience)
   return at(node).running->wait(patience);
 }
 
-namespace {
-
-// Whether no thread of a process runs any more: others may go on for a moment after the signal.
-bool is_stopped(int process) {
-  std::error_code failure;
-  for (const auto& thread : std::filesystem::directory_iterator("/proc/" + std::to_string(process) + "/task", failure)) {
-    const auto state = read_file((thread.path() / "stat").string());
-    const auto name_end = state.rfind(')');
-    if (name_end == std::string::npos || state.compare(name_end, 3, ") T") != 0) return false;
-  }
-  return !failure;
-}
-
-}  // namespace
-
 void cluster::pause(int node) {
   KAHUNA_CHECK(is_running(node), node, log(node));
   load_pace::before_fault();
   at(node).running->send(SIGSTOP);
-  KAHUNA_CHECK(eventually(milliseconds(60'000), [&] { return is_stopped(process_id(node)); }, milliseconds(1)), "still runs:", node);
 }
 
 void cluster::resume(int node) {
