@@ -272,6 +272,8 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   }
 
   opened->room_ = std::make_shared<compaction_room>(buffer_bytes);
+  // A compaction that the last run had no room for would otherwise fill the disk at once.
+  if (space_of(path)) opened->room_->forbid();
   // The kept entries must fit on level 1, however small the memory is. On deeper levels, they would stay long after they are dropped.
   const auto log_unit_bytes = staggered(routing::budget_of(*marks).write_buffer_bytes, expected.node);
   auto log = open_rocksdb({.path = path + "/log", .kept = journal::own, .may_create = is_new, .block_cache = cache, .write_buffer_bytes = buffer_bytes,

@@ -119,7 +119,7 @@ class data_directory {
   const std::shared_ptr<ordered_store>& data() const { return data_; }
   const std::shared_ptr<raft_log_store>& log() const { return log_; }
   const std::shared_ptr<ordered_store>& log_files() const { return log_files_; }
-  // What the stores may merge at a time.
+  // What the stores may merge at a time. They begin no compaction until the owner has called its allow().
   const std::shared_ptr<compaction_room>& room() const { return room_; }
   // What was found damaged and made good by what is kept twice, in words for the operator; mostly nothing.
   const std::string& repaired() const { return repaired_; }

@@ -81,6 +81,12 @@ void compaction_room::pace_deletions() {
       is_paced() ? static_cast<std::int64_t>(deleted_factor * pace_.limit(stored_, steady_now())) : 0);
 }
 
+void compaction_room::forbid() {
+  constexpr std::uint64_t beyond_any_disk = std::uint64_t{1} << 60;
+  files_->SetCompactionBufferSize(beyond_any_disk);
+  files_->SetMaxAllowedSpaceUsage(beyond_any_disk);
+}
+
 void compaction_room::allow(std::uint64_t free_bytes, std::uint64_t kept_bytes) {
   left_ = free_bytes - std::min(free_bytes, kept_bytes);
   // RocksDB begins a merge only if it fits between the two, and takes no more writes once its files reach the limit. Files that

@@ -2,7 +2,7 @@
 // their pace. Thread safe.
 //
 // All stores on a disk share one. A compaction that does not fit is not begun, and is tried again later. There is no limit on
-// the space until allow() is called.
+// the space until allow() or forbid() is called.
 #pragma once
 
 #include <atomic>
@@ -25,6 +25,8 @@ class compaction_room {
   explicit compaction_room(std::uint64_t memtable_bytes = 32 << 20);
   // So much is free, of which merging leaves so much.
   void allow(std::uint64_t free_bytes, std::uint64_t kept_bytes);
+  // No compaction begins until allow() is called. RocksDB starts some while it opens a store, before it has counted its files.
+  void forbid();
   // What merging may take of that.
   std::uint64_t left() const { return left_; }
   const std::shared_ptr<rocksdb::SstFileManager>& files() const { return files_; }

@@ -13,6 +13,7 @@
 #include "persistence/rocksdb/journal_end.hpp"
 #include "persistence/record.hpp"
 #include "tests/support/process.hpp"
+#include "tests/support/random_bytes.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
@@ -88,11 +89,31 @@ CAF_TEST(five members have memtables of different sizes within the bounds of mem
   }
 }
 
+CAF_TEST(a compaction that is due at a start waits until the free space is known) {
+  constexpr std::uint64_t mib = 1 << 20;
+  {
+    const auto files = opened();
+    files->room()->allow(mib, mib);
+    for (std::uint64_t number = 0; number < 6; ++number) {
+      prng dice(number);
+      const auto batch = files->data()->make_batch();
+      for (const auto* key : {"a", "z"}) batch->put(family::main, key, kahuna::testing::random_bytes(dice, mib / 2));
+      CAF_REQUIRE(!files->data()->write(*batch, sync::no) && !files->data()->flush());
+    }
+  }
+  const auto files = opened();
+  const auto is_compacted = [&] { return files->data()->file_bytes() < 3 * mib; };
+  CAF_CHECK(!kahuna::testing::eventually(std::chrono::milliseconds(500), is_compacted));
+  files->room()->allow(100 * mib, mib);
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(60), is_compacted));
+}
+
 CAF_TEST(small memtables leave no more dropped entries in the log than large ones) {
   // With this reserve, a node keeps 2 MiB of entries, and may have memtables of 1 MiB.
   constexpr std::uint64_t mib = 1 << 20, entry_bytes = 16 << 10, kept = 2 * mib / entry_bytes;
   const auto made = data_directory::open(path(), id, {}, 32 * mib, nullptr, {}, {}, {.write_buffer_bytes = mib / 8});
   const auto& files = *std::get<std::unique_ptr<data_directory>>(made);
+  files.room()->allow(10'000 * mib, mib);
   for (std::uint64_t index = 1; index <= 6 * kept; ++index) {
     raft::log_write write;
     write.entries = {{term_id{1}, log_index{index}, raft::entry_kind::command, shared_bytes(std::string(entry_bytes, 'x'))}};
