@@ -14,14 +14,12 @@ std::optional<disk_space> space_of(const std::string& path) {
   if (::statvfs(path.c_str(), &status) != 0 || status.f_blocks == 0) return std::nullopt;
   disk_space space{std::uint64_t{status.f_bavail} * status.f_frsize, std::uint64_t{status.f_blocks} * status.f_frsize};
   space.withheld_bytes = std::uint64_t{status.f_bfree - std::min(status.f_bfree, status.f_bavail)} * status.f_frsize;
-#ifdef KAHUNA_FAULT_POINTS
   // For tests, which would find a large disk nearly full with 20 GiB free.
   if (const char* gib = std::getenv("KAHUNA_TEST_DISK_GIB")) {
     space.total_bytes = std::min<std::uint64_t>(space.total_bytes, std::strtoull(gib, nullptr, 10) << 30);
     space.free_bytes = std::min(space.free_bytes, space.total_bytes);
     space.withheld_bytes = 0;
   }
-#endif
   return space;
 }
 
