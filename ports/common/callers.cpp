@@ -177,6 +177,12 @@ void callers::log_in(const request& asked, std::string body, made then) {
     if (who->shown_by != messages::shown_by::password)
       return then(
           error{errc::invalid_argument, "tokens are for users with passwords; send the certificate with each request instead"});
+    // A token is checked against its user when it is used, which this request does not do.
+    const auto users = users_();
+    const auto* known = access::find_user(*users.record, who->user);
+    if (known == nullptr || known->is_disabled || !known->has_login_of(who->since_ms))
+      return then(users.is_compared ? unauthenticated("this login is no longer valid; log in with the user's present password")
+                                    : users_unknown());
     login_token token{who->user, who->since_ms,
                       unix_now_ms() + static_cast<std::uint64_t>(std::chrono::milliseconds(token_time).count())};
     auto text = sign_token(token, users_().record->salt_key);

@@ -539,4 +539,5 @@ CAF_TEST(on a secured cluster users can do only what was granted) {
   secured.note_secret(newer);
   must(kahuna::client::set_password(admin, "ann", newer));
   CAF_CHECK(eventually(time_limit(milliseconds(10'000)), [&] { return ask(1, bearer + "h/v1/keys/app/k").status == 401; }));
+  CAF_CHECK_EQUAL(ask(1, bearer + "-X POST h/v1/login").status, 401);
 }
