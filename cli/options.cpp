@@ -289,6 +289,8 @@ class reader {
   // A number is one of milliseconds.
   std::int64_t time(std::string_view name) const {
     const auto ms = parse_duration_ms(text(name));
+    if (const auto advice = advice_on_time(text(name)); !ms && !advice.empty())
+      throw usage_failure("--" + std::string(name) + " must be a time, not " + escape_text(text(name)) + advice);
     return ms ? *ms : number(name);
   }
 
@@ -338,6 +340,20 @@ class reader {
     if (words.size() > 2 || order.port == 0)
       throw usage_failure("console takes a port from 1 to 65535, or nothing: then a free one is taken");
     return order;
+  }
+
+  // These commands take addresses and NAME=ADDRESS, which must stay unquoted. Only the prefix of a rule is free text.
+  static std::string operators_line_of(const std::vector<std::string>& words) {
+    std::string line;
+    for (const auto& word : words) {
+      if (word.empty() && words.size() > 2)
+        throw usage_failure("the argument after '" + escape_text(line) + "' is empty; if it comes from a variable, set that variable");
+      const bool is_prefix = to_lower(line) == "cluster set history";
+      // Programs have given a prefix with its own quotes.
+      const bool is_quoted = word.size() > 1 && is_quote(word.front()) && word.back() == word.front();
+      line += (line.empty() ? "" : " ") + (is_prefix && !is_quoted && !is_bare_word(word) ? quote(word) : word);
+    }
+    return line;
   }
 
   void read_words(const std::vector<std::string>& words, options& chosen) const {
@@ -400,9 +416,7 @@ class reader {
     // Operators' commands are answered as in the shell, and commands after -e are further ones.
     const bool is_operators = words.front() == "cluster" || words.front() == "status" || words.front() == "describe";
     if (is_operators || !chosen.commands.empty()) {
-      std::string line;
-      for (const auto& word : words) line += (line.empty() ? "" : " ") + word;
-      chosen.commands.push_back(is_operators ? std::move(line) : line_of(words));
+      chosen.commands.push_back(is_operators ? operators_line_of(words) : line_of(words));
       return;
     }
     const auto line = line_of(words);

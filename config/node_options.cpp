@@ -254,6 +254,12 @@ class reader {
   const std::optional<error>& failure() const { return failure_; }
   bool has(const std::string& name) const { return given_.contains(name); }
 
+  const std::vector<std::string>& doubts() const { return doubts_; }
+  void doubt(const std::string& name, const std::string& why) {
+    const auto& given = given_.at(name);
+    doubts_.push_back(given.origin + ": '" + given.value + "' " + why);
+  }
+
   void directory(const std::string& name, std::string& into) {
     const auto found = given_.find(name);
     if (found == given_.end() || failure_) return;
@@ -270,8 +276,10 @@ class reader {
   // A number of milliseconds, or a time with units.
   template <class Number>
   void time(const std::string& name, Number& into, std::uint64_t least, std::uint64_t most) {
-    with_unit(name, into, least, most, " ms, or a time such as 300ms, 5s or 7d", [](const std::string& value) -> std::optional<std::uint64_t> {
-      const auto ms = parse_duration_ms(value);
+    with_unit(name, into, least, most, " ms, or a time such as 300ms, 5s or 7d", [&](const std::string& value) -> std::optional<std::uint64_t> {
+      // Released nodes took M for minutes, and must still start.
+      const auto ms = parse_duration_ms(to_lower(value));
+      if (ms && !parse_duration_ms(value)) doubt(name, "is taken as minutes" + advice_on_time(value));
       return ms && *ms >= 0 ? std::optional(static_cast<std::uint64_t>(*ms)) : std::nullopt;
     });
   }
@@ -334,6 +342,7 @@ class reader {
 
   const settings& given_;
   std::optional<error> failure_;
+  std::vector<std::string> doubts_;
 };
 
 std::optional<std::string> take_members(const std::string& value, node_options& options) {
@@ -493,7 +502,13 @@ result<node_options> parse(const settings& given) {
   read.choice<bool>("logs", options.shares_log, {{"own", false}, {"shared", true}});
   read.size("max-value-size", options.max_value_size, 1, 16u << 20);
   read.number("history-max-revisions", options.history_max_revisions, 0, many);
-  read.text("history-max-age", doubt_age_limit);
+  read.text("history-max-age", [&](const std::string& value) -> std::optional<std::string> {
+    const auto doubt = doubt_age_limit(value, "revisions");
+    // Released nodes took a minute or more, and must still start.
+    if (!doubt || parse_duration_ms(value) < 60'000) return doubt;
+    read.doubt("history-max-age", *doubt);
+    return std::nullopt;
+  });
   read.time("history-max-age", options.history_max_age_ms, 0, many);
   read.size("ephemeral-max-bytes", options.ephemeral_max_bytes, 1, many);
   options.is_ephemeral_max_given = read.has("ephemeral-max-bytes");
@@ -528,6 +543,7 @@ result<node_options> parse(const settings& given) {
   read.choice<std::string>("log-level", options.log_level, levels);
   read.choice<config::log_format>("log-format", options.log_format, {{"text", config::log_format::text}, {"json", config::log_format::json}});
   if (read.failure()) return *read.failure();
+  options.doubtful_times = read.doubts();
   if (auto failure = check_together(options)) return std::move(*failure);
   return options;
 }

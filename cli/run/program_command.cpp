@@ -24,6 +24,10 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> kn
 bool take_time(std::vector<std::string>& words, std::string_view option, milliseconds least, milliseconds& into) {
   for (std::size_t at = 2; at < words.size(); ++at) {
     if (is_one_of(words[at], {option})) {
+      if (at + 2 < words.size() && is_time_in_two_words(words[at + 1], words[at + 2])) {
+        words[at + 1] += ' ' + words[at + 2];
+        words.erase(words.begin() + static_cast<std::ptrdiff_t>(at + 2));
+      }
       const auto ms = at + 1 < words.size() ? parse_duration_ms(words[at + 1]) : std::nullopt;
       if (!ms || milliseconds(*ms) < least || *ms > kv::session_ttl_ms_max) return false;
       into = milliseconds(*ms);

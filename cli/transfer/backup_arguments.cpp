@@ -43,7 +43,7 @@ class backup_reader {
       if (order.what == action::save && skip("full"))
         order.full_after_ms = take_time();
       else if (order.what == action::save && skip("keep"))
-        order.keep_ms = take_time();
+        order.keep_ms = take_time(/*is_age_limit=*/true);
       else if (order.what == action::show && skip("as"))
         order.as_of = take_moment();
       else if (order.what == action::show && skip("etcd"))
@@ -130,7 +130,9 @@ class backup_reader {
     const auto& word = words_[at_];
     return what == backup_command::action::show ? word == "as" || word == "etcd" : word == "full" || word == "keep";
   }
-  bool is_at_time() const { return !is_at_end() && parse_duration_ms(words_[at_]).has_value(); }
+  bool is_at_time() const {
+    return !is_at_end() && (parse_duration_ms(words_[at_]).has_value() || !advice_on_time(words_[at_]).empty());
+  }
   bool skip(std::string_view keyword) {
     if (is_at_end() || words_[at_] != keyword) return false;
     ++at_;
@@ -142,10 +144,19 @@ class backup_reader {
     return words_[at_++];
   }
 
-  std::uint64_t take_time() {
-    const auto ms = is_at_end() ? std::nullopt : parse_duration_ms(words_[at_]);
-    if (!ms || *ms <= 0) fail("a time, such as 1d");
-    ++at_;
+  // Requires a word. The unit may be the next one, as in: 14 days.
+  std::string take_time_text() {
+    const auto& word = words_[at_++];
+    return !is_at_end() && is_time_in_two_words(word, words_[at_]) ? word + ' ' + words_[at_++] : word;
+  }
+
+  std::uint64_t take_time(bool is_age_limit = false) {
+    if (is_at_end()) fail("a time, such as 1d");
+    const auto text = take_time_text();
+    if (const auto doubt = doubt_age_limit(text, "backups"); doubt && is_age_limit)
+      throw wrong_words{"keep " + text + ' ' + *doubt};
+    const auto ms = parse_duration_ms(text);
+    if (!ms || *ms <= 0) throw wrong_words{"expected a time, such as 1d, found " + escape_text(text) + advice_on_time(text)};
     return static_cast<std::uint64_t>(*ms);
   }
 
@@ -153,7 +164,7 @@ class backup_reader {
   timestamp take_moment() {
     if (!skip("of")) fail("of after as");
     if (is_at_end()) fail("a moment");
-    const auto& word = words_[at_++];
+    const auto word = take_time_text();
     const auto line = is_bare_word(word) ? word : quote(word);
     argument_reader in(line, unix_now_ms());
     moment when;

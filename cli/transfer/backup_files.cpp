@@ -11,6 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include "cli/progress.hpp"
+#include "cli/transfer/backup_commands.hpp"
 #include "client/shell/output/output.hpp"
 #include "client/shell/spool.hpp"
 
@@ -234,7 +236,14 @@ std::optional<error> delete_outdated(const std::string& folder, std::uint64_t no
     return why;
   }
   // The newest file goes first, so that an interruption leaves no gap.
-  for (auto file = outdated.rbegin(); file != outdated.rend(); ++file) ::unlink(found.files()[*file].name.c_str());
+  for (auto file = outdated.rbegin(); file != outdated.rend(); ++file) {
+    const auto& name = found.files()[*file].name;
+    if (::unlink(name.c_str()) != 0 && errno != ENOENT)
+      return error{errc::internal, "the outdated backup " + escape_text(name) + " cannot be deleted: " + std::strerror(errno) +
+                                       "; check the folder's permissions"};
+  }
+  say("deleted " + number_of(outdated.size(), "outdated file") + "; the folder now begins with " +
+      escape_text(found.files()[oldest_kept].name));
   return std::nullopt;
 }
 

@@ -40,8 +40,8 @@ struct verified_files {
 // Reads files to their ends.
 result<verified_files> verify_files(const backup::archive& found, const std::vector<std::size_t>& files);
 
-// Deletes the files in the folder that are not needed for any moment of the last `keep_ms`. Keeps all of them, and returns why,
-// while the full backup that would then be the oldest is damaged.
+// Deletes the files in the folder that are not needed for any moment of the last `keep_ms`, and says so. Keeps all of them,
+// and returns why, while the full backup that would then be the oldest is damaged.
 std::optional<error> delete_outdated(const std::string& folder, std::uint64_t now_ms, std::uint64_t keep_ms);
 
 }  // namespace kahuna::cli

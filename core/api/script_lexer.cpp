@@ -248,6 +248,8 @@ script_token script_lexer::take_number() {
   if (!is_script_letter(at(end))) return take(kind, end);
   const auto time = text_.substr(offset_, end_of_name(end) - offset_);
   if (parse_duration_ms(time)) return take(script_token_kind::integer, offset_ + time.size());
+  if (!advice_on_time(time).empty())
+    return refuse(end, "M, months and years are no units here; write min for minutes, or days as in 30d");
   return refuse(end, "a letter follows a number; expected a blank, an operator, or one of the units ms, s, m, h, d and w");
 }
 

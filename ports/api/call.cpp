@@ -123,7 +123,7 @@ std::chrono::milliseconds call::time(std::string_view name, std::chrono::millise
   if (!text) return otherwise;
   const auto time_ms = parse_duration_ms(*text);
   if (time_ms && *time_ms >= 0) return std::chrono::milliseconds(*time_ms);
-  wrong(invalid(expected(name, "a time, such as 30s", *text)));
+  wrong(invalid(expected(name, "a time, such as 30s", *text) + advice_on_time(*text)));
   return otherwise;
 }
 
@@ -138,7 +138,8 @@ moment call::when(std::string_view name) {
   const auto now_ms = unix_now_ms();
   if (const auto ago_ms = parse_duration_ms(*text); ago_ms && *ago_ms > 0 && static_cast<std::uint64_t>(*ago_ms) < now_ms)
     return {kv::moment_of(now_ms - static_cast<std::uint64_t>(*ago_ms))};
-  wrong(invalid(expected(name, "a moment, such as now, 5m (ago), 2026-12-22T02:43:00Z or a timestamp", *text)));
+  wrong(invalid(expected(name, "a moment, such as now, 5m (ago), 2026-12-22T02:43:00Z or a timestamp", *text) +
+                advice_on_time(*text)));
   return {};
 }
 

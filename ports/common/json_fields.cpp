@@ -49,9 +49,10 @@ std::optional<std::int64_t> json_fields::number(const std::string& name) {
 std::int64_t json_fields::time_ms(const std::string& name) {
   const auto* field = fields_.find(name);
   if (field == nullptr) return 0;
-  const auto time_ms = parse_duration_ms(field->text ? std::string_view(*field->text) : field->raw);
+  const auto text = field->text ? std::string_view(*field->text) : field->raw;
+  const auto time_ms = parse_duration_ms(text);
   if (time_ms && *time_ms >= 0) return *time_ms;
-  wrong(name + ": expected a time, such as \"30s\"");
+  wrong(name + ": expected a time, such as \"30s\"" + advice_on_time(text));
   return 0;
 }
 

@@ -88,13 +88,37 @@ bool argument_reader::take_number(std::string_view what, std::int64_t& number, s
   return true;
 }
 
-bool argument_reader::take_time(std::string_view what, std::int64_t& ms, std::int64_t low, std::int64_t high) {
-  if (here_.kind != token_kind::word || is_whole_number(here_.text)) return take_number(what, ms, low, high);
-  const auto parsed = parse_duration_ms(here_.text);
-  if (!parsed) return fail_expecting(what);
-  if (*parsed < low || *parsed > high) return fail(here_.column, shown(here_.text) + range_of(low, high) + " ms");
-  ms = *parsed;
+bool argument_reader::is_unit_next() const {
+  if (here_.kind != token_kind::word) return false;
+  const auto after = next();
+  return after.kind == token_kind::word && is_time_in_two_words(here_.text, after.text);
+}
+
+std::string argument_reader::time_text() const {
+  if (!is_text()) return {};
+  return is_unit_next() ? here_.text + ' ' + next().text : here_.text;
+}
+
+void argument_reader::skip_time() {
+  if (is_unit_next()) advance();
   advance();
+}
+
+bool argument_reader::fail_expecting_time(std::string_view what) {
+  const auto text = time_text();
+  const auto advice = advice_on_time(text);
+  if (advice.empty() || is_text_hidden_) return fail_expecting(what);
+  return fail(here_.column, "expected " + std::string(what) + ", found " + shown(text) + advice);
+}
+
+bool argument_reader::take_time(std::string_view what, std::int64_t& ms, std::int64_t low, std::int64_t high) {
+  const auto text = time_text();
+  if (is_whole_number(text)) return take_number(what, ms, low, high);
+  const auto parsed = parse_duration_ms(text);
+  if (!parsed) return fail_expecting_time(what);
+  if (*parsed < low || *parsed > high) return fail(here_.column, shown(text) + range_of(low, high) + " ms");
+  ms = *parsed;
+  skip_time();
   return true;
 }
 
@@ -109,14 +133,16 @@ bool argument_reader::take_moment(moment& when) {
     return true;
   }
   const bool is_word = here_.kind == token_kind::word;
-  if (const auto ago_ms = is_word && !is_whole_number(here_.text) ? parse_duration_ms(here_.text) : std::nullopt) {
+  const auto ago = time_text();
+  if (const auto ago_ms = !is_whole_number(ago) ? parse_duration_ms(ago) : std::nullopt) {
     // "-5m" means the same.
     const auto ms = static_cast<std::uint64_t>(*ago_ms < 0 ? -*ago_ms : *ago_ms);
-    if (ms >= now_ms_) return fail(column, shown(here_.text) + " ago is before 1970; give a shorter time");
+    if (ms >= now_ms_) return fail(column, shown(ago) + " ago is before 1970; give a shorter time");
     when.stamp = kv::moment_of(now_ms_ - ms);
-    advance();
+    skip_time();
     return true;
   }
+  if (!advice_on_time(ago).empty()) return fail_expecting_time(form);
   if (is_word && std::count(here_.text.begin(), here_.text.end(), '-') == 2)
     return fail_expecting(form, "; a date ends with its zone: Z, or in quotes +01:00");
   std::int64_t number = 0;

@@ -56,9 +56,14 @@ class argument_reader {
   bool take_time(std::string_view what, std::int64_t& ms, std::int64_t low = lowest, std::int64_t high = highest);
   bool take_moment(moment& when);
 
-  // Both return false. `hint` is added if the word is unknown.
+  // Returns the time that begins here, as it is written. "7 days" may be two words, or quoted. Empty if there is no text.
+  std::string time_text() const;
+  void skip_time();
+
+  // These return false. `hint` is added if the word is unknown.
   bool fail(std::size_t column, std::string message);
   bool fail_expecting(std::string_view what, std::string_view hint = {});
+  bool fail_expecting_time(std::string_view what);
   const kv::syntax_error& failure() const { return failure_; }
 
   // Keeps the line's text out of later messages, since it may be a password.
@@ -66,6 +71,8 @@ class argument_reader {
   bool is_text_hidden() const { return is_text_hidden_; }
 
  private:
+  bool is_unit_next() const;
+
   std::uint64_t now_ms_;
   lexer lexer_;
   lexer before_;  // the state before here_ was read

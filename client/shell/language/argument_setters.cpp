@@ -149,18 +149,32 @@ bool take_mode(argument_reader& in, command_draft& draft) {
   return true;
 }
 
+namespace {
+
+bool take_age_limit(argument_reader& in, std::string_view form, std::int64_t least_ms, std::uint64_t& age_ms) {
+  const auto text = in.time_text();
+  if (const auto doubt = doubt_age_limit(text, "revisions")) return in.fail(in.here().column, shown(text) + ' ' + *doubt);
+  const auto time_ms = parse_duration_ms(text);
+  if (!time_ms || *time_ms < least_ms) return in.fail_expecting_time(form);
+  age_ms = static_cast<std::uint64_t>(*time_ms);
+  in.skip_time();
+  return true;
+}
+
+// Whether a rule begins with its time. The system's shell leaves out an empty variable that was meant as the prefix.
+bool is_prefix_missing(const argument_reader& in) {
+  if (in.here().kind != token_kind::word) return false;
+  const auto after = in.next();
+  if (after.kind != token_kind::word || to_lower(after.text) != "revisions") return false;
+  return in.is_keyword("forever") || (parse_duration_ms(in.here().text) && !parse_whole<std::int64_t>(in.here().text));
+}
+
+}  // namespace
+
 // For both limits, 0 and "off" mean no limit.
 bool take_history_age(argument_reader& in, command_draft& draft) {
-  constexpr std::string_view form = "a time such as 30d, or off";
   auto& age_ms = command_in<operator_command>(draft).history.age_ms_max.emplace(0);
-  if (in.skip("off")) return true;
-  const auto text = in.here().kind == token_kind::word ? in.here().text : std::string();
-  if (const auto doubt = doubt_age_limit(text)) return in.fail(in.here().column, shown(text) + ' ' + *doubt);
-  const auto time_ms = parse_duration_ms(text);
-  if (!time_ms || *time_ms < 0) return in.fail_expecting(form);
-  age_ms = static_cast<std::uint64_t>(*time_ms);
-  in.advance();
-  return true;
+  return in.skip("off") || take_age_limit(in, "a time such as 30d, or off", 0, age_ms);
 }
 
 bool take_history_revisions(argument_reader& in, command_draft& draft) {
@@ -175,6 +189,8 @@ bool take_history_rule(argument_reader& in, command_draft& draft) {
   auto& command = command_in<operator_command>(draft);
   const auto column = in.here().column;
   std::string prefix;
+  if (is_prefix_missing(in))
+    return in.fail_expecting("a prefix", "; if that is the prefix, put it in quotes, or write forever after it");
   if (!in.take_text("a prefix", prefix)) return false;
   if (auto why = routing::why_no_rule_prefix(prefix)) return in.fail(column, std::move(*why));
   if (in.skip("off")) {
@@ -184,14 +200,8 @@ bool take_history_rule(argument_reader& in, command_draft& draft) {
   auto& rule = command.history.rules.emplace_back();
   rule.prefix = std::move(prefix);
   if (in.skip("forever") || in.is_keyword("revisions")) return true;
-  const auto text = in.here().kind == token_kind::word ? in.here().text : std::string();
-  if (const auto doubt = doubt_age_limit(text)) return in.fail(in.here().column, shown(text) + ' ' + *doubt);
   // A time of 0 could be meant as no history, or as no limit.
-  const auto time_ms = parse_duration_ms(text);
-  if (!time_ms || *time_ms <= 0) return in.fail_expecting("a time such as 1h, forever, revisions N or off");
-  rule.age_ms_max = static_cast<std::uint64_t>(*time_ms);
-  in.advance();
-  return true;
+  return take_age_limit(in, "a time such as 1h, forever, revisions N or off", 1, rule.age_ms_max);
 }
 
 bool take_rule_revisions(argument_reader& in, command_draft& draft) {

@@ -128,7 +128,7 @@ class line_parser {
       if (!argument.take || (argument.label.starts_with('[') && is_left_out())) continue;
       is_bare_value_ = argument.label == "VALUE" && in_.here().kind == token_kind::word;
       note_option_as_text(argument.label);
-      if (argument.label == "TIME" && (row_->name.ends_with("extend") || row_->name == "relock")) draft_.doubt = doubt_about_expiry(in_.here().text);
+      if (argument.label == "TIME" && (row_->name.ends_with("extend") || row_->name == "relock")) draft_.doubt = doubt_about_expiry(in_.time_text());
       if (!argument.take(in_, draft_)) return false;
     }
     return !row_->takes_more_keys() || take_more_keys();
@@ -189,7 +189,7 @@ class line_parser {
       const auto* option = take_option_words();
       if (option == nullptr || !check_option(*option, column)) return false;
       given_.push_back(option);
-      if (is_expiry) draft_.doubt = doubt_about_expiry(in_.here().text);
+      if (is_expiry) draft_.doubt = doubt_about_expiry(in_.time_text());
       if (!option->take(in_, draft_)) return false;
     }
     return true;

@@ -20,8 +20,34 @@ std::string to_lower(std::string_view text) {
   return lowered;
 }
 
-constexpr std::array<std::pair<std::string_view, std::int64_t>, 6> time_units{
-    {{"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}, {"w", 604'800'000}}};
+constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+
+struct time_unit {
+  std::int64_t ms;
+  std::array<std::string_view, 5> names;
+};
+constexpr std::array<time_unit, 6> time_units{{
+    {1, {"ms", "msec", "msecs", "millisecond", "milliseconds"}},
+    {1000, {"s", "sec", "secs", "second", "seconds"}},
+    {60'000, {"m", "min", "mins", "minute", "minutes"}},
+    {3'600'000, {"h", "hr", "hrs", "hour", "hours"}},
+    {86'400'000, {"d", "day", "days"}},
+    {604'800'000, {"w", "week", "weeks"}},
+}};
+
+// M means months in other programs.
+const time_unit* find_time_unit(std::string_view name) {
+  if (name.empty() || name == "M") return nullptr;
+  const auto lowered = to_lower(name);
+  const auto* found =
+      std::ranges::find_if(time_units, [&](const auto& unit) { return std::ranges::count(unit.names, lowered) != 0; });
+  return found != time_units.end() ? found : nullptr;
+}
+
+bool is_calendar_unit(std::string_view name) {
+  constexpr std::array<std::string_view, 7> names{"mo", "month", "months", "y", "yr", "year", "years"};
+  return std::ranges::count(names, to_lower(name)) != 0;
+}
 
 // Removes and returns the longest prefix made of `bytes`.
 std::string_view take(std::string_view& text, std::string_view bytes) {
@@ -52,8 +78,7 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text) {
   if (const auto plain = parse_whole<std::int64_t>(text)) return plain;
   const bool is_negative = text.starts_with('-');
   if (is_negative) text.remove_prefix(1);
-  const auto lowered = to_lower(text);
-  std::string_view rest = lowered;
+  std::string_view rest = text;
   std::int64_t total = 0;
   if (rest.empty()) return std::nullopt;
   while (!rest.empty()) {
@@ -64,23 +89,40 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text) {
       fraction = take(rest, digits);
       if (fraction.empty()) return std::nullopt;
     }
-    const auto name = take(rest, "abcdefghijklmnopqrstuvwxyz");
-    const auto* unit = std::find_if(time_units.begin(), time_units.end(), [&](const auto& u) { return u.first == name; });
-    if (unit == time_units.end()) return std::nullopt;
-    const auto part = parse_part(whole, fraction, unit->second);
+    take(rest, " ");
+    const auto* unit = find_time_unit(take(rest, letters));
+    if (unit == nullptr) return std::nullopt;
+    take(rest, " ");
+    const auto part = parse_part(whole, fraction, unit->ms);
     if (!part || total > std::numeric_limits<std::int64_t>::max() - *part) return std::nullopt;
     total += *part;
   }
   return is_negative ? -total : total;
 }
 
-std::optional<std::string> doubt_age_limit(std::string_view text) {
-  constexpr std::int64_t meant_from_ms = 60'000;
+bool is_time_in_two_words(std::string_view number, std::string_view unit) {
+  if (number.empty() || number.find_first_not_of("-.0123456789") != std::string_view::npos) return false;
+  return unit == "M" || find_time_unit(unit) != nullptr || is_calendar_unit(unit);
+}
+
+std::string advice_on_time(std::string_view text) {
+  take(text, "-");
+  while (!take(text, "0123456789. ").empty()) {
+    const auto unit = take(text, letters);
+    if (unit == "M") return "; M could mean minutes or months, so write min for minutes, or days as in 30d";
+    if (is_calendar_unit(unit)) return "; months and years differ in length, so write days, as in 30d";
+  }
+  return {};
+}
+
+std::optional<std::string> doubt_age_limit(std::string_view text, std::string_view data) {
+  constexpr std::int64_t meant_from_ms = 3'600'000;
   const auto ms = parse_whole<std::int64_t>(text);
   if (!ms || *ms <= 0 || *ms >= meant_from_ms) return std::nullopt;
   const auto number = std::to_string(*ms);
-  return "is only " + number + " ms, and older revisions would be lost for good; for days write " + number + "d, or " + number +
-         "ms if so little is meant";
+  const auto probably = *ms < 1000 ? "for days write " + number + "d" : "for seconds write " + number + "s";
+  return "is only " + number + " ms, and older " + std::string(data) + " would be lost for good; " + probably + ", or " +
+         number + "ms if so little is meant";
 }
 
 std::optional<std::uint64_t> parse_bytes(std::string_view text) {

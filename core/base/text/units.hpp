@@ -17,13 +17,19 @@ std::optional<Number> parse_whole(std::string_view text, int base = 10) {
   return code == std::errc{} && stop == text.data() + text.size() ? std::optional(number) : std::nullopt;
 }
 
-// Parses a time into milliseconds: a plain number, or numbers with the units ms, s, m, h, d, w in any case, without blanks
-// ("1h30m", "1.5s"), after a minus sign if negative. nullopt: anything else, or too large.
+// Parses a time into milliseconds: a plain number, or numbers with the units ms, s, m, h, d, w or their names ("1h30m", "1.5s",
+// "90min", "7 days"), after a minus sign if negative. Units may have any case, except M. nullopt: anything else, or too large.
 std::optional<std::int64_t> parse_duration_ms(std::string_view text);
 
-// Returns a warning for an age limit of history that is a bare number below a minute: days were probably meant, and
-// milliseconds would leave no history. Accepts 0, no limit, and any number with a unit.
-std::optional<std::string> doubt_age_limit(std::string_view text);
+// Whether two words are a number and a unit of time. That includes the units that parse_duration_ms() refuses, such as months.
+bool is_time_in_two_words(std::string_view number, std::string_view unit);
+
+// Returns what to add to the error about a time that cannot be parsed, from a semicolon on, or "".
+std::string advice_on_time(std::string_view text);
+
+// Returns why an age, beyond which data is deleted, is doubtful: it is a bare number below an hour, so days or seconds were
+// probably meant. `data`: "revisions". Accepts 0, which means no limit.
+std::optional<std::string> doubt_age_limit(std::string_view text, std::string_view data);
 
 // Parses a size into bytes: a whole number, alone or with K, KB, KiB and so on up to T, in any case; 1 KB is 1,024 bytes. A
 // blank may precede the unit.

@@ -587,7 +587,7 @@ CAF_TEST(a shorter keep frees a full disk) {
   for (int round = 0; round < 4; ++round) here.cli({"backup", archive, "full", "1ms", "keep", "14d"});
   disk->fill();
   CAF_CHECK(has(here.cli({"backup", archive, "keep", "14d"}, "", 1), "give a shorter time after keep"));
-  here.cli({"backup", archive, "keep", "1ms"});
+  CAF_CHECK(has(here.cli({"backup", archive, "keep", "1ms"}), " outdated files; the folder now begins with " + archive));
 }
 
 CAF_TEST(an undo that gives up says what it has written) {

@@ -124,6 +124,10 @@ CAF_TEST(operators options) {
       {{"--describe-partition", "-1"}, "--describe-partition must be the number of a partition"},
       {{"--describe-partition", "4294967296"}, "--describe-partition must be the number of a partition"},
       {{"--describe-partition"}, "--describe-partition needs a value"},
+      {{"cluster", "set", "history", "", "7d", "revisions", "100"},
+       "the argument after 'cluster set history' is empty; if it comes from a variable, set that variable"},
+      {{"cluster", "set", "history", "a/", "", "revisions", "100"},
+       "the argument after 'cluster set history a/' is empty; if it comes from a variable, set that variable"},
       {{"--cluster", "--status"}, "--cluster and --status exclude each other; give one of them"},
       {{"--cluster", "--ephemeral"}, "--ephemeral does not go with --cluster"},
       {{"--status=1"}, "--status takes no value"},
@@ -133,6 +137,14 @@ CAF_TEST(operators options) {
     CAF_REQUIRE(std::holds_alternative<usage_error>(parsed));
     CAF_CHECK_EQUAL(std::get<usage_error>(parsed).message, message);
   }
+}
+
+CAF_TEST(the prefix of a rule is one argument) {
+  const auto line_with = [](const std::string& prefix) { return good({"cluster", "set", "history", prefix, "1h"}).commands.at(0); };
+  CAF_CHECK_EQUAL(line_with("a/"), "cluster set history a/ 1h");
+  CAF_CHECK_EQUAL(line_with("redis#cursor:"), "cluster set history \"redis#cursor:\" 1h");
+  CAF_CHECK_EQUAL(line_with("a b"), "cluster set history \"a b\" 1h");
+  CAF_CHECK_EQUAL(line_with("'a b'"), "cluster set history 'a b' 1h");
 }
 
 CAF_TEST(an operators command may stand behind the options) {

@@ -107,6 +107,16 @@ CAF_TEST(the command line wins then the environment then the file) {
   CAF_CHECK_EQUAL(options.node_id, "from-file");
 }
 
+CAF_TEST(a doubtful time that a released node took draws a warning) {
+  for (const auto& [time, ms] : {std::pair{"6M", 360'000u}, {"604800", 604'800u}}) {
+    const auto options = options_of({"--history-max-age", time});
+    CAF_CHECK_EQUAL(options.history_max_age_ms, ms);
+    CAF_REQUIRE_EQUAL(options.doubtful_times.size(), 1u);
+    CAF_CHECK(options.doubtful_times.front().starts_with("--history-max-age: '" + std::string(time) + "' is "));
+  }
+  CAF_CHECK(options_of({"--history-max-age", "7 days", "--file-check-interval", "90min"}).doubtful_times.empty());
+}
+
 CAF_TEST(numbers are whole and within their range) {
   for (const auto* wrong : {"", "x", "1x", "-1", "1.5", "0", "4097", "99999999999999999999999"})
     check_refused({"--partitions", wrong}, {"--partitions", "1 to 4096"});

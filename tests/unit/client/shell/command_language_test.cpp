@@ -118,7 +118,7 @@ CAF_TEST(set and its conditions) {
       {"set a 1 cmprev -1", on_key("set", "a", set_request{.key = "a", .value = "1", .if_revision = -1})},
       {"set a 1 ex 10000", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 10'000})},
       {"set a 1 ex 60s", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 60'000})},
-      {"set a 1 EX 1h30M", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 5'400'000})},
+      {"set a 1 EX 1H30m", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 5'400'000})},
       {"set a 1 px 500", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = 500})},
       {"set a 1 ex -5", on_key("set", "a", set_request{.key = "a", .value = "1", .expires_ms = -5})},
       {"set a 1 ex 9 cmprev 0 cmp 2 xx",

@@ -60,6 +60,8 @@ CAF_TEST(operators commands) {
   CAF_CHECK(kept.what == inspection::set);
   CAF_CHECK_EQUAL(kept.op_name, "cluster set");
   CAF_CHECK((kept.history == routing::history_setting{std::nullopt, std::uint64_t{30} * 86'400'000}));
+  for (const std::string time : {"90min", "90 min", "'1 hour 30 minutes'", "1.5 h"})
+    CAF_CHECK((asked("cluster set history-max-age " + time).history == routing::history_setting{std::nullopt, 5'400'000}));
   CAF_CHECK((asked("cluster set history-max-age off").history == routing::history_setting{std::nullopt, 0}));
   CAF_CHECK((asked("cluster set history-max-revisions 7").history == routing::history_setting{7, std::nullopt}));
   CAF_CHECK((asked("cluster set history-max-revisions off").history == routing::history_setting{0, std::nullopt}));
@@ -136,6 +138,14 @@ CAF_TEST(mistakes are told with their place) {
   check_wrong("cluster set history-max-age", 28, "expected a time such as 30d, or off, found end of line");
   check_wrong("cluster set history-max-age 7", 29,
               "7 is only 7 ms, and older revisions would be lost for good; for days write 7d, or 7ms if so little is meant");
+  check_wrong("cluster set history a/ 604800", 24,
+              "604800 is only 604800 ms, and older revisions would be lost for good; for seconds write 604800s, or 604800ms if so little is meant");
+  check_wrong("cluster set history-max-age 6M", 29,
+              "expected a time such as 30d, or off, found 6M; M could mean minutes or months, so write min for minutes, or days as in 30d");
+  check_wrong("cluster set history-max-age 6 months", 29,
+              "expected a time such as 30d, or off, found 6 months; months and years differ in length, so write days, as in 30d");
+  check_wrong("cluster set history 7d revisions 100", 21,
+              "expected a prefix, found 7d; if that is the prefix, put it in quotes, or write forever after it");
   check_wrong("cluster set history-max-age -1d", 29, "expected a time such as 30d, or off, found -1d");
   check_wrong("cluster set history-max-revisions 3d", 35, "expected a number of revisions, or off, found 3d");
   check_wrong("cluster set history-max-revisions -3", 35, "number -3 is out of range; it must be 0 to 9223372036854775807");

@@ -12,21 +12,42 @@
 using namespace kahuna;
 
 CAF_TEST(times) {
-  const std::vector<std::pair<std::string, std::int64_t>> table{
-      {"0", 0},        {"60", 60},           {"-5", -5},     {"500ms", 500},     {"60s", 60'000},     {"60S", 60'000},
-      {"5m", 300'000}, {"1h30m", 5'400'000}, {"1.5s", 1500}, {"0.25h", 900'000}, {"7d", 604'800'000}, {"2w", 1'209'600'000},
-      {"-2s", -2000}};
+  const std::vector<std::pair<std::string, std::int64_t>> table{{"0", 0},
+                                                                {"60", 60},
+                                                                {"-5", -5},
+                                                                {"500ms", 500},
+                                                                {"60s", 60'000},
+                                                                {"60S", 60'000},
+                                                                {"5m", 300'000},
+                                                                {"1h30m", 5'400'000},
+                                                                {"1.5s", 1500},
+                                                                {"0.25h", 900'000},
+                                                                {"7d", 604'800'000},
+                                                                {"2w", 1'209'600'000},
+                                                                {"-2s", -2000},
+                                                                {"90min", 5'400'000},
+                                                                {"7 days", 604'800'000},
+                                                                {"1 Hour 30 MIN", 5'400'000},
+                                                                {"5MS", 5},
+                                                                {"2sec", 2000}};
   for (const auto& [text, ms] : table)
     CAF_CHECK_EQUAL(text + " " + std::to_string(parse_duration_ms(text).value_or(-99)), text + " " + std::to_string(ms));
-  for (const std::string text :
-       {"", "s", "-", "5 s", "5x", "5s6", "1.5", ".5s", "1.s", "--5s", "+5", "99999999999999999999", "9223372036854775807s"})
+  for (const std::string text : {"", "s", "-", "5 5s", " 5s", "5 ", "1M", "1h30M", "6 months", "5x", "5s6", "1.5", ".5s", "1.s",
+                                 "--5s", "+5", "99999999999999999999", "9223372036854775807s"})
     if (parse_duration_ms(text)) CAF_ERROR("a time: " << text);
 }
 
+CAF_TEST(a time in months gets advice) {
+  for (const std::string text : {"1M", "1h30M", "-6 M"}) CAF_CHECK(advice_on_time(text).starts_with("; M could mean"));
+  for (const std::string text : {"1y", "6 Months"}) CAF_CHECK(advice_on_time(text).starts_with("; months and years"));
+  for (const std::string text : {"", "M", "1m", "5x", "may"}) CAF_CHECK_EQUAL(advice_on_time(text), "");
+}
+
 CAF_TEST(a limit of age without a unit) {
-  for (const std::string text : {"1", "7", "30", "59999"}) CAF_CHECK(doubt_age_limit(text).has_value());
-  for (const std::string text : {"0", "60000", "604800000", "7d", "7ms", "30s", "off", "-7", ""})
-    CAF_CHECK(!doubt_age_limit(text));
+  for (const std::string text : {"1", "7", "30", "59999", "604800", "3599999"})
+    CAF_CHECK(doubt_age_limit(text, "keys").has_value());
+  for (const std::string text : {"0", "3600000", "604800000", "7d", "7ms", "30s", "off", "-7", ""})
+    CAF_CHECK(!doubt_age_limit(text, "keys"));
 }
 
 CAF_TEST(sizes) {

@@ -261,7 +261,8 @@ CAF_TEST(the message of a common mistake says what to do) {
       {"RETURN len([1])", "failed 1:8: len expects a string, not an array; use count for its elements"},
       {"RETURN now()", "invalid 1:8: there is no function 'now'; did you mean current_time?"},
       {"RETURN LEN('a')", "invalid 1:8: there is no function 'LEN'; did you mean len?"},
-      {"SET a 1 EX 60sec", "invalid 1:14: a letter follows a number; expected a blank, an operator, or one of the units…"},
+      {"SET a 1 EX 6M", "invalid 1:13: M, months and years are no units here…"},
+      {"SET a 1 EX 60sek", "invalid 1:14: a letter follows a number; expected a blank, an operator, or one of the units…"},
   });
   check_outcome("RETURN n", "failed 1:8: the variable 'n' has no value; write '@n' for the parameter", {{"n", "1"}});
   check_outcome("GET @user-id", "invalid 1:5: there is no parameter @user, only @a?, @user-id; pass it with the script, under…",

@@ -99,7 +99,7 @@ CAF_TEST(times) {
   check_both("EXTEND a current_time() + 60000", "extended null (a r0 written) !2:1",
              "failed 2:1: EXTEND takes a time from now…");
   check_expressions({{"[60s, 1h30m, 1.5s, 2 * 1D, 3600ms]", "[60000, 5400000, 1500, 172800000, 3600]"},
-                     {"1y", "invalid 2:2: a letter follows a number…"}});
+                     {"1z", "invalid 2:2: a letter follows a number…"}});
   for (const std::string expiry : {"1m", "@time", "60000", "3600 + 56400"}) {
     const auto ran = drive("STRICT SET a 1 EX " + expiry, {{"time", "1m"}});
     CAF_REQUIRE(ran.response.is_done());
