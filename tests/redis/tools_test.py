@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import os
 import select
@@ -20,12 +21,24 @@ from nodes import MIB
 from resp import OK, Connection
 
 IMPORTED_KEYS = int(os.environ.get("KAHUNA_IMPORTED_KEYS", 2500))
+COPYING, COMPARING = 2, 3
 
 
 def run_import(cluster: Cluster, url: str, *options: object, password: str = "", user: str = "admin") -> tuple[int, str]:
     done = subprocess.run([*cluster.command("kahuna-cli", user), "import", "from", url, *map(str, options)], capture_output=True,
                           text=True, env={**os.environ, "REDISCLI_AUTH": password}, timeout=PATIENCE_SECONDS + IMPORTED_KEYS / 1000)
     return done.returncode, done.stderr.replace("kahuna-cli: ", "")
+
+
+def at_pass(number: int, act: Callable[[], object]) -> Callable[[bytes], None]:
+    """Makes a relay act when an import of one database begins this pass over its keys."""
+    passes = itertools.count(1)
+
+    def hear(data: bytes) -> None:
+        if b"SELECT" in data and next(passes) == number:
+            act()
+
+    return hear
 
 
 class WithSource(unittest.TestCase):
@@ -42,15 +55,16 @@ class WithSource(unittest.TestCase):
         self.real = self.enterContext(RealServer(debians_server()))
         self.source, self.url = self.enterContext(self.real.connect()), f"unix://{self.real.path}"
 
-    def relay(self, tls: Optional[ssl.SSLContext] = None, before: Callable[[int], None] = lambda _: None) -> int:
-        """Returns a port that leads to the real server. `before` gets the number of each connection, and may refuse it by an OSError."""
+    def relay(self, tls: Optional[ssl.SSLContext] = None, hear: Callable[[bytes], None] = lambda _: None) -> int:
+        """Returns a port that leads to the real server. `hear` gets the caller's bytes, and may close its connection by an OSError."""
         def serve() -> None:
-            for number in range(1, 100):
+            for _ in range(1, 100):
                 with contextlib.suppress(OSError), listener.accept()[0] as plain, self.real.connect() as called:
-                    before(number)
                     with tls.wrap_socket(plain, server_side=True) if tls else plain as caller:
                         other = {caller: called.socket, called.socket: caller}
                         while data := (ready := select.select(other, [], [])[0][0]).recv(1 << 16):
+                            if ready is caller:
+                                hear(data)
                             other[ready].sendall(data)
 
         listener = self.enterContext(socket.create_server(("127.0.0.1", free_ports(1)[0])))
@@ -109,37 +123,40 @@ class Import(WithSource):
         self.assertAlmostEqual(cache.ask("TTL", "p*[:1"), self.source.ask("TTL", "p*[:1"), delta=10)
 
     def test_writes_during_the_import_are_noticed_but_expiries_are_no_writes(self) -> None:
-        # The fourth connection compares.
-        def write(number: int) -> None:
-            if number == 4:
-                self.source.ask_all([["SET", "new", "v"], ["INCR", "changed"], ["EXPIRE", "touched", 7200],
-                                     ["PERSIST", "kept"], ["DEL", "gone"]])
+        def write() -> None:
+            self.source.ask_all([["SET", "new", "v"], ["INCR", "changed"], ["EXPIRE", "touched", 7200],
+                                 ["PERSIST", "kept"], ["DEL", "gone"]])
 
-        def expire(number: int) -> None:
-            if number == 3:
-                self.source.ask("SET", "brief", "v", "PX", 500)
-            time.sleep(0.5 if number == 4 else 0)
+        steps = (at_pass(COPYING, lambda: self.source.ask("SET", "brief", "v", "PX", 500)), at_pass(COMPARING, lambda: time.sleep(0.5)))
+
+        def expire(data: bytes) -> None:
+            for step in steps:
+                step(data)
 
         for options, status in (([], 1), (["anyway"], 0)):
             self.source.ask_all([["SELECT", 3], ["FLUSHDB"],
                                  *(["SET", key, 1, "EX", 3600] for key in ("same", "changed", "touched", "kept", "gone"))])
-            found = run_import(self.cluster, f"redis://127.0.0.1:{self.relay(before=write)}/3", *options)
+            found = run_import(self.cluster, f"redis://127.0.0.1:{self.relay(hear=at_pass(COMPARING, write))}/3", *options)
             self.assertEqual((found[0], found[1].splitlines()[0]),
                              (status, "database 3: 1 of 5 keys copied and verified, 4 different or missing; "
                                       "Kahuna also has 1 key that Redis lacks"))
         self.target(3).ask("DEL", "gone")
-        self.assertEqual(run_import(self.cluster, f"redis://127.0.0.1:{self.relay(before=expire)}/3"),
+        self.assertEqual(run_import(self.cluster, f"redis://127.0.0.1:{self.relay(hear=expire)}/3"),
                          (0, "database 3: 5 of 5 keys copied and verified\n"))
 
-    def test_a_lost_connection_is_a_failure(self) -> None:
-        def refuse(number: int) -> None:
-            if number == 3:
+    def test_a_connection_that_stays_lost_is_a_failure(self) -> None:
+        passes = []
+
+        def refuse(data: bytes) -> None:
+            if b"SELECT" in data:
+                passes.append(data)
+            if len(passes) >= COPYING:
                 raise ConnectionError
 
         self.source.ask_all([["SELECT", 4], ["SET", "k", "v"]])
-        status, told = run_import(self.cluster, f"redis://127.0.0.1:{self.relay(before=refuse)}/4")
+        status, told = run_import(self.cluster, f"redis://127.0.0.1:{self.relay(hear=refuse)}/4")
         self.assertEqual(status, 1)
-        self.assertRegex(told, "no answer from .*\nthe copy may be incomplete; repeat the command")
+        self.assertRegex(told, "no answer from .*; check that server, and the network\nthe copy may be incomplete; repeat the command")
 
     def test_mistakes_get_advice_and_no_password_is_repeated(self) -> None:
         closed = f"127.0.0.1:{free_ports(1)[0]}"

@@ -41,32 +41,62 @@ class redis_import {
                   "; change or delete them in Redis, or leave them out by adding: without unsupported\nnothing was changed",
               false};
     if (order_.is_preview || checked_ == 0)
-      return {number_of(checked_ - unsupported_, "key") + (order_.is_preview ? " would be imported" : " found in Redis") +
-                  left_out(unsupported_) + "; nothing was changed",
+      return {after_doubts(number_of(checked_ - unsupported_, "key") +
+                           (order_.is_preview ? " would be imported" : " found in Redis") + left_out(unsupported_) +
+                           "; nothing was changed"),
               true};
     failure = for_each_database(&redis_import::copy);
     if (!failure) failure = for_each_database(&redis_import::compare);
     if (failure) return {why_ended(*failure) + "\nthe copy may be incomplete; repeat the command", false};
-    if (has_differences_ && !order_.accepts_differences)
-      lines_.push_back(std::string("the copy differs from Redis; stop the programs that write to either store") +
-                       (is_into_cache() ? ", make sure that the cache has room for all keys" : "") +
-                       ", and repeat the command, or accept the differences by adding: anyway");
-    return {joined(lines_, "\n"), !has_differences_ || order_.accepts_differences};
+    return report();
   }
 
  private:
   using steady_time = std::chrono::steady_clock::time_point;
   using pass = std::optional<error> (redis_import::*)(const redis_selection&);
 
+  struct compared_database {
+    std::string counts{};
+    std::string remarks{};
+  };
+
+  transfer_report report() const {
+    std::vector<std::string> lines;
+    const auto* verdict = server_->watch().doubts().empty() ? " copied and verified" : " copied, but not verified";
+    for (const auto& database : compared_) lines.push_back(database.counts + verdict + database.remarks);
+    bool differs = has_differences_;
+    for (const auto& [number, database] : server_->watch().latest().databases) {
+      if (order_.database || std::ranges::count(databases_, number, &redis_selection::number) != 0) continue;
+      lines.push_back("database " + std::to_string(number) + ": not copied, because it was empty when the import began");
+      differs = true;
+    }
+    if (differs && !order_.accepts_doubts)
+      lines.push_back(std::string("the copy differs from Redis; stop the programs that write to either store") +
+                      (is_into_cache() ? ", make sure that the cache has room for all keys" : "") +
+                      ", and repeat the command, or accept the differences by adding: anyway");
+    return {after_doubts(joined(lines, "\n")), !differs || order_.accepts_doubts};
+  }
+
+  std::string after_doubts(std::string summary) const {
+    auto lines = server_->watch().doubts();
+    lines.push_back(std::move(summary));
+    return joined(lines, "\n");
+  }
+
   std::optional<error> prepare() {
-    auto overview = inspect_redis(login_);
-    if (!overview) return overview.error();
-    if (overview->is_in_cluster)
-      say("this server has only a part of the keys of a Redis Cluster; import each of its primaries");
     const auto bounds = read_bounds();
     if (!bounds) return bounds.error();
-    if (order_.database) overview->databases = {{*order_.database, overview->databases[*order_.database]}};
-    for (const auto& [number, database] : overview->databases) {
+    server_.emplace(login_, *bounds, order_.accepts_doubts, [this] { return signals_.is_raised(); });
+    if (auto failure = server_->inspect()) return failure;
+    if (server_->watch().latest().is_in_cluster)
+      say("this server has only a part of the keys of a Redis Cluster; import each of its primaries");
+    if (!order_.is_preview && server_->watch().awaits_primary()) {
+      say("this Redis is a replica; waiting until it hears from its primary");
+      if (auto failure = server_->await_primary()) return failure;
+    }
+    auto found = server_->watch().latest().databases;
+    if (order_.database) found = {{*order_.database, found[*order_.database]}};
+    for (const auto& [number, database] : found) {
       // Only `into` leads to a cache, because its keys can be lost.
       const auto into = order_.into.value_or(static_cast<std::uint8_t>(number));
       if (!order_.into && (!redis::is_database(number) || redis::space_of(into) != kv::durability::persistent))
@@ -98,7 +128,7 @@ class redis_import {
   // Calls `take` for each key until it returns false.
   std::optional<error> read(const redis_selection& from, progress& shown, const std::function<bool(redis_entry&)>& take) {
     std::uint64_t count = 0;
-    const auto failure = read_redis(login_, from, [&](std::vector<redis_entry> batch) {
+    const auto failure = server_->read(from, [&](std::vector<redis_entry> batch) {
       count += batch.size();
       shown.update(count, count);
       return !signals_.is_raised() && std::ranges::all_of(batch, take);
@@ -166,11 +196,11 @@ class redis_import {
     const auto different = keys.different_count() + (order_.omits_unsupported ? 0 : unsupported);
     const auto others = keys.other_count(cluster_ms(std::chrono::steady_clock::now()));
     has_differences_ = has_differences_ || different != 0;
-    lines_.push_back(name_of(from) + ": " + with_commas(keys.equal_count()) + " of " +
-                     number_of(keys.equal_count() + keys.different_count() + unsupported, "key") + " copied and verified" +
-                     left_out(order_.omits_unsupported ? unsupported : 0) +
-                     (different == 0 ? "" : ", " + with_commas(different) + " different or missing") +
-                     (others == 0 ? "" : "; Kahuna also has " + number_of(others, "key") + " that Redis lacks"));
+    compared_.push_back({name_of(from) + ": " + with_commas(keys.equal_count()) + " of " +
+                             number_of(keys.equal_count() + keys.different_count() + unsupported, "key"),
+                         left_out(order_.omits_unsupported ? unsupported : 0) +
+                             (different == 0 ? "" : ", " + with_commas(different) + " different or missing") +
+                             (others == 0 ? "" : "; Kahuna also has " + number_of(others, "key") + " that Redis lacks")});
     return std::nullopt;
   }
 
@@ -216,12 +246,13 @@ class redis_import {
   client::client& connection_;
   const redis_import_command& order_;
   const redis_login login_;
+  std::optional<redis_server> server_;
   std::vector<redis_selection> databases_;
   std::uint64_t checked_ = 0;
   std::uint64_t unsupported_ = 0;  // of the checked keys
   std::uint64_t clock_ms_ = 0;
   steady_time clock_asked_at_{};
-  std::vector<std::string> lines_;  // of the report
+  std::vector<compared_database> compared_;
   bool has_differences_ = false;
   const stop_signals signals_;
   const signal_handlers closed_socket_{{SIGPIPE}, SIG_IGN};

@@ -22,7 +22,7 @@ struct redis_import_command {
   std::string prefix{};                     // only keys that start with it are copied
   bool is_preview = false;                  // the keys are only checked
   bool omits_unsupported = false;           // keys that the Redis port cannot store are left out
-  bool accepts_differences = false;         // `anyway`: the import succeeds although the copy differs at its end
+  bool accepts_doubts = false;              // `anyway`: Redis may be outdated, evict keys, and differ from the copy
 };
 
 // Whether the words begin with this command. `from` is followed by a number in the import of a file.

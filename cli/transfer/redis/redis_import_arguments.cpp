@@ -47,7 +47,7 @@ std::optional<std::string> read_redis_option(const std::vector<std::string>& wor
   if (word == "preview") {
     order.is_preview = true;
   } else if (word == "anyway") {
-    order.accepts_differences = true;
+    order.accepts_doubts = true;
   } else if (word == "without") {
     if (take_argument() != "unsupported") return "expected unsupported after without";
     order.omits_unsupported = true;

@@ -20,12 +20,16 @@ class reply_reader {
   // A reply that would take more than `bytes_max` in memory is skipped, and stands as an error reply with this text.
   static constexpr std::string_view too_long = "ERR the reply is too long";
 
+  static constexpr std::size_t uncut = SIZE_MAX;
+
   // `more` returns the next bytes, and at least one.
   reply_reader(std::function<result<std::string>()> more, std::size_t bytes_max)
       : more_(std::move(more)), bytes_max_(bytes_max) {}
 
-  // Errors: those of `more`, and data_corrupted for bytes that are no reply. Nothing can be read after an error.
-  result<redis::reply> next();
+  // A bulk string that is longer than `text_bytes_max` is cut there, and its `number` is its whole length.
+  // Errors: those of `more`, and data_corrupted for bytes that are no reply, and for a reply of more than 1 GiB, which may
+  // never end. Nothing can be read after an error.
+  result<redis::reply> next(std::size_t text_bytes_max = uncut);
 
  private:
   std::optional<error> receive();
@@ -38,7 +42,9 @@ class reply_reader {
   std::size_t bytes_max_;
   std::string buffer_;
   std::size_t at_ = 0;
+  std::size_t text_bytes_max_ = uncut;
   std::uint64_t reply_bytes_ = 0;
+  std::uint64_t cut_bytes_ = 0;  // of this reply
 };
 
 struct redis_database {
@@ -49,6 +55,14 @@ struct redis_database {
 struct redis_overview {
   std::map<std::uint32_t, redis_database> databases{};  // those that have keys, by their numbers
   bool is_in_cluster = false;
+  std::string run_id{};  // of its process; empty: it tells none
+  bool is_replica = false;
+  bool is_link_down = false;                      // to its primary
+  std::optional<std::uint64_t> replica_offset{};  // it grows with everything that the primary sends, also with a ping
+  std::uint64_t memory_bytes = 0;                 // those that count toward the limit
+  std::uint64_t memory_bytes_max = 0;             // 0: there is no limit
+  bool evicts = false;                            // at that limit
+  std::uint64_t evicted_keys = 0;
 };
 
 // Reads the text of INFO.

@@ -1,53 +1,54 @@
 // Reads the keys of a running Redis in batches, and tells which of them the Redis port cannot store.
 //
-// Each call has a connection of its own, because Redis may close one that was idle meanwhile. A lost connection ends the call:
-// a cursor of SCAN is meaningless to a server that has restarted or failed over.
+// It asks for the server's state after each batch, and ends if redis_watch.hpp says so. If the connection is lost, it connects
+// again and repeats the step. A cursor of SCAN stays valid as long as the server's process is the same.
 #pragma once
 
-#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
-#include "cli/transfer/redis/redis_replies.hpp"
-#include "cli/transfer/remote/server_address.hpp"
-#include "core/api/validation.hpp"
+#include "cli/transfer/redis/redis_keys.hpp"
+#include "cli/transfer/redis/redis_watch.hpp"
 
 namespace kahuna::cli {
 
-struct redis_login {
-  server_address server{};
-  std::string password{};  // empty: AUTH is not sent
+class redis_server {
+ public:
+  // Once `is_stopped` returns true, nothing is waited for or repeated.
+  redis_server(redis_login login, const kv::limits& bounds, bool accepts_doubts, std::function<bool()> is_stopped);
+
+  // This must succeed before any other call.
+  std::optional<error> inspect();
+  const redis_watch& watch() const { return watch_; }
+
+  // A replica takes a minute to notice that its primary is gone. This waits until it has received something since inspect().
+  std::optional<error> await_primary();
+
+  // Calls `take` with each batch, which may be empty, until that returns false. Every key that exists all the while comes at
+  // least once. It comes again only if Redis shrinks its table meanwhile.
+  using batch_taker = std::function<bool(std::vector<redis_entry>)>;
+  std::optional<error> read(const redis_selection& wanted, const batch_taker& take);
+
+ private:
+  // Runs a step, and repeats it on a new connection if that is lost.
+  std::optional<error> persist(const std::function<std::optional<error>()>& step);
+  std::optional<error> connect();
+  std::optional<error> read_overview();
+  result<std::vector<redis_entry>> read_values(const redis_selection& wanted, std::span<const scanned_key> keys);
+
+  const redis_login login_;
+  const std::size_t reply_bytes_max_;
+  const std::function<bool()> is_stopped_;
+  redis_watch watch_;
+  std::optional<redis_connection> connection_;
+  std::optional<std::uint32_t> database_;
+  std::string cursor_ = "0";
+  bool has_answered_ = false;
 };
-
-struct redis_selection {
-  std::uint32_t number = 0;  // of the database in Redis
-  redis_database database{};
-  std::string prefix{};
-  std::uint8_t into = 0;  // the database in Kahuna
-  kv::limits bounds{};
-};
-
-// Redis tells the time that a key has left at some moment between a request and its reply.
-struct expiry_range {
-  std::chrono::steady_clock::time_point earliest{};
-  std::chrono::steady_clock::time_point latest{};
-};
-
-struct redis_entry {
-  std::string name{};
-  std::string obstacle{};  // why the key cannot be stored; empty: it can, and the following fields are valid
-  shared_bytes stored{};   // the value in its stored form
-  std::optional<expiry_range> expiry{};
-};
-
-result<redis_overview> inspect_redis(const redis_login& login);
-
-// Calls `take` with each batch, which may be empty, until that returns false. Every key that exists all the while comes at
-// least once. It comes again only if Redis shrinks its table meanwhile.
-using batch_taker = std::function<bool(std::vector<redis_entry>)>;
-std::optional<error> read_redis(const redis_login& login, const redis_selection& wanted, const batch_taker& take);
 
 }  // namespace kahuna::cli

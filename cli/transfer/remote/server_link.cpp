@@ -18,6 +18,7 @@ namespace {
 
 constexpr int connect_seconds = 5;
 constexpr std::time_t silent_seconds_max = 60;
+constexpr const char* advice_on_url = "; check the URL";
 
 // The first reason is the cause of the others.
 std::string openssl_reason(const char* otherwise) {
@@ -100,8 +101,14 @@ std::optional<error> server_link::connect_by_path() {
 
 error server_link::lost(const std::string& why) const {
   const auto advice = to_.has_tls ? to_.scheme + ":// or another certificate (cert, key)" : to_.scheme + "s://";
-  return {errc::unavailable, "no answer from " + to_.authority + ": " + why + "; check the URL" +
+  return {errc::unavailable, "no answer from " + to_.authority + ": " + why + advice_on_url +
                                  (to_.is_unix_socket() ? "" : ", and whether the server needs " + advice)};
+}
+
+error server_link::lost_for_good(error why) {
+  if (const auto at = why.message.rfind(advice_on_url); at != std::string::npos)
+    why.message.replace(at, std::string::npos, "; check that server, and the network");
+  return why;
 }
 
 template <class Transfer>

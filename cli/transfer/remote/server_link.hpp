@@ -2,6 +2,7 @@
 // so the caller must ignore SIGPIPE.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -15,6 +16,10 @@ namespace kahuna::cli {
 
 class server_link {
  public:
+  // How often an import tries a request whose connection is lost, if the server has answered before.
+  static constexpr int attempts_max = 10;
+  static constexpr std::chrono::seconds attempt_pause{1};
+
   // Errors: invalid_argument (a file or the server's certificate is not accepted), unavailable.
   static result<server_link> open(const server_address& to, bool offers_http2 = false);
 
@@ -27,6 +32,8 @@ class server_link {
 
   // Returns the error for a server that does not answer as expected.
   error lost(const std::string& why) const;
+  // Replaces the advice of such an error for a server that has answered before, so that its URL is right.
+  static error lost_for_good(error why);
 
  private:
   explicit server_link(server_address to) : to_(std::move(to)) {}
