@@ -1,4 +1,4 @@
-"""import_check.py FOLDER: imports from a real etcd while its leases expire, and compares what two sizes cost that server."""
+"""import_check.py FOLDER: imports from a real etcd that is corrupt, or whose leases expire, and compares what two sizes cost it."""
 
 from __future__ import annotations
 
@@ -58,7 +58,19 @@ def cost_of_import(keys: int, has_v2_key: bool) -> float:
         return used
 
 
+def check_corrupt_source() -> None:
+    with contextlib.closing(Etcd(Path(sys.argv[1], "corrupt"))) as etcd, Cluster() as cluster:
+        wait_for("etcd", etcd.is_ready)
+        member = etcd.ask("kv/put", key=b64("k"))["header"]["member_id"]
+        etcd.ask("maintenance/alarm", action="ACTIVATE", memberID=member, alarm="CORRUPT")
+        for options, status, wanted in (([], 1, "anyway\nnothing was changed"), (["anyway"], 0, "copied, but not verified")):
+            done = subprocess.run([*cluster.command("kahuna-cli"), "etcd", "import", "from", etcd.url, *options],
+                                  capture_output=True, text=True)
+            assert done.returncode == status and "alarm CORRUPT" in done.stderr and wanted in done.stderr, done
+
+
 if __name__ == "__main__":
+    check_corrupt_source()
     small, large = cost_of_import(50_000, True), cost_of_import(200_000, False)
     print(f"4 times the keys cost {large / small:.1f} times as much")
     sys.exit(large > 5 * small)

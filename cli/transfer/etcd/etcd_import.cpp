@@ -27,6 +27,7 @@ namespace {
 
 // Two rounds are enough once etcd's clients have stopped, but the last of them may still be shutting down.
 constexpr int import_rounds_max = 8;
+constexpr std::string_view etcd_corruption = "etcd has raised the alarm CORRUPT, so its keys may be wrong";
 
 class etcd_import {
  public:
@@ -39,6 +40,7 @@ class etcd_import {
     // The URL may be that of the empty cluster itself, which would stop answering once it is closed.
     if (first->revision <= 1)
       return {order_.server.authority + " has never had a key, so there is nothing to import; check the URL", false};
+    if (const auto doubt = check_alarms()) return {ended_by(*doubt).summary + "\nnothing was changed", false};
     const bool has_v2_keys = server_.shows_v2_keys();
     const auto modes = set_mode(connection_, {});
     if (!modes) return ended_by(modes.error());
@@ -68,6 +70,14 @@ class etcd_import {
  private:
   using lease_ttls = std::map<std::int64_t, std::int64_t>;
 
+  std::optional<error> check_alarms() {
+    const auto is_reported = server_.reports_corruption();
+    if (!is_reported) return is_reported.error();
+    is_corrupt_ = is_corrupt_ || *is_reported;
+    if (!is_corrupt_ || order_.accepts_changes) return std::nullopt;
+    return error{errc::aborted, std::string(etcd_corruption) + "; repair etcd, or accept this member's keys by adding: anyway"};
+  }
+
   // Writes the differences until there are none: the last round is the check.
   transfer_report copy(etcd_server::state wanted) {
     for (int round = 0; round < import_rounds_max; ++round) {
@@ -83,9 +93,12 @@ class etcd_import {
       if (signals_.is_raised()) return {"stopped", false};
       if (!is_current) return ended_by(is_current.error());
       if (!order_.accepts_changes) wanted = *now;
+      if (const auto doubt = check_alarms()) return ended_by(*doubt);
       if (*is_equal && *is_current)
-        return {number_of(static_cast<std::uint64_t>(wanted.keys), "key") + " and " + number_of(leases->size(), "lease") +
-                    " copied and verified, as of etcd's revision " + std::to_string(wanted.revision) +
+        return {(is_corrupt_ ? std::string(etcd_corruption) + "\n" : "") +
+                    number_of(static_cast<std::uint64_t>(wanted.keys), "key") + " and " + number_of(leases->size(), "lease") +
+                    (is_corrupt_ ? " copied, but not verified" : " copied and verified") + ", as of etcd's revision " +
+                    std::to_string(wanted.revision) +
                     (now->revision == wanted.revision ? "" : "; etcd has since reached " + std::to_string(now->revision)),
                 true};
     }
@@ -195,6 +208,7 @@ class etcd_import {
   const etcd_import_command& order_;
   etcd_server server_;
   std::uint32_t partitions_ = 0;
+  bool is_corrupt_ = false;  // as etcd has reported at some time
   const stop_signals signals_;
   // OpenSSL writes to a socket as to a file.
   const signal_handlers closed_socket_{{SIGPIPE}, SIG_IGN};

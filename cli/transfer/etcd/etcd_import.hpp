@@ -14,7 +14,7 @@ namespace kahuna::cli {
 
 struct etcd_import_command {
   server_address server{};       // the password of its user is in ETCDCTL_PASSWORD
-  bool accepts_changes = false;  // `anyway`: one revision is copied although etcd is still being written
+  bool accepts_changes = false;  // `anyway`: one revision is copied although etcd is still being written, or corrupt
 };
 
 // Whether the words begin with this command. `from` is followed by a number in the import of a file.

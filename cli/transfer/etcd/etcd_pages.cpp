@@ -11,10 +11,11 @@ namespace kahuna::cli {
 namespace {
 
 const std::string no_bound(1, '\0');
-// etcd limits a page only by its keys, so their number follows the bytes of the page before.
-constexpr std::int64_t etcd_page_keys_first = 16, etcd_page_keys_max = 500;
+// etcd limits a page only by its keys, so their number follows the bytes of the page before. Large values can follow small
+// ones without warning, and etcd holds a page several times in its memory. Only the upper bound protects it from those.
+constexpr std::int64_t etcd_page_keys_first = 4, etcd_page_keys_max = 64;
 constexpr std::size_t etcd_page_bytes = 4 << 20;
-constexpr std::int64_t etcd_range_keys_min = 64, etcd_range_keys_max = 4'000;
+constexpr std::int64_t etcd_range_keys_min = 64, etcd_range_keys_max = 1'000;
 
 }  // namespace
 
@@ -26,8 +27,8 @@ void etcd_pages::take(const etcd::range_response& page) {
   if (!keys.empty()) {
     std::size_t bytes = 1;
     for (const auto& one : keys) bytes += one.key.size() + one.value.size();
-    next_.limit =
-        std::clamp<std::int64_t>(static_cast<std::int64_t>(keys.size() * etcd_page_bytes / bytes), 1, etcd_page_keys_max);
+    next_.limit = std::clamp<std::int64_t>(static_cast<std::int64_t>(keys.size() * etcd_page_bytes / bytes), 1,
+                                           std::min(2 * next_.limit, etcd_page_keys_max));
   }
   const bool has_more = page.more && !keys.empty();
   if (has_more) {

@@ -1,10 +1,10 @@
 #include "cli/transfer/etcd/etcd_server.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <thread>
 
 #include "cli/transfer/etcd/etcd_pages.hpp"
+#include "cli/transfer/remote/server_link.hpp"
 #include "core/etcd/messages.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
@@ -13,7 +13,6 @@ namespace kahuna::cli {
 namespace {
 
 const std::string every_key(1, '\0');
-constexpr int etcd_attempts_max = 10;
 
 struct etcd_login {
   std::string name{};
@@ -92,10 +91,11 @@ result<Answer> etcd_server::ask(std::string_view method, const Request& request,
                    "the answer of " + address_.authority + " cannot be decoded; name a server of etcd 3"};
     }
     const bool may_pass = bytes.error().code == errc::unavailable || bytes.error().message.ends_with("invalid auth token");
-    if (!may_pass || !has_answered_ || attempt == etcd_attempts_max) return bytes.error();
+    if (!may_pass || !has_answered_) return bytes.error();
+    if (attempt == server_link::attempts_max) return server_link::lost_for_good(bytes.error());
     channel_.reset();
     token_.clear();
-    std::this_thread::sleep_for(std::chrono::seconds(1));
+    std::this_thread::sleep_for(server_link::attempt_pause);
   }
 }
 
@@ -106,6 +106,13 @@ result<etcd_server::state> etcd_server::present() {
   if (!counted->header)
     return error{errc::invalid_argument, address_.authority + " tells no revision; name a server of etcd 3"};
   return state{counted->header->revision, counted->count};
+}
+
+// Some versions refuse the status to all users but root.
+result<bool> etcd_server::reports_corruption() {
+  const auto status = ask<etcd::status_response>("Maintenance/Status", etcd::empty_response{});
+  if (!status) return status.error().code == errc::unavailable ? result<bool>(status.error()) : false;
+  return std::ranges::any_of(status->errors, [](const auto& told) { return told.value.find("CORRUPT") != std::string::npos; });
 }
 
 result<std::int64_t> etcd_server::ttl_of(std::int64_t lease) {

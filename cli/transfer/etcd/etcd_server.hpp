@@ -24,7 +24,11 @@ class etcd_server {
     std::int64_t revision = 0;
     std::int64_t keys = 0;
   };
+  // Like all reads of keys, it is linearizable, so a member that has lost its cluster gives no answer.
   result<state> present();
+
+  // Whether etcd has raised its alarm CORRUPT, because the data of its members differs. It still answers reads then.
+  result<bool> reports_corruption();
 
   // Returns all keys as of a revision, as backup::listed_record() does. This object must outlive the result.
   backup::key_source records(std::int64_t revision);

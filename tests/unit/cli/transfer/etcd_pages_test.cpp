@@ -14,7 +14,7 @@ using namespace kahuna;
 
 namespace {
 
-// Reads 100,000 keys from a model of etcd. With ranges that have no end, it would count each key 100 times.
+// Reads 100,000 keys from a model of etcd. With ranges that have no end, it would count each key 800 times.
 void check_pages_of(const std::function<std::string(int)>& key_of) {
   std::set<std::string> sorted{std::string(1, '\0'), "\xff", "\xff\xff"};
   for (int number = 0; number < 100'000; ++number) sorted.insert(key_of(number));
@@ -22,7 +22,7 @@ void check_pages_of(const std::function<std::string(int)>& key_of) {
   std::vector<std::string> read;
   std::int64_t counted = 0;
   int requests = 0;
-  for (cli::etcd_pages pages(7); !pages.is_over() && requests < 1'000; ++requests) {
+  for (cli::etcd_pages pages(7); !pages.is_over() && requests < 4'000; ++requests) {
     const auto& asked = pages.next();
     const auto first = std::ranges::lower_bound(keys, asked.key);
     const auto end = asked.range_end == std::string(1, '\0') ? keys.end() : std::ranges::lower_bound(keys, asked.range_end);
@@ -45,4 +45,21 @@ CAF_TEST(pages have every key once and make etcd count few) {
   const auto byte = [&] { return static_cast<char>(random()); };
   check_pages_of([&](int) { return std::string{byte(), byte(), byte()}; });
   check_pages_of([&](int) { return std::string{'\xff', '\xff', '\0', byte(), byte(), byte()}; });
+}
+
+CAF_TEST(large values after small ones make no huge page) {
+  cli::etcd_pages pages(7);
+  int number = 1'000'000;
+  const auto answer = [&](std::size_t value_bytes) {
+    etcd::range_response page{.more = true, .count = 900};
+    while (std::ssize(page.kvs) < pages.next().limit)
+      page.kvs.push_back({.key = std::to_string(++number), .value = std::string(value_bytes, 'v')});
+    pages.take(page);
+  };
+  for (int page = 0; page < 10; ++page) answer(1);
+  CAF_CHECK_EQUAL(pages.next().limit, 64);
+  answer(1 << 20);
+  CAF_CHECK_EQUAL(pages.next().limit, 3);
+  answer(1);
+  CAF_CHECK_EQUAL(pages.next().limit, 6);
 }
