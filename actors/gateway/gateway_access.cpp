@@ -214,6 +214,16 @@ const client_rights* rights_of(gateway_state& state, const gateway_connection& c
   return &client.rights;
 }
 
+bool may_see_rules(gateway_state& state, const gateway_connection& connection) {
+  const auto* client = rights_of(state, connection);
+  return client == nullptr || client->rights().may(access::need{access::right::observe});
+}
+
+routing::partition_map map_for(gateway_state& state, const gateway_connection& connection, routing::partition_map map) {
+  if (!may_see_rules(state, connection)) map.history.rules.clear();
+  return map;
+}
+
 std::uint64_t lost_at_ms_of(const gateway_state& state, const client_rights& client) {
   return state.access->losses.of(client, now_ms(state));
 }

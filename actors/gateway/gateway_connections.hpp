@@ -84,6 +84,7 @@ struct gateway_connection {
   instant frame_began_at{};          // while a frame is half received
   std::uint64_t large_frame = 0;     // its number if it comes in parts, else 0
   std::uint64_t map_version = 0;     // of the last partition map sent
+  bool has_rules = false;            // that map had rules of history
   std::size_t unread_bytes = 0;      // as counted in the sum of all connections
   std::size_t reply_bytes = 0;       // of the large ones in `replies`
   std::size_t unfinished_bytes = 0;  // of a half received frame; likewise

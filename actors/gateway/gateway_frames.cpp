@@ -85,8 +85,10 @@ void say_welcome(gateway_pointer self, gateway_connection& connection, std::uint
   connection.stream.set_bound(bound);
   connection.stream.speak(version);
   const auto now = connection.is_client() ? settings.clock->told_to_clients() : settings.clock->told_to_nodes();
+  auto map = map_for(state, connection, settings.map);
+  connection.has_rules = !map.history.rules.empty();
   state.connections->send(connection, frame_kind::welcome,
-                          messages::welcome{version, settings.self, settings.incarnation, now, settings.map,
+                          messages::welcome{version, settings.self, settings.incarnation, now, std::move(map),
                                             settings.value_bytes_max, bound, settings.acquaintances->all()});
   connection.map_version = settings.map.version;
   connection.is_welcomed = true;
@@ -95,8 +97,9 @@ void say_welcome(gateway_pointer self, gateway_connection& connection, std::uint
 void accept_client(gateway_pointer self, gateway_connection& connection, std::uint16_t version) {
   auto& state = self->state;
   state.connections->let_in(connection);
-  say_welcome(self, connection, version);
+  // The welcome depends on the client's rights.
   begin_client(self, connection);
+  say_welcome(self, connection, version);
   state.connections->send(connection, frame_kind::leaders, messages::leaders{state.routes.leaders()});
 }
 
@@ -555,10 +558,14 @@ void on_members_remembered(gateway_pointer self, const members_remembered& done)
 }
 
 void send_map(gateway_pointer self, gateway_connection& connection) {
-  const auto& map = self->state.settings.map;
-  if (connection.map_version >= map.version) return;
+  auto& state = self->state;
+  const auto& map = state.settings.map;
+  const bool shows_rules = !map.history.rules.empty() && may_see_rules(state, connection);
+  if (connection.map_version >= map.version && (connection.has_rules || !shows_rules)) return;
   connection.map_version = map.version;
-  self->state.connections->send(connection, frame_kind::map_news, messages::map_news{map.version, map, 0});
+  connection.has_rules = shows_rules;
+  state.connections->send(connection, frame_kind::map_news,
+                          messages::map_news{map.version, map_for(state, connection, map), 0});
 }
 
 }  // namespace kahuna::actors

@@ -263,7 +263,9 @@ void on_membership_answered(gateway_pointer self, const membership_answered& ans
   auto* connection = self->state.connections->find(answered.connection);
   if (connection == nullptr) return;
   --connection->cluster_requests;
-  self->state.connections->send(*connection, frame_kind::membership_reply, answered.reply);
+  auto reply = answered.reply;
+  reply.map = map_for(self->state, *connection, std::move(reply.map));
+  self->state.connections->send(*connection, frame_kind::membership_reply, reply);
 }
 
 }  // namespace kahuna::actors

@@ -22,7 +22,7 @@ void on_passed(gateway_pointer self, messages::passed_frame& frame, instant now)
 void on_handshake_result(gateway_pointer self, greeting& done);
 // The node's report on the members is on disk.
 void on_members_remembered(gateway_pointer self, const members_remembered& done);
-// If the peer has an older one.
+// If the peer has an older one, or lacks rules that it may see by now.
 void send_map(gateway_pointer self, gateway_connection& connection);
 // Ends the connection.
 void refuse_hello(gateway_pointer self, gateway_connection& connection, const connection_refusal& refusal);
@@ -53,6 +53,10 @@ bool is_login_refused(const gateway_state& state, const gateway_connection& conn
 void tick_access(gateway_pointer self);
 // Returns the client's rights by the newest record; nullptr: it may do everything. Valid until the next connection is let in.
 const client_rights* rights_of(gateway_state& state, const gateway_connection& connection);
+// The prefixes of the rules of history are names of keys, so a client gets them only with the right to observe. Every map that
+// goes to a client must come from map_for.
+bool may_see_rules(gateway_state& state, const gateway_connection& connection);
+routing::partition_map map_for(gateway_state& state, const gateway_connection& connection, routing::partition_map map);
 // Returns the Unix time at which the client last lost a right, for its transactions.
 std::uint64_t lost_at_ms_of(const gateway_state& state, const client_rights& client);
 // Returns why the client may not do this, and notes it.

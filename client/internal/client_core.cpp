@@ -333,7 +333,10 @@ void client_core::map_came(const messages::map_news& news, instant now) {
 }
 
 void client_core::take_map(const routing::partition_map& map, instant now) {
-  if (map.version <= map_->version || map.cluster_id != map_->cluster_id || map.partitions != map_->partitions) return;
+  if (map.cluster_id != map_->cluster_id || map.partitions != map_->partitions) return;
+  // A map has its rules only for users who may observe, so a node sends it again after that right was granted.
+  if (map.version == map_->version && map_->history.rules.empty()) map_->history.rules = map.history.rules;
+  if (map.version <= map_->version) return;
   for (auto& slot : slots_) {
     const auto* before = routing::find_member(*map_, slot.node);
     const auto* after = routing::find_member(map, slot.node);

@@ -723,3 +723,35 @@ CAF_TEST(a node keeps running when it refuses a client of the first format level
   CAF_CHECK(heard.has_value());
   CAF_CHECK(all.nodes.is_running(1));
 }
+
+CAF_TEST(a map has the rules of history only for users who may observe) {
+  secured_cluster all({.nodes = 1});
+  const std::string prefix = "customers/acme/";
+  const auto rule_of = [&](std::uint64_t age_ms) { return routing::set_history{{.rules = {{prefix, 0, age_ms}}}}; };
+  must(all.admin().change_members(rule_of(3'600'000)));
+  must(client::add_user(all.admin(), "ann"));
+  must(client::grant(all.admin(), {{right::operate}}, "ann"));
+  all.ours.user("ann");
+  wire_client raw(all.nodes.port(1), all.ours.folder() / "ann");
+  const auto welcome = raw.shake_hands(77);
+  CAF_REQUIRE(welcome.has_value());
+  CAF_CHECK(welcome->map.history.rules.empty());
+  const auto is_named_until = [&](frame_kind last) {
+    for (bool is_named = false;;) {
+      const auto heard = raw.hear(timeout);
+      CAF_REQUIRE(heard.has_value());
+      is_named |= heard->body.find(prefix) != std::string::npos;
+      if (heard->kind == last) return is_named;
+    }
+  };
+  CAF_REQUIRE(raw.say(frame_kind::membership_request, messages::membership_request{1, rule_of(7'200'000)}));
+  CAF_CHECK(!is_named_until(frame_kind::membership_reply));
+  auto ann = all.connect_as("ann");
+  must(ann.read_clock());
+
+  // The grant does not change the map's version.
+  must(client::grant(all.admin(), {{right::observe}}, "ann"));
+  CAF_CHECK(must(ann.inspect_cluster()).history == must(all.admin().inspect_cluster()).history);
+  CAF_REQUIRE(raw.say(frame_kind::cluster_request, messages::cluster_request{2, std::nullopt}));
+  CAF_CHECK(is_named_until(frame_kind::map_news));
+}
