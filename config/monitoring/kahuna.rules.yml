@@ -151,11 +151,26 @@ groups:
           summary: "{{ $labels.job }}: the cluster has never been backed up"
           description: "Schedule backups, or find out why they fail: systemctl status kahuna-backup"
 
-      # Backups at intervals below 20 minutes may be late by an hour.
+      # The schedule follows the distances between backups, but each backup can at most double or halve it. So neither an outage
+      # nor a backup by hand is taken for a new schedule. It is at least 20 minutes. These four rules need their order: `distance`
+      # sees the previous evaluation of `last`, and has a value only when there is a new backup.
+      - record: job:kahuna_backup_timestamp_seconds:distance
+        expr: max by (job) (kahuna_backup_timestamp_seconds) - last_over_time(job:kahuna_backup_timestamp_seconds:last[1d]) > 0
+      - record: job:kahuna_backup_timestamp_seconds:last
+        expr: max by (job) (kahuna_backup_timestamp_seconds) > 0
+      - record: job:kahuna_backup_timestamp_seconds:schedule
+        expr: |
+          clamp_min(
+            (last_over_time(job:kahuna_backup_timestamp_seconds:schedule[1d]) * 2 < job:kahuna_backup_timestamp_seconds:distance)
+              or (last_over_time(job:kahuna_backup_timestamp_seconds:schedule[1d]) / 2 > job:kahuna_backup_timestamp_seconds:distance)
+              or job:kahuna_backup_timestamp_seconds:distance
+              or last_over_time(job:kahuna_backup_timestamp_seconds:schedule[1d]),
+            1200)
+      # Until Prometheus has seen a new backup, the schedule is taken to be a day.
       - alert: KahunaBackupOld
         expr: |
-          time() - (max by (job) (kahuna_backup_timestamp_seconds) > 0)
-            > 3 * clamp_min(max by (job) (kahuna_backup_interval_seconds), 1200)
+          time() - job:kahuna_backup_timestamp_seconds:last
+            > 3 * (job:kahuna_backup_timestamp_seconds:schedule or job:kahuna_backup_timestamp_seconds:last * 0 + 86400)
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -277,9 +277,7 @@ tests:
     input_series:
       - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-day", instance="n1"}', values: '1x6000' }
       - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-day", instance="n2"}', values: '0x6000' }
-      - { series: 'kahuna_backup_interval_seconds{job="kahuna-day", instance="n1"}', values: '86400x6000' }
-      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-minute", instance="n1"}', values: '1x6000' }
-      - { series: 'kahuna_backup_interval_seconds{job="kahuna-minute", instance="n1"}', values: '60x6000' }
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-minute", instance="n1"}', values: '1 60x6000' }
     promql_expr_test:
       - { eval_time: 60m, expr: *firing, exp_samples: [] }
       - { eval_time: 63m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaBackupOld", severity="warning"}', value: 1 }] }

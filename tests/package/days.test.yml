@@ -16,8 +16,27 @@ tests:
     input_series:
       - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-day", instance="n1"}', values: '1x6000' }
       - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-day", instance="n2"}', values: '0x6000' }
-      - { series: 'kahuna_backup_interval_seconds{job="kahuna-day", instance="n1"}', values: '86400x6000' }
-      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-minute", instance="n1"}', values: '1x6000' }
-      - { series: 'kahuna_backup_interval_seconds{job="kahuna-minute", instance="n1"}', values: '60x6000' }
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna-minute", instance="n1"}', values: '1 60x6000' }
     promql_expr_test:
       - { eval_time: 4325m, expr: *firing, exp_samples: [{ labels: '{alertname="KahunaBackupOld", severity="warning"}', value: 2 }] }
+
+  - name: "hourly backups fail for ten hours, one is made by hand, and they go on failing"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna", instance="n1"}', values: '1x59 3600x59 7200x599 43200x400' }
+      - { series: 'kahuna_backup_interval_seconds{job="kahuna", instance="n1"}', values: '3600x719 36000x400' }
+    promql_expr_test:
+      - { eval_time: 299m, expr: *firing, exp_samples: [] }
+      - { eval_time: 303m, expr: *firing, exp_samples: &old [{ labels: '{alertname="KahunaBackupOld", severity="warning"}', value: 1 }] }
+      - { eval_time: 721m, expr: *firing, exp_samples: [] }
+      - { eval_time: 1083m, expr: *firing, exp_samples: *old }
+
+  - name: "a backup by hand follows one of those that are made every six hours, and then the leader changes"
+    interval: 1m
+    input_series:
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna", instance="n1"}', values: '1x359 21600x4 21900x9 0x600' }
+      - { series: 'kahuna_backup_timestamp_seconds{job="kahuna", instance="n2"}', values: '0x384 21900x590' }
+      - { series: 'kahuna_backup_interval_seconds{job="kahuna", instance="n2"}', values: '0x384 300x590' }
+    promql_expr_test:
+      - { eval_time: 720m, expr: *firing, exp_samples: [] }
+      - { eval_time: 908m, expr: *firing, exp_samples: *old }
