@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/shell/output/cluster_report.hpp"
+#include "client/shell/output/history_report.hpp"
 #include "client/shell/key_history.hpp"
 #include "client/shell/many_keys.hpp"
 #include "client/shell/cluster_mode.hpp"
@@ -114,7 +115,10 @@ change_answer changed(const operator_command& command, const client::cluster_ove
 }
 
 settings_answer settings_after(const operator_command& command, const client::cluster_overview& overview) {
-  return {overview.history, true, overview.leaders, overview.replication_factor, command.replication_factor != 0 ? note_on_few_replicas(overview) : ""};
+  settings_answer answer{overview.history, true, overview.leaders, overview.replication_factor};
+  if (command.replication_factor != 0) answer.note = note_on_few_replicas(overview);
+  if (!command.history.rules.empty()) answer.note = note_on_overrides(overview.history, command.history.rules.front());
+  return answer;
 }
 
 // The cluster accepts the removal of a rule that it lacks, because a request may be repeated. A mistyped prefix is caught here.

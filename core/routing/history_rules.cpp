@@ -53,6 +53,14 @@ range_set keys_without_backups(const std::vector<history_rule>& rules) {
   return keys;
 }
 
+std::vector<history_rule> rules_that_override(const std::vector<history_rule>& rules, const history_rule& rule) {
+  std::vector<history_rule> found;
+  for (const auto& other : rules)
+    if (other.prefix != rule.prefix && other.prefix.starts_with(rule.prefix) && terms_of(other) != terms_of(rule))
+      found.push_back(other);
+  return found;
+}
+
 std::optional<std::string> why_no_rule_prefix(std::string_view prefix) {
   if (prefix.empty())
     return "the prefix is empty; for the keys without a rule, use cluster set history-max-age or history-max-revisions";

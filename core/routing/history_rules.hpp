@@ -26,6 +26,9 @@ const history_rule* find_rule(const std::vector<history_rule>& rules, std::strin
 range_set keys_under(const std::vector<history_rule>& rules, const std::string& prefix);
 range_set keys_without_backups(const std::vector<history_rule>& rules);
 
+// Returns the rules with longer prefixes that take keys from this rule, and treat them differently.
+std::vector<history_rule> rules_that_override(const std::vector<history_rule>& rules, const history_rule& rule);
+
 std::optional<std::string> why_no_rule_prefix(std::string_view prefix);
 
 // Whether the command sets or removes a rule. Formats below history_rule::level_min would leave that part out.

@@ -92,6 +92,12 @@ class Rules(unittest.TestCase):
         self.do("cluster set history redis3: off")
         self.assertEqual(len(rules_of(self.cluster)), 15)
 
+    def test_a_rule_that_longer_ones_override_draws_a_note(self) -> None:
+        self.assertIn("a longer prefix (redis0: 1h)", self.said("-e", "cluster set history redis0 10m no backups"))
+        self.assertIn("(redis0 10m no backups; redis0: to redis15: 1h)", self.cluster.ask("cluster", "set", "history", "r", "7d")["note"])
+        for command in ("cluster set history redis1 1h", "cluster set history redis2: 10m", "cluster set history r off"):
+            self.assertNotIn("longer prefix", self.said("-e", command))
+
     def test_a_short_rule_costs_other_keys_no_moment(self) -> None:
         # The second rule covers the names with which a scan waits for its moment.
         self.do("cluster set history redis0: 1s", "cluster set history m 1s", "set config/x one", "set redis0:changed 1",

@@ -106,6 +106,15 @@ std::vector<std::vector<cell>> rule_rows(const routing::history_setting& history
   return rows;
 }
 
+std::string note_on_overrides(const routing::history_setting& history, const history_rule& rule) {
+  const auto others = routing::rules_that_override(history.rules, rule);
+  if (others.empty()) return {};
+  std::vector<std::string> names;
+  for (const auto& [name, rules] : groups_of(others)) names.push_back(name + ' ' + routing::terms_of(rules.front()));
+  return "this rule does not apply to keys that have a rule with a longer prefix (" + joined(names, "; ") +
+         "); to include those keys, change that rule too, or remove it: cluster set history PREFIX off";
+}
+
 std::string warning_on_backups(const client::cluster_overview& overview) {
   const auto last_ms = unix_ms(overview.backups.saved_until), before_ms = unix_ms(overview.backups.saved_before);
   if (last_ms == 0 || overview.standby.is_standby) return {};

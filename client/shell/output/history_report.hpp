@@ -15,6 +15,9 @@ std::vector<std::vector<cell>> history_rows(const client::cluster_overview& over
 // The rows of `cluster set`. In both tables, equal rules of the Redis databases share a row.
 std::vector<std::vector<cell>> rule_rows(const routing::history_setting& history);
 
+// Says which rules take keys from this one, and treat them differently; "": there are none.
+std::string note_on_overrides(const routing::history_setting& history, const routing::history_rule& rule);
+
 // Says why some moments can be restored from no backup; "": nothing shows that.
 std::string warning_on_backups(const client::cluster_overview& overview);
 
