@@ -38,6 +38,7 @@ void running_node::implementation::spawn_cluster(bool is_for_this_machine) {
     cluster_settings.address = said_address(options, member.formed, member.newest, *self);
   cluster_settings.membership.election_timeout_ms = options.election_timeout_ms;
   cluster_settings.disk = disk.get();
+  cluster_settings.history = {options.history_max_revisions, options.history_max_age_ms};
   cluster_settings.access = access;
   cluster_settings.acquaintances = acquaintances;
   cluster_settings.is_secured = secured.certificates() != nullptr;

@@ -24,6 +24,7 @@
 #include "actors/interfaces.hpp"
 #include "actors/node_metrics.hpp"
 #include "core/base/event_log.hpp"
+#include "core/kv/mvcc/history_sweep.hpp"
 #include "core/routing/membership/membership_core.hpp"
 #include "core/routing/partition_map.hpp"
 #include "messages/codec/shared_format_level.hpp"
@@ -60,6 +61,7 @@ struct cluster_settings {
   std::shared_ptr<const shared_damage_report> damages = std::make_shared<shared_damage_report>();  // a node with damage has not caught up
   std::function<std::uint64_t()> started_at_ms{};  // when this node was started, by the cluster's time; Unix time
   replica::layout_options layout{};
+  kv::history_limits history{};  // this node's options for the keys without a rule
 };
 
 struct cluster_state {

@@ -52,11 +52,16 @@ void cluster_disk::tell_partitions() {
   std::set<node_id> away;
   for (const auto& m : state.members->map().members)
     if (m.id != state.settings.self && !state.peers.connected().contains(m.id)) away.insert(m.id);
+  // Only the leader gives up history, and its options are those in force.
+  auto in_force = state.members->map().history;
+  const auto limits = kv::limits_by(in_force, state.settings.history);
+  in_force.revisions_max = limits.revisions_max;
+  in_force.age_ms_max = limits.age_ms_max;
   for (const auto& [id, partition] : state.members->wiring().partitions) {
     const auto& held = state.members->map().placements.at(id.value);
     room_changed news{routing::room_of(held, rooms, away), takes_snapshots};
     news.room.is_short_here = disk.room != routing::disk_room::enough;
-    routing::press_history(news.room, held, shortages, state.members->map().history);
+    routing::press_history(news.room, held, shortages, in_force);
     auto& told = told_rooms_[id];
     if (told == std::pair(partition, news)) continue;
     told = {partition, news};

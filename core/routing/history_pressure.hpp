@@ -30,7 +30,8 @@ disk_shortage shortage_of(std::uint64_t free_bytes, const disk_marks& marks, dis
 // Adds one replica's figures to those of its node. Both are by rising prefix.
 void add_usage(std::vector<history_usage>& sum, const std::vector<history_usage>& replica);
 
-// Fills in `pressed` and `is_urgent`. `shortages` has the nodes whose disks are short.
+// Fills in `pressed` and `is_urgent`. `shortages` has the nodes whose disks are short. `setting` has the limits in force,
+// including those that come from the node's options.
 void press_history(partition_room& room, const placement& held, const std::map<node_id, disk_shortage>& shortages,
                    const history_setting& setting);
 

@@ -51,3 +51,27 @@ CAF_TEST(sessions give way before a write is refused and the configuration keeps
   for (int node = 1; node <= nodes.size(); ++node)
     CAF_CHECK_NOT_EQUAL(nodes.log(node).find("history given up"), std::string::npos);
 }
+
+CAF_TEST(the age in the options of a node gives way before a longer rule) {
+  cluster nodes({.nodes = 1, .node_arguments = {"--history-max-age", "1h"}});
+  // The disk is tight below 200 MiB, and has enough room again from 225 MiB. Either history would end the shortage.
+  const auto disk = small_disk::mount(nodes.data_directory(1), 400 << 20);
+  if (!disk) return;
+  nodes.start_all_and_wait();
+  auto user = connect_or_fail(nodes.endpoints(), milliseconds(30'000));
+  const routing::set_history rule{{.rules = {{.prefix = "config/", .age_ms_max = 24 * 3'600'000}}}};
+  CAF_REQUIRE(eventually(milliseconds(30'000), [&] { return user.change_members(rule).has_value(); }));
+  prng dice(5);
+  std::string value(512 << 10, '\0');
+  for (auto& byte : value) byte = static_cast<char>(dice.below(256));
+  for (const auto* key : {"config/routes", "sessions/ann"})
+    for (int i = 0; i < 90; ++i) CAF_REQUIRE(user.set(set_of(key, value)).has_value());
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"--timeout", "60s", "cluster", "compact"}).status, 0);
+  disk->fill(195 << 20);
+
+  const auto is_kept = [&](const char* key) { return user.get({.key = key, .at_revision = 0})->is_found; };
+  const auto has_lost = [&] { return !is_kept("config/routes") || !is_kept("sessions/ann"); };
+  CAF_REQUIRE(eventually(milliseconds(90'000), has_lost, milliseconds(200)));
+  CAF_CHECK(is_kept("config/routes"));
+  nodes.kill_all();
+}
