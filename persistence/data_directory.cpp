@@ -11,7 +11,6 @@
 #include <filesystem>
 #include <fstream>
 #include <limits>
-#include <sstream>
 #include <utility>
 #include <vector>
 
@@ -19,6 +18,7 @@
 #include "messages/codec/portable_archive.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/disk_space.hpp"
+#include "persistence/failed_reads.hpp"
 #include "persistence/record.hpp"
 #include "persistence/rocksdb/rocksdb_store.hpp"
 
@@ -85,15 +85,39 @@ std::optional<open_failure> write_whole_identity(const std::string& path, identi
   return write_identity(path, id);
 }
 
-// Returns an empty text if the file is not open.
-std::string contents_of(const std::ifstream& in) { return (std::ostringstream() << in.rdbuf()).str(); }
+struct small_file {
+  std::string contents;  // as far as they were read
+  int failure = 0;       // errno
+
+  bool is_missing() const { return failure == ENOENT; }
+  // Whether it was not read for a reason that says nothing of its contents.
+  bool is_unreadable() const { return failure != 0 && !means_damage(failure); }
+};
+
+small_file read_small_file(const std::string& file) {
+  const int descriptor = read_patiently([&] { return ::open(file.c_str(), O_RDONLY | O_CLOEXEC); });
+  if (descriptor < 0) return {"", errno};
+  small_file found;
+  std::array<char, 16 << 10> piece{};
+  const auto read_piece = [&] { return ::read(descriptor, piece.data(), piece.size()); };
+  ssize_t count = 0;
+  while ((count = read_patiently(read_piece)) > 0) found.contents.append(piece.data(), static_cast<std::size_t>(count));
+  if (count < 0) found.failure = errno;
+  ::close(descriptor);
+  return found;
+}
+
+open_failure unreadable_file(const std::string& file, const small_file& read) {
+  return usage(file + ": " + std::strerror(read.failure) + (read.failure == EACCES ? "; give this user access to it" : "; start the node again"));
+}
 
 // What the identity has no room for. A crash between the two writes leaves the newer one here.
 std::optional<open_failure> read_newest_map(const std::string& path, identity& id) {
   if (id.format_version == format_level_first) return std::nullopt;
   const auto file = path + '/' + newest_map_name;
-  std::ifstream in(file, std::ios::binary);
-  auto newest = decode_record<routing::partition_map>(newest_map_name, contents_of(in));
+  const auto read = read_small_file(file);
+  if (read.is_unreadable()) return unreadable_file(file, read);
+  auto newest = decode_record<routing::partition_map>(newest_map_name, read.contents);
   if (!newest) return damage(file + ": is damaged (" + newest.error().message + "); restore it from a copy, or replace this node");
   if (newest->version >= id.newest.version) id.newest = std::move(*newest);
   return std::nullopt;
@@ -153,9 +177,9 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
     return usage(path + ": " + system_error_text() + "; give this user access to it, or another --data-dir");
 
   const auto file = path + '/' + identity_name;
-  std::ifstream in(file, std::ios::binary);
-  if (!in) {
-    if (errno != ENOENT) return usage(file + ": " + system_error_text());
+  const auto read = read_small_file(file);
+  if (read.is_unreadable()) return unreadable_file(file, read);
+  if (read.is_missing()) {
     for (const auto& entry : fs::directory_iterator(path, failure)) {
       const auto name = entry.path().filename().string();
       // The last one is in the root of each ext4 file system, which may be given to a node as a whole.
@@ -167,7 +191,7 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
     }
     return std::optional<identity>();
   }
-  auto found = decode_record<identity>(identity_name, contents_of(in));
+  auto found = decode_record<identity>(identity_name, read.contents);
   if (!found) return damage(file + ": is damaged (" + found.error().message + "); restore it from a copy, or replace this node");
   if (found->format_version > format_level_max)
     return usage(path + ": has the format of a newer version; start that version");
@@ -183,12 +207,10 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
 
 open_result<access::access_record> data_directory::inspect_access(const std::string& path) {
   const auto file = path + '/' + access_name;
-  std::ifstream in(file, std::ios::binary);
-  if (!in) {
-    if (errno == ENOENT) return access::access_record{};
-    return usage(file + ": " + system_error_text() + "; give this user access to it");
-  }
-  auto found = decode_record<access::access_record>(access_name, contents_of(in));
+  const auto read = read_small_file(file);
+  if (read.is_missing()) return access::access_record{};
+  if (read.is_unreadable()) return unreadable_file(file, read);
+  auto found = decode_record<access::access_record>(access_name, read.contents);
   // Without it users could be let in who were removed.
   if (!found) return damage(file + ": is damaged (" + found.error().message + "); restore it from a copy, or from another node's data directory");
   if (!access::is_well_formed(*found))
@@ -197,8 +219,7 @@ open_result<access::access_record> data_directory::inspect_access(const std::str
 }
 
 rejoin_note data_directory::inspect_rejoin(const std::string& path) {
-  std::ifstream in(path + '/' + rejoin_name, std::ios::binary);
-  auto note = decode_record<rejoin_note>(rejoin_name, contents_of(in));
+  auto note = decode_record<rejoin_note>(rejoin_name, read_small_file(path + '/' + rejoin_name).contents);
   return note ? std::move(*note) : rejoin_note{};
 }
 

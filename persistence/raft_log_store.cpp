@@ -11,6 +11,7 @@
 
 #include "messages/codec/portable_archive.hpp"
 #include "persistence/cold_reads.hpp"
+#include "persistence/failed_reads.hpp"
 #include "persistence/record.hpp"
 
 namespace kahuna::persistence {
@@ -148,8 +149,10 @@ result<std::unique_ptr<synced_mark>> synced_mark::open(const std::string& path, 
   for (const auto place : slot_places) {
     if (status.st_size < place + static_cast<off_t>(slot_bytes)) continue;
     std::array<char, slot_bytes> slot{};
+    const auto count = read_patiently([&] { return ::pread(descriptor, slot.data(), slot.size(), place); });
+    if (count < 0 && !means_damage(errno)) return error{errc::unavailable, path + ": can't be read: " + std::strerror(errno)};
     // A sector that can't be read is a damaged number too.
-    const bool is_read = ::pread(descriptor, slot.data(), slot.size(), place) == static_cast<ssize_t>(slot.size());
+    const bool is_read = count == static_cast<ssize_t>(slot.size());
     const auto number = read_be64(slot.data());
     if (!is_read || slot_of(number) != std::string_view(slot.data(), slot.size())) {
       mark->is_half_damaged_ = true;

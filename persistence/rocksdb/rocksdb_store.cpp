@@ -102,6 +102,8 @@ error error_of(const rocksdb::Status& status, const std::string& path) {
   return {code, path + ": " + status.ToString()};
 }
 
+bool is_missing_file(const rocksdb::Status& status) { return status.IsIOError() && status.ToString().find("No such file") != std::string::npos; }
+
 // RocksDB would take no more writes. A merge that fails has changed nothing, and is tried again.
 class damage_listener final : public rocksdb::EventListener {
  public:
@@ -641,14 +643,19 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   const auto manifest_failed = [is_open, fatal = settings.fatal, path = settings.path](const error& why) {
     if (*is_open && fatal) fatal({why.code, path + ": the list of its files can't be written: " + why.message});
   };
+  // Callers would take the failed read for damage. While the store is being opened, RocksDB's status tells the two apart.
+  const auto unreadable = [is_open, fatal = settings.fatal](const std::string& why) {
+    if (*is_open && fatal) fatal({errc::unavailable, why + "; the data may be intact, so remove that cause and start the node again"});
+  };
   const auto files = settings.kept == journal::own ? journal_file_system() : rocksdb::FileSystem::Default();
-  auto environment = rocksdb::NewCompositeEnv(manifest_file_system(table_file_system(files), manifest_failed));
+  auto environment = rocksdb::NewCompositeEnv(manifest_file_system(table_file_system(files, unreadable), manifest_failed));
   options.env = environment.get();
   std::vector<std::size_t> families{0};
   if (settings.kept == journal::none) {
-    // Where it fails opening says why.
+    // If the list is missing or damaged, opening says so. If it was only not read, opening would find unknown families, which is damage.
     std::vector<std::string> there;
-    rocksdb::DB::ListColumnFamilies(options, settings.path, &there).PermitUncheckedError();
+    const auto listed = rocksdb::DB::ListColumnFamilies(options, settings.path, &there);
+    if (listed.IsIOError() && !is_missing_file(listed)) return error_of(listed, settings.path);
     for (std::size_t i = 1; i < family_names.size(); ++i)
       if (i < families_from_the_beginning || std::ranges::find(there, family_names[i]) != there.end()) families.push_back(i);
   }
@@ -659,8 +666,7 @@ result<std::unique_ptr<ordered_store>> open_rocksdb(const rocksdb_settings& want
   const auto status = rocksdb::DB::Open(options, settings.path, descriptors, &opened, &db);
   // Also an I/O error is damage where files are missing that the store's own records name.
   if (!status.ok()) {
-    if (status.IsIOError() && status.ToString().find("No such file") != std::string::npos)
-      return error{errc::data_corrupted, settings.path + ": " + status.ToString()};
+    if (is_missing_file(status)) return error{errc::data_corrupted, settings.path + ": " + status.ToString()};
     return error_of(status, settings.path);
   }
   *is_open = true;

@@ -46,7 +46,7 @@ struct rocksdb_settings {
   disk_calls* calls = nullptr;  // told whenever somebody may wait for the disk; outlives the store
   damage_handler damaged = nullptr;  // none: the store takes no writes after such damage
   // Ends the process if the MANIFEST of the open store cannot be written. Before version 9.5, RocksDB would go on to delete
-  // files that the store needs at its next start.
+  // files that the store needs at its next start. Also ends it if an intact table can't be read (failed_reads.hpp).
   fatal_handler fatal = nullptr;
   bool preallocates = true;  // the space of files that will grow
 };

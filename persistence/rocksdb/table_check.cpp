@@ -12,6 +12,8 @@
 #include <cstring>
 #include <memory>
 
+#include "persistence/failed_reads.hpp"
+
 namespace kahuna::persistence {
 
 namespace {
@@ -19,12 +21,21 @@ namespace {
 constexpr std::size_t direct_alignment = 4096;
 constexpr std::size_t checked_piece_bytes = 256 << 10;
 
+// Repeats a call whose failure would mean damage. After other failures, the next round checks the file.
+template <class Call>
+auto confirmed(const Call& call) {
+  return read_patiently(call, means_damage);
+}
+
 // One open table. It holds the piece that was read last, since RocksDB asks for one block at a time.
 class checked_table {
  public:
   checked_table(const std::string& path, const std::function<bool(std::size_t)>& go_on) : path_(path), go_on_(go_on) {
-    descriptor_ = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_DIRECT);
-    if (descriptor_ < 0 && errno == EINVAL) descriptor_ = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    const auto open_with = [&](int flags) {
+      return confirmed([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | flags); });
+    };
+    descriptor_ = open_with(O_DIRECT);
+    if (descriptor_ < 0 && errno == EINVAL) descriptor_ = open_with(0);
     if (descriptor_ < 0) note_errno();
   }
   ~checked_table() {
@@ -57,7 +68,9 @@ class checked_table {
   };
 
   void load(std::uint64_t at) {
-    const auto read_piece = [&] { return ::pread(descriptor_, piece_->bytes, checked_piece_bytes, static_cast<off_t>(at)); };
+    const auto read_piece = [&] {
+      return confirmed([&] { return ::pread(descriptor_, piece_->bytes, checked_piece_bytes, static_cast<off_t>(at)); });
+    };
     auto count = read_piece();
     // Some file systems take the flag, and then refuse the reads.
     if (count < 0 && errno == EINVAL && ::fcntl(descriptor_, F_SETFL, 0) == 0) count = read_piece();
@@ -69,8 +82,7 @@ class checked_table {
 
   void note_errno() {
     const int code = errno;
-    const bool is_damage = code == EIO || code == ENOENT || code == EBADMSG || code == EUCLEAN;
-    failure_ = error{is_damage ? errc::data_corrupted : errc::unavailable, path_ + ": " + std::strerror(code)};
+    failure_ = error{means_damage(code) ? errc::data_corrupted : errc::unavailable, path_ + ": " + std::strerror(code)};
   }
 
   const std::string& path_;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "persistence/cold_reads.hpp"
+#include "persistence/failed_reads.hpp"
 
 namespace kahuna::persistence {
 
@@ -18,6 +19,30 @@ namespace {
 
 // nullptr: the thread's reads wait.
 thread_local table_call* hurried_call = nullptr;
+
+// Makes the calls that wait for the tables of one store. Thread safe.
+class patient_calls {
+ public:
+  explicit patient_calls(std::function<void(const std::string&)> unreadable) : unreadable_(std::move(unreadable)) {}
+
+  // Returns the call's result, and leaves its errno.
+  template <class Call>
+  auto make(const std::string& name, const Call& call) {
+    const auto outcome = read_patiently(call, [this](int code) { return !means_damage(code) || !is_damaged_; });
+    if (outcome >= 0) return outcome;
+    const int code = errno;
+    if (!means_damage(code))
+      unreadable_(name + ": can't be read: " + std::generic_category().message(code));
+    else if (code != ENOENT)
+      is_damaged_ = true;
+    errno = code;
+    return outcome;
+  }
+
+ private:
+  const std::function<void(const std::string&)> unreadable_;
+  std::atomic<bool> is_damaged_{false};  // once that is confirmed, waiting for further bad sectors would only block requests
+};
 
 }  // namespace
 
@@ -27,7 +52,8 @@ table_call::~table_call() { hurried_call = nullptr; }
 
 class table_file final : public rocksdb::FSRandomAccessFile {
  public:
-  table_file(std::string name, int file) : name_(std::move(name)), file_(file) {}
+  table_file(std::string name, int file, std::shared_ptr<patient_calls> calls)
+      : name_(std::move(name)), file_(file), calls_(std::move(calls)) {}
   ~table_file() override { ::close(file_); }
 
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&, rocksdb::Slice* found, char* into,
@@ -38,13 +64,14 @@ class table_file final : public rocksdb::FSRandomAccessFile {
       is_hurried = is_hurried && !must_wait_.load(std::memory_order_relaxed);
       const iovec rest{into + done, size - done};
       const auto at = static_cast<off_t>(offset + done);
-      const auto count = is_hurried ? ::preadv2(file_, &rest, 1, at, RWF_NOWAIT) : ::pread(file_, into + done, size - done, at);
+      const auto count = is_hurried ? ::preadv2(file_, &rest, 1, at, RWF_NOWAIT)
+                                    : calls_->make(name_, [&] { return ::pread(file_, into + done, size - done, at); });
       if (count > 0) {
         done += static_cast<std::size_t>(count);
       } else if (count == 0) {
         // With the flag, Linux 5.9 and 5.10 may return 0 before the end of the file.
         if (!std::exchange(is_hurried, false)) break;
-      } else if (is_hurried && errno == EAGAIN) {
+      } else if (is_hurried && (errno == EAGAIN || errno == ENOMEM)) {
         hurried_call->has_missed_ = true;
         return rocksdb::IOStatus::IOError(name_, not_in_memory);
       } else if (errno != EINTR) {
@@ -73,6 +100,7 @@ class table_file final : public rocksdb::FSRandomAccessFile {
  private:
   const std::string name_;
   const int file_;
+  const std::shared_ptr<patient_calls> calls_;
   // The file system lacks the flag, or a read has failed. A page that cannot be read would otherwise be missed for ever.
   mutable std::atomic<bool> must_wait_{false};
 };
@@ -81,7 +109,8 @@ namespace {
 
 class opening_tables final : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  opening_tables(const std::shared_ptr<rocksdb::FileSystem>& base, std::shared_ptr<patient_calls> calls)
+      : FileSystemWrapper(base), calls_(std::move(calls)) {}
   const char* Name() const override { return "kahuna.table_files"; }
 
   rocksdb::IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions& options,
@@ -89,17 +118,22 @@ class opening_tables final : public rocksdb::FileSystemWrapper {
                                         rocksdb::IODebugContext* debug) override {
     // RocksDB would keep a table open without the parts that it has failed to read.
     hurried_call = nullptr;
-    const int opened = name.ends_with(".sst") ? ::open(name.c_str(), O_RDONLY | O_CLOEXEC) : -1;
+    const auto open_table = [&] { return ::open(name.c_str(), O_RDONLY | O_CLOEXEC); };
+    const int opened = name.ends_with(".sst") ? calls_->make(name, open_table) : -1;
     if (opened < 0) return FileSystemWrapper::NewRandomAccessFile(name, options, file, debug);
-    *file = std::make_unique<table_file>(name, opened);
+    *file = std::make_unique<table_file>(name, opened, calls_);
     return rocksdb::IOStatus::OK();
   }
+
+ private:
+  const std::shared_ptr<patient_calls> calls_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> table_file_system(const std::shared_ptr<rocksdb::FileSystem>& base) {
-  return std::make_shared<opening_tables>(base);
+std::shared_ptr<rocksdb::FileSystem> table_file_system(const std::shared_ptr<rocksdb::FileSystem>& base,
+                                                       std::function<void(const std::string&)> unreadable) {
+  return std::make_shared<opening_tables>(base, std::make_shared<patient_calls>(std::move(unreadable)));
 }
 
 }  // namespace kahuna::persistence
