@@ -64,6 +64,7 @@ po::options_description describe_options() {
       ("partition-threads", text(), "number of threads for partitions, up to 256. Clients' connections and the http port each get as many, up to 8. With 0, partitions and connections run on the network thread (default: half of the cores that the node may use if those are at least 4, but no more than --partitions; otherwise 0)")
       ("join", text(), "HOST:PORT of a member of the cluster to join. Run kahuna-cli cluster add first")
       ("zone", text(), "zone of this node, such as its rack. The replicas of a partition are kept in different zones")
+      ("former-zone", text(), "the zone that this node is to leave. Without it, a node keeps the zone that its cluster has stored")
       ("rejoin", "join again with an empty data directory, after this node has lost its data")
       ("first-start", "let a founder that has never run count toward the quorum, although another founder is permanently lost")
       ("rescue", "write the data of this stopped node to standard output, for kahuna-cli restore. Use it after the cluster has permanently lost its quorum")
@@ -523,6 +524,7 @@ result<node_options> parse(const settings& given) {
   read.number("partition-threads", options.partition_threads, 0, 256);
   read.text("join", [&](const std::string& value) { return take_endpoint(value, options.join.emplace()); });
   read.text("zone", [&](const std::string& value) { return store_name(value, options.zone); });
+  read.text("former-zone", [&](const std::string& value) { return store_name(value, options.former_zone); });
   read.choice<bool>("rejoin", options.rejoin, {{"true", true}, {"false", false}});
   read.choice<bool>("first-start", options.first_start, {{"true", true}, {"false", false}});
   read.choice<bool>("rescue", options.rescue, {{"true", true}, {"false", false}});

@@ -69,6 +69,7 @@ struct node_options {
   bool audit_writes = false;
   std::string anonymous_user;    // with certs: the user of etcd's clients that have not logged in; empty: they are refused
   std::string zone;              // "": none
+  std::string former_zone;       // that the node may leave; "": none
   std::string log_level = "info";
   config::log_format log_format = config::log_format::text;
   std::string empty_config;      // the file of --config, where it sets nothing

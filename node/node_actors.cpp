@@ -135,7 +135,7 @@ actors::link_handle running_node::implementation::spawn_link(const routing::memb
   settings.connection.hello.node = member.self;
   settings.connection.hello.incarnation = member.incarnation;
   settings.connection.hello.election_timeout_ms = options.election_timeout_ms;
-  settings.connection.hello.zone = options.zone;
+  settings.connection.hello.zone = zone;
   if (secured.certificates() != nullptr) {
     settings.connection.certificates = [files = secured.certificates()] {
       return result<std::shared_ptr<const security::credentials>>(files->current());
@@ -202,7 +202,7 @@ void running_node::implementation::wire() {
   // Work may remain from before a restart.
   actors::post(replica_host, actors::map_changed{member.newest});
   actors::post(cluster, std::move(wiring));
-  actors::post(cluster, actors::zone_heard{member.self, options.zone});
+  actors::post(cluster, actors::zone_heard{member.self, zone});
 }
 
 }  // namespace kahuna::node

@@ -118,6 +118,7 @@ struct running_node::implementation {
   std::optional<start_failure> start();
   std::optional<start_failure> divide_memory();
   std::optional<start_failure> bind_ports();
+  void choose_zone();
   std::optional<start_failure> open_http();
   void spawn_cluster(bool is_for_this_machine);
   void spawn_gateway(std::vector<int> listening);
@@ -172,6 +173,7 @@ struct running_node::implementation {
   std::shared_ptr<actors::shared_permits> snapshot_permits = std::make_shared<actors::shared_permits>(snapshots_sent_max);
   system_config config;
   membership member;  // as known at the start
+  std::string zone;   // that the node announces
   std::unique_ptr<actors::disk_monitor> disk;
   std::shared_ptr<actors::shared_damage_report> damages = std::make_shared<actors::shared_damage_report>();
   replica::automatic_rejoin rejoin;

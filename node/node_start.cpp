@@ -2,8 +2,10 @@
 #include <cstdlib>
 #include <utility>
 
+#include "actors/post.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/membership/formation.hpp"
+#include "core/routing/membership/zones.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
 #include "node/recovery/damaged_data.hpp"
@@ -88,6 +90,7 @@ std::optional<start_failure> running_node::implementation::start() {
             ask_members_for_refusal(member.newest, member.self, member.incarnation, options.election_timeout_ms, choice))
       return start_failure{2, *refusal};
   if (auto failure = open_data()) return failure;
+  choose_zone();
   // All members must be added before the first message: their number determines how much each clock counts.
   for (const auto& peer : member.newest.members)
     if (peer.id != member.self && !routing::is_superseded(member.newest, peer)) clock.add_member(peer.id);
@@ -110,7 +113,7 @@ std::optional<start_failure> running_node::implementation::start() {
                  {"partition_threads", std::to_string(partition_threads)},
                  {"connection_threads", std::to_string(connection_threads)},
                  {"memory", memory.total != 0 ? format_bytes(memory.total) : "unlimited"},
-                 {"zone", options.zone.empty() ? "none" : options.zone}});
+                 {"zone", zone.empty() ? "none" : zone}});
   return std::nullopt;
 }
 
@@ -123,6 +126,18 @@ std::optional<start_failure> running_node::implementation::divide_memory() {
   transaction_budget = std::make_shared<actors::shared_memory_budget>(memory.transactions, 1);
   http_budget = std::make_shared<actors::shared_memory_budget>(memory.http, 1);
   return std::nullopt;
+}
+
+// A missing option is harmless. With another zone in it, either the option or the placement of the replicas is wrong.
+void running_node::implementation::choose_zone() {
+  const auto choice = routing::choose_zone(member.newest, member.self, options.zone, options.former_zone);
+  zone = choice.zone;
+  if (choice.is_as_given) return;
+  const auto reason = options.zone.empty() ? "--zone is missing, so the node stays in zone " + zone + "; add --zone " + zone
+                                           : "--zone is " + options.zone + ", but the node stays in zone " + zone +
+                                                 "; correct the option, or confirm the change with --former-zone " + zone;
+  events->write(severity::warn, "zone kept", {{"reason", reason}});
+  if (!options.zone.empty()) actors::post(cluster, actors::trouble_told{"zone", reason});
 }
 
 // Until wire() is called, connections are told to retry.

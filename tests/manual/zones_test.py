@@ -62,7 +62,7 @@ def five_nodes_survive_a_zone() -> None:
     zones_become("; b, c must not fail")
     assert "\ndown zones   a\n" in ask("status")
 
-    nodes[1] = start(commands.text.splitlines()[1].replace(" --zone a", "")).says(" ready on ")
+    nodes[1] = start(commands.text.splitlines()[1].replace(" --zone a", " --former-zone a")).says(" ready on ")
     zones_become("n2 has no zone, so start each node with --zone")
     nodes[1].kill()
     nodes[1] = start(commands.text.splitlines()[1]).says(" ready on ")

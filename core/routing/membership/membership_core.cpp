@@ -13,6 +13,7 @@
 #include "core/routing/history_rules.hpp"
 #include "core/routing/membership/formation.hpp"
 #include "core/routing/membership/placement.hpp"
+#include "core/routing/membership/zones.hpp"
 
 namespace kahuna::routing {
 
@@ -234,7 +235,8 @@ std::optional<partition_map> membership_core::next_version() {
   const bool is_settled = std::all_of(map.placements.begin(), map.placements.end(), [](const placement& held) { return held.is_settled(); });
   // Whoever was taken out of a target may be a voter by now, and is until the group has agreed to the next one.
   const auto is_gone = [&](const member& m) { return is_settled && is_giving_up(map, m) && !is_held_by(map, m.id); };
-  if (std::any_of(map.members.begin(), map.members.end(), [&](const member& m) { return has_come(m) || reports_.zone_of(m) != m.zone || is_gone(m) || is_moved(m); })) {
+  const auto zone_of = [&](const member& m) -> const std::string& { return spelling_of_zone(map, reports_.zone_of(m)); };
+  if (std::any_of(map.members.begin(), map.members.end(), [&](const member& m) { return has_come(m) || zone_of(m) != m.zone || is_gone(m) || is_moved(m); })) {
     auto later = map;
     later.members.clear();
     for (auto m : map.members) {
@@ -243,7 +245,7 @@ std::optional<partition_map> membership_core::next_version() {
         continue;
       }
       if (has_come(m)) m.state = member_state::active;
-      m.zone = reports_.zone_of(m);
+      m.zone = spelling_of_zone(later, zone_of(m));
       if (is_moved(m)) m.address = *reports_.address_of(m.id, now_);
       later.members.push_back(std::move(m));
     }

@@ -64,3 +64,32 @@ CAF_TEST(leaders are in the preferred zone while it is up) {
   CAF_REQUIRE_EQUAL(prefer("off").status, 0);
   CAF_CHECK(comes_to_be_led_by(nodes, {"n1", "n3"}));
 }
+
+CAF_TEST(a zone has one spelling and a node leaves it only after a confirmation) {
+  cluster nodes(placing_options());
+  for (const int node : {1, 2, 3}) nodes.set_arguments(node, {"--zone", node == 1 ? "west" : node == 2 ? "east" : "East"});
+  std::string status;
+  const auto comes_to_say = [&](const std::string& words) {
+    const auto says_so = [&] { return (status = nodes.run_cli(1, {"status"}).output).find(words) != std::string::npos; };
+    if (!eventually(placing_patience, says_so, placing_interval)) CAF_FAIL(words << " is not in " << status);
+  };
+  const auto restart_with = [&](std::vector<std::string> arguments) {
+    CAF_REQUIRE(nodes.stop(1).has_value());
+    nodes.set_arguments(1, std::move(arguments));
+    nodes.start_all_and_wait();
+  };
+  nodes.start_all_and_wait();
+  comes_to_say("ast (n2, n3), west (n1); ");
+  comes_to_say("ast must not fail");
+
+  restart_with({});
+  CAF_CHECK(nodes.log(1).find("--zone is missing, so the node stays in zone west") != std::string::npos);
+  comes_to_say("healthy");
+  comes_to_say("west (n1)");
+  restart_with({"--zone", "north"});
+  comes_to_say("degraded: n1: --zone is north, but the node stays in zone west");
+  comes_to_say("west (n1)");
+  restart_with({"--zone", "north", "--former-zone", "west"});
+  comes_to_say("north (n1)");
+  comes_to_say("healthy");
+}
