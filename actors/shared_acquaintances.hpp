@@ -7,6 +7,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -58,6 +59,19 @@ class shared_acquaintances {
     const std::lock_guard lock(mutex_);
     return known_.awaited();
   }
+
+  // These two return whether this node must stop.
+  bool on_claim(node_id teller, const std::vector<routing::acquaintance>& told) {
+    const std::lock_guard lock(mutex_);
+    return known_.on_claim(teller, told);
+  }
+  bool on_foreign_claim(std::uint64_t cluster_id, node_id caller, std::chrono::milliseconds age) {
+    const std::lock_guard lock(mutex_);
+    return known_.on_foreign_claim(cluster_id, caller, age);
+  }
+  // A node has dialed this one during its start, so some cluster expects a member at this address.
+  void note_expected() { is_expected_ = true; }
+  bool is_expected() const { return is_expected_; }
 
   // A member that another node knows by another data directory than this one.
   struct contradiction {
@@ -135,6 +149,7 @@ class shared_acquaintances {
   routing::acquaintances known_;
   std::atomic<std::uint64_t> version_{1};
   std::atomic<bool> takes_part_{true};
+  std::atomic<bool> is_expected_{false};
   std::size_t being_noted_ = 0;
   format_level noted_level_ = format_level_first;
 };

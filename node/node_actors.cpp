@@ -8,6 +8,7 @@
 #include "core/routing/membership/formation.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
+#include "node/startup/second_cluster.hpp"
 
 namespace kahuna::node {
 
@@ -76,6 +77,7 @@ void running_node::implementation::spawn_gateway(std::vector<int> listening) {
   settings.self = member.self;
   settings.incarnation = member.incarnation;
   settings.acquaintances = acquaintances;
+  settings.claimed = [this] { stop_as_claimed(options.data_dir); };
   settings.map = member.newest;
   settings.value_bytes_max = static_cast<std::uint32_t>(options.max_value_size);
   settings.election_timeout_ms = options.election_timeout_ms;

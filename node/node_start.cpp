@@ -10,6 +10,7 @@
 #include "node/node_ports.hpp"
 #include "node/recovery/damaged_data.hpp"
 #include "node/startup/peer_probe.hpp"
+#include "node/startup/second_cluster.hpp"
 
 namespace kahuna::node {
 
@@ -48,6 +49,8 @@ std::optional<start_failure> running_node::implementation::start() {
     if (const auto* wrong = std::get_if<persistence::open_failure>(&given_up)) return failure_of(*wrong);
     if (std::get<bool>(given_up)) found.reset();
   }
+  if (found)
+    if (auto refusal = why_claimed(options.data_dir)) return start_failure{2, std::move(*refusal)};
   auto rejoined = rejoin_if_noted(options, found, choice, *events);
   replaced_ms = persistence::data_directory::inspect_rejoin(options.data_dir).rejoined_ms;
   auto kept = persistence::data_directory::inspect_access(options.data_dir);
@@ -89,6 +92,8 @@ std::optional<start_failure> running_node::implementation::start() {
     if (const auto refusal =
             ask_members_for_refusal(member.newest, member.self, member.incarnation, options.election_timeout_ms, choice))
       return start_failure{2, *refusal};
+  if (member.is_new && member.is_founder && member.newest.members.size() == 1 && !options.is_temporary)
+    if (auto refusal = why_not_to_form_alone(*acquaintances)) return start_failure{2, std::move(*refusal)};
   if (auto failure = open_data()) return failure;
   choose_zone();
   // All members must be added before the first message: their number determines how much each clock counts.

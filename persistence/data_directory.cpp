@@ -184,7 +184,7 @@ open_result<std::optional<identity>> data_directory::inspect(const std::string& 
       const auto name = entry.path().filename().string();
       // The last one is in the root of each ext4 file system, which may be given to a node as a whole.
       if (name == lock_name || name == new_identity_name || name == spare_file::name || name == "lost+found") continue;
-      if (name == damaged_name || name.starts_with(rejoin_name)) continue;
+      if (name == damaged_name || name == claimed_name || name.starts_with(rejoin_name)) continue;
       if (name == "log" || name == "data" || name == "log.synced")
         return damage(file + ": is missing beside the data; restore it from a copy, or replace this node");
       return usage(path + ": holds '" + name + "' and is no data directory of Kahuna; give an empty one");
@@ -225,6 +225,10 @@ rejoin_note data_directory::inspect_rejoin(const std::string& path) {
 
 std::optional<open_failure> data_directory::remember(const std::string& path, const rejoin_note& note) {
   return write_record(path, rejoin_name, encode_record(rejoin_name, note));
+}
+
+std::optional<open_failure> data_directory::remember_claim(const std::string& path, const std::string& text) {
+  return write_record(path, claimed_name, text + '\n');
 }
 
 std::optional<open_failure> data_directory::put_aside(const std::string& path) {
@@ -289,7 +293,7 @@ open_result<std::unique_ptr<data_directory>> data_directory::open(const std::str
   if (is_new) {
     id.is_complete = false;
     if (auto wrong = write_identity(path, id)) return std::move(*wrong);
-    for (const auto* leftover : {"log", "data", "log.synced", access_name}) fs::remove_all(path + '/' + leftover, failure);
+    for (const auto* leftover : {"log", "data", "log.synced", access_name, claimed_name}) fs::remove_all(path + '/' + leftover, failure);
   }
 
   opened->room_ = std::make_shared<compaction_room>(buffer_bytes);

@@ -10,6 +10,7 @@
 //   reserve     takes place on the disk and holds nothing; a start that finds too little room deletes it
 //   rescue/     a copy of the others, while `kahuna-node --rescue` reads them (directory_copy.hpp)
 //   rejoin      a rejoin_note: the node has found damage
+//   claimed     a text for the operator: another cluster has claimed this node, which does not start while the file exists
 //   damaged/    the data that the node has given up because of damage, until it holds everything again: a whole data directory
 //
 // Creating it can be cut off anywhere: the identity says `is_complete` only at the end, and until then the directory
@@ -79,6 +80,7 @@ class data_directory {
   static constexpr const char* lock_name = "LOCK";
   static constexpr const char* copy_name = "rescue";  // directory_copy.hpp
   static constexpr const char* damaged_name = "damaged";
+  static constexpr const char* claimed_name = "claimed";
 
   // What is there, without writing anything: nothing (a new or empty directory, or one whose making was cut off), or an
   // identity.
@@ -91,6 +93,8 @@ class data_directory {
   static rejoin_note inspect_rejoin(const std::string& path);
   // Durable when it returns.
   static std::optional<open_failure> remember(const std::string& path, const rejoin_note& note);
+  // Writes the file `claimed`; durable when it returns.
+  static std::optional<open_failure> remember_claim(const std::string& path, const std::string& text);
   // Moves all data into the folder `damaged`, so that inspect() finds nothing; after a crash in the middle it still finds the
   // identity. Requires that no node runs on the directory.
   static std::optional<open_failure> put_aside(const std::string& path);

@@ -32,6 +32,7 @@ struct gateway_settings {
   node_id self;
   std::uint64_t incarnation = 0;
   std::shared_ptr<shared_acquaintances> acquaintances = std::make_shared<shared_acquaintances>();
+  std::function<void()> claimed = [] {};  // stops the node, because another cluster claims it (acquaintances.hpp)
   routing::partition_map map;
   std::uint32_t value_bytes_max = 1 << 20;
   std::uint32_t election_timeout_ms = 0;

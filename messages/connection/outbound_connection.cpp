@@ -286,8 +286,17 @@ void outbound_connection::take_welcome(welcome said) {
 
 void outbound_connection::meet(const std::vector<routing::acquaintance>& told) {
   const auto is_noted = events_.met(welcomed_->node, told, {number_, attempt_});
-  if (!is_noted) return lose(is_noted.error(), true);
-  if (*is_noted) continue_handshake();
+  if (is_noted) {
+    if (*is_noted) continue_handshake();
+    return;
+  }
+  // The other node may not have this one in its map, and would then never hear that it is contradicted.
+  if (!is_let_in_ && !is_probe_ && welcomed_->version >= level_of(frame_kind::introduction)) {
+    stream_->speak(welcomed_->version);
+    send(frame_kind::introduction, introduction{events_.known()});
+    flush();
+  }
+  lose(is_noted.error(), true);
 }
 
 bool outbound_connection::take_noted(const dial_check& attempt) {

@@ -9,8 +9,13 @@
 //   - half of them, if neither it nor they have heard of any other member: so a majority can form a cluster.
 // Of two incarnations of a number only one gets so far, since a member that both need refuses the second. What nodes know of a
 // waiting founder is provisional: the incarnation that has taken part replaces it.
+//
+// **Founders that have lost their disks** may form a cluster again, while the members that were added later still serve the old
+// one. The founders' map lacks those members, so they never dial them. But they are dialed, which is called a *claim*. A node
+// stops if enough nodes claim it, and one of them has a number that its own map has never given.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -55,6 +60,15 @@ class acquaintances {
   // The members that don't know this node yet.
   std::set<node_id> awaited() const;
 
+  // Takes the report of a node that has dialed this one and contradicts it. Returns whether this node must stop: a majority of
+  // the teller's cluster knows it by another data directory. If this node is alone, the other one of two members is enough.
+  bool on_claim(node_id teller, const std::vector<acquaintance>& told);
+  // A cluster's id depends on its founders' addresses, so founders that have moved form one with another id. Such nodes
+  // exchange no reports, and a mistyped address looks the same. So this node must stop only if its cluster is new, and has
+  // fewer nodes than claim it. `age`: of this node's cluster.
+  bool on_foreign_claim(std::uint64_t cluster_id, node_id caller, std::chrono::milliseconds age);
+  static constexpr std::chrono::hours new_cluster_age_max{24};
+
  private:
   struct directory {
     std::uint64_t incarnation = 0;
@@ -65,6 +79,7 @@ class acquaintances {
   bool is_removed(node_id node) const { return node < next_node_ && !names_.contains(node); }
   bool contradicts(node_id teller, const acquaintance& told, const directory& known) const;
   void look_whether_to_wait();
+  bool is_any_unknown(const std::set<node_id>& nodes) const { return !nodes.empty() && *nodes.rbegin() >= next_node_; }
 
   const node_id self_;
   std::map<node_id, directory> known_;
@@ -73,7 +88,10 @@ class acquaintances {
   node_id next_node_{};
   std::set<node_id> known_by_;
   std::set<node_id> refused_by_;
-  bool may_be_others_ = false;  // members that another one knows but has not named
+  std::set<node_id> claimed_by_;
+  std::uint64_t foreign_cluster_ = 0;  // the last one that has dialed
+  std::set<node_id> foreign_callers_;  // of that cluster
+  bool may_be_others_ = false;         // members that another one knows but has not named
   bool is_waiting_ = false;
 };
 

@@ -4,6 +4,7 @@
 
 #include <csignal>
 #include <deque>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -46,7 +47,7 @@ class movers {
                                      "--http",
                                      "127.0.0.1:" + std::to_string(node.http_port),
                                      "--data-dir",
-                                     (directory_.path() / node.name).string(),
+                                     data_directory(node).string(),
                                      "--partitions",
                                      "4"};
     command.insert(command.end(), more.begin(), more.end());
@@ -57,6 +58,35 @@ class movers {
   void stop(mover& node) {
     node.running->send(SIGTERM);
     CAF_REQUIRE(node.running->wait(timeout).has_value());
+  }
+
+  void lose_disk(mover& node) {
+    stop(node);
+    std::filesystem::remove_all(data_directory(node));
+  }
+  std::filesystem::path data_directory(const mover& node) const { return directory_.path() / node.name; }
+
+  // Waits until the node exits with status 2, and its last line has these words.
+  void require_refused(mover& node, const std::string& words) const {
+    const auto ended = node.running->wait(timeout);
+    const auto text = log(node);
+    if (!ended || ended->status != 2 || text.find(words, text.rfind("kahuna-node: ")) == std::string::npos) CAF_FAIL(text);
+  }
+
+  // Adds members until there are so many.
+  void grow_to(std::size_t count) {
+    while (all.size() < count) {
+      const auto number = std::to_string(all.size() + 1);
+      auto& next = add("n" + number, "127.0.0." + number);
+      CAF_REQUIRE_EQUAL(order(all.front(), "cluster add " + next.name + "=" + next.address()).value("status", ""), "waiting");
+      start(next, {"--join", all.front().address()});
+      wait_ready(next);
+    }
+  }
+
+  // Sends the signal to the nodes from this place on.
+  void signal_from(std::size_t first, int signal) {
+    for (auto i = first; i < all.size(); ++i) all[i].running->send(signal);
   }
 
   static std::string said(const mover& node) {
@@ -206,4 +236,61 @@ CAF_TEST(a node that can not be reached says which address the others use) {
   const auto expected = "the other members look for this node at 127.0.0.2:" + std::to_string(moved.port);
   CAF_CHECK(eventually(timeout, [&] { return movers::said(moved).find(expected) != std::string::npos; }, interval));
   CAF_MESSAGE(movers::said(moved));
+}
+
+CAF_TEST(the first node of a grown cluster does not serve a second one) {
+  // A founder that has moved derives another cluster id.
+  for (const std::string later_host : {"127.0.0.1", "127.0.0.7"}) {
+    CAF_MESSAGE(later_host);
+    movers nodes;
+    auto& first = nodes.add("n1", "127.0.0.1");
+    nodes.start(first);
+    nodes.wait_ready(first);
+    nodes.write("first");
+    nodes.stop(first);
+    first.host = later_host;
+    nodes.start(first);
+    nodes.wait_ready(first);
+    nodes.grow_to(3);
+
+    // On a busy machine, the others may dial too late for the check at the start.
+    const auto is_refused_at_start = [&] {
+      nodes.start(first);
+      nodes.require_refused(first, "--rejoin and --join");
+      return std::filesystem::remove_all(nodes.data_directory(first)) == 0;
+    };
+    nodes.lose_disk(first);
+    CAF_CHECK(eventually(timeout, is_refused_at_start, milliseconds(5'000)));
+
+    nodes.signal_from(1, SIGSTOP);
+    nodes.start(first);
+    nodes.wait_ready(first);
+    nodes.signal_from(1, SIGCONT);
+    nodes.require_refused(first, "another cluster claims this node");
+    // It does not serve again, even if no member reaches it.
+    nodes.signal_from(1, SIGSTOP);
+    nodes.start(first);
+    nodes.require_refused(first, "another cluster claims this node");
+    nodes.signal_from(1, SIGCONT);
+
+    std::filesystem::remove_all(nodes.data_directory(first));
+    nodes.check_value(nodes.all[1], "first");
+    nodes.start(first, {"--rejoin", "--join", nodes.all[1].address()});
+    nodes.wait_ready(first);
+    nodes.check_value(first, "first");
+  }
+}
+
+CAF_TEST(founders that formed a second cluster stop when the added members reach them) {
+  movers nodes;
+  nodes.form();
+  const auto founders = nodes.initial_cluster();
+  nodes.grow_to(5);
+  nodes.signal_from(2, SIGSTOP);
+  for (const int i : {0, 1}) nodes.lose_disk(nodes.all[i]);
+  for (const int i : {0, 1}) nodes.start(nodes.all[i], {"--initial-cluster", founders});
+  for (const int i : {0, 1}) nodes.wait_ready(nodes.all[i]);
+  nodes.signal_from(2, SIGCONT);
+  for (const int i : {0, 1}) nodes.require_refused(nodes.all[i], "another cluster claims this node");
+  for (const int i : {2, 3, 4}) CAF_CHECK(nodes.all[i].running->is_running());
 }

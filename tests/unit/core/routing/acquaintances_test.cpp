@@ -175,3 +175,64 @@ CAF_TEST(a list with a repeated number or without an incarnation is malformed) {
   CAF_CHECK(!is_well_formed(std::vector<acquaintance>{{node_id{0}, 1}}));
   CAF_CHECK(!is_well_formed(std::vector<acquaintance>{{n1, 0}}));
 }
+
+namespace {
+
+// A founder that has lost its disk, and has formed a cluster of so many members again.
+acquaintances formed_again(std::uint32_t members) {
+  acquaintances node(n1, 11);
+  node.take_map(of(members));
+  return node;
+}
+
+// What the members of the first cluster report.
+std::vector<acquaintance> first_cluster(std::uint32_t members) {
+  std::vector<acquaintance> told;
+  for (std::uint32_t i = 1; i <= members; ++i) told.push_back({node_id{i}, std::uint64_t{10} * i});
+  return told;
+}
+
+}  // namespace
+
+CAF_TEST(a node stops when most of a grown cluster claims it) {
+  auto alone = formed_again(1);
+  CAF_CHECK(!alone.on_claim(n2, first_cluster(3)));
+  CAF_CHECK(!alone.on_claim(n2, first_cluster(3)));
+  CAF_CHECK(alone.on_claim(n3, first_cluster(3)));
+  CAF_CHECK(formed_again(1).on_claim(n2, first_cluster(2)));
+
+  auto of_three = formed_again(3);
+  for (const auto node : {n3, n4}) CAF_CHECK(!of_three.on_claim(node, first_cluster(5)));
+  CAF_CHECK(of_three.on_claim(node_id{5}, first_cluster(5)));
+
+  // It had rejoined as member 4, and member 5 was removed.
+  auto changed = first_cluster(5);
+  changed[0].is_removed = changed[4].is_removed = true;
+  auto again = formed_again(1);
+  CAF_CHECK(!again.on_claim(n2, changed));
+  CAF_CHECK(again.on_claim(n3, changed));
+}
+
+CAF_TEST(a claim stops no node whose own members could judge it or that it is not about) {
+  auto of_three = formed_again(3);
+  for (const auto node : {n2, n3}) CAF_CHECK(!of_three.on_claim(node, first_cluster(3)));
+  auto agreeing = first_cluster(2);
+  agreeing[0].incarnation = 11;
+  CAF_CHECK(!formed_again(1).on_claim(n2, agreeing));
+  auto provisional = first_cluster(2);
+  provisional[0].is_waiting = true;
+  CAF_CHECK(!formed_again(1).on_claim(n2, provisional));
+}
+
+CAF_TEST(claims with another cluster id stop only a new and smaller cluster) {
+  const std::chrono::hours young(1), old(25);
+  auto alone = formed_again(1);
+  for (const auto node : {n2, n3}) CAF_CHECK(!alone.on_foreign_claim(7, node, old));
+  CAF_CHECK(!alone.on_foreign_claim(7, n2, young));
+  CAF_CHECK(!alone.on_foreign_claim(8, n3, young));
+  CAF_CHECK(alone.on_foreign_claim(8, n2, young));
+
+  auto of_three = formed_again(3);
+  of_three.learn(n2, {{n2, 21}, {n3, 31}});
+  for (const auto node : {n2, n3, n4}) CAF_CHECK(!of_three.on_foreign_claim(7, node, young));
+}
