@@ -66,6 +66,14 @@ bool has_stepped_down(const heard& all, const messages::partition_leader& named)
   });
 }
 
+// Whether this node knows that another partition's log carries this one. Its report of the replica then has the term of that log,
+// which says nothing of the partition's own terms. It is even higher than those if the host was once a guest itself.
+bool is_guest_at(const heard& all, node_id node, partition_id partition) {
+  return std::ranges::any_of(all.answered.at(node)->leaders, [&](const auto& known) {
+    return known.partition == partition && (known.term.value & routing::shared_term_bit) != 0;
+  });
+}
+
 // The highest term of which a leader is known, and who that is. A later one counts where so many replicas are in it that the
 // others are no majority: a replica that is cut off from its group campaigns in terms of its own, and keeps nobody from leading.
 // What a replica says of itself counts like what nodes have heard of others.
@@ -80,7 +88,7 @@ messages::partition_leader leader_of(const heard& all, const std::vector<node_id
     for (const auto& entry : reply->leaders)
       if (entry.partition == partition) consider(node, entry.term, entry.leader);
   for (const auto replica : replicas)
-    if (const auto* report = report_of(all, replica, partition))
+    if (const auto* report = report_of(all, replica, partition); report != nullptr && !is_guest_at(all, replica, partition))
       consider(replica, report->term, report->role == raft::role_kind::leader ? replica : no_node);
   // The last leader of a term may be gone, and those whom it left behind not know yet.
   if (!all.answered.contains(best.leader) && !all.reached.contains(best.leader)) best.leader = no_node;

@@ -201,3 +201,17 @@ CAF_TEST(who is let in by a node and until when its certificate is good) {
   CAF_CHECK(overview.members[1].openness == messages::openness::open);
   CAF_CHECK(overview.members[2].openness == messages::openness::unknown);
 }
+
+CAF_TEST(a guest is shown as sharing although its host has a higher term) {
+  auto map = routing::form_cluster({{"n1", "h:1"}}, 3, 1);
+  map.hosts = {partition_id{0}, partition_id{1}, partition_id{1}};
+  const term_id of_guest{routing::shared_term_bit + 4}, of_host{2 * routing::shared_term_bit + 4};
+  const cluster_reply reply{0,
+                            n1,
+                            {n1},
+                            {{partition_id{1}, of_host, n1}, {partition_id{2}, of_guest, n1}},
+                            {{partition_id{2}, role_kind::leader, of_host, log_index{1}, log_index{1}, ""}}};
+  const auto guest = merge_views(map, {reply}).partitions[2];
+  CAF_CHECK(guest.log == routing::log_state::shared);
+  CAF_CHECK_EQUAL(guest.term, of_guest.value);
+}
