@@ -7,7 +7,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -60,14 +59,10 @@ class shared_acquaintances {
     return known_.awaited();
   }
 
-  // These two return whether this node must stop.
+  // Returns whether this node must stop.
   bool on_claim(node_id teller, const std::vector<routing::acquaintance>& told) {
     const std::lock_guard lock(mutex_);
     return known_.on_claim(teller, told);
-  }
-  bool on_foreign_claim(std::uint64_t cluster_id, node_id caller, std::chrono::milliseconds age) {
-    const std::lock_guard lock(mutex_);
-    return known_.on_foreign_claim(cluster_id, caller, age);
   }
   // A node has dialed this one during its start, so some cluster expects a member at this address.
   void note_expected() { is_expected_ = true; }

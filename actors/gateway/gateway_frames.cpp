@@ -10,7 +10,6 @@
 #include "actors/gateway/gateway_parts.hpp"
 #include "actors/post.hpp"
 #include "core/base/refusals.hpp"
-#include "core/routing/membership/formation.hpp"
 #include "core/routing/membership/placement.hpp"
 #include "messages/connection/handshake.hpp"
 #include "messages/frame_table.hpp"
@@ -153,18 +152,6 @@ bool is_from_node(gateway_pointer self, const gateway_connection& connection) {
          hello.node != no_node && !admission_refusal(self, connection);
 }
 
-// A probe claims nothing: its sender is not sure that a member is at this address.
-void look_for_foreign_claim(gateway_pointer self, const gateway_connection& connection) {
-  const auto& settings = self->state.settings;
-  const auto& hello = connection.hello;
-  if (hello.cluster_id == settings.map.cluster_id || hello.is_probe || !is_from_node(self, connection)) return;
-  const auto formed_ms = routing::formed_at_ms(settings.map.version);
-  if (formed_ms == 0) return;
-  const auto now_ms = std::max(formed_ms, unix_ms(settings.clock->told_to_clients()));
-  if (settings.acquaintances->on_foreign_claim(hello.cluster_id, hello.node, std::chrono::milliseconds(now_ms - formed_ms)))
-    settings.claimed();
-}
-
 complaint take(gateway_pointer self, gateway_connection& connection, messages::act_for& asked) {
   return begin_acting(self, connection, asked);
 }
@@ -178,7 +165,6 @@ complaint take(gateway_pointer self, gateway_connection& connection, messages::h
     refuse_hello(self, connection, {{{errc::unavailable, "this node is starting; retry"}, false}, refusal_cause::too_early});
     return std::nullopt;
   }
-  look_for_foreign_claim(self, connection);
   const auto verdict = judge(connection, settings);
   if (const auto* refusal = std::get_if<messages::refusal>(&verdict)) {
     refuse_hello(self, connection, {*refusal});

@@ -30,7 +30,8 @@ std::optional<std::string> why_not_to_form_alone(const actors::shared_acquaintan
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   return "an existing cluster expects a member at this address, so this node does not form a new one; if it has lost its data, "
-         "start it with --rejoin and --join; if it is a new member, give it --join or the founders' --initial-cluster";
+         "start it with --rejoin and --join; if it is a new member, give it --join or the founders' --initial-cluster; "
+         "otherwise remove that member there with cluster remove";
 }
 
 void stop_as_claimed(const std::string& data_dir) {

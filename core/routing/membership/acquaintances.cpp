@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <utility>
 
 #include "core/base/test_hooks/planted_bug.hpp"
 
@@ -114,14 +113,7 @@ bool acquaintances::on_claim(node_id teller, const std::vector<acquaintance>& to
     if (!one.is_removed) members.insert(one.node);
   claimed_by_.insert(teller);
   std::erase_if(claimed_by_, [&](node_id node) { return !members.contains(node); });
-  return is_any_unknown(claimed_by_) && (2 * claimed_by_.size() > members.size() || (members.size() == 2 && others_.empty()));
-}
-
-bool acquaintances::on_foreign_claim(std::uint64_t cluster_id, node_id caller, std::chrono::milliseconds age) {
-  if (is_waiting_ || age > new_cluster_age_max) return false;
-  if (std::exchange(foreign_cluster_, cluster_id) != cluster_id) foreign_callers_.clear();
-  foreign_callers_.insert(caller);
-  return is_any_unknown(foreign_callers_) && foreign_callers_.size() > known_.size();
+  return 2 * claimed_by_.size() > members.size() && *claimed_by_.rbegin() >= next_node_;
 }
 
 void acquaintances::look_whether_to_wait() {

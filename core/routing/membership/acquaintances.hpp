@@ -15,7 +15,6 @@
 // stops if enough nodes claim it, and one of them has a number that its own map has never given.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -61,13 +60,8 @@ class acquaintances {
   std::set<node_id> awaited() const;
 
   // Takes the report of a node that has dialed this one and contradicts it. Returns whether this node must stop: a majority of
-  // the teller's cluster knows it by another data directory. If this node is alone, the other one of two members is enough.
+  // the teller's cluster knows it by another data directory.
   bool on_claim(node_id teller, const std::vector<acquaintance>& told);
-  // A cluster's id depends on its founders' addresses, so founders that have moved form one with another id. Such nodes
-  // exchange no reports, and a mistyped address looks the same. So this node must stop only if its cluster is new, and has
-  // fewer nodes than claim it. `age`: of this node's cluster.
-  bool on_foreign_claim(std::uint64_t cluster_id, node_id caller, std::chrono::milliseconds age);
-  static constexpr std::chrono::hours new_cluster_age_max{24};
 
  private:
   struct directory {
@@ -79,7 +73,6 @@ class acquaintances {
   bool is_removed(node_id node) const { return node < next_node_ && !names_.contains(node); }
   bool contradicts(node_id teller, const acquaintance& told, const directory& known) const;
   void look_whether_to_wait();
-  bool is_any_unknown(const std::set<node_id>& nodes) const { return !nodes.empty() && *nodes.rbegin() >= next_node_; }
 
   const node_id self_;
   std::map<node_id, directory> known_;
@@ -89,9 +82,7 @@ class acquaintances {
   std::set<node_id> known_by_;
   std::set<node_id> refused_by_;
   std::set<node_id> claimed_by_;
-  std::uint64_t foreign_cluster_ = 0;  // the last one that has dialed
-  std::set<node_id> foreign_callers_;  // of that cluster
-  bool may_be_others_ = false;         // members that another one knows but has not named
+  bool may_be_others_ = false;  // members that another one knows but has not named
   bool is_waiting_ = false;
 };
 

@@ -560,10 +560,11 @@ result<evaluated> membership_core::evaluate(const set_leaders& command) const {
 
 result<evaluated> membership_core::evaluate(const set_leader_zone& command) const {
   if (auto older = find_older(set_leader_zone::level_min, "a zone for leaders can't be set yet: ")) return *older;
-  if (!command.zone.empty() && std::ranges::find(map_->members, command.zone, &member::zone) == map_->members.end())
+  const auto& zone = spelling_of_zone(*map_, command.zone);
+  if (!zone.empty() && std::ranges::find(map_->members, zone, &member::zone) == map_->members.end())
     return wrong("no member is in that zone; give the name that a node has in its option --zone");
   auto later = *map_;
-  later.leaders.zone = command.zone;
+  later.leaders.zone = zone;
   return evaluated(std::move(later), no_node);
 }
 

@@ -239,7 +239,6 @@ CAF_TEST(a node that can not be reached says which address the others use) {
 }
 
 CAF_TEST(the first node of a grown cluster does not serve a second one) {
-  // A founder that has moved derives another cluster id.
   for (const std::string later_host : {"127.0.0.1", "127.0.0.7"}) {
     CAF_MESSAGE(later_host);
     movers nodes;
@@ -261,6 +260,8 @@ CAF_TEST(the first node of a grown cluster does not serve a second one) {
     };
     nodes.lose_disk(first);
     CAF_CHECK(eventually(timeout, is_refused_at_start, milliseconds(5'000)));
+    // A founder that has moved derives another cluster id, so only the check at its start protects it.
+    if (later_host != "127.0.0.1") continue;
 
     nodes.signal_from(1, SIGSTOP);
     nodes.start(first);

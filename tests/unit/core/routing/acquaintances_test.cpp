@@ -199,7 +199,8 @@ CAF_TEST(a node stops when most of a grown cluster claims it) {
   CAF_CHECK(!alone.on_claim(n2, first_cluster(3)));
   CAF_CHECK(!alone.on_claim(n2, first_cluster(3)));
   CAF_CHECK(alone.on_claim(n3, first_cluster(3)));
-  CAF_CHECK(formed_again(1).on_claim(n2, first_cluster(2)));
+  // One of two members has no quorum, and may be left over from before a restore.
+  CAF_CHECK(!formed_again(1).on_claim(n2, first_cluster(2)));
 
   auto of_three = formed_again(3);
   for (const auto node : {n3, n4}) CAF_CHECK(!of_three.on_claim(node, first_cluster(5)));
@@ -216,23 +217,11 @@ CAF_TEST(a node stops when most of a grown cluster claims it) {
 CAF_TEST(a claim stops no node whose own members could judge it or that it is not about) {
   auto of_three = formed_again(3);
   for (const auto node : {n2, n3}) CAF_CHECK(!of_three.on_claim(node, first_cluster(3)));
-  auto agreeing = first_cluster(2);
+  auto agreeing = first_cluster(3), provisional = first_cluster(3);
   agreeing[0].incarnation = 11;
-  CAF_CHECK(!formed_again(1).on_claim(n2, agreeing));
-  auto provisional = first_cluster(2);
   provisional[0].is_waiting = true;
-  CAF_CHECK(!formed_again(1).on_claim(n2, provisional));
-}
-
-CAF_TEST(claims with another cluster id stop only a new and smaller cluster) {
-  const std::chrono::hours young(1), old(25);
-  auto alone = formed_again(1);
-  for (const auto node : {n2, n3}) CAF_CHECK(!alone.on_foreign_claim(7, node, old));
-  CAF_CHECK(!alone.on_foreign_claim(7, n2, young));
-  CAF_CHECK(!alone.on_foreign_claim(8, n3, young));
-  CAF_CHECK(alone.on_foreign_claim(8, n2, young));
-
-  auto of_three = formed_again(3);
-  of_three.learn(n2, {{n2, 21}, {n3, 31}});
-  for (const auto node : {n2, n3, n4}) CAF_CHECK(!of_three.on_foreign_claim(7, node, young));
+  for (const auto& told : {agreeing, provisional}) {
+    auto alone = formed_again(1);
+    for (const auto node : {n2, n3}) CAF_CHECK(!alone.on_claim(node, told));
+  }
 }
