@@ -18,6 +18,10 @@ while (($#)); do
   esac
   shift
 done
-"${arguments[@]}"
 # -dD keeps the definitions of macros, and -P omits the paths.
-"${preprocess[@]}" -E -dD -P | sha256sum >"$output.sum"
+digest() { "${preprocess[@]}" -E -dD -P | sha256sum; }
+
+# If a header is saved meanwhile, the digest might be of another text than the precompiled header.
+before=$(digest)
+until "${arguments[@]}" || exit; after=$(digest); [[ $after == "$before" ]]; do before=$after; done
+echo "$after" >"$output.sum"

@@ -6,7 +6,7 @@ set(costs ${PROJECT_SOURCE_DIR}/tests/costs.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${guarantees} ${costs})
 file(READ ${guarantees} text)
 string(REGEX MATCH "\\| Promise \\|.*" text "${text}")
-string(REGEX MATCHALL "`[a-z_]+`" kahuna_promised_tests "${text}")
+string(REGEX MATCHALL "`[a-z0-9_]+`" kahuna_promised_tests "${text}")
 list(TRANSFORM kahuna_promised_tests REPLACE "`" "")
 
 file(STRINGS ${costs} lines REGEX "^[a-z]")

@@ -7,11 +7,12 @@
 #   --anew      also runs the parts whose results still hold
 #   --dry-run   only shows which parts would run, and why
 #
-# A part's result holds until a file changes that can affect it. The previous release has passed all parts. An interrupted call
-# therefore continues when you repeat it. `scripts/test PART` runs a part without recording it, except for ci (.ci/run) and lint
-# (scripts/lint).
+# A part's result holds until one of its folders changes, and the previous release has passed all parts. An interrupted call
+# therefore continues when you repeat it. The further parts of `everything` run once for each version, so a later change of the
+# product does not repeat them. `scripts/test PART` runs a part without recording it, except for ci (.ci/run) and lint (scripts/lint).
 #
 # The results and logs are in build/everything. The exit status is 1 if a part has failed, and 77 if a part could not run here.
+# Single tests that a part has skipped are listed below it.
 source "$(dirname "${BASH_SOURCE[0]}")/../scripts/common.sh"
 
 change_parts=(ci asan upgrade tsan)
@@ -36,9 +37,11 @@ done
 ((${#named[@]} == 0)) || parts=("${named[@]}")
 git rev-parse HEAD &>/dev/null || die 2 "this tree is not a clone, so its changes are unknown; use a clone"
 mkdir -p "$folder"
+unset KAHUNA_BIN  # The results are about this tree.
 
 product=(actors cli client config core messages node persistence ports)
 fixtures=(tests/support tests/checkers)
+sanitized=("${fixtures[@]}" cmake CMakePresets.json tests/{clients,sanitizers.sh,system})
 upgrade_tests=('tests/system/*upgrade_test.cpp' scripts/released)
 # Each release changes the version, and so runs the parts that depend on this file.
 release=(CMakeLists.txt)
@@ -53,9 +56,9 @@ threaded_folders() {
 inputs_of() {
   case $1 in
     ci) echo . ;;
-    asan) printf '%s\n' "${product[@]}" "${fixtures[@]}" cmake CMakePresets.json tests/{actor,fuzz,scenario,system,unit} tests/{l,ub}san.supp ;;
+    asan) printf '%s\n' "${product[@]}" "${sanitized[@]}" tests/{actor,fuzz,scenario,unit} tests/{l,ub}san.supp ;;
     upgrade) printf '%s\n' "${product[@]}" "${fixtures[@]}" "${upgrade_tests[@]}" ;;
-    tsan) threaded_folders; printf '%s\n' scripts/instrumented-caf tests/tsan.supp ;;
+    tsan) threaded_folders; printf '%s\n' "${sanitized[@]}" tests/limits scripts/instrumented-caf tests/tsan.supp ;;
     lint) printf '%s\n' "${release[@]}" .clang-tidy scripts/tidy.py ;;
     timing) printf '%s\n' "${release[@]}"; git grep --untracked -liE 'time_?limit|asserts_times' -- tests/{clients,limits,manual,redis,support,system} ;;
     browser) printf '%s\n' "${release[@]}" ports/console tests/clients/console ;;

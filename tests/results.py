@@ -46,7 +46,7 @@ def summary(results):
 
 def promises(results):
     page = (SOURCE / "docs/start/guarantees.md").read_text()
-    named = sorted(set(re.findall(r"`([a-z_]+)`", page[page.index("| Promise |"):])))
+    named = sorted(set(re.findall(r"`([a-z0-9_]+)`", page[page.index("| Promise |"):])))
     outcomes = outcomes_in(results)
     states = {name: outcomes.get(f"system_{name}") or outcomes.get(name, "not run") for name in named}
     missing = [f"{name} ({state})" for name, state in states.items() if state != "passed"]
