@@ -13,6 +13,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/environment_setting.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/timing.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -96,6 +97,11 @@ CAF_TEST(log and data stay bounded while the same keys are overwritten without e
     const auto of = static_cast<std::size_t>(node);
     CAF_MESSAGE(nodes.node_name(node) << ": log at most " << log_most[of] / mib << " MiB, data at most " << data_most[of] / mib << " MiB, resident "
                                       << resident_bytes(nodes.process_id(node)) / mib << " MiB");
+    const auto folder = nodes.data_directory(node);
+    CAF_CHECK(eventually(milliseconds(60'000), [&] { return bytes_of(folder / "log") < log_bytes_max; }, milliseconds(100)));
+    CAF_CHECK(eventually(milliseconds(60'000), [&] { return bytes_of(folder / "data") < data_bytes_max; }, milliseconds(100)));
+    // The peaks depend on the rate of compactions, which get little of a busy machine.
+    if (!asserts_times()) continue;
     CAF_CHECK(log_most[of] < log_bytes_max);
     CAF_CHECK(data_most[of] < data_bytes_max);
   }

@@ -32,6 +32,10 @@ class hanging_cluster {
       : nodes({.nodes = count, .node_arguments = options}),
         library_(KAHUNA_FAILING_SYNC, {{"HANGING_SYNC_WHILE", switch_path().string()}}) {
     nodes.start_all_and_wait();
+    // The first writes to a store make its column families, and the partition's thread waits for those syncs.
+    auto writer = connect_or_fail(nodes.endpoints(), timeout);
+    for (int i = 0; i < 64; ++i) CAF_REQUIRE(writer.set(set_of("first", std::string(32 << 10, 'x'))).has_value());
+    for (int node = 1; node <= count; ++node) CAF_REQUIRE_EQUAL(nodes.wait_until_caught_up(node, timeout).value_or(""), "");
   }
 
   void hang(int node) { hang_paths_with('/' + nodes.node_name(node) + '/'); }
@@ -183,8 +187,6 @@ CAF_TEST(a leader stays while its flushes lag and hands over when they hang) {
   hanging_cluster c(3, {"--memory", "256MiB", "--partitions", "1", "--election-timeout", "1000"});
   auto& nodes = c.nodes;
   auto writer = connect_or_fail(nodes.endpoints(), timeout);
-  // The first writes to the store make its column families, which may take as long as a flush.
-  for (int i = 0; i < 64; ++i) CAF_REQUIRE(writer.set(set_of("first", std::string(32 << 10, 'x'))).has_value());
   const auto terms = nodes.settled_terms();
   const int leader = nodes.busiest_leader();
 
