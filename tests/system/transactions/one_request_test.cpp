@@ -127,10 +127,13 @@ CAF_TEST(random scripts do what a model does) {
   on_both([](client::client& db) {
     prng dice(chosen_seed(53));
     script_store model;
-    const random_script_options any{{"ra", "rb", "rq/1", "rq/2", "rq/3", "rr/1"}, {"rq", "rr"}};
-    // In one log, these run in one turn.
-    const random_script_options plain{any.keys, {}, false};
+    const auto began = steady_clock::now();
     for (int round = 0; round < 400; ++round) {
+      // A node forgets an absent ephemeral key after 30 s, and the model does not. A slow run therefore changes its names.
+      const auto r = "r" + std::to_string((steady_clock::now() - began) / std::chrono::seconds(15));
+      const random_script_options any{{r + "a", r + "b", r + "q/1", r + "q/2", r + "q/3", r + "r/1"}, {r + "q", r + "r"}};
+      // In one log, these run in one turn.
+      const random_script_options plain{any.keys, {}, false};
       const auto script = draw_script(dice, round % 2 == 0 ? any : plain);
       const auto expected = summary_of(run_model(script, model));
       const auto ran = db.run_script(script.step);
