@@ -12,6 +12,6 @@ namespace kahuna {
 using format_level = std::uint16_t;
 
 inline constexpr format_level format_level_first = 1;  // of commit 0294701
-inline constexpr format_level format_level_max = 8;    // of this program
+inline constexpr format_level format_level_max = 9;    // of this program
 
 }  // namespace kahuna
