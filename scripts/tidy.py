@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs clang-tidy on C++ files: scripts/tidy.py CLANG-TIDY BUILD-DIRECTORY FILE…
 
-Most of clang-tidy's time goes into parsing headers. So it reads the units of a unity build, each of which has many sources, and as
-few of them as contain all the files. A file that is in no unit is checked alone, so none is left out.
+Much of clang-tidy's time goes into parsing headers. So it reads the units of a unity build, each of which has many sources, and as
+few of them as contain all the files. It skips the other sources of those units. A file that is in no unit is checked alone.
 """
 import json
 import os
@@ -50,21 +50,33 @@ def units_of(build: Path) -> list[Path]:
     return units
 
 
-def choose_units(files: set[Path], units: list[Path]) -> list[Path]:
-    """Returns few units that contain all files, the largest first."""
-    contents = {unit: contents_of(unit) for unit in units}
-    left, chosen = set(files), []
+def cover(files: set[Path], candidates: list[Path]) -> dict[Path, set[Path]]:
+    """Returns few candidates that contain all the files that any contains, the largest first. Each comes with its share of the files."""
+    contents = {candidate: contents_of(candidate) for candidate in candidates}
+    left, chosen = set(files), {}
     while left and contents:
-        best = max(contents, key=lambda unit: (len(contents[unit] & left), -len(contents[unit])))
+        best = max(contents, key=lambda candidate: (len(contents[candidate] & left), -len(contents[candidate])))
         if not contents[best] & left:
             break
-        chosen.append(best)
-        left -= contents.pop(best)
-    return chosen + sorted(left)
+        chosen[best] = contents.pop(best) & left
+        left -= chosen[best]
+    return chosen
 
 
-def findings_in(unit: Path, command: list[str]) -> list[str]:
-    done = subprocess.run([*command, str(unit)], capture_output=True, text=True)
+def choose_units(files: set[Path], units: list[Path]) -> dict[Path, list[Path]]:
+    """Returns few units that contain all files. Each comes with those of its sources that are not needed."""
+    shares = cover(files, units)
+    chosen = {}
+    for unit, share in shares.items():
+        sources = [] if unit in files else [file for file in includes_of(unit) if file.suffix == ".cpp"]
+        needed = cover(share, sources)
+        chosen[unit] = [source for source in sources if source not in needed]
+    return chosen | {file: [] for file in sorted(files.difference(*shares.values()))}
+
+
+def findings_in(unit: Path, skipped: list[Path], command: list[str]) -> list[str]:
+    emptied = [f"--extra-arg={word}" for source in skipped for word in ("-Xclang", "-remap-file", "-Xclang", f"{source};{os.devnull}")]
+    done = subprocess.run([*command, *emptied, str(unit)], capture_output=True, text=True)
     findings = FINDING.split(done.stdout.replace(f"{ROOT}/", ""))[1:]
     if done.returncode != 0 and not findings:
         return [f"clang-tidy failed on {unit}:\n{done.stdout}{done.stderr}"]
@@ -81,7 +93,8 @@ def main() -> int:
                f"--extra-arg=-isystem{ROOT / build}/public_headers",
                "--line-filter=" + json.dumps([{"name": f"/{name}"} for name in names])]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        findings = dict.fromkeys(finding for found in pool.map(lambda unit: findings_in(unit, command), units) for finding in found)
+        reports = pool.map(lambda unit: findings_in(unit, units[unit], command), units)
+        findings = dict.fromkeys(finding for found in reports for finding in found)
     print("".join(findings), end="")
     return 1 if findings else 0
 

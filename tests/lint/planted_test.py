@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Checks that scripts/lint skips no folder.
+"""Checks that scripts/lint skips no folder, and that its record hides no finding.
 
 It makes a tree with the real scripts and settings, and with a faulty file of each language in every folder that has code. Each
 check must fail, and name all of its files.
 """
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -50,13 +51,44 @@ def folders_with_code():
     return sorted(found)
 
 
+def lint(tree, *arguments):
+    return subprocess.run([tree / "scripts/lint", *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          env={**os.environ, "XDG_CACHE_HOME": str(tree / "build/cache")})
+
+
+def check_record(tree):
+    def expect(status, files):
+        done = lint(tree, "changed", "tidy")
+        read = re.search(r"checking (\d+) files with clang-tidy", done.stdout)
+        assert (done.returncode, int(read[1]) if read else 0) == (status, files), done.stdout
+        assert ("bugprone-use-after-move" in done.stdout) == (status == 1), done.stdout
+
+    # The two sources are in one unit, and only the second includes the header.
+    first, second, header = (tree / name for name in ("faulty.cpp", "core/faulty.cpp", "core/faulty.hpp"))
+    header.parent.mkdir()
+    first.write_text("")
+    second.write_text('#include "faulty.hpp"\n')
+    header.write_text("")
+    expect(0, files=3)
+    expect(0, files=0)
+    for file in (first, header):
+        file.write_text(USE_AFTER_MOVE.replace("_N", ""))
+        expect(1, files=1)
+        expect(1, files=1)
+        file.write_text("")
+        expect(0, files=0)
+    with open(tree / ".clang-tidy", "a") as settings:
+        settings.write("# Other settings have another record.\n")
+    expect(0, files=3)
+
+
 def missed_by(check, tree, folders):
     texts, message = FAULTS[check]
     planted = [folder / name for folder in folders for name in texts]
     for number, path in enumerate(planted):
         (tree / path).parent.mkdir(parents=True, exist_ok=True)
         (tree / path).write_text(texts[path.name].replace("_N", f"_{number}"))
-    done = subprocess.run([tree / "scripts/lint", check], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    done = lint(tree, check)
     named = {line.removeprefix(f"{tree}/").split(":")[0] for line in done.stdout.splitlines() if message in line}
     missed = [str(path) for path in planted if str(path) not in named]
     if done.returncode != 1:
@@ -77,6 +109,7 @@ def main():
         (tree / "CMakeLists.txt").write_text(BUILD)
         (tree / "build/lint-tools").mkdir(parents=True)
         (tree / "build/lint-tools/node_modules").symlink_to(SOURCE / "build/lint-tools/node_modules")
+        check_record(tree)
         failed = [check for check in FAULTS if missed_by(check, tree, folders)]
     if not failed:
         print(f"{len(FAULTS)} checks have reported the findings that were planted in {len(folders)} folders")
