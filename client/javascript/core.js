@@ -259,7 +259,7 @@ export class Core {
     const applied = effect && isUnknown ? 'unknown' : 'no';
     // The signal of a lock aborts with an error of this client, which must not deny the write.
     if (signal?.aborted) throw signal.reason instanceof KahunaError ? withApplied(signal.reason, applied) : signal.reason;
-    why ??= new RequestTimeout('no node answered in time');
+    why ??= new Unavailable('no node answered in time');
     // A refusal by a node also shows that the cluster serves.
     if (why.answer.code && !isPassing(why)) this.queue.answered();
     throw withApplied(why, applied);
