@@ -8,8 +8,8 @@ endif()
 set(in_python ${CMAKE_COMMAND} -E env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} PYTHONDONTWRITEBYTECODE=1 ${Python3_EXECUTABLE})
 
 # client_test(NAME LABEL TIMEOUT COMMAND… [SOURCES…]): a test, and the target of that name, which builds the programs for it. SOURCES are
-# patterns for the files with its cases, besides those in COMMAND. Tests of the default run get slow elections, so that a busy machine
-# changes no leader. A test whose name ends with _five_nodes runs on five nodes.
+# patterns for the files with its cases, besides those in COMMAND. Tests of the default run and of the client libraries get slow
+# elections, so that a busy machine changes no leader. A test whose name ends with _five_nodes runs on five nodes.
 function(client_test name label timeout)
   cmake_parse_arguments(PARSE_ARGV 3 arg "" "" "SOURCES")
   set(scripts ${arg_UNPARSED_ARGUMENTS})
@@ -22,7 +22,7 @@ function(client_test name label timeout)
   add_dependencies(${name} kahuna-node kahuna-cli)
   kahuna_add_test(${name} ${label} ${timeout} SOURCES ${scripts} COMMAND ${arg_UNPARSED_ARGUMENTS})
   set_property(TEST ${name} PROPERTY ENVIRONMENT KAHUNA_BIN_WITH_HOOKS=$<$<CONFIG:Debug>:${PROJECT_BINARY_DIR}/bin>)
-  if(label STREQUAL "system")
+  if(label STREQUAL "system" OR name MATCHES "^client_(python|javascript)")
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TEST_ELECTION_TIMEOUT_MS=3000)
   endif()
   if(name MATCHES "_five_nodes$")

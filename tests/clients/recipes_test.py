@@ -83,20 +83,27 @@ class Recipes(unittest.TestCase):
     def test_all_callers_of_the_booking_get_their_turn(self):
         # A caller that starves misses its timeout only if the load lasts longer than that.
         end = time.monotonic() + (60 if IS_FULL else 8 if ASSERTS_TIMES else 0)
-        calls, start = [0] * 64, threading.Barrier(64)
+        calls, start, results = [0] * 64, threading.Barrier(64), []
         # Each caller books the same seat again, so that the bucket does not grow.
         script = SCRIPTS["booking"].replace("SET @seat", "DELETE @seat SET @seat")
+
+        def is_over():
+            """The callers of a node that stood still fall behind. They catch up if the turns are fair, and otherwise never."""
+            counts, overtime = calls.copy(), time.monotonic() - end
+            if sum(counts) >= 20 * 64 and overtime >= 0 and (min(counts) >= max(counts) / 4 or overtime >= time_limit(0)):
+                results.append(counts)
+            return bool(results)
 
         def book(number):
             with kahuna.connect(self.nodes.addresses, timeout=time_limit(5)) as db:
                 start.wait()
-                while sum(calls) < 20 * 64 or time.monotonic() < end:
+                while not is_over():
                     db.script(script, {"show": "hamlet", "seat": f"hamlet/{number}", "customer": f"c{number}"})
                     calls[number] += 1
 
         at_once(64, book)
         print(f"booking: {sum(calls)} calls, {min(calls)} to {max(calls)} for each caller")
-        self.assertGreaterEqual(min(calls), max(calls) / 4)
+        self.assertGreaterEqual(min(results[0]), max(results[0]) / 4)
 
     def test_each_job_is_completed_once_while_workers_and_the_leader_are_killed(self):
         # On more than three nodes, the queue's keys are in several logs, and each job takes much longer.

@@ -29,13 +29,15 @@ def do_next_step(db: kahuna.Client, held: kahuna.Held) -> None:
 
 def work(name: str, end: float) -> None:
     with kahuna.connect(ADDRESS, timeout=15) as db:
-        while time.monotonic() < end:
+        has_had_turn = False
+        while not has_had_turn or time.monotonic() < end:
             try:
                 with db.lock(JOB, wait=60, note=name) as held:
                     for _ in range(5):
                         held.check()
                         do_next_step(db, held)
                         time.sleep(0.01)
+                has_had_turn = True
             except (kahuna.Lost, kahuna.Aborted, kahuna.Overloaded, kahuna.Unavailable, kahuna.RequestTimeout) as error:
                 # The outcome of a step may be unknown. The next holder reads the progress, and so learns it.
                 print(f"{name} was interrupted: {error}", flush=True)

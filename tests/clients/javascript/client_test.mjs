@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { afterDiscovery, despiteStandstills } from './standstills.mjs';
 
 const [addresses, modulePath, run] = process.argv.slice(2);
 const moduleName = `file://${modulePath}`;
@@ -92,10 +93,11 @@ async function lateAnswers(db) {
   const impatient = connect(addresses.split(',')[0], { timeout: 1000, discover: false });
   await db.transaction(async t => {
     await t.set('late/a', '1');
-    await assert.rejects(impatient.set('late/a', '2'), error => error instanceof RequestTimeout && error.applied === 'unknown');
+    const isUnknown = error => error instanceof RequestTimeout && error.applied === 'unknown';
+    await despiteStandstills(() => assert.rejects(impatient.set('late/a', '2'), isUnknown));
   }, { timeout: 30_000, locking: 'pessimistic' });
   const silent = connect(addresses.split(',')[0], { timeout: 1000, discover: false, fetch: async () => { throw new Error('cut off'); } });
-  await assert.rejects(silent.set('a', '1'), RequestTimeout);
+  await despiteStandstills(() => assert.rejects(silent.set('a', '1'), RequestTimeout));
   await assert.rejects(silent.get('a', { timeout: 100 }), Unavailable);
 }
 
@@ -143,7 +145,7 @@ async function lists(db) {
 
 /** A client that was told of one node goes on when that is gone. */
 async function discovery() {
-  const db = open(addresses.split(',')[0]);
+  const db = await afterDiscovery(() => open(addresses.split(',')[0]), 'found');
   await db.set('found', '1');
   await order('kill 0');
   assert.ok((await db.set('found', '2', { timeout: 30_000 })).done);

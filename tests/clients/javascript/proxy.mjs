@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 
-// Nodes of other tests have lower ports. No port is taken twice, since tests rely on a closed one.
-const [portFirst, portCount] = [30_000, 2700];
+// The nodes and proxies of other tests have lower ports. No port is taken twice, since tests rely on a closed one.
+const [portFirst, portCount] = [30_100, 2600];
 let portsTaken = process.pid * 37;
 
 export async function listen(server) {
@@ -31,18 +31,18 @@ class Call {
   }
 
   /** Sends the request to the node, and returns the beginning of its answer. */
-  async send() {
+  async send(endsWithClient = true) {
     const { method, headers } = this;
     const request = http.request(this.proxy.target + this.url, { method, headers, agent: this.proxy.agent }).end(this.body);
     request.on('error', () => this.cut());
-    this.response.on('close', () => this.response.writableFinished || request.destroy());
+    if (endsWithClient) this.response.on('close', () => this.response.writableFinished || request.destroy());
     const [answer] = await once(request, 'response');
     return answer.on('error', () => this.cut());
   }
 
-  /** Sends the request to the node, and returns its whole answer. */
+  /** Sends the request to the node, and returns its whole answer, even if the client has stopped waiting. */
   async apply() {
-    const answer = await this.send();
+    const answer = await this.send(false);
     const pieces = [];
     for await (const piece of answer) pieces.push(piece);
     return { status: answer.statusCode, headers: answer.headers, text: Buffer.concat(pieces).toString() };

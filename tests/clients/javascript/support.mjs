@@ -15,6 +15,7 @@ export const [, , , modulePath, programs] = process.argv;
 export const kahuna = await import(`file://${modulePath}`);
 export const run = promisify(execFile);
 export { timeLimit } from '../timing.mjs';
+export { afterDiscovery, despiteStandstills } from './standstills.mjs';
 export { assert, sleep };
 
 /** Requests have time on a machine that is busy with others, too. */

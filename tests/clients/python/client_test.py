@@ -17,7 +17,7 @@ from typing import Any, Callable
 import kahuna
 import kahuna.aio
 from cluster import example_in
-from support import PATIENCE, eventually, nodes, source, until
+from support import PATIENCE, after_discovery, despite_standstills, eventually, nodes, source, until
 
 
 class Operations(unittest.TestCase):
@@ -268,7 +268,7 @@ class Faults(unittest.TestCase):
             nodes.wait_until_settled()
 
     def test_other_nodes_are_found(self) -> None:
-        db = kahuna.connect(nodes.addresses[0])
+        db = after_discovery(lambda: kahuna.connect(nodes.addresses[0]), "found")
         self.addCleanup(db.close)
         alone = kahuna.connect(nodes.addresses[0], discover=False)
         self.addCleanup(alone.close)
@@ -303,14 +303,20 @@ class Faults(unittest.TestCase):
         self.assertEqual(len(identities), 2)
         self.assertEqual(identities[0], identities[1])
 
+    def assert_outcome_is_open(self, write: Callable[[], object]) -> None:
+        def attempt() -> None:
+            with self.assertRaises(kahuna.RequestTimeout) as late:
+                write()
+            self.assertEqual(late.exception.applied, "unknown")
+
+        despite_standstills(attempt)
+
     def test_only_a_timeout_leaves_the_outcome_of_a_write_open(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as silent:
             address = f"http://127.0.0.1:{silent.getsockname()[1]}"
             db = kahuna.connect(address, discover=False, timeout=1)
             for write in (lambda: db.set("a", "1"), lambda: db.set("a", "1", ephemeral=True), lambda: db.command("set a 1", timeout=1)):
-                with self.assertRaises(kahuna.RequestTimeout) as late:
-                    write()
-                self.assertEqual(late.exception.applied, "unknown")
+                self.assert_outcome_is_open(write)
             with self.assertRaises(kahuna.Unavailable):
                 db.get("a", timeout=0.2)
 
@@ -318,8 +324,7 @@ class Faults(unittest.TestCase):
                 async with kahuna.aio.connect(address, discover=False, timeout=1) as other:
                     await other.set("a", "1")
 
-            with self.assertRaises(kahuna.RequestTimeout):
-                asyncio.run(work())
+            self.assert_outcome_is_open(lambda: asyncio.run(work()))
 
     def test_a_write_that_waits_for_a_transaction(self) -> None:
         db = kahuna.connect(nodes.addresses, timeout=PATIENCE)
@@ -329,9 +334,7 @@ class Faults(unittest.TestCase):
 
         def body(t: kahuna.Transaction) -> None:
             t.set("late/a", "1")
-            with self.assertRaises(kahuna.RequestTimeout) as late:
-                impatient.set("late/a", "2")
-            self.assertEqual(late.exception.applied, "unknown")
+            self.assert_outcome_is_open(lambda: impatient.set("late/a", "2"))
 
         db.transaction(body, locking="pessimistic")
 

@@ -230,7 +230,7 @@ class Losses(Case):
             gc.collect()
             self.proxy.requests.clear()
             eventually(lambda: self.proxy.seen(lambda request: kept.name in request.target))
-            return self.proxy.seen(is_check)
+            return {request.target for request in self.proxy.seen(is_check)}  # a slow check is repeated
 
         checks_of_next_round()  # it may have begun before
         self.assertEqual([len(checks_of_next_round()) for _ in range(2)], [1, 1])
@@ -256,8 +256,8 @@ class Sessions(Case):
         self.assertFalse(held.is_sure)
 
     def test_a_session_that_was_not_used_yet_does_not_expire(self):
-        with self.db.session(ttl=3) as session:
-            self.db.lock(self.key("clock"), expires=3.1)
+        with self.db.session(ttl=6) as session:
+            self.db.lock(self.key("clock"), expires=6.1)
             self.db.lock(self.key("clock")).release()
             with self.db.lock(self.key(), session=session) as held:
                 self.assertTrue(held.is_sure)
@@ -273,7 +273,7 @@ class Sessions(Case):
     def test_kept_keys_move_to_the_next_session(self):
         db = self.proxied()
         kept, held = db.keep(self.key("kept"), "1"), db.lock(self.key())
-        lost = re.search(r"session=([^&]+)", self.proxy.requests[-1].target)[1]
+        lost = re.search(r"session=([^&]+)", self.proxy.seen(is_claim)[-1].target)[1]
         self.proxy.replay(Request("DELETE", f"/v1/sessions/{lost}", {}, b""))
         with db.lock(self.key()) as again:
             self.assertEqual((held.is_sure, again.is_sure), (False, True))

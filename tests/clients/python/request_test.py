@@ -12,7 +12,7 @@ from unittest import mock
 import kahuna
 import kahuna.aio
 from scripted_proxy import HOLD, LOSE_ANSWER, Answer, Edit, Lines, Proxy, always, first, refusal
-from support import PATIENCE, Case, eventually, in_loop, in_thread, nodes, until
+from support import PATIENCE, Case, after_discovery, despite_standstills, eventually, in_loop, in_thread, nodes, until
 from timing import time_limit
 
 
@@ -40,9 +40,12 @@ class ForeignAnswers(Case):
             said = {"status": "error", "code": "overloaded", "applied": "no", "message": f"too many; retry after {pause_ms} ms"}
             return Answer(429, json.dumps(said).encode())
 
-        # The pause ends so late that a node's delayed refusal would not arrive in time.
-        self.proxy.rule = first(anything, throttled(2850), HOLD)
-        self.assertRaises(kahuna.Overloaded, self.proxied().set, self.key(), "1", timeout=3)
+        def pause_ends_late():
+            """A node's delayed refusal would not arrive in time."""
+            self.proxy.rule = first(anything, throttled(2850), HOLD)
+            self.assertRaises(kahuna.Overloaded, self.proxied().set, self.key(), "1", timeout=3)
+
+        despite_standstills(pause_ends_late)
         # More calls than are sent at once.
         self.proxy.rule = always(anything, throttled(60_000))
         db = self.proxied(timeout=4)
@@ -129,8 +132,9 @@ class Addresses(Case):
 
         learned = Proxy(nodes.addresses[1])
         self.addCleanup(learned.end)
+        self.proxy.heal()
         self.proxy.rule = advertise
-        db = self.proxied(discover=True, **options)
+        db = after_discovery(lambda: self.proxied(discover=True, **options), self.key())
         db.set(self.key(), "given")
         self.proxy.end()
         return db, learned
@@ -138,25 +142,30 @@ class Addresses(Case):
     def test_a_learned_address_is_checked_before_its_use(self):
         db, learned = self.client_that_has_learned()
         db.set(self.key(), "learned")
-        check, write = learned.requests
-        self.assertEqual((check.target, write.head["Kahuna-Cluster"]), ("/v1/nodes", self.proxy.replay(check)["cluster"]))
+        *checks, write = learned.requests  # a check that takes more than a second is repeated
+        self.assertEqual({check.target for check in checks}, {"/v1/nodes"})
+        self.assertEqual(write.head["Kahuna-Cluster"], self.proxy.replay(checks[0])["cluster"])
         self.assertFalse(self.proxy.seen(lambda request: "Kahuna-Cluster" in request.head))
 
     def test_a_learned_address_of_another_cluster_gets_nothing(self):
-        db, learned = self.client_that_has_learned(user="ann", password="password")
-        learned.rule = always(anything, Edit(head=lambda head: {**head, "Kahuna-Cluster": "another"}))
-        with self.assertRaises(kahuna.Unavailable):
-            db.set(self.key(), "astray", timeout=3)
-        self.assertEqual([(request.target, *request.head) for request in learned.requests], [("/v1/nodes", "Host")])
+        def attempt():
+            db, learned = self.client_that_has_learned(user="ann", password="password")
+            learned.rule = always(anything, Edit(head=lambda head: {**head, "Kahuna-Cluster": "another"}))
+            with self.assertRaises(kahuna.Unavailable):
+                db.set(self.key(), "astray", timeout=3)
+            self.assertEqual([(request.target, *request.head) for request in learned.requests], [("/v1/nodes", "Host")])
+
+        despite_standstills(attempt)
 
     def test_a_learned_address_that_changes_its_cluster_is_dropped(self):
         db, learned = self.client_that_has_learned()
         db.set(self.key(), "learned")
+        learned.requests.clear()
         learned.rule = lambda request: request.head.update({"Kahuna-Cluster": "another"})
         write = in_thread(lambda: db.add(self.key("n"), ephemeral=True))
-        eventually(lambda: len(learned.requests) == 3)
+        eventually(lambda: learned.requests)
         self.proxy.heal()
-        self.assertEqual((write.result(PATIENCE), len(learned.requests)), (1, 3))
+        self.assertEqual((write.result(PATIENCE), len(learned.requests)), (1, 1))
 
     def test_a_retry_for_the_former_cluster_keeps_the_addresses_of_the_present_one(self):
         db, learned = self.client_that_has_learned()
@@ -352,10 +361,11 @@ class ManyCalls(Case):
         self.assertLess(self.proxy.connections_max, 200)
 
     def test_threads_are_queued_and_their_timeouts_count_from_their_turns(self):
-        self.proxy.rule = lambda request: time.sleep(1.5)
-        db = self.proxied(timeout=7.5)
-        calls = [in_thread(lambda: db.get(self.key())) for _ in range(400)]
-        self.assertEqual([call.result(PATIENCE) for call in calls], [None] * 400)
+        # The turns take at least 13 s together, and each try may be 5 s late.
+        self.proxy.rule = lambda request: time.sleep(1)
+        db = self.proxied(timeout=12)
+        calls = [in_thread(lambda: db.get(self.key())) for _ in range(800)]
+        self.assertEqual([call.result(PATIENCE) for call in calls], [None] * 800)
         self.assertLessEqual(self.proxy.connections_max, 64)
 
     @in_loop

@@ -6,7 +6,7 @@ import warnings
 import kahuna
 from kahuna import op
 from scripted_proxy import HOLD_ANSWER, LOSE_ANSWER, Answer, always, first, refusal
-from support import PATIENCE, Case, eventually, in_loop, in_thread
+from support import PATIENCE, Case, despite_standstills, eventually, in_loop, in_thread
 
 COUNT = "LET n = GET @key IF is_null(n) THEN LET n = 0 END SET @key n + 1 "
 
@@ -158,14 +158,17 @@ class Retries(Case):
             self.assertEqual([len({one[part] for one in self.identities()}) for part in ("number", "since")], [3, 1])
 
     def test_the_outcome_at_the_timeout(self):
+        def attempt():
+            with self.assertRaises(kind) as raised:
+                call()
+            self.assertEqual(raised.exception.applied, applied)
+
         # The last attempt after an abort may have only a tenth of the timeout for its answer.
         cases = (6, refusal(409, "aborted"), kahuna.Aborted, "no"), (2, Answer(502), kahuna.RequestTimeout, "unknown")
         for timeout, answer, kind, applied in cases:
             for call in self.calls(self.proxied(timeout=timeout)):
                 self.proxy.rule = always(is_whole, answer)
-                with self.assertRaises(kind) as raised:
-                    call()
-                self.assertEqual(raised.exception.applied, applied)
+                despite_standstills(attempt)
 
     def test_a_failure_is_certain_after_a_lost_answer(self):
         for end, kind in (("RETURN 1 / 0", kahuna.ScriptFailed), ("THROW 'no'", kahuna.ScriptThrown)):

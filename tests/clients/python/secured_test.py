@@ -16,7 +16,7 @@ import unittest
 import kahuna
 import kahuna.aio
 from cluster import end_with_parent, free_ports, open_log
-from support import PATIENCE, eventually, in_child, in_loop, in_thread, programs
+from support import PATIENCE, despite_standstills, eventually, in_child, in_loop, in_thread, programs
 
 
 @contextlib.contextmanager
@@ -138,12 +138,16 @@ class Secured(unittest.TestCase):
         with self.as_admin() as db:
             for number in range(15):
                 db.set(f"slow/{number}", "x" * 100_000)
-        with self.limited("slow", "100KiB/s", timeout=3) as db:
+
+        def attempt():
             # Its first page is charged with 10 s, and its last with 4 s, which the watch has to wait for.
             with db.mirror("slow/") as copy:
                 self.assertEqual(len(copy), 15)
             with db.watch(key="slow/0", state=True) as changes:
                 self.assertEqual(next(changes).kind, "is")
+
+        with self.limited("slow", "100KiB/s", timeout=3) as db:
+            despite_standstills(attempt)
 
     def test_a_revoked_certificate_is_replaced(self):
         self.admin("user add renewed")

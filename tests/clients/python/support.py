@@ -5,6 +5,7 @@ import contextlib
 import functools
 import os
 import signal
+import sys
 import threading
 import time
 import traceback
@@ -17,6 +18,7 @@ import kahuna.aio
 from scripted_proxy import Proxy
 
 PATIENCE = 30.0  # seconds for a request, on a machine that is busy with others
+STANDSTILL_MIN = 0.15
 
 # run.py sets these before it imports any test.
 source = programs = nodes = None
@@ -35,6 +37,40 @@ async def until(condition, seconds=PATIENCE):
     while not condition():
         assert time.monotonic() < deadline, f"the condition does not hold after {seconds} s"
         await asyncio.sleep(0.01)
+
+
+def despite_standstills(attempt):
+    """For a step that needs a time limit of the client to suffice. Repeats it only if it has failed while this process stood still."""
+
+    def longest_gap(is_over):
+        longest, looked, is_last = 0.0, began, False
+        while not is_last:
+            is_last, now = is_over.wait(0.02), time.monotonic()
+            longest, looked = max(longest, now - looked), now
+        return longest
+
+    for tries_left in reversed(range(8)):
+        began, is_over = time.monotonic(), threading.Event()
+        gap = in_thread(functools.partial(longest_gap, is_over))
+        try:
+            return attempt()
+        except (AssertionError, kahuna.KahunaError) as error:
+            is_over.set()
+            if gap.result() < STANDSTILL_MIN or not tries_left:
+                raise
+            print(f"repeated after a standstill of {gap.result():.2f} s: {error!r}", file=sys.stderr)
+        finally:
+            is_over.set()
+
+
+def after_discovery(connect, key):
+    """Returns a client that has learned the other addresses. Its first call waits a second for them, so a slower one proves nothing."""
+    while True:
+        db, began = connect(), time.monotonic()
+        db.get(key, timeout=PATIENCE)
+        if time.monotonic() - began < 0.99:
+            return db
+        db.close()
 
 
 def in_thread(work):

@@ -7,7 +7,7 @@ import time
 
 import kahuna
 from scripted_proxy import HOLD, HOLD_ANSWER, LOSE_ANSWER, Answer, always, first, refusal
-from support import PATIENCE, Case, in_loop, in_thread, until
+from support import PATIENCE, Case, eventually, in_loop, in_thread, until
 from timing import time_limit
 
 
@@ -121,7 +121,9 @@ class Failures(Case):
             self.proxy.rule = lambda request: lost(request) or always(is_commit, later)(request)
             with self.assertRaises(kahuna.KahunaError) as failed:
                 self.proxied(timeout=3).transaction(self.pay, timeout=PATIENCE)
-            self.assertEqual((failed.exception.applied, self.runs, self.stored()["a"]), ("unknown", count, str(10 * count)))
+            self.assertEqual((failed.exception.applied, self.runs), ("unknown", count))
+            # The client may have given up while the node was still committing.
+            eventually(lambda: self.stored().get("a") == str(10 * count))
 
     def test_a_commit_that_is_refused_runs_the_body_again_with_its_age(self):
         self.proxy.rule = first(is_commit, refusal(429, "overloaded"))
@@ -188,6 +190,8 @@ class Failures(Case):
                 return not self.db.set(self.key(), "other", timeout=1)
             except kahuna.RequestTimeout:
                 return True
+            except kahuna.Unavailable:
+                return None  # the write was not sent in time
 
         self.proxy.rule = first(is_step, HOLD_ANSWER)
         async with self.aio() as db:
@@ -196,7 +200,7 @@ class Failures(Case):
             task.cancel()
             await asyncio.wait([task])
             self.assertTrue(task.cancelled())
-            await until(lambda: not is_locked())
+            await until(lambda: is_locked() is False)
         self.assertEqual(self.stored(), {"k": "other"})
 
 

@@ -1,7 +1,9 @@
 // Paths, learned addresses, TLS and logins.
 
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { addresses, assert, eventually, failure, kahuna, modulePath, programs, range, run, sleep } from '../support.mjs';
+import {
+  addresses, afterDiscovery, assert, despiteStandstills, eventually, failure, kahuna, modulePath, programs, range, run, sleep,
+} from '../support.mjs';
 
 const { InvalidArgument, Unauthenticated, Unavailable } = kahuna;
 
@@ -25,32 +27,40 @@ export async function pathIsKept(f) {
 export async function learnedAddressIsVerified(f) {
   const [given, learned] = [await f.proxy(), await f.proxy(addresses[1])];
   advertise(given, [learned.url]);
-  const db = f.connect(given.url, { discover: true, token: 'secret' });
+  const db = await afterDiscovery(() => f.connect(given.url, { discover: true, token: 'secret' }), f.key('a'));
   await db.add(f.key('a'));
   given.stop();
   assert.equal(await db.add(f.key('a')), 2);
-  const [check, write] = learned.calls;
-  assert.deepEqual([check.url, check.headers.authorization], ['/v1/nodes', undefined]);
+  // A check that takes more than a second is repeated.
+  const [checks, write] = [learned.calls.slice(0, -1), learned.calls.at(-1)];
+  assert.ok(checks.length > 0);
+  for (const check of checks) assert.deepEqual([check.url, check.headers.authorization], ['/v1/nodes', undefined]);
   assert.ok(write.headers['kahuna-cluster']);
   assert.ok(given.calls.every(call => !call.headers['kahuna-cluster']));
 }
 
 export async function otherClusterGetsNothing(f) {
   const other = `http://${(await f.node()).http}`;
-  const [given, stranger, reassigned] = [await f.proxy(), await f.proxy(other), await f.proxy(addresses[1])];
-  advertise(given, [stranger.url, reassigned.url]);
-  const db = f.connect(given.url, { discover: true });
-  await db.add(f.key('a'));
-  given.outage();
-  assert.equal(await db.add(f.key('a')), 2);
-  // The address was verified, and now leads elsewhere.
-  reassigned.target = other;
-  await eventually(async () => {
-    await assert.rejects(db.get(f.key('a'), { timeout: 500 }), failure(Unavailable, 'no'));
-    return stranger.calls.length > 0;
+  // The stranger answers from memory, since the client would ask a slow node twice.
+  const itsNodes = await (await fetch(`${other}/v1/nodes`)).json();
+  assert.ok(itsNodes.cluster);
+  await despiteStandstills(async () => {
+    const [given, stranger, reassigned] = [await f.proxy(), await f.proxy(other), await f.proxy(addresses[1])];
+    advertise(given, [stranger.url, reassigned.url]);
+    stranger.on(/^GET \/v1\/nodes/, call => call.answer(200, itsNodes));
+    const db = await afterDiscovery(() => f.connect(given.url, { discover: true }), f.key('a'));
+    await db.set(f.key('a'), '1');
+    given.outage();
+    assert.equal(await db.add(f.key('a')), 2);
+    // The address was verified, and now leads elsewhere.
+    reassigned.target = other;
+    await eventually(async () => {
+      await assert.rejects(db.get(f.key('a'), { timeout: 500 }), failure(Unavailable, 'no'));
+      return stranger.calls.length > 0;
+    });
+    await assert.rejects(db.add(f.key('a'), 1, { timeout: 500 }));
+    assert.deepEqual(stranger.calls.map(call => call.url), ['/v1/nodes']);
   });
-  await assert.rejects(db.add(f.key('a'), 1, { timeout: 500 }));
-  assert.deepEqual(stranger.calls.map(call => call.url), ['/v1/nodes']);
   assert.equal(await f.connect(other).get(f.key('a')), null);
 }
 
@@ -68,8 +78,12 @@ export async function retryForTheFormerClusterKeepsLearnedAddresses(f) {
     await db.get(f.key('a'));
     return given.calls.filter(call => call.url === '/v1/nodes').length > 1;
   });
-  given.on(/^/, call => call.cut());
-  await db.set(f.key('a'), '1');
+  // Only the learned address can take this write. If the addresses came too late, a later read asks for them again.
+  given.on(/^PUT/, call => (call.url.includes('doubt') ? undefined : call.cut()));
+  await eventually(async () => {
+    await db.get(f.key('a'));
+    return db.set(f.key('a'), '1', { timeout: 2000 }).catch(() => false);
+  });
   given.stop();
   await assert.rejects(write, { applied: 'unknown', message: /now leads to another cluster/ });
   assert.equal(await db.add(f.key('a')), 2);
@@ -78,7 +92,7 @@ export async function retryForTheFormerClusterKeepsLearnedAddresses(f) {
 export async function learnedAddressOutlastsAnOutage(f) {
   const [given, learned] = [await f.proxy(), await f.proxy(addresses[1])];
   advertise(given, [learned.url]);
-  const db = f.connect(given.url, { discover: true });
+  const db = await afterDiscovery(() => f.connect(given.url, { discover: true }), f.key('a'));
   await db.set(f.key('a'), '1');
   given.stop();
   const endOutage = learned.outage();
@@ -139,7 +153,7 @@ export async function securedCluster(f) {
     await db.transaction(t => t.set(prefix + 'a', '1'));
     const copy = await db.mirror(prefix);
     const revoke = 'revoke read on prefix ' + prefix + ' from shop';
-    execFileSync('${programs}/kahuna-cli', ['--certs', '${cwd}/certs/admin', '-c', '${native}', '-e', revoke]);
+    execFileSync('${programs}/kahuna-cli', ['--certs', '${cwd}/certs/admin', '-c', '${native}', '--timeout', '30s', '-e', revoke]);
     while (!copy.error) await new Promise(resolve => setTimeout(resolve, 20));
     console.log(copy.get(prefix + 'a').text, copy.isCurrent, copy.error.name);
   `, { ...how, env: { NODE_EXTRA_CA_CERTS: `${cwd}/certs/admin/ca.crt` } }), '1 false PermissionDenied');

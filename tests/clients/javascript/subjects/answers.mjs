@@ -1,6 +1,6 @@
 // Answers that are not a node's own, lost answers, and what errors say about the outcome.
 
-import { all, assert, failure, freePort, kahuna } from '../support.mjs';
+import { all, assert, despiteStandstills, failure, freePort, kahuna } from '../support.mjs';
 
 const { InvalidArgument, PermissionDenied, ReadOnly, RequestTimeout, Unauthenticated, Unavailable } = kahuna;
 const pages = [[502], [504], [503, ''], [500], [408], [429], [200], [200, ''], [200, 'null'], [200, { status: 'ok' }],
@@ -73,7 +73,8 @@ export async function unknownStaysUnknown(f) {
     [429, 'overloaded', RequestTimeout], [503, 'unavailable', RequestTimeout]];
   await Promise.all(refusals.map(([status, code, Kind]) => {
     proxy.on(new RegExp(code), call => (call.identity.try === '1' ? call.cut() : call.refuse(status, code)));
-    return assert.rejects(db.set(code, '1', { timeout: Kind === RequestTimeout ? 2000 : undefined }), failure(Kind, 'unknown'));
+    const timeout = Kind === RequestTimeout ? 2000 : undefined;
+    return despiteStandstills(() => assert.rejects(db.set(code, '1', { timeout }), failure(Kind, 'unknown')));
   }));
 }
 
@@ -93,6 +94,16 @@ export async function refusedConnectionAppliesNothing(f) {
     await assert.rejects(db.set('a', '1'), failure(Unavailable, 'no'));
     await assert.rejects(db.command('add a 1'), failure(Unavailable, 'no'));
   }
+}
+
+export async function callWithoutTimeForATryIsUnavailable(f) {
+  // The program stands still between any two looks at its clock.
+  assert.equal(await f.program(`
+    let looks = 0;
+    performance.now = () => 60_000 * looks++;
+    for (const call of [() => db.get('a'), () => db.set('a', '1'), () => db.mirror('a')])
+      await call().catch(error => console.log(error.name, error.applied));
+  `), 'Unavailable no\nUnavailable no\nUnavailable no');
 }
 
 export async function closedIdleConnectionIsNotUsed(f) {

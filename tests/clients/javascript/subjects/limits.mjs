@@ -1,6 +1,6 @@
 // A user's rate limit, which is no outage.
 
-import { assert, failure, kahuna, range, take } from '../support.mjs';
+import { assert, despiteStandstills, failure, kahuna, range, take } from '../support.mjs';
 
 const { Overloaded } = kahuna;
 const throttled = ms => call => call.answer(429, { status: 'error', code: 'overloaded', applied: 'no', message: `retry after ${ms} ms` });
@@ -11,8 +11,10 @@ export async function limitDelaysAMirrorAndAWatch(f) {
   for (const number of range(15)) await db.set(f.key(number), 'x'.repeat(100_000));
   await admin('user limit shop 100KiB/s');
   // Its first page is charged with 10 s, and its last with 4 s, which the watch has to wait for.
-  assert.equal((await db.mirror(f.prefix, { timeout: 3000 })).size, 15);
-  assert.equal((await take(db.watch({ key: f.key(0), state: true, timeout: 3000 }), 1))[0].kind, 'is');
+  await despiteStandstills(async () => {
+    assert.equal((await db.mirror(f.prefix, { timeout: 3000 })).size, 15);
+    assert.equal((await take(db.watch({ key: f.key(0), state: true, timeout: 3000 }), 1))[0].kind, 'is');
+  });
 }
 
 export async function pauseThatEndsLateIsNoOutage(f) {

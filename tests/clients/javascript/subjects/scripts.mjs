@@ -1,4 +1,4 @@
-import { assert, eventually, failure, gate, kahuna, range } from '../support.mjs';
+import { assert, despiteStandstills, eventually, failure, gate, kahuna, range } from '../support.mjs';
 
 const { Aborted, ConditionFailed, InvalidArgument, InvalidScript, Lost, RequestTimeout, ResultOmitted, RolledBack, op } = kahuna;
 const { ScriptFailed, ScriptThrown } = kahuna;
@@ -157,9 +157,9 @@ export async function theOutcomeAtTheTimeout(f) {
   for (const call of countingCalls(f, db)) {
     proxy.on(whole, one => one.refuse(409, 'aborted'));
     // The last attempt may have only a tenth of the timeout for its answer.
-    await assert.rejects(call({ timeout: 10_000 }), failure(Aborted, 'no'));
+    await despiteStandstills(() => assert.rejects(call({ timeout: 10_000 }), failure(Aborted, 'no')));
     proxy.on(whole, one => one.answer(502));
-    await assert.rejects(call({ timeout: 2000 }), failure(RequestTimeout, 'unknown'));
+    await despiteStandstills(() => assert.rejects(call({ timeout: 2000 }), failure(RequestTimeout, 'unknown')));
   }
 }
 

@@ -103,7 +103,7 @@ export async function unknownCommitIsNotRunAgain(f) {
   proxy.once(commit, call => call.lose(502));
   let runs = 0;
   await assert.rejects(db.transaction(t => t.add(f.key('a'), ++runs), { timeout: patient }), failure(RequestTimeout, 'unknown'));
-  assert.deepEqual([runs, await f.text('a')], [1, '1']);
+  assert.deepEqual([runs, await eventually(() => f.text('a'))], [1, '1']);
 }
 
 export async function abortAfterAnUnknownCommitIsCertain(f) {
