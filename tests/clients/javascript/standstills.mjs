@@ -1,20 +1,27 @@
 // For steps that need one of the client's time limits to suffice, which no limit does while a busy machine holds a process up.
 
 const triesMax = 8;
-const [tick, standstillMin] = [20, 150];
+const [tick, standstillMin] = [50, 200];
 
 /**
- * Runs `attempt`, and repeats it only if it has failed while this process stood still.
- * @template T @param {() => Promise<T>} attempt @returns {Promise<T>}
+ * Runs `attempt`, and repeats it only if it has failed while this process stood still, or the node at the address `node`.
+ * @template T @param {() => Promise<T>} attempt @param {string} [node] @returns {Promise<T>}
  */
-export async function despiteStandstills(attempt) {
+export async function despiteStandstills(attempt, node) {
   for (let tries = 1; ; tries++) {
     let [lookedAt, longest] = [performance.now(), 0];
     const look = () => {
       const now = performance.now();
       [lookedAt, longest] = [now, Math.max(longest, now - lookedAt)];
     };
-    const timer = setInterval(look, tick);
+    let isAsking = false;
+    const timer = setInterval(async () => {
+      if (isAsking) return;
+      isAsking = true;
+      if (node) await fetch(`${node}/ready`).then(answer => answer.text()).catch(() => {});
+      isAsking = false;
+      look();
+    }, tick);
     try {
       return await attempt();
     } catch (error) {

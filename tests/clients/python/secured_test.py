@@ -147,7 +147,7 @@ class Secured(unittest.TestCase):
                 self.assertEqual(next(changes).kind, "is")
 
         with self.limited("slow", "100KiB/s", timeout=3) as db:
-            despite_standstills(attempt)
+            despite_standstills(attempt, self.own_address.replace("https:", "http:"))
 
     def test_a_revoked_certificate_is_replaced(self):
         self.admin("user add renewed")

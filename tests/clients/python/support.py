@@ -10,6 +10,7 @@ import threading
 import time
 import traceback
 import unittest
+import urllib.request
 import warnings
 from concurrent.futures import Future
 
@@ -18,7 +19,7 @@ import kahuna.aio
 from scripted_proxy import Proxy
 
 PATIENCE = 30.0  # seconds for a request, on a machine that is busy with others
-STANDSTILL_MIN = 0.15
+STANDSTILL_MIN = 0.2
 
 # run.py sets these before it imports any test.
 source = programs = nodes = None
@@ -39,13 +40,20 @@ async def until(condition, seconds=PATIENCE):
         await asyncio.sleep(0.01)
 
 
-def despite_standstills(attempt):
-    """For a step that needs a time limit of the client to suffice. Repeats it only if it has failed while this process stood still."""
+def despite_standstills(attempt, node=None):
+    """For a step that needs a time limit of the client to suffice.
+
+    Repeats it only if it has failed while this process stood still, or the node at the address `node`.
+    """
 
     def longest_gap(is_over):
         longest, looked, is_last = 0.0, began, False
         while not is_last:
-            is_last, now = is_over.wait(0.02), time.monotonic()
+            is_last = is_over.wait(0.05)
+            if node:
+                with contextlib.suppress(OSError), urllib.request.urlopen(f"{node}/ready", timeout=PATIENCE) as answer:
+                    answer.read()
+            now = time.monotonic()
             longest, looked = max(longest, now - looked), now
         return longest
 

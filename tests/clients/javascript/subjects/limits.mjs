@@ -14,7 +14,7 @@ export async function limitDelaysAMirrorAndAWatch(f) {
   await despiteStandstills(async () => {
     assert.equal((await db.mirror(f.prefix, { timeout: 3000 })).size, 15);
     assert.equal((await take(db.watch({ key: f.key(0), state: true, timeout: 3000 }), 1))[0].kind, 'is');
-  });
+  }, `http://${http}`);
 }
 
 export async function pauseThatEndsLateIsNoOutage(f) {
