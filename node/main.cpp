@@ -45,12 +45,17 @@ extern const char kahuna_node_version_mark[];
 
 namespace {
 
-constexpr std::chrono::seconds stop_time_max{4};
 constexpr std::chrono::seconds start_time_left{1};  // to one that is asked to end
 
 int fail(int status, const std::string& message) {
   std::fprintf(stderr, "kahuna-node: %s\n", message.c_str());
   return status;
+}
+
+// Tests raise the limit to tell a stop that a busy machine has delayed from one that hangs.
+std::chrono::seconds stop_time_max() {
+  const char* given = std::getenv("KAHUNA_TEST_STOP_SECONDS");
+  return std::chrono::seconds(given != nullptr ? std::strtol(given, nullptr, 10) : 4);
 }
 
 // Everything that was acknowledged is on disk: where an orderly stop hangs, a hard one loses nothing.
@@ -260,7 +265,7 @@ int main(int argc, char** argv) {
               << std::endl;
   wait_for_end(node, notice, signals);
   notice.tell_stopping();
-  stop_hard_after(stop_time_max, node.exit_status());
+  stop_hard_after(stop_time_max(), node.exit_status());
   node.stop();
   return node.exit_status();
 }

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import socket
 import subprocess
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
+from unittest import mock
 
 import messages as m
 from callers import CALLERS, Http, Native, OriginalRest, Redis, succeeds
@@ -126,13 +129,15 @@ class Threads(unittest.TestCase):
         self.assertLessEqual(sockets_to(cluster.nodes[1].port), 256 // 32 + 1)
 
     def test_a_node_stops_while_all_interfaces_are_busy(self) -> None:
-        # A node ends by force when its stop has taken four seconds. On a busy machine that may happen, but not each time.
+        # Every stop must be orderly. On a busy machine one may exceed the usual limit of four seconds, but not each.
         tries = 1 if ASSERTS_TIMES or is_sanitized() else 3
-        self.assertTrue(any("the stop took too long" not in self.stop_a_busy_node() for _ in range(tries)), "the stop took too long")
+        self.assertTrue(any(self.stop_a_busy_node() < 4 for _ in range(tries)), "the stop took too long")
 
-    def stop_a_busy_node(self) -> str:
-        """Returns its log."""
-        cluster = self.start(has_redis=True)
+    def stop_a_busy_node(self) -> float:
+        """Returns how many seconds that took."""
+        # A stop that is only slow then ends in order, and one that hangs does not.
+        with mock.patch.dict(os.environ, KAHUNA_TEST_STOP_SECONDS="20"):
+            cluster = self.start(has_redis=True)
         node, has_ended = cluster.nodes[0], threading.Event()
 
         def keep_busy(kind) -> None:
@@ -147,12 +152,15 @@ class Threads(unittest.TestCase):
             try:
                 pool.map(keep_busy, [kind for kind in CALLERS if kind is not Native] * 2)
                 wait_for("some load", lambda: node.metric("kahuna_operations_total") > 500)
+                began = time.monotonic()
                 node.process.terminate()
                 self.assertEqual(node.process.wait(PATIENCE_SECONDS), 0)
+                seconds = time.monotonic() - began
             finally:
                 has_ended.set()
                 native.kill()
-        return node.log.read_text()
+        self.assertNotIn("the stop took too long", node.log.read_text())
+        return seconds
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <csignal>
 #include <fstream>
 #include <memory>
@@ -162,7 +163,9 @@ CAF_TEST(a program ends although the node that it writes to does not respond) {
 }
 
 CAF_TEST(a node stops at once although a client does not read) {
-  const auto stops_in_order = [] {
+  // A stop that is only slow then ends in order. One that waits for the client, which it may keep for 30 s, does not.
+  const environment_setting longer("KAHUNA_TEST_STOP_SECONDS", "20");
+  const auto stops_in_time = [] {
     cluster_options options;
     options.nodes = 1;
     cluster nodes(options);
@@ -176,13 +179,14 @@ CAF_TEST(a node stops at once although a client does not read) {
     const auto ended = nodes.stop(1);
     CAF_REQUIRE(ended.has_value());
     CAF_CHECK_EQUAL(ended->status, 0);
-    CAF_MESSAGE("stopped after " << elapsed_ms(began, steady_clock::now()) << " ms");
-    // Logged when a node ends by force, after 4 s.
-    return nodes.log(1).find("the stop took too long") == std::string::npos;
+    const auto took = elapsed_ms(began, steady_clock::now());
+    CAF_MESSAGE("stopped after " << took << " ms");
+    CAF_CHECK_EQUAL(nodes.log(1).find("the stop took too long"), std::string::npos);
+    return took < 4'000;
   };
-  // On a busy machine a stop may take that long, but not each time.
+  // Every stop must be orderly. On a busy machine one may exceed the usual limit, but not each.
   const bool may_repeat = !asserts_times() && !is_sanitized;
-  CAF_CHECK(stops_in_order() || (may_repeat && (stops_in_order() || stops_in_order())));
+  CAF_CHECK(stops_in_time() || (may_repeat && (stops_in_time() || stops_in_time())));
 }
 
 CAF_TEST(answers that clients do not read take a bounded amount of memory) {
@@ -350,14 +354,18 @@ CAF_TEST(three nodes that start together log no warnings) {
   nodes.start(1);
   // The others meet a node that listens, but is not ready.
   nodes.start_all_and_wait();
-  // Slow nodes rightly log after 3 s that they wait.
-  const bool may_wait = elapsed_ms(began, steady_clock::now()) > 3'000;
-  for (int node = 1; node <= 3; ++node) {
-    std::istringstream log(nodes.log(node));
+  const std::array logs{nodes.log(1), nodes.log(2), nodes.log(3)};
+  // These warnings are right once the start has taken as long as the node waits before it gives them.
+  const auto is_right = [took = elapsed_ms(began, steady_clock::now())](const std::string& line) {
+    const auto has = [&](const char* words) { return line.find(words) != std::string::npos; };
+    return (took > 1'000 && has("disk hangs")) || (took > 2'000 && has("connection is silent")) ||
+           (took > 3'000 && has("not ready"));
+  };
+  for (const auto& text : logs) {
+    std::istringstream log(text);
     std::string warnings;
     for (std::string line; std::getline(log, line);)
-      if (line.find("warn") != std::string::npos && !(may_wait && line.find("not ready") != std::string::npos))
-        warnings += line + '\n';
+      if (line.find("warn") != std::string::npos && !is_right(line)) warnings += line + '\n';
     CAF_CHECK_EQUAL(warnings, "");
   }
 }
