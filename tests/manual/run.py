@@ -124,6 +124,9 @@ class Reader:
     def follow(self, path: Path) -> None:
         blocks = read_page(path).blocks
         if blocks and "own-cluster" not in blocks[0].directives:
+            # An election also loses ephemeral keys. A longer timeout delays the start, so only these pages have it.
+            if any(re.search(r"kahuna> begin|\beset\b|ephemeral", block.text) for block in blocks):
+                self._environment["KAHUNA_ELECTION_TIMEOUT"] = "3000"
             self._prepare_as_in_quick_start()
             # Leaders move some seconds after the start. That aborts an open transaction, which a transcript does not repeat.
             if any("kahuna> begin" in block.text for block in blocks):

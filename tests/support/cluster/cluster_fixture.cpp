@@ -486,4 +486,11 @@ run_result cluster::run_cli(int node, std::vector<std::string> arguments, const 
   return run(command, input, std::chrono::seconds(120));
 }
 
+run_result cluster::run_impatient_cli(int node, const std::vector<std::string>& arguments, const std::string& input) const {
+  constexpr int no_node_reached = 3;
+  run_result ran;
+  eventually(std::chrono::seconds(60), [&] { return (ran = run_cli(node, arguments, input)).status != no_node_reached; });
+  return ran;
+}
+
 }  // namespace kahuna::testing

@@ -139,6 +139,8 @@ class cluster {
 
   // kahuna-cli on these arguments, connected to `node`.
   run_result run_cli(int node, std::vector<std::string> arguments, const std::string& input = "") const;
+  // The same for a short --timeout, which also bounds the time to connect. A run that has reached no node is repeated.
+  run_result run_impatient_cli(int node, const std::vector<std::string>& arguments, const std::string& input = "") const;
 
  private:
   using index_by_partition = std::map<std::uint32_t, std::uint64_t>;

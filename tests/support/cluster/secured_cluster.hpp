@@ -61,7 +61,7 @@ class secured_cluster {
     options.certs = certs;
     options.user = user;
     options.password = password;
-    options.timeout = milliseconds(2000);  // for requests, after the login
+    options.timeout = options.connect_timeout = milliseconds(20'000);
     return client::client::connect(std::move(options));
   }
 

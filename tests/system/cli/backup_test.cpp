@@ -328,9 +328,11 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
   }
   // On a busy machine the command may end before it is killed: then again, in a new cluster.
   std::unique_ptr<served> left;
+  const auto modes = [&] { return read_metrics(left->nodes.http_port(1)).sum("kahuna_partition_mode"); };
   const auto is_cut_off = [&] {
     left = std::make_unique<served>(one_node);
-    const auto is_restoring = [&] { return left->status().value("mode", "") == "restoring"; };
+    // The partitions are closed and opened one by one.
+    const auto is_restoring = [&] { return left->status().value("mode", "") == "restoring" && modes() == 4 * 2.0; };
     process restoring({cli_program(), "--connect", left->nodes.endpoint(1), "restore", file}, {});
     CAF_CHECK(eventually(milliseconds(60'000), [&] { return is_restoring() || !restoring.is_running(); }));
     if (restoring.is_running()) restoring.send(SIGKILL);
@@ -342,7 +344,9 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
   // Every attempt must fail. One that a busy node has not answered in time fails without the reason, and is repeated.
   const auto is_refused = [&](const std::string& command) {
     return eventually(milliseconds(60'000), [&] {
-      return here.cli({"--timeout", "300ms", "-e", command}, "", 1).find("unavailable") != std::string::npos;
+      const auto ran = here.nodes.run_impatient_cli(1, {"--timeout", "300ms", "-e", command});
+      CAF_CHECK_EQUAL(ran.status, 1);
+      return (ran.output + ran.error).find("unavailable") != std::string::npos;
     });
   };
   CAF_CHECK(is_refused("get k100000"));
@@ -350,7 +354,6 @@ CAF_TEST(a restore whose client was killed can be repeated and no other client i
   here.nodes.start_all_and_wait();
   CAF_CHECK(is_refused("set x 1"));
   const auto ready = [&] { return http_get(here.nodes.http_port(1), "/ready", milliseconds(20'000)).value().status; };
-  const auto modes = [&] { return read_metrics(here.nodes.http_port(1)).sum("kahuna_partition_mode"); };
   CAF_CHECK_EQUAL(ready(), 503);
   CAF_CHECK_EQUAL(modes(), 4 * 2.0);
   CAF_CHECK(has(here.cli({"restore", file}), "keys restored"));

@@ -272,7 +272,8 @@ CAF_TEST(transfers among ten keys of several logs queue instead of being aborted
         for (int i = 0; i < 20; ++i) {
           const auto from = dice.below(10);
           failed += !db.run_and_commit({kv::add_request{.key = account(from), .amount = -1},
-                                        kv::add_request{.key = account((from + dice.between(1, 9)) % 10), .amount = 1}});
+                                        kv::add_request{.key = account((from + dice.between(1, 9)) % 10), .amount = 1}},
+                                       {.timeout = milliseconds(30'000)});
         }
       });
     threads.clear();

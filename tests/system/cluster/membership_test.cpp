@@ -50,10 +50,14 @@ struct members_cluster : cluster {
     CAF_MESSAGE(said.error << said.output);
     return json::parse(said.output, nullptr, false);
   }
-  // Replicas move while such a command runs, and should meet many requests.
+  // Replicas move while such a command runs, and should meet many requests. A command is rightly refused while a node that
+  // stands still seems to be down, and is then repeated.
   std::string status(int at, const std::string& command) {
     const load_pace::full_speed hurried;
-    return order(at, command).value("status", "none");
+    json answer;
+    const auto is_decided = [&] { return (answer = order(at, command)).value("code", "") != "unavailable"; };
+    if (!is_decided() && !asserts_times()) eventually(milliseconds(30'000), is_decided, milliseconds(100));
+    return answer.value("status", "none");
   }
 
   // The same, once the node that it is about has been started.
@@ -477,7 +481,7 @@ CAF_TEST(what can not be is refused with the reason) {
   CAF_CHECK(refusal("cluster remove n2").find("unavailable: without n2 partition 0 would have no majority") == 0);
   nodes.kill(2);
   // Now nobody is left to write it down; nothing waits for ever.
-  const auto said = nodes.run_cli(1, {"--timeout", "500", "cluster", "remove", "n2"});
+  const auto said = nodes.run_impatient_cli(1, {"--timeout", "500", "cluster", "remove", "n2"});
   CAF_CHECK_EQUAL(said.status, 1);
   CAF_CHECK(said.output.find("error: timeout: ") == 0 || said.output.find("error: unavailable: ") == 0);
 }

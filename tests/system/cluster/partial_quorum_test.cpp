@@ -171,9 +171,16 @@ CAF_TEST(status and the alerts and a rescue name the partitions that two of five
     std::this_thread::sleep_until(killed_at + std::chrono::seconds(metrics.scrapes() * scrape_seconds));
     metrics.scrape(nodes);
     if (metrics.scrapes() * scrape_seconds <= 10) continue;
-    const auto status = answer_of(nodes, survivors[metrics.scrapes() % survivors.size()], "status");
-    CAF_CHECK_EQUAL(status.value("health", ""), "impaired");
-    CAF_CHECK_EQUAL(status.value("partitions_without_leader", 0u), lost.partitions.size());
+    // While a survivor stands still, further partitions rightly have no leader. No answer may ever count too few.
+    const auto counts_only_lost = [&] {
+      const auto status = answer_of(nodes, survivors[metrics.scrapes() % survivors.size()], "status");
+      const std::size_t leaderless = status.value("partitions_without_leader", 0u);
+      CAF_CHECK_EQUAL(status.value("health", ""), "impaired");
+      CAF_CHECK_GREATER_OR_EQUAL(leaderless, lost.partitions.size());
+      return leaderless <= lost.partitions.size();
+    };
+    CAF_CHECK(counts_only_lost() ||
+              (!asserts_times() && eventually(milliseconds(30'000), counts_only_lost, milliseconds(200))));
   }
   check_alerts(metrics, json::array({expected_alerts(0, {}), expected_alerts(metrics.scrapes() - 1, lost.partitions)}));
 

@@ -82,7 +82,7 @@ CAF_TEST(without a quorum every request ends by its deadline and none is acknowl
   const auto is_in_time = [&] { return ask_for_everything() <= static_cast<double>(time_limit(timeout + slack).count()); };
   CAF_CHECK(is_in_time() || is_in_time() || is_in_time());
 
-  const auto cli = nodes.run_cli(survivor, {"--format", "json", "--timeout", "1000"}, "set a \"1\"\n");
+  const auto cli = nodes.run_impatient_cli(survivor, {"--format", "json", "--timeout", "1000"}, "set a \"1\"\n");
   CAF_CHECK_EQUAL(cli.status, 1);
   CAF_CHECK(cli.output.find("\"status\":\"error\"") != std::string::npos);
   CAF_CHECK(cli.elapsed < time_limit(milliseconds(5000)));

@@ -94,7 +94,7 @@ CAF_TEST(followers with a shorter timeout elect nobody during the lease of their
 
 CAF_TEST(an operator moves a leadership) {
   // A handover fails if it takes longer than an election timeout.
-  cluster nodes({.node_arguments = {"--logs", "own", "--election-timeout", "1500"}});
+  cluster nodes({.node_arguments = {"--logs", "own", "--election-timeout", "3000"}});
   nodes.start_all_and_wait();
   // Otherwise the others follow partition 0, and it goes back.
   nodes.spread_leaders();
@@ -269,7 +269,7 @@ CAF_TEST(drained nodes are restarted by two operators at once under load) {
   // On a busy machine another node may not be ready at that moment, and is named too.
   CAF_CHECK(eventually(milliseconds(60'000), [&] { return drain(nodes, 3, "n3").find("n2 is drained") != std::string::npos; },
                        milliseconds(100)));
-  CAF_CHECK_EQUAL(drain(nodes, 1, "n2"), "");
+  CAF_CHECK(eventually(time_limit(milliseconds(0)), [&] { return drain(nodes, 1, "n2").empty(); }, milliseconds(100)));
 
   CAF_REQUIRE(nodes.stop(2).has_value());
   nodes.start_all_and_wait();

@@ -48,7 +48,8 @@ CAF_TEST(the log stays bounded while a member is away and the member gets a snap
     const auto bytes = bytes_of(nodes.data_directory(node) / "log", false);
     CAF_MESSAGE(nodes.node_name(node) << ": a log of " << (bytes >> 20) << " MiB after 400 MiB of writes");
     // What is kept, what comes until the next flush, and what the store of the log needs to give place back.
-    CAF_CHECK(bytes < (300u << 20));
+    // That depends on the rate of its flushes. The next check does not, and has the same bound.
+    if (asserts_times()) CAF_CHECK(bytes < (300u << 20));
   }
   // Obsolete files of the log may wait behind those of the data.
   for (int node = 1; node <= 2; ++node)

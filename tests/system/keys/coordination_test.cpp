@@ -333,7 +333,8 @@ CAF_TEST(a shell that is ended by a signal gives up its keys and locks at once) 
 }
 
 CAF_TEST(a lock is granted in the order of the claims) {
-  cluster nodes;
+  // The order is not promised across a failover.
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   auto kahuna = connect_to(nodes);
   auto first = kahuna.lock("turn", {.note = "first"});
@@ -507,16 +508,24 @@ CAF_TEST(an observer reports a missing leader once and continues) {
   nodes.kill(3);
   const temporary_directory files;
   const auto output = files.path() / "output", error = files.path() / "error";
-  process observing(
-      {cli_program(), "--connect", nodes.endpoint(1), "--timeout", "1000", "--format", "json", "-e", "observe who"},
-      {{}, output, error});
   const auto count = [](const std::string& all, std::string_view text) {
     int times = 0;
     for (auto at = all.find(text); at != std::string::npos; at = all.find(text, at + 1)) ++times;
     return times;
   };
   const auto told = [&](std::string_view text) { return count(read_file(error), text); };
-  CAF_CHECK(eventually(wait_max, [&] { return told("has no leader that answers") == 1; }));
+  const std::vector<std::string> command{cli_program(), "--connect", nodes.endpoint(1), "--timeout", "1000", "--format",
+                                         "json",        "-e",        "observe who"};
+  std::optional<process> observing;
+  CAF_CHECK(eventually(wait_max, [&] {
+    // The shell ends with status 3 if a busy machine keeps it from connecting within its timeout.
+    if (!observing || observing->wait(milliseconds(0)).value_or(exit_state{}).status == 3) {
+      std::filesystem::remove(output);
+      std::filesystem::remove(error);
+      observing.emplace(command, process_files{{}, output, error});
+    }
+    return told("has no leader that answers") == 1;
+  }));
   // Longer than requests are retried.
   CAF_CHECK(!eventually(milliseconds(3000), [&] { return told("-- ") != 1; }));
   CAF_CHECK_EQUAL(read_file(output), "");

@@ -38,7 +38,8 @@ std::set<std::string> families_in(const std::string& text) {
 }  // namespace
 
 CAF_TEST(every metric that the dashboard and the alerts use exists) {
-  cluster nodes;
+  // Some node has to lead while the metrics are read.
+  cluster nodes({.node_arguments = slow_elections});
   nodes.start_all_and_wait();
   CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"set", "k", "v"}).status, 0);
   // Only leaders have some of them.

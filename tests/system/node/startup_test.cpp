@@ -248,7 +248,7 @@ CAF_TEST(a founder without data counts only where no member can know it otherwis
   nodes.start(2);
   CAF_REQUIRE(nodes.wait_ready(milliseconds(60'000)));
   CAF_REQUIRE_EQUAL(write_all(nodes, 1, "kept"), written_keys);
-  const auto writes_in_vain = [&](int node) { return nodes.run_cli(node, {"--timeout", "1000", "-e", "set other 'unsure'"}).status == 1; };
+  const auto writes_in_vain = [&](int node) { return nodes.run_impatient_cli(node, {"--timeout", "1000", "-e", "set other 'unsure'"}).status == 1; };
   const auto waits_only_for = [&](const std::string& other) {
     const auto said = http_get(nodes.http_port(3), "/ready", milliseconds(2000));
     return said && said->body.find("; waits for " + other + " (") != std::string::npos && said->body.find(", n") == std::string::npos;

@@ -83,7 +83,8 @@ std::string call_grpc(int port, const std::string& path, const std::string& mess
 }
 
 struct one_node {
-  one_node() : nodes({.nodes = 1, .node_arguments = {}}) {
+  // With the default election timeout, a sync of one second would make the status unhealthy.
+  one_node() : nodes({.nodes = 1, .node_arguments = slow_elections}) {
     nodes.start_all_and_wait();
     caller = std::make_unique<web_caller>(nodes.endpoint(1));
     // A new cluster writes at the first format level until its leader has met all nodes. Until then watches, and so histories,

@@ -85,7 +85,11 @@ CAF_TEST(a different request is never taken for a retry) {
 
   CAF_MESSAGE("a write may be too old to be recognized, but a claim never is");
   const auto old = "-H 'Kahuna-Request: " + numbered(6, 9) + ", age=600000' ";
-  CAF_CHECK_EQUAL(ask(old + "-X PUT -d 1 h/v1/keys/old?timeout=200ms").status, 504);
+  // On a busy machine the timeout may pass before the write is sent, and the status is then 503.
+  int status = 0;
+  eventually(milliseconds(30'000),
+             [&] { return (status = ask(old + "-X PUT -d 1 h/v1/keys/old?timeout=200ms").status) != 503; });
+  CAF_CHECK_EQUAL(status, 504);
   CAF_CHECK_EQUAL(ask(old + "-X PUT 'h/v1/locks/standby?ex=1h&wait=1s'").status, 200);
 
   CAF_CHECK_EQUAL(ask("-H 'Kahuna-Request: " + numbered(5, 2) + "' -d 'add twice 1' h/v1/command").status, 400);

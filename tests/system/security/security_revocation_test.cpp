@@ -109,7 +109,7 @@ CAF_TEST(no request succeeds by a right after its revocation was answered) {
   secured_cluster all({.node_arguments = calm_elections});
   auto admin = connect_patient_admin(all);
   const std::vector<rights::grant> writing{on_prefix(right::write, "w/")};
-  must(client::add_user(all.admin(), "ann"));
+  must(client::add_user(admin, "ann"));
   must(client::grant(admin, writing, "ann"));
   std::vector<one_write> writes;
   for (int i = 0; i < 6; ++i) writes.push_back(write_anywhere(all, 1 + i % 3));
@@ -148,7 +148,7 @@ CAF_TEST(a revocation holds while links are cut) {
   auto admin = connect_patient_admin(all);
   const std::vector<rights::grant> writing{on_prefix(right::write, "w/")};
   all.ours.user("ann");
-  must(client::add_user(all.admin(), "ann"));
+  must(client::add_user(admin, "ann"));
   must(client::grant(admin, writing, "ann"));
   std::deque<restless_writers> writers;  // at n1, n2, n3
   for (int node = 1; node <= 3; ++node) {
@@ -157,8 +157,8 @@ CAF_TEST(a revocation holds while links are cut) {
   }
   for (int round = 0; round < (is_full() ? 20 : 1); ++round) {
     for (const auto& at_node : writers) CAF_REQUIRE(at_node.wait_for_done(20));
-    const auto view = all.nodes.view(1);
-    CAF_REQUIRE(view && !view->partitions.front().leader.empty());
+    std::optional<cluster_view> view;
+    CAF_REQUIRE(eventually(milliseconds(60'000), [&] { return (view = all.nodes.view(1)) && view->has_leader_everywhere(); }));
     const int leader = all.nodes.node_number(view->partitions.front().leader);  // of the record of rights
     const int other = leader % 3 + 1;
     const bool is_cut_off = round % 2 == 0;

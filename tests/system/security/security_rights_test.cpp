@@ -589,10 +589,12 @@ void check_http(secured_cluster& all, const parsed_table& expected) {
       auto request = pattern;
       for (std::size_t at = 0; (at = request.find("KEY", at)) != std::string::npos;)
         request.replace(at, 3, "t/h-" + row + '-' + name);
+      const auto& wanted = expected.rows.at(row)[column];
+      // A watch must not end before its refusal has come.
+      if (const auto at = request.find("for=1s"); at != std::string::npos && wanted == "no") request.replace(at, 6, "for=15s");
       const auto answer = curl(all.nodes.http_port(1), who + request);
       const bool is_refused = answer.status == 403 || (answer.status == 400 && row == "get-reserved");
       const std::string judged = answer.status == 0 ? "nothing" : answer.status == 401 ? "unknown" : is_refused ? "no" : "yes";
-      const auto& wanted = expected.rows.at(row)[column];
       if (judged != wanted)
         CAF_ERROR(name << ", " << request << ": " << answer.status << " instead of " << wanted << ' '
                        << answer.body.substr(0, 200));

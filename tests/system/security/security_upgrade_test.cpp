@@ -36,7 +36,7 @@ void secure_in_three_steps(const std::string& released) {
   // A stranger keeps her rights, so secured nodes name her. Some released programs have no users.
   const bool has_stranger = released.empty();
   if (has_stranger) CAF_CHECK_EQUAL(nodes.run_cli(1, {"-e", "user add eve", "-e", "grant admin to eve"}).status, 0);
-  register_load open_load(nodes.endpoints(), {.clients = 4, .key_prefix = "open-"});
+  register_load open_load(nodes.endpoints(), {.clients = 4, .timeout = timeout, .key_prefix = "open-"});
   open_load.start();
   CAF_REQUIRE(open_load.wait_for_answers(200, timeout));
 
@@ -49,7 +49,7 @@ void secure_in_three_steps(const std::string& released) {
   }
 
   // Second step: clients use certificates.
-  register_load secured_load(nodes.endpoints(), {.clients = 4, .key_prefix = "secured-", .certs = admin});
+  register_load secured_load(nodes.endpoints(), {.clients = 4, .timeout = timeout, .key_prefix = "secured-", .certs = admin});
   secured_load.start();
   CAF_REQUIRE(secured_load.wait_for_answers(200, timeout));
   CAF_CHECK_EQUAL(open_load.end_undisturbed(nodes.endpoints()), "");
@@ -83,7 +83,7 @@ void check_secured_mixture(int level) {
   for (const int node : {1, 2}) nodes.set_program(node, released + "/kahuna-node");
   nodes.secure_all(ours);
   nodes.start_all_and_wait();
-  register_load load(nodes.endpoints(), {.clients = 4, .certs = admin});
+  register_load load(nodes.endpoints(), {.clients = 4, .timeout = timeout, .certs = admin});
   load.start();
   CAF_REQUIRE(load.wait_for_answers(200, timeout));
 

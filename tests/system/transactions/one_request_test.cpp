@@ -252,11 +252,12 @@ CAF_TEST(transfers of all forms keep their sum while leaders are killed) {
       auto operations = transfer(from, to, 30);
       operations.emplace_back(kv::add_request{.key = "transfers"});
       if (number % 3 == 0) {
-        count(db.run_and_commit(operations));
+        count(db.run_and_commit(operations, {.timeout = milliseconds(30'000)}));
       } else if (number % 3 == 1) {
         count(
-            db.run_script({"LET a = GET @from IF a < 30 THEN THROW 'poor' END LET b = GET @to LET n = GET transfers "
-                           "SET @from a - 30 SET @to b + 30 SET transfers n + 1",
+            db.run_script({"BEGIN (timeout=30000, autoCommit=true) "
+                           "LET a = GET @from IF a < 30 THEN THROW 'poor' END LET b = GET @to LET n = GET transfers "
+                           "SET @from a - 30 SET @to b + 30 SET transfers n + 1 END",
                            {{"from", from}, {"to", to}}}));
       } else if (auto open = db.begin();
                  open && open->lock({{.key = from}, {.key = to}, {.key = "transfers"}}) == std::nullopt) {
