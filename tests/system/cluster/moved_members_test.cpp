@@ -133,6 +133,19 @@ class movers {
     write("first");
   }
 
+  // Forms a cluster of one, writes a key, and restarts the node at this host.
+  mover& form_alone(const std::string& later_host) {
+    auto& first = add("n1", "127.0.0.1");
+    start(first);
+    wait_ready(first);
+    write("first");
+    stop(first);
+    first.host = later_host;
+    start(first);
+    wait_ready(first);
+    return first;
+  }
+
   void write(const std::string& value) {
     auto connection = connect_or_fail({all.front().address()}, timeout);
     CAF_REQUIRE(connection.set(set_of("k", value)).has_value());
@@ -154,15 +167,8 @@ class movers {
 
 CAF_TEST(a lone node with the defaults grows to three) {
   movers nodes;
-  auto& first = nodes.add("n1", "127.0.0.1");
-  nodes.start(first);
-  nodes.wait_ready(first);
-  nodes.write("first");
-  nodes.stop(first);
-  // So that the others can reach it.
-  first.host = "127.0.0.7";
-  nodes.start(first);
-  nodes.wait_ready(first);
+  // It moves so that the others can reach it.
+  auto& first = nodes.form_alone("127.0.0.7");
   // Ready means that `cluster add` names the new address.
   CAF_CHECK(nodes.knows_all(first));
   for (const std::string name : {"n2", "n3"}) {
@@ -242,14 +248,7 @@ CAF_TEST(the first node of a grown cluster does not serve a second one) {
   for (const std::string later_host : {"127.0.0.1", "127.0.0.7"}) {
     CAF_MESSAGE(later_host);
     movers nodes;
-    auto& first = nodes.add("n1", "127.0.0.1");
-    nodes.start(first);
-    nodes.wait_ready(first);
-    nodes.write("first");
-    nodes.stop(first);
-    first.host = later_host;
-    nodes.start(first);
-    nodes.wait_ready(first);
+    auto& first = nodes.form_alone(later_host);
     nodes.grow_to(3);
 
     // On a busy machine, the others may dial too late for the check at the start.
