@@ -118,6 +118,13 @@ std::optional<error> new_file::keep() {
   return sync_folder_of(path_);
 }
 
+result<std::string> new_file::set_former_aside() {
+  if (unfinished_.empty()) return std::string();
+  auto aside = path_ + ".replaced";
+  if (::rename(path_.c_str(), aside.c_str()) != 0) return unwritable(aside);
+  return aside;
+}
+
 void delete_unfinished(const std::string& folder) {
   const auto ending = std::string(backup::file_ending) + std::string(backup::unfinished_ending);
   std::error_code ignored;

@@ -24,6 +24,8 @@ class new_file {
   std::optional<error> write(std::string_view bytes);
   // Gives the file its name. Without this call the destructor deletes it.
   std::optional<error> keep();
+  // Renames the file that keep() would replace. Returns its new path, or "" if keep() replaces nothing.
+  result<std::string> set_former_aside();
 
  private:
   new_file(int descriptor, std::string path, std::string unfinished)

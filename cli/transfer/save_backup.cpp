@@ -63,7 +63,13 @@ class saver {
     cluster->head.program = order_.program;
     if (order_.omits_nothing) cluster->head.omitted.clear();
     has_logins_ = cluster->has_logins;
-    return is_in_folder ? run_in_folder(std::move(cluster->head)) : save_full(std::move(cluster->head), {}, order_.place);
+    if (!is_in_folder) return save_full(std::move(cluster->head), {}, order_.place);
+    auto report = run_in_folder(std::move(cluster->head));
+    if (!why_undeleted_) return report;
+    warn(*why_undeleted_);
+    if (report.is_complete) report.summary += "; the backup is complete, but outdated files remain";
+    report.is_complete = false;
+    return report;
   }
 
  private:
@@ -85,7 +91,7 @@ class saver {
     // Outdated files go first, since the new one may need their space. The earlier of two clocks deletes less.
     const auto now_ms = std::min(unix_ms(*now), unix_now_ms());
     if (order_.keep_ms != 0 && !found.outdated(now_ms, order_.keep_ms).empty())
-      if (const auto failure = delete_outdated(order_.place, now_ms, order_.keep_ms)) warn(*failure);
+      why_undeleted_ = delete_outdated(order_.place, now_ms, order_.keep_ms);
     if (head->kind == file_kind::full) return save_full(*head, {}, order_.place);
     // The next file needs a later moment of the cluster's clock.
     if (head->as_of == head->from) return {"nothing has changed since the last backup", true};
@@ -219,6 +225,13 @@ class saver {
     std::string begin(zstd_mark.size(), '\0');
     std::ifstream(place, std::ios::binary).read(begin.data(), static_cast<std::streamsize>(begin.size()));
     return begin != zstd_mark;
+  }
+
+  // Whether the place is a file with a backup that a folder would not continue with this one.
+  static bool is_from_other_source(const std::string& place, const file_head& head) {
+    if (!is_file(place)) return false;
+    const auto looked = look_for_backups({place});
+    return looked && !looked->archive.next_head(head);
   }
 
   // Writes this page and all further ones.
@@ -355,6 +368,13 @@ class saver {
     if (with_users)
       if (auto failure = lines.put(backup::file_line(users_))) return ended_by(*failure);
     if (auto failure = lines.finish()) return ended_by(*failure);
+    // The command may have reached the wrong cluster, or a new and empty one, whose backup must not destroy the only good one.
+    if (is_from_other_source(order_.place, head)) {
+      const auto aside = file.set_former_aside();
+      if (!aside) return ended_by(aside.error());
+      if (!aside->empty())
+        say(escape_text(order_.place) + " held a backup of another cluster or prefix, which is now in " + escape_text(*aside));
+    }
     if (auto failure = file.keep()) return ended_by(*failure);
     if (head.prefix.empty())
       client::wait_for<kv::operation_response>([&](auto done) { connection_.submit(note_of_backup(head), std::move(done)); });
@@ -369,7 +389,8 @@ class saver {
   const backup_command& order_;
   bool has_logins_ = false;
   access::access_record users_;
-  std::string path_;  // of the file that is being written
+  std::optional<error> why_undeleted_;  // outdated files remain
+  std::string path_;                    // of the file that is being written
 };
 
 }  // namespace

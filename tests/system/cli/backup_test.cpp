@@ -580,6 +580,43 @@ CAF_TEST(rights that were revoked after the full backup stay revoked) {
   CAF_CHECK(has(here.nodes.run_cli(1, {"restore", archive, "as", "of", with_users}).error, "users: cat\n"));
 }
 
+CAF_TEST(a backup fails if outdated files remain but is complete) {
+  const temporary_directory folder;
+  const auto archive = folder.path().string();
+  served here(one_node);
+  // The file must be large, so that its beginning can be read without its end.
+  for (const std::string key : {"a", "b", "c", "d"}) here.cli({}, "set " + key + " " + std::string(900'000, 'v') + "\n");
+  std::string said;
+  for (int round = 0; round < 3; ++round) said = here.cli({"backup", archive, "full", "1ms"});
+  std::smatch newest;
+  CAF_REQUIRE(std::regex_search(said, newest, std::regex(", in (\\S+)\n")));
+  std::filesystem::resize_file(newest[1].str(), std::filesystem::file_size(newest[1].str()) - 1);
+  here.cli({"set", "later", "1"});
+  const auto failed = here.cli({"backup", archive, "keep", "1ms"}, "", 1);
+  CAF_CHECK(has(failed, "older backups are kept"));
+  CAF_CHECK(has(failed, "the backup is complete, but outdated files remain"));
+  std::filesystem::remove(newest[1].str());
+  CAF_CHECK(has(here.cli({"backup", "show", archive, "later"}), "1 key"));
+}
+
+CAF_TEST(a backup of another cluster or prefix does not destroy a file) {
+  const temporary_directory folder;
+  const auto file = (folder.path() / "all.zst").string();
+  const auto aside = file + ".replaced";
+  {
+    served old(one_node);
+    old.cli({}, "set a 1\nset b 1\n");
+    for (int round = 0; round < 2; ++round) old.cli({"backup", file});
+    CAF_CHECK(!std::filesystem::exists(aside));
+    CAF_CHECK(has(old.cli({"backup", file, "a"}), "which is now in " + aside));
+    CAF_CHECK(has(old.cli({"backup", "show", aside}), "2 keys"));
+    old.cli({"backup", file});
+  }
+  served empty(one_node);
+  for (int round = 0; round < 2; ++round) empty.cli({"backup", file});
+  CAF_CHECK(has(empty.cli({"backup", "show", aside}), "2 keys"));
+}
+
 CAF_TEST(a shorter keep frees a full disk) {
   const temporary_directory folder;
   const auto archive = (folder.path() / "disk").string();
