@@ -395,7 +395,14 @@ std::optional<std::string> take_list(const std::string& value, std::vector<std::
   return std::nullopt;
 }
 
-std::optional<std::string> take_shares(const std::string& value, node_options& options) {
+// Released nodes took such a size, so it draws only a warning.
+void doubt_cache_size(reader& read, const std::string& name, const std::string& size) {
+  if (const auto bytes = parse_whole<std::uint64_t>(size); bytes && *bytes < (1u << 20))
+    read.doubt(name, "allows only " + size + " bytes, so most keys are evicted; for mebibytes write " + size + "MiB, or give " +
+                         "the size in KiB if so little is meant");
+}
+
+std::optional<std::string> take_shares(reader& read, const std::string& value, node_options& options) {
   std::istringstream parts(value);
   for (std::string part; std::getline(parts, part, ',');) {
     const auto equals = part.rfind('=');
@@ -405,6 +412,7 @@ std::optional<std::string> take_shares(const std::string& value, node_options& o
     if (std::ranges::any_of(options.ephemeral_shares, [&](const auto& share) { return share.first == prefix; }))
       return "has the prefix '" + prefix + "' twice; give it one size";
     options.ephemeral_shares.emplace_back(prefix, bytes);
+    doubt_cache_size(read, "ephemeral-shares", trim(part.substr(equals + 1)));
   }
   return std::nullopt;
 }
@@ -505,15 +513,19 @@ result<node_options> parse(const settings& given) {
   read.number("history-max-revisions", options.history_max_revisions, 0, many);
   read.text("history-max-age", [&](const std::string& value) -> std::optional<std::string> {
     const auto doubt = doubt_age_limit(value, "revisions");
-    // Released nodes took a minute or more, and must still start.
+    // Released nodes took a minute or more, and must still start. They refused less, which would remove all history.
     if (!doubt || parse_duration_ms(value) < 60'000) return doubt;
     read.doubt("history-max-age", *doubt);
     return std::nullopt;
   });
   read.time("history-max-age", options.history_max_age_ms, 0, many);
   read.size("ephemeral-max-bytes", options.ephemeral_max_bytes, 1, many);
+  read.text("ephemeral-max-bytes", [&](const std::string& value) -> std::optional<std::string> {
+    doubt_cache_size(read, "ephemeral-max-bytes", value);
+    return std::nullopt;
+  });
   options.is_ephemeral_max_given = read.has("ephemeral-max-bytes");
-  read.text("ephemeral-shares", [&](const std::string& value) { return take_shares(value, options); });
+  read.text("ephemeral-shares", [&](const std::string& value) { return take_shares(read, value, options); });
   read.text("memory", [&](const std::string& value) -> std::optional<std::string> {
     options.memory_bytes = parse_bytes(value).value_or(0);
     if (options.memory_bytes >= memory_bytes_min && options.memory_bytes <= many) return std::nullopt;
@@ -545,7 +557,7 @@ result<node_options> parse(const settings& given) {
   read.choice<std::string>("log-level", options.log_level, levels);
   read.choice<config::log_format>("log-format", options.log_format, {{"text", config::log_format::text}, {"json", config::log_format::json}});
   if (read.failure()) return *read.failure();
-  options.doubtful_times = read.doubts();
+  options.doubtful_units = read.doubts();
   if (auto failure = check_together(options)) return std::move(*failure);
   return options;
 }

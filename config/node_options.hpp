@@ -74,7 +74,7 @@ struct node_options {
   config::log_format log_format = config::log_format::text;
   std::string empty_config;      // the file of --config, where it sets nothing
   std::vector<std::string> doubtful_variables;  // a sentence for each that is no option, but was probably meant as one
-  std::vector<std::string> doubtful_times;      // a sentence for each that was probably meant with another unit
+  std::vector<std::string> doubtful_units;      // a sentence for each that was probably meant with another unit
 };
 
 // What --help and --version print.

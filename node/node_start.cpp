@@ -104,8 +104,8 @@ std::optional<start_failure> running_node::implementation::start() {
     if (peer.id != member.self && !routing::is_superseded(member.newest, peer)) links[peer.id] = spawn_link(peer);
   if (auto failure = open_replicas()) return failure;
   wire();
-  for (const auto& doubt : options.doubtful_times) {
-    events->write(severity::warn, "doubtful time", {{"reason", doubt}});
+  for (const auto& doubt : options.doubtful_units) {
+    events->write(severity::warn, "doubtful unit", {{"reason", doubt}});
     actors::post(cluster, actors::trouble_told{doubt, doubt});
   }
   events->write(severity::info, "started",

@@ -111,10 +111,19 @@ CAF_TEST(a doubtful time that a released node took draws a warning) {
   for (const auto& [time, ms] : {std::pair{"6M", 360'000u}, {"604800", 604'800u}}) {
     const auto options = options_of({"--history-max-age", time});
     CAF_CHECK_EQUAL(options.history_max_age_ms, ms);
-    CAF_REQUIRE_EQUAL(options.doubtful_times.size(), 1u);
-    CAF_CHECK(options.doubtful_times.front().starts_with("--history-max-age: '" + std::string(time) + "' is "));
+    CAF_REQUIRE_EQUAL(options.doubtful_units.size(), 1u);
+    CAF_CHECK(options.doubtful_units.front().starts_with("--history-max-age: '" + std::string(time) + "' is "));
   }
-  CAF_CHECK(options_of({"--history-max-age", "7 days", "--file-check-interval", "90min"}).doubtful_times.empty());
+  CAF_CHECK(options_of({"--history-max-age", "7 days", "--file-check-interval", "90min"}).doubtful_units.empty());
+}
+
+CAF_TEST(a tiny memory for ephemeral keys needs a unit or draws a warning) {
+  for (const auto& [name, size] : {std::pair{"--ephemeral-max-bytes", "256"}, {"--ephemeral-shares", "a/=1MiB,b/=256"}}) {
+    const auto doubts = options_of({name, size}).doubtful_units;
+    CAF_REQUIRE_EQUAL(doubts.size(), 1u);
+    CAF_CHECK(doubts.front().starts_with(name) && doubts.front().find("write 256MiB") != std::string::npos);
+  }
+  CAF_CHECK(options_of({"--ephemeral-max-bytes", "268435456", "--ephemeral-shares", "a/=1KiB"}).doubtful_units.empty());
 }
 
 CAF_TEST(numbers are whole and within their range) {
