@@ -1,13 +1,17 @@
 // The newest record of users and rights that a node knows, for all its threads. The cluster's actor updates it
-// (cluster_access.cpp); every request is judged by it, and so never by an older one.
+// (cluster_access.cpp); every request is judged by it, and so never by an older one. In return, the threads
+// note here which logins are in use.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <utility>
 
 #include "core/access/access_record.hpp"
+#include "core/access/use_keeper.hpp"
 
 namespace kahuna::actors {
 
@@ -35,9 +39,21 @@ class shared_access_record {
   bool is_compared() const { return is_compared_; }
   void note_compared() { is_compared_ = true; }
 
+  // `since_ms`: identifies the user's password or secret.
+  void note_use(const std::string& user, std::uint64_t since_ms) {
+    const std::lock_guard lock(mutex_);
+    used_.insert({user, since_ms});
+  }
+
+  access::used_logins take_used() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(used_, {});
+  }
+
  private:
   mutable std::mutex mutex_;
   record_pointer newest_;
+  access::used_logins used_;
   std::atomic<bool> is_compared_{false};
 };
 

@@ -12,6 +12,7 @@
 // have been made: repeat the call).
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,13 +20,15 @@
 #include "client/client.hpp"
 #include "core/access/access_command.hpp"
 #include "core/access/access_record.hpp"
+#include "core/access/secret_uses.hpp"
 #include "core/base/errc.hpp"
 
 namespace kahuna::client {
 
 struct access_report {
-  access::access_record record;            // as it is now, without verifiers
-  std::vector<std::string> not_reached{};  // nodes that apply the change once they are reached
+  access::access_record record;              // as it is now, without verifiers
+  std::vector<std::string> not_reached{};    // nodes that apply the change once they are reached
+  std::optional<access::use_report> uses{};  // when the secrets were last used; only from show_access(), and if known
 };
 
 // Shows non-administrators only themselves and their roles.

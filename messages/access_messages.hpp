@@ -11,6 +11,7 @@
 
 #include "core/access/access_command.hpp"
 #include "core/access/access_record.hpp"
+#include "core/access/secret_uses.hpp"
 #include "core/base/errc.hpp"
 #include "core/base/fields.hpp"
 #include "messages/codec/growth.hpp"
@@ -72,21 +73,42 @@ struct access_request {
 struct access_reply {
   std::uint64_t token = 0;
   std::optional<error> refusal;
-  access::access_record record;            // without verifiers; only administrators get other users'
-  std::vector<std::string> not_reached{};  // nodes that do not apply it yet
+  access::access_record record;              // without verifiers; only administrators get other users'
+  std::vector<std::string> not_reached{};    // nodes that do not apply it yet
+  std::optional<access::use_report> uses{};  // of these users' secrets, after show_access; missing: unknown
 
-  KAHUNA_FIELDS(access_reply, token, refusal, record, not_reached)
+  friend bool operator==(const access_reply&, const access_reply&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & token & refusal & record & not_reached;
+    if (class_version >= 1) archive & uses;
+  }
 };
 
 // Between nodes: the sender's newest record, or only its version; a receiver with a newer one replies with that.
 struct access_news {
   std::uint64_t version = 0;
   std::optional<access::access_record> record;
+  std::optional<access::secret_uses> uses{};  // now and then: all that the sender knows
 
-  KAHUNA_FIELDS(access_news, version, record)
+  friend bool operator==(const access_news&, const access_news&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & version & record;
+    if (class_version >= 1) archive & uses;
+  }
 };
 
+template <>
+inline constexpr std::array<growth, 2> growths_of<access_reply>{{{3, 0}, {9, 1}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<access_news>{{{3, 0}, {9, 1}}};
 template <>
 inline constexpr std::array<growth, 4> growths_of<access::access_command>{{{3, 12}, {5, 14}, {6, 15}, {8, 17}}};
 
 }  // namespace kahuna::messages
+
+BOOST_CLASS_VERSION(kahuna::messages::access_reply, 1)
+BOOST_CLASS_VERSION(kahuna::messages::access_news, 1)

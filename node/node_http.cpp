@@ -79,7 +79,10 @@ web::common::front_settings running_node::implementation::front_settings() const
   settings.certs = options.certs;
   settings.users = [users = access] {
     const bool is_compared = users->is_compared();
-    return web::common::known_users{users->newest(), is_compared};
+    const auto note_use = [shared = users.get()](const messages::act_for& who) {
+      if (who.shown_by == messages::shown_by::password) shared->note_use(who.user, who.since_ms);
+    };
+    return web::common::known_users{users->newest(), is_compared, note_use};
   };
   settings.is_login_valid = [](const access::access_record& users, const messages::act_for& who) {
     return !actors::why_out(users, actors::identity_of(who));

@@ -37,7 +37,8 @@ constexpr std::string_view partition_map_key = "__kahuna:partition_map";
 
 // The cluster's own records are not listed; nodes learn of them by messages. etcd's key space has a log of its own.
 bool is_listed(std::string_view key) {
-  return key != kv::key_without_history && key != partition_map_key && !key.starts_with(routing::etcd_prefix);
+  return key != kv::key_without_history && key != partition_map_key && key != kv::secret_uses_key &&
+         !key.starts_with(routing::etcd_prefix);
 }
 
 // 0: it does not expire.

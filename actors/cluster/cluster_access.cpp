@@ -1,5 +1,5 @@
 // Keeps the node's record of users and rights: exchanges newer versions with other nodes and, where this node leads partition
-// 0, changes it.
+// 0, changes it. It does the same with the uses of the users' secrets.
 //
 // The record spreads like the partition map (cluster_members.cpp). A change is answered once all connected nodes report that
 // they apply it, so that revoked rights are refused from then on.
@@ -15,6 +15,7 @@
 #include "actors/post.hpp"
 #include "messages/codec/codec.hpp"
 #include "messages/security/scram.hpp"
+#include "messages/wall_clock.hpp"
 
 namespace kahuna::actors {
 
@@ -108,7 +109,10 @@ cluster_access::cluster_access(cluster_pointer self)
             if (decoded && !access::is_well_formed(*decoded)) return error{errc::data_corrupted, "its names are not in order"};
             return decoded;
           },
-          tokens_above) {
+          tokens_above),
+      stored_uses_(
+          std::string(kv::secret_uses_key),
+          [](std::string_view stored) { return messages::decode<access::secret_uses>(stored); }, 2 * tokens_above) {
   spread_.take_own(newest().version);
 }
 
@@ -160,6 +164,33 @@ void cluster_access::adopt(access::access_record record) {
   const auto& wiring = state.members->wiring();
   for (const auto& [peer, link] : wiring.links) send_record(peer);
   if (wiring.replica_host) post(self_, wiring.replica_host, access_changed{state.settings.access->newest()});
+  advance_uses();
+}
+
+void cluster_access::advance_uses() {
+  auto& members = *self_->state.members;
+  const auto used = self_->state.settings.access->take_used();
+  const auto level = members.map().level;
+  if (!members.is_wired() || level < access::format_level_of_secret_uses ||
+      std::ranges::none_of(newest().users, access::has_secret))
+    return;
+  const auto ready = uses_.advance(newest(), used, unix_now_ms(), now_of(*self_));
+  if (ready.is_report_due) members.send_to_all(messages::access_news{spread_.own(), std::nullopt, uses_.known()});
+  if (ready.is_read_wanted) members.ask_system(stored_uses_.read());
+  if (ready.replaced_revision)
+    members.ask_system(stored_uses_.write(messages::encode(uses_.known(), level), *ready.replaced_revision));
+}
+
+std::optional<access::use_report> cluster_access::report_uses(const access::access_record& shown) {
+  if (!uses_.has_stored_uses()) return std::nullopt;
+  advance_uses();
+  const auto& state = self_->state;
+  access::use_report report{uses_.known(), unix_now_ms()};
+  access::keep_secrets_of(shown, report.uses);
+  for (const auto node : others_of(state))
+    if (!state.peers.connected().contains(node) || uses_.is_silent(node, now_of(*self_)))
+      report.silent_nodes.push_back(name_of(state, node));
+  return report;
 }
 
 void cluster_access::note_compared_with(node_id peer) {
@@ -209,6 +240,7 @@ void cluster_access::step(access::access_input input) {
     const auto version = answered.record.version;
     messages::access_reply reply{0, std::move(answered.refusal), std::move(answered.record), {}};
     const auto& asked = changes_.at(answered.token).asked.request.what;
+    if (!reply.refusal && std::holds_alternative<access::show_access>(asked)) reply.uses = report_uses(reply.record);
     if (reply.refusal || access::only_reads(asked)) {
       answer(answered.token, std::move(reply));
     } else {
@@ -226,10 +258,18 @@ void cluster_access::begin() {
   if (host && newest().version != 0) post(self_, host, access_changed{self_->state.settings.access->newest()});
 }
 
-void cluster_access::lead(bool is_leading) { step(access::system_leadership{is_leading}); }
+// The uses are read first, so that the first `user show` has them.
+void cluster_access::lead(bool is_leading) {
+  uses_.on_leadership(is_leading);
+  advance_uses();
+  step(access::system_leadership{is_leading});
+}
 
 bool cluster_access::on_answer(const system_answer& answered) {
   if (answered.token <= tokens_above) return false;
+  const auto uses = stored_uses_.take_answer(answered.token, answered.response);
+  if (!uses) die(fatal_status::damaged, "the uses of secrets in partition 0 are damaged: " + uses.error().message);
+  if (*uses) uses_.on_answer(**uses, unix_now_ms());
   auto news = record_.take_answer(answered.token, answered.response);
   if (!news) die(fatal_status::damaged, "the record of users and rights in partition 0 is damaged: " + news.error().message);
   if (!*news) return true;
@@ -243,6 +283,7 @@ bool cluster_access::on_answer(const system_answer& answered) {
 void cluster_access::on_heard(access_heard& heard) {
   auto& news = heard.news;
   const auto known = newest().version;
+  if (news.uses) uses_.on_report(heard.peer, *news.uses, now_of(*self_));
   if (news.record) {
     if (!access::is_well_formed(*news.record)) return;
     if (news.record->version > known) adopt(std::move(*news.record));
@@ -315,6 +356,7 @@ void cluster_access::tick() {
 void cluster_access::watch() {
   const auto& state = self_->state;
   tell_version();
+  advance_uses();
   if (!state.settings.is_secured) return;
   const auto reached = reached_of(state, others_of(state));
   const auto& levels = state.peers.levels();

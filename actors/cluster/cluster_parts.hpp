@@ -13,6 +13,7 @@
 #include "actors/network_thread.hpp"
 #include "core/access/access_core.hpp"
 #include "core/access/administrators.hpp"
+#include "core/access/use_keeper.hpp"
 #include "core/base/disk_pace.hpp"
 #include "core/replica/access_propagation.hpp"
 #include "core/replica/leaders/layout_driver.hpp"
@@ -136,7 +137,7 @@ class cluster_access {
   void watch();
 
  private:
-  // Tokens above this are for the record, others for the partition map.
+  // Tokens above this are for the record and the uses of secrets, others for the partition map.
   static constexpr std::uint64_t tokens_above = std::uint64_t{1} << 48;
 
   struct change {
@@ -157,11 +158,16 @@ class cluster_access {
   void answer(std::uint64_t token, messages::access_reply reply);
   void settle();
   void step(access::access_input input);
+  void advance_uses();
+  // `shown`: the users that the asker may see.
+  std::optional<access::use_report> report_uses(const access::access_record& shown);
 
   const cluster_pointer self_;
   access::access_core core_;
   replica::record_access<access::access_record> record_;
   replica::access_propagation spread_;
+  access::use_keeper uses_;
+  replica::record_access<access::secret_uses> stored_uses_;
   std::uint64_t last_token_ = 0;
   std::map<std::uint64_t, change> changes_;  // under way, by the core's tokens
   instant wired_at_{};

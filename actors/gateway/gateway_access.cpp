@@ -53,6 +53,10 @@ audit_event event_of(gateway_pointer self, const gateway_connection& connection,
   return event;
 }
 
+void note_use(const gateway_state& state, const peer_identity& owner) {
+  if (owner.means == login_means::password) state.settings.access->note_use(owner.identity.name, owner.since_ms);
+}
+
 error denied(std::string message) { return {errc::permission_denied, std::move(message)}; }
 
 // Nodes are clients too, when they join or look.
@@ -128,6 +132,7 @@ void begin_client(gateway_pointer self, const gateway_connection& connection) {
   if (!state.access || owner == nullptr) return;
   auto& access = *state.access;
   access.logins.erase(connection.number);
+  note_use(state, *owner);
   access.clients.insert_or_assign(
       connection.number,
       gateway_access::judged_client{client_rights(*owner, connection.client_id, *access.record), access.record});
@@ -198,6 +203,10 @@ void tick_access(gateway_pointer self) {
     if (auto* connection = state.connections->find(number)) refuse_hello(self, *connection, refusal);
   std::erase_if(access.logins, [&](const auto& entry) { return state.connections->find(entry.first) == nullptr; });
   std::erase_if(access.clients, [&](const auto& entry) { return state.connections->find(entry.first) == nullptr; });
+  // An open connection depends on its secret, even while it is idle.
+  if (now - access.uses_noted_at < std::chrono::seconds(1)) return;
+  access.uses_noted_at = now;
+  for (const auto& [number, client] : access.clients) note_use(state, client.rights.owner());
 }
 
 // --- judging ------------------------------------------------------------------------------------------------------

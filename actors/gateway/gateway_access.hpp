@@ -51,6 +51,7 @@ struct gateway_access {
   access::login_limits limits;
   std::map<std::uint64_t, login_under_way> logins;           // by connection
   std::unordered_map<std::uint64_t, judged_client> clients;  // by connection; with a proven identity
+  instant uses_noted_at{};
 
   // Whether users may be let in.
   bool may_judge() const { return is_compared || has_waited; }

@@ -46,7 +46,7 @@ struct gateway_settings {
   bool is_plain_allowed = false;                                      // also, while a cluster is being secured
   std::size_t judged_at_once_max = 16;                                // peers' certificates, in a tick
   // Users and rights as known at the start; newer ones come by access_changed. Used only with certificates.
-  std::shared_ptr<const shared_access_record> access = std::make_shared<shared_access_record>();
+  std::shared_ptr<shared_access_record> access = std::make_shared<shared_access_record>();
   audit* audited = &silent_audit();  // outlives the actor
   std::shared_ptr<const shared_replica_states> replica_states =
       std::make_shared<shared_replica_states>();   // of the replicas here

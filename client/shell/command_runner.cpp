@@ -285,6 +285,7 @@ void command_runner::start_access(const access_order& order, done_function done)
       auto answer = answer_to(order, std::move(report->record), std::move(report->not_reached), self);
       if (answer) answer->was_there = was_there;
       if (answer) answer->secret = secret;
+      if (answer) answer->uses = std::move(report->uses);
       done(answer ? outcome(std::move(*answer)) : outcome(answer.error()));
     });
   };

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "core/access/secret_uses.hpp"
 #include "core/api/validation.hpp"
 
 namespace kahuna::access {
@@ -185,7 +186,7 @@ struct change {
   result<user*> user_with_secret(const std::string& name) {
     if (name == administrator) return wrong_command("admin logs in by certificate only: name a user with a secret");
     auto found = existing_user(name);
-    if (!found || ((*found)->login && (*found)->login->cost == 0)) return found;
+    if (!found || has_secret(**found)) return found;
     return wrong_command(name + " has no secret: \"user secret " + name + "\" sets one, in place of any password");
   }
 

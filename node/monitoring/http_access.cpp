@@ -72,8 +72,11 @@ http_verdict judge_secret(const known_users& known, std::string_view authorizati
   const auto given = read_basic(authorization);
   if (!given) return unknown({}, "the header Authorization must be Basic NAME:SECRET, with NAME:SECRET in base64");
   const auto* user = access::find_user(known.record, given->name);
-  if (user != nullptr && !user->is_disabled && security::match_secret(*user, given->secret.view()))
+  if (const auto since_ms =
+          user != nullptr && !user->is_disabled ? security::match_secret(*user, given->secret.view()) : std::nullopt) {
+    if (known.note_use) known.note_use(user->name, *since_ms);
     return judge_rights(known.record, given->name);
+  }
   return out(known, security::text_of({security::owner_kind::user, given->name.substr(0, said_name_bytes_max)}),
              "no user has this name and secret; passwords are not accepted here, only secrets: user add NAME with secret");
 }

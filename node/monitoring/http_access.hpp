@@ -5,6 +5,7 @@
 // they need slow checks, too slow for each request.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@ using http_principal = web::caller;
 struct known_users {
   const access::access_record& record;
   bool is_compared = true;  // with those of other nodes; if not, a refused user may have been added since
+  std::function<void(const std::string& user, std::uint64_t since_ms)> note_use{};  // of a secret; may be empty
 };
 
 struct http_verdict {

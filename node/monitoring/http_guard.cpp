@@ -12,7 +12,7 @@ constexpr std::size_t seen_max = 1024;
 
 }  // namespace
 
-http_guard::http_guard(std::shared_ptr<const actors::shared_access_record> access, audit& audited,
+http_guard::http_guard(std::shared_ptr<actors::shared_access_record> access, audit& audited,
                        std::function<std::optional<actors::node_status>()> status)
     : access_(std::move(access)), audited_(audited), status_(std::move(status)) {}
 
@@ -20,7 +20,9 @@ http_verdict http_guard::judge(const http_principal& asker, std::string_view aut
   if (asker.is_trusted) return {};
   const bool is_compared = access_ == nullptr || access_->is_compared();
   const auto record = access_ != nullptr ? access_->newest() : std::make_shared<const access::access_record>();
-  auto verdict = judge_observer({*record, is_compared}, asker, authorization, [this](std::string_view name) {
+  // Without `access_` there are no users, and so no uses.
+  const auto note_use = [this](const std::string& user, std::uint64_t since_ms) { access_->note_use(user, since_ms); };
+  auto verdict = judge_observer({*record, is_compared, note_use}, asker, authorization, [this](std::string_view name) {
     const auto now = status_();
     return now && routing::find_member(now->map, name) != nullptr;
   });

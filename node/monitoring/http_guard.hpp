@@ -21,7 +21,7 @@ namespace kahuna::node {
 class http_guard {
  public:
   // `access` may be nullptr on an open node. `audited` outlives this.
-  http_guard(std::shared_ptr<const actors::shared_access_record> access, audit& audited,
+  http_guard(std::shared_ptr<actors::shared_access_record> access, audit& audited,
              std::function<std::optional<actors::node_status>()> status);
 
   http_verdict judge(const http_principal& asker, std::string_view authorization, std::string_view path);
@@ -32,7 +32,7 @@ class http_guard {
   void note(const http_verdict& verdict, const http_principal& asker, bool is_by_secret, std::string_view path);
   bool is_news(const std::string& who, const std::string& address);
 
-  std::shared_ptr<const actors::shared_access_record> access_;
+  std::shared_ptr<actors::shared_access_record> access_;
   audit& audited_;
   std::function<std::optional<actors::node_status>()> status_;
   std::mutex mutex_;

@@ -29,9 +29,9 @@ struct node_door_sources {
   node_id self{};
   status_source status;
   std::function<std::string()> metrics;
-  std::function<pace_reading()> pace;                            // does not wait
-  std::shared_ptr<const actors::shared_access_record> access{};  // may be nullptr on an open node
-  audit* audited = &silent_audit();                              // outlives the door and its workers
+  std::function<pace_reading()> pace;                      // does not wait
+  std::shared_ptr<actors::shared_access_record> access{};  // may be nullptr on an open node
+  audit* audited = &silent_audit();                        // outlives the door and its workers
 };
 
 class node_door final : public web::door {

@@ -183,6 +183,7 @@ void callers::log_in(const request& asked, std::string body, made then) {
     if (known == nullptr || known->is_disabled || !known->has_login_of(who->since_ms))
       return then(users.is_compared ? unauthenticated("this login is no longer valid; log in with the user's present password")
                                     : users_unknown());
+    if (users.note_use) users.note_use(*who);
     login_token token{who->user, who->since_ms,
                       unix_now_ms() + static_cast<std::uint64_t>(std::chrono::milliseconds(token_time).count())};
     auto text = sign_token(token, users_().record->salt_key);

@@ -31,6 +31,8 @@ namespace kahuna::web::common {
 struct known_users {
   std::shared_ptr<const access::access_record> record;
   bool is_compared = true;  // with those of other nodes; if not, a missing user may be new
+  // Notes that a password or secret is in use. The gateway sees only those for which a client is connected. May be empty.
+  std::function<void(const messages::act_for&)> note_use{};
 };
 
 // What the threads of a port share, so that more threads allow no more guesses.

@@ -13,7 +13,8 @@ login_guard::ticket login_guard::add(messages::act_for who, std::function<void()
 
 void login_guard::look() {
   std::vector<std::weak_ptr<guarded>> invalid;
-  if (auto newest = users_().record; newest != judged_by_) {
+  const auto users = users_();
+  if (auto newest = users.record; newest != judged_by_) {
     std::erase_if(all_, [&](const auto& entry) {
       const auto one = entry.lock();
       if (one == nullptr) return true;
@@ -23,6 +24,9 @@ void login_guard::look() {
     });
     judged_by_ = std::move(newest);
   }
+  if (users.note_use)
+    for (const auto& entry : all_)
+      if (const auto one = entry.lock()) users.note_use(one->who);
   look_ = all_.empty() ? nullptr : thread_.after(look_interval, [this] { look(); });
   for (const auto& entry : invalid)
     if (const auto one = entry.lock()) one->end();

@@ -1,4 +1,5 @@
-// Ends the connections that keep a login while they are idle, once that login is no longer valid. Only on the server's thread.
+// Ends the connections that keep a login while they are idle, once that login is no longer valid. Until then, it notes
+// that the login is in use. Only on the server's thread.
 #pragma once
 
 #include <chrono>

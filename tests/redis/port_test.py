@@ -16,12 +16,13 @@ import subprocess
 import sys
 import time
 import unittest
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from servers import (PATIENCE_SECONDS, SOURCE, Cluster, RealServer, debians_server, is_late, start_cluster, terms_of, wait_for,
                      wait_for_layout)
 from callers import CALLERS, Http, Native, basic
-from nodes import KIB, MIB, program
+from nodes import KIB, MIB, SLOW_ELECTIONS, program
 from resp import NULL, NULL_ARRAY, OK, PONG, QUEUED, Connection, Error, encode
 from timing import ASSERTS_TIMES
 from wire import ask_http, connect, http_request
@@ -203,6 +204,49 @@ class Keys(WithCluster):
     def test_the_timeout_of_a_read_does_not_speak_of_a_write(self) -> None:
         busy = ["EVAL", "local sum = 0 for i = 1, 300000 do sum = sum + i end return 1", 0]
         self.refused(self.client.ask_all([["MULTI"], *[busy] * 9000, ["EXEC"]])[-1], "[A-Z]+ (?!.*may have been applied)")
+
+
+class SecretUses(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Cluster(3, ["--partitions", "2", *SLOW_ELECTIONS], has_redis=True, is_secured=True))
+        self.cluster.wait_until_settled()
+
+    def shown(self, name: str, field: str) -> dict:
+        """Returns the answer of `user show` once it has the field."""
+        return wait_for(f"{field} of {name}", lambda: (answer := self.cluster.ask("user", "show", name)).get(field) and answer)
+
+    def test_every_port_and_node_notes_the_use_of_a_secret_durably(self) -> None:
+        def by_caller(kind: type) -> Callable[[str, str], bool]:
+            return lambda name, secret: self.enterContext(contextlib.closing(kind(self.cluster))).log_in(name, secret).is_ok
+
+        def by_scraper(port: int) -> Callable[[str, str], bool]:
+            return lambda name, secret: ask_http(port, http_request("GET", "/metrics", head=basic(name, secret))).status == 200
+
+        logins = [*map(by_caller, CALLERS), *(by_scraper(node.http_port) for node in self.cluster.nodes)]
+        names = [f"user{number}" for number in range(len(logins))]
+        begin_ms = time.time() * 1000
+        for name, log_in in zip(names, logins):
+            old = self.cluster.run("user", "add", name, "with", "secret").strip()
+            self.cluster.run("-e", f"grant observe to {name}", "-e", f"grant read, write on all keys to {name}")
+            self.cluster.run("user", "add-secret", name)
+            self.shown(name, "old_secret_unused_since")
+            wait_for("the login", lambda: log_in(name, old))
+            # The use is stored before the next user is, because both go through one log.
+            if name == names[0]:
+                self.shown(name, "old_secret_last_used")
+        for name in names:
+            self.assertGreater(self.shown(name, "old_secret_last_used")["old_secret_last_used"], begin_ms - 60_000)
+            self.shown(name, "secret_unused_since")
+
+        self.cluster.nodes[2].end()
+        answer = self.shown(names[0], "silent_nodes")
+        self.assertNotIn("secret_unused_since", answer)
+        for node in self.cluster.nodes[:2]:
+            node.end()
+        for node in self.cluster.nodes:
+            node.start()
+        wait_for("the nodes", lambda: all(node.is_ready() for node in self.cluster.nodes))
+        self.shown(names[0], "old_secret_last_used")
 
 
 class Secured(WithCluster):

@@ -285,7 +285,7 @@ std::vector<command_row> make_table() {
        "show the state of each replica of a partition", "describe partition 3"},
       {"whoami", group::access, blank(access_view::self), {}, {}, "show your user name and your rights"},
       {"user list", group::access, blank(access_view::users), {}, {}, "list the users"},
-      {"user show", group::access, blank(access_view::user), {user}, {}, "show a user's rights, and where each comes from", "user show ann"},
+      {"user show", group::access, blank(access_view::user), {user}, {}, "show a user's rights, where each comes from, and when each secret was last used", "user show ann"},
       {"user add", group::access, blank(access::add_user{}), {user},
        {{"with password", "", "ask for a password with which the user can also log in", log_in_by(new_login::password), {"with secret"}},
         {"with secret", "", "generate a secret with which a program can log in, and show it once", log_in_by(new_login::secret),

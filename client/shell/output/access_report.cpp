@@ -6,6 +6,7 @@
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/cluster_report.hpp"
 #include "client/shell/output/output.hpp"
+#include "core/base/text/units.hpp"
 #include "messages/json/access.hpp"
 
 namespace kahuna::cli {
@@ -34,6 +35,66 @@ std::string rights_table(const std::vector<json::held_right>& rights, const std:
                     {place_of(held.what)},
                     {held.role.empty() ? holder : "role " + held.role}});
   return table(rows, is_coloured);
+}
+
+// What is known about the use of one secret. At most one of the times is not 0.
+struct known_use {
+  bool is_old = false;
+  std::uint64_t last_used_ms = 0;
+  std::uint64_t unused_since_ms = 0;
+};
+
+// A secret counts as unused only if all nodes have reported.
+std::vector<known_use> uses_of(const access_answer& a, const access::user& user) {
+  const auto of = [&](bool is_old, std::uint64_t since_ms) {
+    known_use known{is_old};
+    if (!a.uses) return known;
+    if (const auto* use = access::find_use(a.uses->uses, user.name, since_ms))
+      known.last_used_ms = use->used_at_ms;
+    else if (a.uses->silent_nodes.empty())
+      known.unused_since_ms = std::max(since_ms, a.uses->uses.noted_since_ms);
+    return known;
+  };
+  std::vector<known_use> all;
+  if (user.old_secret) all.push_back(of(true, user.old_secret_since_ms));
+  if (access::has_secret(user)) all.push_back(of(false, user.login_since_ms));
+  return all;
+}
+
+// "2026-12-22T02:43Z (5 minutes ago)"
+std::string minute_in_words(std::uint64_t unix_ms, std::uint64_t now_ms) {
+  const auto minutes = (std::max(now_ms, unix_ms) - unix_ms) / 60'000;
+  const auto hours = minutes / 60;
+  const auto age = hours >= 48 ? counted(hours / 24, "day") : hours >= 2 ? counted(hours, "hour") : counted(minutes, "minute");
+  return format_utc(unix_ms, "%Y-%m-%dT%H:%MZ") + " (" + age + " ago)";
+}
+
+std::string use_lines(const access_answer& a, const access::user& user) {
+  if (!access::has_secret(user)) return {};
+  if (!a.uses) return "the last use of a secret is unknown, because a node runs an older release or has just started\n";
+  std::string text;
+  for (const auto& use : uses_of(a, user)) {
+    text += use.is_old ? "the old secret " : user.old_secret ? "the new secret " : "the secret ";
+    if (use.last_used_ms != 0)
+      text += "was last used within two minutes of " + minute_in_words(use.last_used_ms, a.uses->as_of_ms) + '\n';
+    else if (use.unused_since_ms != 0)
+      text += "has not been used since " + minute_in_words(use.unused_since_ms, a.uses->as_of_ms) + '\n';
+    else
+      text += "has no known use\n";
+  }
+  if (const auto& silent = a.uses->silent_nodes; !silent.empty())
+    text += "later uses may be missing, because " + joined(silent) + (silent.size() == 1 ? " does" : " do") + " not report\n";
+  return text;
+}
+
+void put_user_with_uses(json::value& object, const access_answer& a, const access::user& user) {
+  json::put_user(object, a.record, user);
+  for (const auto& use : uses_of(a, user)) {
+    const std::string secret = use.is_old ? "old_secret" : "secret";
+    if (use.last_used_ms != 0) object[secret + "_last_used"] = use.last_used_ms;
+    if (use.unused_since_ms != 0) object[secret + "_unused_since"] = use.unused_since_ms;
+  }
+  if (access::has_secret(user) && a.uses && !a.uses->silent_nodes.empty()) object["silent_nodes"] = a.uses->silent_nodes;
 }
 
 std::string users_table(const access::access_record& record, bool is_coloured) {
@@ -147,9 +208,11 @@ std::string access_table(const access_answer& a, bool is_coloured) {
     case access_view::change:
       return a.secret.empty() ? std::string() : a.secret + "\n";
     case access_view::user:
-    case access_view::self:
-      return a.order.name.empty() ? std::string()
-                                  : rights_table(json::rights_of(a.record, user_of(a)), a.order.name, is_coloured);
+    case access_view::self: {
+      if (a.order.name.empty()) return {};
+      const auto user = user_of(a);
+      return rights_table(json::rights_of(a.record, user), user.name, is_coloured) + use_lines(a, user);
+    }
     case access_view::users:
       return users_table(a.record, is_coloured);
     case access_view::role:
@@ -220,13 +283,13 @@ void put_access(json::value& object, const access_answer& a) {
       if (a.order.name.empty())
         object["user"] = nullptr;
       else
-        json::put_user(object, a.record, user_of(a));
+        put_user_with_uses(object, a, user_of(a));
       break;
     case access_view::users:
       object["users"] = json::value::array();
       for (const auto& user : json::users_of(a.record)) {
         json::value row;
-        json::put_user(row, a.record, user);
+        put_user_with_uses(row, a, user);
         object["users"].push_back(std::move(row));
       }
       break;

@@ -1,12 +1,14 @@
 // Formats answers about users, roles and rights. Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/shell/language/access_language.hpp"
 #include "core/access/access_record.hpp"
+#include "core/access/secret_uses.hpp"
 #include "core/base/errc.hpp"
 #include "messages/json/bytes.hpp"
 
@@ -14,11 +16,12 @@ namespace kahuna::cli {
 
 struct access_answer {
   access_order order;
-  access::access_record record{};          // non-administrators see only themselves and their roles
-  std::vector<std::string> not_reached{};  // nodes that do not apply the change yet
-  std::string secret{};                    // drawn for the user; shown only once
-  std::string self{};                      // the asking user, for whoami; "": anonymous
-  bool was_there = false;                  // the user or role to add existed
+  access::access_record record{};            // non-administrators see only themselves and their roles
+  std::vector<std::string> not_reached{};    // nodes that do not apply the change yet
+  std::string secret{};                      // drawn for the user; shown only once
+  std::string self{};                        // the asking user, for whoami; "": anonymous
+  bool was_there = false;                    // the user or role to add existed
+  std::optional<access::use_report> uses{};  // missing: unknown
 };
 
 // Selects the answer to the order; invalid_argument: there is no such user or role.

@@ -13,8 +13,11 @@ inline constexpr std::string_view key_without_history = "__kahuna:access";
 // The record of each partition's mode (core/kv/partition/partition_modes.cpp).
 inline constexpr std::string_view mode_key = "__kahuna:mode";
 
+// When the users' secrets were last used (core/access/secret_uses.hpp).
+inline constexpr std::string_view secret_uses_key = "__kahuna:secret_uses";
+
 constexpr bool is_without_history(std::string_view key) {
-  return key == key_without_history || is_lock_key(key) || key == mode_key;
+  return key == key_without_history || is_lock_key(key) || key == mode_key || key == secret_uses_key;
 }
 
 }  // namespace kahuna::kv

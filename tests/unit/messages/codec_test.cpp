@@ -430,6 +430,15 @@ CAF_TEST(the bytes of logins and rights are what they were) {
   CAF_CHECK_EQUAL(hex(encode(access_request{9, access::revoke_secret{"ann", true}})), "0009" "10" "0003616e6e" "01");
   CAF_CHECK_EQUAL(hex(encode(access_news{3, sample_record()}, 5)), "0003" "01" + record);
   CAF_CHECK_EQUAL(hex(encode(access_reply{9, std::nullopt, sample_record(), {"n3"}}, 5)), "0009" "00" + record + "01026e33");
+  // From level 9 on, both have the version 1, and end with the uses of secrets.
+  const access::secret_uses uses{5, 3, {{"ann", 1, 2}}};
+  const access_news news{3, std::nullopt, uses};
+  const access_reply reply{9, std::nullopt, {}, {}, access::use_report{uses, 7, {"n3"}}};
+  const std::string used = "000503" "01" "0003616e6e0102", no_users = "00000000000000";
+  CAF_CHECK_EQUAL(hex(encode(news, 8)), "0003" "00");
+  CAF_CHECK_EQUAL(hex(encode(news, 9)), "0103" "00" "01" + used);
+  CAF_CHECK_EQUAL(hex(encode(reply, 8)), "0009" "00" + no_users + "00");
+  CAF_CHECK_EQUAL(hex(encode(reply, 9)), "0109" "00" + no_users + "00" "01" "00" + used + "07" "01026e33");
 }
 
 CAF_TEST(the bytes of changes and sessions and locks are what they were) {

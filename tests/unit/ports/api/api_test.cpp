@@ -16,6 +16,7 @@
 #include "ports/api/tickets.hpp"
 #include "ports/api/transaction_request.hpp"
 #include "ports/common/callers.hpp"
+#include "ports/common/login_guard.hpp"
 #include "ports/common/tokens.hpp"
 #include "tests/support/callers/web_exchange.hpp"
 
@@ -101,6 +102,21 @@ CAF_TEST(a node that lacks the key of the tokens does not call a token invalid) 
     callers.identify(asked, [&](const result<messages::act_for>& who) { refusals.push_back(who.error().code); });
   }
   CAF_CHECK(refusals == (std::vector{errc::unavailable, errc::unauthenticated}));
+}
+
+CAF_TEST(the login of an idle connection is in use until the connection ends) {
+  std::set<std::uint64_t> used;
+  const web::common::known_users users{std::make_shared<access::access_record>(), true,
+                                       [&](const messages::act_for& who) { used.insert(who.since_ms); }};
+  testing::manual_executor thread;
+  web::common::login_guard guard([&] { return users; }, [](const auto&, const auto&) { return true; }, thread);
+  std::vector<web::common::login_guard::ticket> open;
+  for (const std::uint64_t secret : {1u, 2u}) open.push_back(guard.add({"shop", messages::shown_by::password, secret}, [] {}));
+  for (const auto& expected : {std::set<std::uint64_t>{1, 2}, std::set<std::uint64_t>{1}}) {
+    thread.pass(web::common::login_guard::look_interval);
+    CAF_CHECK(std::exchange(used, {}) == expected);
+    open.pop_back();
+  }
 }
 
 CAF_TEST(a list tells keys or folders once each) {
