@@ -41,9 +41,10 @@ void stop_as_claimed(const std::string& data_dir) {
 }
 
 std::optional<std::string> why_claimed(const std::string& data_dir) {
-  std::error_code ignored;
-  if (!std::filesystem::exists(claim_file(data_dir), ignored)) return std::nullopt;
-  return claim_text(data_dir);
+  std::error_code failure;
+  if (std::filesystem::exists(claim_file(data_dir), failure)) return claim_text(data_dir);
+  if (failure) return claim_file(data_dir) + ": " + failure.message() + "; start the node again";
+  return std::nullopt;
 }
 
 }  // namespace kahuna::node

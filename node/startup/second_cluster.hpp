@@ -15,7 +15,7 @@ std::optional<std::string> why_not_to_form_alone(const actors::shared_acquaintan
 // Ends the process, and notes in the data directory that another cluster claims the node.
 [[noreturn]] void stop_as_claimed(const std::string& data_dir);
 
-// Returns a refusal if the data directory has that note.
+// Returns a refusal if the data directory has that note, or may have it.
 std::optional<std::string> why_claimed(const std::string& data_dir);
 
 }  // namespace kahuna::node

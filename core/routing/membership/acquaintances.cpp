@@ -106,14 +106,19 @@ std::set<node_id> acquaintances::awaited() const {
 bool acquaintances::on_claim(node_id teller, const std::vector<acquaintance>& told) {
   const auto own = known_.find(self_);
   const auto said = std::ranges::find(told, self_, &acquaintance::node);
-  if (is_waiting_ || own == known_.end() || said == told.end()) return false;
+  if (own == known_.end() || said == told.end() || KAHUNA_PLANTED("peer.claim_ignored")) return false;
   if (said->is_waiting || said->incarnation == own->second.incarnation) return false;
   std::set<node_id> members;
   for (const auto& one : told)
     if (!one.is_removed) members.insert(one.node);
   claimed_by_.insert(teller);
   std::erase_if(claimed_by_, [&](node_id node) { return !members.contains(node); });
-  return 2 * claimed_by_.size() > members.size() && *claimed_by_.rbegin() >= next_node_;
+  // Claims by founders alone are left to the links, which reach them.
+  if (claimed_by_.empty() || *claimed_by_.rbegin() < next_node_) return false;
+  if (is_waiting_ && !KAHUNA_PLANTED("peer.claimed_founder_waits_on")) return true;
+  // The claiming nodes give way only to a majority (is_outvoted), so this side gives way in a tie. A single node may be left
+  // over from a cluster that was given up.
+  return claimed_by_.size() > 1 && 2 * claimed_by_.size() >= members.size();
 }
 
 void acquaintances::look_whether_to_wait() {

@@ -59,8 +59,8 @@ class acquaintances {
   // The members that don't know this node yet.
   std::set<node_id> awaited() const;
 
-  // Takes the report of a node that has dialed this one and contradicts it. Returns whether this node must stop: a majority of
-  // the teller's cluster knows it by another data directory.
+  // Takes the report of a node that has dialed this one and contradicts it. Returns whether this node must stop: half of the
+  // teller's cluster, and at least two nodes, know it by another data directory. One is enough while this node waits.
   bool on_claim(node_id teller, const std::vector<acquaintance>& told);
 
  private:

@@ -294,3 +294,22 @@ CAF_TEST(founders that formed a second cluster stop when the added members reach
   for (const int i : {0, 1}) nodes.require_refused(nodes.all[i], "another cluster claims this node");
   for (const int i : {2, 3, 4}) CAF_CHECK(nodes.all[i].running->is_running());
 }
+
+CAF_TEST(an added member stops a founder without data that waits for the others) {
+  movers nodes;
+  nodes.form();
+  const auto founders = nodes.initial_cluster();
+  nodes.grow_to(4);
+  auto& first = nodes.all[0];
+  nodes.lose_disk(first);
+  for (const int i : {1, 2}) nodes.stop(nodes.all[i]);
+  nodes.start(first, {"--initial-cluster", founders});
+  nodes.require_refused(first, "another cluster claims this node");
+
+  // It has no data, so --rejoin is enough, and lifts the claim.
+  for (const int i : {1, 2}) nodes.start(nodes.all[i], {"--initial-cluster", founders});
+  for (const int i : {1, 2, 3}) nodes.wait_ready(nodes.all[i]);
+  nodes.start(first, {"--initial-cluster", founders, "--rejoin"});
+  nodes.wait_ready(first);
+  CAF_CHECK(!std::filesystem::exists(nodes.data_directory(first) / "claimed"));
+}

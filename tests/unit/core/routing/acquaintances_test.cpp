@@ -214,6 +214,26 @@ CAF_TEST(a node stops when most of a grown cluster claims it) {
   CAF_CHECK(again.on_claim(n3, changed));
 }
 
+CAF_TEST(the founders give way to half of a grown cluster) {
+  for (const std::uint32_t founders : {1, 3}) {
+    auto again = formed_again(founders);
+    CAF_CHECK(!again.on_claim(n4, first_cluster(4)));
+    CAF_CHECK(again.on_claim(n3, first_cluster(4)));
+  }
+}
+
+CAF_TEST(one added member stops a founder that still waits) {
+  auto waiting = formed_again(3);
+  waiting.wait_for_others();
+  // The cluster has grown before this founder's first start, or has met only a directory that never voted.
+  auto unmet = first_cluster(5), provisional = first_cluster(5);
+  unmet.erase(unmet.begin());
+  provisional[0].is_waiting = true;
+  for (const auto& told : {unmet, provisional}) CAF_CHECK(!waiting.on_claim(n4, told));
+  CAF_CHECK(!waiting.on_claim(n3, first_cluster(5)));
+  CAF_CHECK(waiting.on_claim(n4, first_cluster(5)));
+}
+
 CAF_TEST(a claim stops no node whose own members could judge it or that it is not about) {
   auto of_three = formed_again(3);
   for (const auto node : {n2, n3}) CAF_CHECK(!of_three.on_claim(node, first_cluster(3)));
