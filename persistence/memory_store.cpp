@@ -14,6 +14,8 @@ namespace {
 using family_contents = std::map<std::string, std::optional<std::string>, std::less<>>;
 using all_contents = std::array<std::shared_ptr<family_contents>, family_count>;
 
+constexpr std::string_view read_has_failed = "the disk has failed a read";
+
 family_contents& to_be_written(all_contents& contents, family f) {
   auto& shared = contents[static_cast<std::size_t>(f)];
   if (shared.use_count() != 1) shared = std::make_shared<family_contents>(*shared);
@@ -85,6 +87,7 @@ class memory_cursor final : public store_cursor {
   bool is_at_gap() const override { return !place_->second; }
   bool is_spent() const override { return gaps_max_ != 0 && gaps_ >= gaps_max_; }
   std::optional<error> damage() const override {
+    if (has_failed_) return error{errc::data_corrupted, std::string(read_has_failed)};
     return has_missed_ ? std::optional(error{errc::data_corrupted, std::string(not_in_memory)}) : std::nullopt;
   }
 
@@ -96,13 +99,15 @@ class memory_cursor final : public store_cursor {
       trail_.note_miss(range_, false);
       has_missed_ = true;
     }
-    if (has_missed_) place_ = contents_->end();
+    has_failed_ = has_failed_ || (!has_missed_ && store_.fails_to_read());
+    if (has_missed_ || has_failed_) place_ = contents_->end();
     if (is_valid() && is_at_gap()) ++gaps_;
   }
 
   const memory_store& store_;
   cursor_trail trail_;
   bool has_missed_ = false;
+  bool has_failed_ = false;
   std::shared_ptr<const family_contents> contents_;
   key_range range_;
   std::size_t gaps_max_;
@@ -133,11 +138,14 @@ bool memory_store::misses(std::string_view key) const {
   return !warm_.contains(key);
 }
 
+bool memory_store::fails_to_read() const { return read_ && current_attempt() == nullptr && !read_(); }
+
 result<std::optional<std::string>> memory_store::get(family f, std::string_view key) const {
   if (misses(key)) {
     note_missed_get(*this, f, key);
     return error{errc::data_corrupted, std::string(not_in_memory)};
   }
+  if (fails_to_read()) return error{errc::data_corrupted, std::string(read_has_failed)};
   const auto& contents = *now_[static_cast<std::size_t>(f)];
   const auto found = contents.find(key);
   return found == contents.end() ? std::nullopt : found->second;

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "persistence/ordered_store.hpp"
 
@@ -35,6 +37,10 @@ class memory_store final : public ordered_store {
   // Returns whether a read of this key misses in the thread's read_attempt.
   bool misses(std::string_view key) const;
 
+  // Each read that may wait for the disk then calls `read`, and reports damage if that returns false.
+  void read_through(std::function<bool()> read) { read_ = std::move(read); }
+  bool fails_to_read() const;
+
   // As if the machine had lost power: back to the last synced write or flush.
   void lose_unsynced();
 
@@ -50,6 +56,7 @@ class memory_store final : public ordered_store {
   std::size_t cold_one_in_ = 0;
   std::size_t flushes_ = 0;
   mutable std::set<std::string, std::less<>> warm_;
+  std::function<bool()> read_;
   store_pressure pressure_ = store_pressure::none;
 };
 

@@ -20,33 +20,6 @@ namespace {
 // nullptr: the thread's reads wait.
 thread_local table_call* hurried_call = nullptr;
 
-// Makes the calls that wait for the tables of one store. Thread safe.
-class patient_calls {
- public:
-  explicit patient_calls(std::function<void(const std::string&)> unreadable) : unreadable_(std::move(unreadable)) {}
-
-  // Returns the call's result, and leaves its errno.
-  template <class Call>
-  auto make(const std::string& name, const Call& call) {
-    const auto outcome = read_patiently(call, [this](int code) { return !(means_damage(code) ? is_damaged_ : has_given_up_); });
-    if (outcome >= 0) return outcome;
-    const int code = errno;
-    if (!means_damage(code)) {
-      has_given_up_ = true;
-      unreadable_(name + ": can't be read: " + std::generic_category().message(code));
-    } else if (code != ENOENT) {
-      is_damaged_ = true;
-    }
-    errno = code;
-    return outcome;
-  }
-
- private:
-  const std::function<void(const std::string&)> unreadable_;
-  std::atomic<bool> is_damaged_{false};    // once that is confirmed, waiting for further bad sectors would only block requests
-  std::atomic<bool> has_given_up_{false};  // the node ends, so its other tables are not waited for one by one
-};
-
 }  // namespace
 
 table_call::table_call() { hurried_call = current_attempt() != nullptr ? this : nullptr; }

@@ -17,7 +17,7 @@ kahuna_test(sim_fairness SOURCES fairness_test.cpp ${PROJECT_SOURCE_DIR}/client/
   LINK kahuna_simulation LABELS sim TIMEOUT 180)
 
 # Whole clusters from a seed: library and command. Counts of rare cases are built in too.
-file(GLOB cluster_simulation_sources CONFIGURE_DEPENDS cluster/*.cpp cluster/clients/*.cpp cluster/move/*.cpp)
+file(GLOB cluster_simulation_sources CONFIGURE_DEPENDS cluster/*.cpp cluster/clients/*.cpp cluster/faults/*.cpp cluster/move/*.cpp)
 add_library(kahuna_cluster_simulation STATIC ${cluster_simulation_sources}
   # Parts of the client library, which itself links no planted bugs.
   ${PROJECT_SOURCE_DIR}/client/history_pin.cpp ${PROJECT_SOURCE_DIR}/client/internal/watch_core.cpp

@@ -47,6 +47,7 @@ const char* const rare_cases[] = {
     "died.when_a_replica_was_recorded",
     "died.when_a_snapshot_was_flushed",
     "died.when_a_write_was_durable",
+    "disk.failed_read_repeated",
     "disk.sync_failed",
     "disk.taken_for_hanging",
     "etcd.evaluated_in_slices",
@@ -335,6 +336,11 @@ CAF_TEST(the first event in which two runs differ is named) {
 CAF_TEST(the replication factor changes among the other changes of members) {
   plant_bug("");
   CAF_CHECK_GREATER(run_with(160, "members member_changes factor", "members.factor_set"), 20u);
+}
+
+CAF_TEST(founders that return empty leave one cluster) {
+  plant_bug("");
+  CAF_CHECK_GREATER(run_with(30, "members plain empty_founders", "founders.second_cluster_stopped"), 3u);
 }
 
 CAF_TEST(a verification finds no difference between sound replicas) {

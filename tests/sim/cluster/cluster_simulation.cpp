@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/clients/client_network.hpp"
 #include "tests/sim/cluster/clients/expiry_client.hpp"
 #include "tests/sim/cluster/clients/whole_client.hpp"
+#include "tests/sim/cluster/faults/empty_founders.hpp"
 #include "tests/sim/cluster/history_rules.hpp"
 #include "tests/sim/cluster/rescue_check.hpp"
 
@@ -417,6 +418,7 @@ void cluster_simulation::settle(std::int64_t patience) {
   if (world_.options.has_members() && !standby_) audit_layout();
   for (int p = 0; p < world_.options.partitions; ++p) compare_replicas(nth_partition(p), patience);
   if (world_.options.ends_in_outage) audit_status();
+  if (world_.options.has_empty_founders) audit_empty_founders(board_);
 }
 
 void cluster_simulation::audit_libraries() {

@@ -22,6 +22,7 @@ node::node(switchboard& board, int number, map_pointer formed, bool is_founder)
     : board_(board), number_(number), formed_(std::move(formed)), is_founder_(is_founder), remembered_(formed_), is_upgraded_(board.w.options.only_replaces || board.w.options.has_standby), log_(board.w),
       directories_(board.w.options.never_started != 0 ? 0 : 1),
       clock_dice_(board.w.options.seed * 64 + static_cast<std::uint64_t>(number)),
+      reads_(~(board.w.options.seed * 64 + static_cast<std::uint64_t>(number)), static_cast<std::uint64_t>(board.w.options.failed_read_one_in)),
       disk_pace_(disk_options) {
   auto& w = board.w;
   steady_offset_us_ = w.draw(0, 1'000'000'000);
@@ -66,6 +67,8 @@ void node::start() {
   // The stores of the simulation write at the newest level. This leaves the data as a release without the index would.
   if (program < 2 && life_ > 1) erase_index(*data_);
   data_->cool(static_cast<std::size_t>(board_.w.options.cold_one_in));
+  // A run cannot report a violation while it is being set up, so the very first start reads without errors.
+  if (board_.w.options.failed_read_one_in != 0) post(0, [this] { data_->read_through([this] { return read_disk(); }); });
   cache_ = std::make_shared<kv::node_cache>(board_.w.options.cold_one_in != 0 ? 1'000 : 8 << 20);
   open_replicas();
   // There may be something to do at once: the last life ended before it was done.
@@ -172,6 +175,13 @@ void node::answer_disk() {
   if (!log_.is_hanging()) return;
   if (!is_up()) return log_.answer();
   deliver([this] { log_.answer(); });
+}
+
+// The cores get the error too, so the run may end sooner with a wrong answer.
+bool node::read_disk() {
+  if (reads_.read()) return true;
+  board_.w.at(0, [this] { throw violation("a read fails for a moment, and node " + std::to_string(id().value) + ' ' + reads_.verdict()); });
+  return false;
 }
 
 // As node/monitoring/disk_latency_monitor.cpp and actors/cluster/cluster_actor.cpp do it.

@@ -19,6 +19,7 @@
 #include "persistence/memory_store.hpp"
 #include "tests/sim/cluster/coordination_history.hpp"
 #include "tests/sim/cluster/clients/exchange.hpp"
+#include "tests/sim/cluster/faults/failing_reads.hpp"
 #include "tests/sim/cluster/log_disk.hpp"
 #include "tests/sim/cluster/members.hpp"
 #include "tests/sim/cluster/observer.hpp"
@@ -72,6 +73,8 @@ class node {
   void start_as_new();
   // Whether the two have met in these lives, and both have that on disk. If not they begin to.
   bool has_met(node& other);
+  // Requires that it is up.
+  routing::acquaintances& known() { return *known_; }
 
   // Happens so much later in this life of the process, not while it is stopped.
   void post(std::int64_t delay_us, event what, code_place where = {});
@@ -191,6 +194,7 @@ class node {
 
   void tick();
   void watch_disk();
+  bool read_disk();
   void tell_rooms();
   void open_replica(partition_id partition, raft::configuration founders);
   void open_replicas();
@@ -226,6 +230,7 @@ class node {
   std::int64_t rate_ppm_ = 1'000'000;
   std::int64_t wall_offset_ms_ = 0;
   prng clock_dice_;
+  failing_reads reads_;
   // --- of this life
   std::uint64_t life_ = 0;
   format_level speaks_ = format_level_first;

@@ -29,6 +29,8 @@ class option_drawer {
     draw_operators();
     if (choose_.has("etcd", is_plain_ ? 0 : 1, 12)) draw_etcd();
     if (kind_ == "members" && choose_.has("standby", is_plain_ ? 0 : 1, 6)) draw_standby();
+    const bool may_grow = kind_ == "members" && !o_.has_standby && !o_.only_replaces;
+    if (may_grow && choose_.has("empty_founders", is_plain_ ? 0 : 1, 20)) draw_empty_founders();
   }
 
  private:
@@ -94,6 +96,7 @@ class option_drawer {
     o_.disk_ms_max = choose_.has("slow_disks", 1, 4) ? choose_.number("disk", 10, 80) : choose_.number("disk", 1, 6);
     o_.stall_percent = choose_.sometimes("stalls", unless(is_calm_, {1, 4}), 1, 10);
     o_.sync_error_per_10k = choose_.sometimes("sync_errors", unless(is_calm_, {1, 4}), 1, 40);
+    o_.failed_read_one_in = choose_.sometimes("failed_reads", unless(is_plain_, {1, 4}), 20, 500);
     // Without flushes, a new replica gets the whole shared log, also what belongs to partitions that have left it since.
     o_.flush_interval_ms = choose_.sometimes("flushes", {3, o_.only_replaces ? 8 : 4}, 50, 1'000);
     o_.hang_interval_ms = choose_.sometimes("hangs", unless(is_calm_, {1, 4}), 300, 3'000);
@@ -138,6 +141,13 @@ class option_drawer {
     if (o_.member_interval_ms == 0) return;
     o_.loses_joining = choose_.has("lost_joiners", 1, 8);
     o_.changes_factor = choose_.has("factor", 1, 6);
+  }
+
+  void draw_empty_founders() {
+    o_.has_empty_founders = true;
+    o_.ends_in_outage = false;
+    o_.member_interval_ms = choose_.number("growth", 500, 4'000);
+    if (choose_.has("lone_founder", 1, 2)) o_.nodes = 1;
   }
 
   void draw_logs() {
@@ -222,7 +232,7 @@ cluster_options cluster_options::drawn_from(std::uint64_t seed, std::string_view
   option_drawer(options, choose).draw();
   choose.require_all_used();
   options.has_hosts = options.has_hosts && options.partitions > 2;
-  if (options.nodes > 7 || options.nodes < options.replication)
+  if (options.nodes > 7 || (options.nodes < options.replication && !options.has_empty_founders))
     throw std::invalid_argument("the number of nodes is out of range; give at most 7, and at least as many as there are replicas");
   if (std::max({options.loss_percent, options.double_percent, options.late_percent, options.stall_percent, options.strike_percent,
                 options.move_strike_percent, options.ephemeral_percent, options.one_node_percent, options.short_timeout_percent, options.follower_percent, options.drift_percent}) > 100)
@@ -275,6 +285,8 @@ std::string cluster_options::describe() const {
   if (changes_factor) out << "; the replication factor changes";
   if (is_formed_anew) out << "; formed anew";
   if (replaces_founder) out << "; a founder's disk is replaced";
+  if (has_empty_founders) out << "; founders return empty";
+  if (failed_read_one_in != 0) out << "; one read in " << failed_read_one_in << " fails";
   if (loses_joining) out << "; joining nodes lose their disks";
   if (has_members())
     out << "; replicas " << replication << " members change " << member_interval_ms << " zones " << zone_interval_ms << " silence borne " << silence_ms

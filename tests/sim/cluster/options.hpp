@@ -55,6 +55,7 @@ struct cluster_options {
   int disk_ms_max = 3;
   int stall_percent = 0;          // of the syncs, which take up to half a second
   int sync_error_per_10k = 0;     // of the syncs fail, which ends the node
+  int failed_read_one_in = 0;     // not 0: one read of the data in so many meets an error that passes
   int hang_interval_ms = 0;       // a disk answers nothing for up to some seconds, about so often
   bool hangs_at_the_end = false;  // when nothing else fails any more, a disk hangs, and the others must serve
   int full_interval_ms = 0;       // some disks take no more data for a while, about so often
@@ -114,6 +115,7 @@ struct cluster_options {
   // down meanwhile return.
   bool replaces_founder = false;
   bool loses_joining = false;  // nodes lose their disks while they join
+  bool has_empty_founders = false;  // the cluster mostly grows, and at the very end most founders start without their data
 
   // --- members
   int replication = 0;         // replicas of a partition, which is what `nodes` are the first members for; 0: one on every node, for ever
@@ -135,7 +137,7 @@ struct cluster_options {
 
   bool has_members() const { return replication != 0; }
   // Nodes compare by which data directories they know the others before they talk.
-  bool has_introductions() const { return is_formed_anew || never_started != 0 || replaces_founder || loses_joining; }
+  bool has_introductions() const { return is_formed_anew || never_started != 0 || replaces_founder || loses_joining || has_empty_founders; }
   // Where partitions share a log, and nothing else makes it hard to say what a rescue must find.
   // Where the members are fixed: the host of all partitions after it.
   partition_id fixed_host() const { return partition_id{has_hosts ? 1u : 0u}; }

@@ -36,7 +36,8 @@ void member_changes::want_something() {
   if (board_.w.options.changes_factor && board_.w.dice.chance(1, 3))
     return ask({routing::set_replication_factor{static_cast<std::uint32_t>(board_.w.draw(1, 5))}, {}});
   const bool is_full = map.members.size() >= members_max;
-  const auto kind = board_.w.options.only_replaces ? 6 + board_.w.dice.below(4) : board_.w.dice.below(10);
+  const bool grows = board_.w.options.has_empty_founders && !is_full && board_.w.dice.chance(2, 3);
+  const auto kind = grows ? 0 : board_.w.options.only_replaces ? 6 + board_.w.dice.below(4) : board_.w.dice.below(10);
   if (kind < 3 && !is_full) {
     const auto name = new_name();
     ask({routing::add_member{name, address_of(name)}, {}});
