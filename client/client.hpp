@@ -203,6 +203,8 @@ class client {
 
   // A timestamp at or after every write acknowledged so far: a read as of it sees them all.
   result<timestamp> read_clock();
+  // The same, but the cluster keeps only the history of these keys for such reads, instead of that of all.
+  result<timestamp> read_clock_for(const std::optional<key_range>& keys);
 
   // Where every node and every replica stands, for operators. Nodes that don't answer within the timeout, but within
   // 1.5 s at most, are shown as down. `described`: a partition whose replicas are described in words too.

@@ -37,12 +37,13 @@ struct clock_round {
 
 }  // namespace
 
-void read_clocks(const client_channel& channel, std::function<void(result<timestamp>)> done) {
+void read_clocks(const client_channel& channel, std::function<void(result<timestamp>)> done,
+                 const std::optional<key_range>& held) {
   const auto round = std::make_shared<clock_round>();
   round->missing = channel.slices.partitions;
   round->done = std::move(done);
   for (std::uint32_t p = 0; p < channel.slices.partitions; ++p)
-    channel.ask(kv::read_clock_request{partition_id{p}},
+    channel.ask(kv::read_clock_request{partition_id{p}, held},
                 [round](kv::operation_response response) { round->take(std::move(response)); });
 }
 

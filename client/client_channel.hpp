@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -37,7 +38,8 @@ struct client_channel {
 client_channel counting_pages(client_channel channel, std::shared_ptr<memory_budget> budget);
 
 // Returns the highest clock of all partitions: no write acknowledged before this call has a higher stamp. `done`: as in
-// ask_within. Reports the first error.
-void read_clocks(const client_channel& channel, std::function<void(result<timestamp>)> done);
+// ask_within. Reports the first error. `held`: as in kv::read_clock_request.
+void read_clocks(const client_channel& channel, std::function<void(result<timestamp>)> done,
+                 const std::optional<key_range>& held = key_range{});
 
 }  // namespace kahuna::client

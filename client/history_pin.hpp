@@ -1,7 +1,7 @@
 // Makes nodes keep the history that a long reading needs.
 //
 // Nodes keep history for three minutes after each answer as of a moment (core/kv/mvcc/history_hold.hpp). While it exists, this
-// repeats such a read in each partition once a minute.
+// repeats such a read in each partition once a minute. Each read names the keys whose history is needed (`held`).
 #pragma once
 
 #include <functional>

@@ -9,6 +9,7 @@
 #include "core/access/rate_limiter.hpp"
 #include "core/api/collected_history.hpp"
 #include "core/api/validation.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::client {
@@ -24,11 +25,20 @@ constexpr std::size_t page_bytes_min = 16 << 10;
 // Returns a key for each part of a reading. The keys are in the range that is read, since others may keep less history.
 std::vector<std::string> names_of(std::size_t parts, const std::string& prefix, const list_options& options) {
   const auto& after = options.after;
-  const bool is_after_usable =
-      after.starts_with(prefix) && after.size() <= kv::key_bytes_max / 2 && !after.starts_with(routing::reserved_prefix);
+  const bool is_after_usable = after.starts_with(prefix) && after.size() <= kv::key_bytes_max / 2 &&
+                               !after.starts_with(routing::reserved_prefix) && !routing::is_hidden(after, prefix);
   auto stem = is_after_usable ? after : prefix;
   if (!options.before.empty() && options.before.starts_with(stem)) stem += '\1';
   return name_in_each_partition({static_cast<std::uint32_t>(parts)}, stem);
+}
+
+// Returns the keys whose history a reading needs. etcd's key space has a history of its own.
+std::optional<key_range> keys_held_by(const std::string& prefix, const list_options& options) {
+  if (options.space != kv::durability::persistent) return std::nullopt;
+  auto keys = range_of_prefix(prefix);
+  if (!options.after.empty()) keys.from = std::max(keys.from, options.after + '\0');
+  if (!options.before.empty() && (keys.to.empty() || options.before < keys.to)) keys.to = options.before;
+  return keys;
 }
 
 // Repeats a request for as long as a rate limit refuses it.
@@ -104,7 +114,7 @@ void prefix_reading::next(batch_done done) {
 
 void prefix_reading::read_moment() {
   is_moment_missing_ = true;
-  read_clocks(channel_, [self = shared_from_this()](result<timestamp> now) {
+  auto take = [self = shared_from_this()](result<timestamp> now) {
     const std::lock_guard guard(self->mutex_);
     self->is_moment_missing_ = false;
     if (!now) {
@@ -114,7 +124,8 @@ void prefix_reading::read_moment() {
     self->options_.as_of = *now;
     self->ask_parts();
     self->go_on();
-  });
+  };
+  read_clocks(channel_, std::move(take), keys_held_by(argument_, options_));
 }
 
 void prefix_reading::ask_parts() {
@@ -134,7 +145,10 @@ void prefix_reading::ask_page(std::size_t number) {
     self->take_answer(number, std::move(response));
   };
   if (options_.as_of != timestamp{} && !p.is_settled)
-    return channel_.ask(kv::exists_request{.key = names_[number], .space = options_.space, .as_of = options_.as_of}, take);
+    return channel_.ask(
+        kv::exists_request{
+            .key = names_[number], .space = options_.space, .as_of = options_.as_of, .held = keys_held_by(argument_, options_)},
+        take);
   const auto ask = [&](auto request) {
     request.space = options_.space;
     request.limit = options_.limit;
@@ -259,7 +273,9 @@ std::vector<kv::exists_request> prefix_reading::reads_to_hold() {
     if (p.is_complete || moment == timestamp{}) continue;
     // For a bucket, the last key read serves: the reader has the right to read it.
     if (!is_bucket() && names_.empty()) names_ = names_of(parts_.size(), argument_, options_);
-    reads.push_back({.key = is_bucket() ? p.start : names_[number], .as_of = moment});
+    reads.push_back({.key = is_bucket() ? p.start : names_[number],
+                     .as_of = moment,
+                     .held = keys_held_by(is_bucket() ? argument_ + '/' : argument_, options_)});
   }
   return reads;
 }

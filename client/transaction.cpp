@@ -160,11 +160,11 @@ kv::operation transaction::state::ask_as_of(kv::transaction_step step) const {
   return exists;
 }
 
-// Requires the mutex. In partitions that were not read yet, too.
+// Requires the mutex. In partitions and under rules that were not read yet, too.
 void transaction::state::keep_history() {
   if (as_of == timestamp{} || keeper != nullptr || !channel.run_later || steady_now() - begun < long_reading) return;
   std::vector<kv::exists_request> reads;
-  for (auto& name : name_in_each_partition(channel.slices, "")) reads.push_back({.key = std::move(name), .as_of = as_of});
+  for (auto& name : name_in_each_partition(channel.slices, "")) reads.push_back({.key = std::move(name), .as_of = as_of, .held = key_range{}});
   keeper = history_pin::begin(channel, [reads] { return reads; }, {});
 }
 

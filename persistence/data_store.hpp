@@ -127,6 +127,7 @@ class data_store final : public kv::partition_store {
   bool lists_all_expiries() const override { return changes_.has_begun() && !changes_.has_older_upto(); }
   void erase_old_changes() override;
   std::optional<error> tend_index() override;
+  bool is_building_index() const override { return index_.has_begun() && index_.built_upto().has_value(); }
   timestamp next_indexed_expiry() const override { return index_.next_expiry(); }
   void apply(const kv::applied_effects& effects) override;
   void store_versions(std::span<const kv::removal> removals, std::span<const kv::mutation> mutations) override;

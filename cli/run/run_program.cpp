@@ -141,11 +141,12 @@ class locked_program {
 
   // A claim outlasts any outage, which would look like a lock that is held. So each outage is reported once.
   void check_service() {
-    connection_.submit(kv::read_clock_request{}, [is_told = is_outage_told_](const kv::operation_response& response) {
-      const auto* failure = std::get_if<error>(&response);
-      const bool is_out = failure != nullptr && failure->code == errc::unavailable;
-      if (!is_told->exchange(is_out) && is_out) say("waits for the cluster: " + failure->message);
-    });
+    connection_.submit(kv::read_clock_request{partition_id{}, std::nullopt},
+                       [is_told = is_outage_told_](const kv::operation_response& response) {
+                         const auto* failure = std::get_if<error>(&response);
+                         const bool is_out = failure != nullptr && failure->code == errc::unavailable;
+                         if (!is_told->exchange(is_out) && is_out) say("waits for the cluster: " + failure->message);
+                       });
   }
 
   // Runs the program under the lock; nullopt: it was ended because the lock was lost.

@@ -36,7 +36,7 @@ class cluster_time {
   bool is_known() const { return read_at_ != steady::time_point{}; }
 
   std::optional<error> read(client::client& connection) {
-    const auto clock = connection.read_clock();
+    const auto clock = connection.read_clock_for(std::nullopt);
     if (!clock) return clock.error();
     unix_ms_ = unix_ms(*clock);
     read_at_ = steady::now();

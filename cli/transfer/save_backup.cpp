@@ -83,7 +83,7 @@ class saver {
     for (const auto& why : looked->unreadable) warn(why);
     const auto& found = looked->archive;
     for (const auto& gap : found.gaps()) warn(gap);
-    const auto now = connection_.read_clock();
+    const auto now = connection_.read_clock_for(range_of_prefix(order_.prefix));
     if (!now) return ended_by(now.error());
     cluster.as_of = *now;
     auto head = found.next_head(std::move(cluster));

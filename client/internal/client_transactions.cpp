@@ -62,11 +62,13 @@ result<transaction> client::begin(transaction_options options) {
   return wait_for<result<transaction>>([&](auto done) { submit_begin(options, std::move(done)); });
 }
 
-result<timestamp> client::read_clock() {
-  transaction_options options;
-  options.is_as_of_now = true;
-  const auto begun = begin(options);
-  return begun ? result<timestamp>(begun->moment()) : begun.error();
+result<timestamp> client::read_clock() { return read_clock_for(key_range{}); }
+
+result<timestamp> client::read_clock_for(const std::optional<key_range>& keys) {
+  return wait_for<result<timestamp>>([&](auto done) {
+    if (auto why = implementation_->why_unusable()) return done(std::move(*why));
+    read_clocks(implementation_->channel(implementation_->choose_lane()), std::move(done), keys);
+  });
 }
 
 // Each new attempt first locks the keys that earlier ones touched.

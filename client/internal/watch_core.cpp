@@ -231,14 +231,18 @@ std::optional<kv::operation> watch_core::wanted_hold(std::size_t index, instant 
     if (kind_ == kv::watched_kind::key) names_.front() = name_;
     if (kind_ == kv::watched_kind::bucket) names_.front() = name_ + "/m";
   }
-  return kv::exists_request{.key = names_[index], .as_of = p.upto};
+  const auto held = kind_ == kv::watched_kind::key ? range_of_key(name_)
+                    : kind_ == kv::watched_kind::lock
+                        ? range_of_key(kv::lock_key(name_))
+                        : range_of_prefix(kind_ == kv::watched_kind::bucket ? name_ + '/' : name_);
+  return kv::exists_request{.key = names_[index], .as_of = p.upto, .held = held};
 }
 
 std::optional<kv::operation> watch_core::wanted_clock(std::size_t index, instant now) {
   const auto& p = parts_[index];
   if (sync_ != sync_phase::reading_clocks || p.has_clock || p.clock_asked != 0 || is_early(p.paused_until, now))
     return std::nullopt;
-  return kv::read_clock_request{p.partition};
+  return kv::read_clock_request{p.partition, std::nullopt};
 }
 
 bool watch_core::is_full(const part& p) const {

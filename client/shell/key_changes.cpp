@@ -18,6 +18,7 @@
 #include "core/base/protobuf.hpp"
 #include "core/base/refusals.hpp"
 #include "core/routing/history_rules.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 #include "persistence/backup/etcd_keys.hpp"
 
@@ -238,7 +239,9 @@ backup::key_source state_within(client::client& connection, const key_selection&
       pages = pages_after_first(connection, range, part, moment);
       const bool is_selected = range.kind != kv::watched_kind::bucket ||
                                keys_around(range).front().from == std::string(routing::bucket_of(part.from)) + '/';
-      if (!is_selected || part.from.empty() || part.from.starts_with(routing::reserved_prefix)) continue;
+      if (!is_selected || part.from.empty() || part.from.starts_with(routing::reserved_prefix) ||
+          routing::is_hidden(part.from, range.name))
+        continue;
       if (auto first = read_key(connection, part.from, moment); !first || !first->empty()) return first;
     }
   });
@@ -283,7 +286,8 @@ error blame_rules(client::client& connection, const key_selection& range, const 
 
 result<change_plan> plan_changes(client::client& connection, const key_selection& range, const backup::key_source& wanted,
                                  timestamp compared_at, const change_limits& limits) {
-  const auto now = connection.read_clock();
+  const auto now = connection.read_clock_for(
+      range.space == kv::durability::persistent ? std::optional(keys_around(range).front()) : std::nullopt);
   if (!now) return now.error();
   change_plan plan{.range = range, .compared_at = compared_at != timestamp{} ? compared_at : *now};
   auto idle_then = limits.excepted;

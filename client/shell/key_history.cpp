@@ -19,7 +19,8 @@ namespace {
 constexpr timestamp beginning{1};
 
 // Returns the last revision of an absent key, if it has at least `wanted` revisions; nullopt: it has fewer, or the first ones
-// are no longer kept. Searches by bisection, so a key that was set a million times costs 40 reads.
+// are no longer kept. Nodes below format level 9 do not report that revision. Searches by bisection, so a key that was set a
+// million times costs 40 reads.
 result<std::optional<std::int64_t>> last_revision(client::client& connection, const std::string& key, std::int64_t wanted) {
   const auto is_kept = [&](std::int64_t revision) -> result<bool> {
     const auto found = connection.get({.key = key, .at_revision = revision});
@@ -65,12 +66,12 @@ result<part> find_part(client::client& connection, const kv::history_command& wa
     }
   }
   if (!last) {
-    const auto now = connection.exists({.key = wanted.key});
+    const auto now = connection.exists({.key = wanted.key, .with_last_revision = true});
     if (!now) return now.error();
-    found.is_empty = now->is_found && wanted.before && now->revision >= *wanted.before;
+    found.is_empty = now->revision != kv::no_revision && wanted.before && now->revision >= *wanted.before;
     if (found.is_empty) return found;
     last = now->revision;
-    if (!now->is_found) {
+    if (now->revision == kv::no_revision) {
       auto before_deletion = last_revision(connection, wanted.key, limit);
       if (!before_deletion) return before_deletion.error();
       last = *before_deletion;
@@ -133,9 +134,9 @@ outcome with_older_revisions(client::client& connection, const kv::history_comma
   if (!told.changes.empty()) {
     next = told.changes.back().revision - (told.changes.back().kind == kv::change_kind::set ? 1 : 0);
   } else {
-    const auto now = connection.exists({.key = wanted.key});
+    const auto now = connection.exists({.key = wanted.key, .with_last_revision = true});
     if (!now) return now.error();
-    if (now->is_found || wanted.before) next = now->is_found ? now->revision : *wanted.before;
+    next = now->revision != kv::no_revision ? now->revision : wanted.before.value_or(kv::no_revision);
     if (wanted.before) next = std::min(next, *wanted.before - 1);
   }
   for (told.has_more = false; next >= 0; --next) {

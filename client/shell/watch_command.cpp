@@ -29,7 +29,7 @@ class leader_questions {
   std::string look(milliseconds now, bool is_connected) {
     for (const auto& [partition, is_led] : answers_->take()) check_.answered(partition, is_led, now);
     for (const auto partition : check_.take_due(now))
-      connection_.submit(kv::read_clock_request{partition},
+      connection_.submit(kv::read_clock_request{partition, std::nullopt},
                          [answers = answers_, partition](const kv::operation_response& response) {
                            answers->put(partition, std::holds_alternative<kv::clock_response>(response));
                          });

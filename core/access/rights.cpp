@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/key_range.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::access {
@@ -213,7 +214,8 @@ rights rights::of_node(std::string_view name) {
   auto found = std::make_shared<contents>();
   found->user = "node " + std::string(name);
   found->may_observe = true;
-  for (const auto what : {right::read, right::write}) found->add({what, range_kind::prefix, std::string(cursor_prefix)});
+  for (const auto what : {right::read, right::write})
+    found->add({what, range_kind::prefix, std::string(routing::cursor_prefix)});
   rights made;
   made.contents_ = std::move(found);
   return made;

@@ -15,9 +15,6 @@
 
 namespace kahuna::access {
 
-// Nodes keep the cursors of their Redis ports under this prefix. A grant that covers it by accident covers all Redis keys too.
-inline constexpr std::string_view cursor_prefix = "redis#cursor:";
-
 // Returns permission_denied; the text names the `grant` that would allow it.
 error refusal_of(std::string_view user, const need& wanted);
 

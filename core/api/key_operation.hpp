@@ -17,6 +17,7 @@
 #include "core/api/operation_row.hpp"
 #include "core/base/fields.hpp"
 #include "core/base/ids.hpp"
+#include "core/base/key_range.hpp"
 #include "core/base/shared_bytes.hpp"
 
 namespace kahuna::kv {
@@ -138,8 +139,23 @@ struct exists_request {
   std::string key{};
   durability space = durability::persistent;
   timestamp as_of{};  // 0 = now
+  // An absent key reports the last revision that it had, until it is forgotten. Only for persistent keys, and outside
+  // transactions. Nodes below level 9 report no revision.
+  bool with_last_revision = false;
+  // With `as_of`: the nodes keep the history of these keys for later reads, instead of that of `key` (client/history_pin.hpp).
+  // Nodes below level 9 keep that of all keys.
+  std::optional<key_range> held{};
 
-  KAHUNA_FIELDS(exists_request, key, space, as_of)
+  friend bool operator==(const exists_request&, const exists_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & key & space & as_of;
+    if (class_version >= 2) archive & with_last_revision & held;
+    // Older clients cannot say which keys they will read.
+    if constexpr (!Archive::is_saving::value)
+      if (class_version < 2 && as_of != timestamp{}) held.emplace();
+  }
 };
 
 struct exists_response {

@@ -288,8 +288,16 @@ struct read_clock_request {
   static constexpr operation_row row{.name = "read_clock"};
 
   partition_id partition;
+  // The nodes keep the history of these keys for reads as of the answer. Nodes below level 9 keep that of all keys.
+  std::optional<key_range> held = key_range{};
 
-  KAHUNA_FIELDS(read_clock_request, partition)
+  friend bool operator==(const read_clock_request&, const read_clock_request&) = default;
+
+  template <class Archive>
+  void serialize(Archive& archive, unsigned class_version) {
+    archive & partition;
+    if (class_version >= 1) archive & held;
+  }
 };
 
 struct clock_response {

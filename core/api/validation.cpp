@@ -51,6 +51,12 @@ std::optional<error> validate_moment(timestamp as_of, durability space) {
   return std::nullopt;
 }
 
+// A bound may be a little longer than a key.
+std::optional<error> validate_held(const std::optional<key_range>& held) {
+  if (!held || std::max(held->from.size(), held->to.size()) <= 2 * key_bytes_max) return std::nullopt;
+  return invalid("a bound of the keys whose history is held has more than " + std::to_string(2 * key_bytes_max) + " bytes; shorten it");
+}
+
 // Those that set, delete and extend have in common.
 template <class Request>
 std::optional<error> validate_conditions(const Request& r, const limits& bounds) {
@@ -91,6 +97,7 @@ struct validator {
 
   std::optional<error> operator()(const exists_request& r) const {
     if (auto e = validate_name(r.key, "key")) return e;
+    if (auto e = validate_held(r.held)) return e;
     return validate_moment(r.as_of, r.space);
   }
   std::optional<error> operator()(const delete_request& r) const {
@@ -127,7 +134,7 @@ struct validator {
   std::optional<error> operator()(const scan_by_prefix_request& r) const {
     return r.prefix.empty() ? validate_bounds(r) : validate_list(r, r.prefix, "prefix");
   }
-  std::optional<error> operator()(const read_clock_request&) const { return std::nullopt; }
+  std::optional<error> operator()(const read_clock_request& r) const { return validate_held(r.held); }
   std::optional<error> operator()(const mode_request& r) const {
     if (r.mode && r.is_about_standby()) return error{errc::invalid_argument, "a step of a standby decides the mode; leave the mode out"};
     if (!r.verified || r.verified->differing.size() <= verification_result::differing_max) return std::nullopt;

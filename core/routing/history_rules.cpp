@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::routing {
@@ -32,6 +33,16 @@ std::optional<unsigned> redis_database_of(std::string_view prefix) {
   for (unsigned number = 0; number < persistent_databases; ++number)
     if (prefix == prefix_of_database(number)) return number;
   return std::nullopt;
+}
+
+history_setting with_internal_rules(history_setting said, format_level level) {
+  if (level < format_level_of_internal_rules) return said;
+  for (const auto prefix : internal_prefixes) {
+    const auto place = std::ranges::find_if(said.rules, [&](const history_rule& rule) { return rule.prefix >= prefix; });
+    if (place == said.rules.end() || place->prefix != prefix)
+      said.rules.insert(place, {.prefix = std::string(prefix), .age_ms_max = internal_history_ms});
+  }
+  return said;
 }
 
 const history_rule* find_rule(const std::vector<history_rule>& rules, std::string_view prefix) {

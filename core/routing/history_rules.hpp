@@ -20,6 +20,9 @@ bool is_default(const history_rule& rule);
 // Returns the number of the persistent Redis database that has exactly this prefix.
 std::optional<unsigned> redis_database_of(std::string_view prefix);
 
+// Adds the rules of internal keys (internal_keys.hpp), unless an operator has given a rule for exactly their prefix.
+history_setting with_internal_rules(history_setting said, format_level level);
+
 // Returns nullptr if no rule has exactly this prefix.
 const history_rule* find_rule(const std::vector<history_rule>& rules, std::string_view prefix);
 // Returns the keys with this prefix to which no rule with a longer prefix applies.

@@ -39,6 +39,8 @@ BOOST_CLASS_VERSION(kahuna::routing::partition_map, 5)
 BOOST_CLASS_VERSION(kahuna::kv::set_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::add_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::get_response, 1)
+BOOST_CLASS_VERSION(kahuna::kv::exists_request, 2)
+BOOST_CLASS_VERSION(kahuna::kv::read_clock_request, 1)
 BOOST_CLASS_VERSION(kahuna::kv::changes_request, 2)
 BOOST_CLASS_VERSION(kahuna::kv::changes_response, 1)
 BOOST_CLASS_VERSION(kahuna::kv::key_change, 1)
@@ -156,6 +158,11 @@ template <>
 inline constexpr std::array<growth, 4> growths_of<kv::scan_by_prefix_request>{{{1, 0}, {6, 1}, {7, 2}, {8, 3}}};
 template <>
 inline constexpr std::array<growth, 3> growths_of<kv::get_by_bucket_request>{{{1, 0}, {7, 2}, {8, 3}}};
+// The last revision of an absent key; the keys whose history is held. Version 1 of `exists` is left out likewise.
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::exists_request>{{{1, 0}, {9, 2}}};
+template <>
+inline constexpr std::array<growth, 2> growths_of<kv::read_clock_request>{{{1, 0}, {9, 1}}};
 // Remarks on scripts.
 template <>
 inline constexpr std::array<growth, 2> growths_of<kv::script_response>{{{6, 0}, {7, 1}}};

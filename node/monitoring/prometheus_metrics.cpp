@@ -175,6 +175,8 @@ void read_partitions(std::vector<MetricFamily>& out, const actors::node_status& 
        [](const figures& f) { return f.follower_reads; });
   each("kahuna_versions_collected_total", "Old versions that were taken away.", MetricType::Counter,
        [](const figures& f) { return f.versions_collected; });
+  each("kahuna_index_building", "1 while this node builds the index of the present keys.", MetricType::Gauge,
+       [](const figures& f) { return f.is_building_index ? 1 : 0; });
   each("kahuna_takes_data", "0 where the disks of most nodes that hold the partition are full.", MetricType::Gauge,
        [](const figures& f) { return f.takes_data ? 1 : 0; });
   each("kahuna_partition_mode", "0 open, 1 read-only, 2 restoring, 3 standby, 4 closed for a move; the last three refuse clients.", MetricType::Gauge,

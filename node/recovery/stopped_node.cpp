@@ -8,6 +8,7 @@
 
 #include "actors/fatal.hpp"
 #include "core/etcd/stored_state.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "node/recovery/applied_logs.hpp"
 
 namespace kahuna::node {
@@ -46,7 +47,8 @@ class key_pages {
     const auto failure =
         store_->walk_keys("", last, timestamp{UINT64_MAX}, [&](std::string_view key, const kv::version* newest) {
           last_ = key;
-          if (newest != nullptr && !newest->is_tombstone && !key.starts_with(routing::reserved_prefix)) {
+          if (newest != nullptr && !newest->is_tombstone && !key.starts_with(routing::reserved_prefix) &&
+              !routing::is_hidden(key, "")) {
             bytes += key.size() + newest->value.size();
             page_.emplace_back(key, *newest);
           }

@@ -5,7 +5,7 @@
 
 #include "client/internal/machine.hpp"
 #include "client/many_deletions.hpp"
-#include "core/access/rights.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "ports/redis/session.hpp"
 
 namespace kahuna::web::redis {
@@ -60,7 +60,7 @@ struct session::scan {
 
 // Another user, or another database, does not find the cursor.
 std::string session::cursor_key(std::uint64_t cursor) const {
-  return std::string(access::cursor_prefix) + std::to_string(cursor) + ':' + std::to_string(database_) + ':' + user();
+  return std::string(routing::cursor_prefix) + std::to_string(cursor) + ':' + std::to_string(database_) + ':' + user();
 }
 
 // A cursor holds the name of a key, so no user gets a right on cursors. The node stores them for its users.

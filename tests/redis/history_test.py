@@ -92,6 +92,24 @@ class Rules(unittest.TestCase):
         self.do("cluster set history redis3: off")
         self.assertEqual(len(rules_of(self.cluster)), 15)
 
+    def test_cursors_reach_no_backup_no_export_and_no_undo(self) -> None:
+        self.do("cluster set history redis0: 10m no backups", "set config/x one")
+        self.said("backup", self.folder)
+        with Connection(self.cluster.nodes[0].redis_port) as client:
+            self.assertEqual(client.ask_all([["SET", f"cookie{number:02}", 1] for number in range(30)]), [OK] * 30)
+            self.do("set config/x two")
+            client.ask("SCAN", 0, "COUNT", 29)
+            self.assertEqual(len(self.cluster.ask("scan", "by", "prefix", "redis#cursor:")["items"]), 1)
+            self.said("backup", self.folder)
+            self.assertEqual(self.saved(), {"config/x": "two"})
+            self.folder = self.enterContext(tempfile.TemporaryDirectory())
+            self.assertIn("1 key,", self.said("backup", self.folder))
+            self.assertNotIn("redis#", self.said("export"))
+            moment = self.cluster.ask("set", "config/x", "three")["modified"]
+            cursor, _ = client.ask("SCAN", 0, "COUNT", 29)
+            self.assertNotIn("redis#", self.said("-e", f'undo by prefix "" as of {moment}'))
+            self.assertEqual(client.ask("SCAN", cursor), [b"0", [b"cookie29"]])
+
     def test_a_rule_that_longer_ones_override_draws_a_note(self) -> None:
         self.assertIn("a longer prefix (redis0: 1h)", self.said("-e", "cluster set history redis0 10m no backups"))
         self.assertIn("(redis0 10m no backups; redis0: to redis15: 1h)", self.cluster.ask("cluster", "set", "history", "r", "7d")["note"])

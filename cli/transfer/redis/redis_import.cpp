@@ -226,7 +226,7 @@ class redis_import {
   std::optional<error> read_cluster_clock() {
     if (clock_ms_ != 0) return std::nullopt;
     clock_asked_at_ = std::chrono::steady_clock::now();
-    const auto clock = connection_.read_clock();
+    const auto clock = connection_.read_clock_for(std::nullopt);
     if (!clock) return clock.error();
     clock_ms_ = unix_ms(*clock);
     return std::nullopt;

@@ -58,8 +58,8 @@ class change_feed {
   }
 
   std::size_t waiting() const { return persistent_.waiting() + ephemeral_.waiting(); }
-  // The history after this position has to stay, since a waiting watch returns with it if the leader changes.
-  timestamp oldest_position() const { return persistent_.oldest_position(); }
+  // Holds the history after the positions of waiting watches, since they return with those if the leader changes.
+  void hold_positions() { persistent_.hold_positions(); }
   // Number of changes sent.
   std::uint64_t told() const { return persistent_.told() + ephemeral_.told(); }
   void check_invariants() const {

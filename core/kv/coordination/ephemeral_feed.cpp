@@ -61,7 +61,7 @@ result<timestamp> ephemeral_feed::begin_watch(const changes_request& asked) {
   const auto now_ms = unix_ms(newest());
   const auto view = keys_.open_view(prefix, {}, now_ms);
   if (!view) return view.error();
-  if (auto refusal = keys_.keep_view(prefix, "", *view, now_ms)) return std::move(*refusal);
+  if (auto refusal = keys_.keep_view({range_of_prefix(prefix)}, prefix, "", *view, now_ms)) return std::move(*refusal);
   return view->visible;
 }
 

@@ -20,6 +20,8 @@ constexpr std::uint64_t position_age_ms_max_where_collected = 1'000;
 constexpr duration wait_max_where_collected = std::chrono::seconds(10);
 // With more rows ahead of the applied stamp, an idle partition closes a stamp, so that later sweeps do not read them again.
 constexpr std::size_t rows_ahead_max = 1'000;
+// A sweep looks up the rules of so many waiting watches. The position of the next one counts for all rules.
+constexpr std::size_t positions_examined_max = 64;
 
 bool has_lost_history(const partition_store& store) {
   return store.collected_below_ms() != 0 ||
@@ -62,7 +64,7 @@ watch_feed::early_answer persistent_feed::judge(const changes_request& asked) {
   }
   if (auto refusal = refuse_future(asked)) return *refusal;
   // The next file of changes begins where this one ends.
-  if (asked.with_extensions && asked.until != timestamp{}) held_.hold(unix_ms(asked.until));
+  if (asked.with_extensions && asked.until != timestamp{}) hold(asked, asked.until);
 
   if (is_of_former_cluster(store_, asked.after, host_.last_stamp())) {
     changes_response nothing;
@@ -73,6 +75,19 @@ watch_feed::early_answer persistent_feed::judge(const changes_request& asked) {
   if (asked.kind != watched_kind::lock && !store_.has_all_expiries())
     return error{errc::unavailable, "expiries from before the upgrade are still being listed; retry"};
   return std::nullopt;
+}
+
+void persistent_feed::hold(const changes_request& range, timestamp position) const {
+  for (const auto& keys : keys_watched_by(range)) held_.hold(unix_ms(position), keys);
+}
+
+void persistent_feed::hold_positions() {
+  held_.release_watches();
+  std::size_t examined = 0;
+  for (const auto& [after, origin] : waits_.positions()) {
+    if (++examined > positions_examined_max) return held_.hold_for_watch(unix_ms(after), nullptr);
+    for (const auto& keys : keys_watched_by(waits_.find(origin)->asked)) held_.hold_for_watch(unix_ms(after), &keys);
+  }
 }
 
 // --- stamps -------------------------------------------------------------------------------------------------------
@@ -120,6 +135,13 @@ duration persistent_feed::wait_max() const { return has_lost_history(store_) ? w
 
 // --- answers ------------------------------------------------------------------------------------------------------
 
+result<changes_response> persistent_feed::page(const changes_request& range, timestamp after, timestamp upto) const {
+  auto found = kv::evaluate(range, store_, after, upto, limits_);
+  // The client will return for the next page.
+  if (found && found->has_more) hold(range, found->upto);
+  return found;
+}
+
 result<changes_response> persistent_feed::first_answer(const watch_table::wait& of, timestamp reached) const {
   auto response = nothing_upto(reached);
   if (!of.asked.with_state) return response;
@@ -130,8 +152,6 @@ result<changes_response> persistent_feed::first_answer(const watch_table::wait& 
 }
 
 void persistent_feed::send(std::uint64_t origin, changes_response response, instant) {
-  // The client will return for the next page.
-  if (response.has_more) held_.hold(unix_ms(response.upto));
   if (KAHUNA_PLANTED("watch.upto_ahead") && response.oldest == timestamp{}) response.upto = host_.last_stamp();
   host_.reply_now(origin, std::move(response));
 }

@@ -26,6 +26,7 @@ class persistent_feed final : public watch_feed {
   void on_applied(const write_batch& batch);
   void answer_due(instant now);
   void sweep(std::uint64_t now_ms, instant now);
+  void hold_positions();
   using watch_feed::check_invariants;
 
  private:
@@ -33,14 +34,13 @@ class persistent_feed final : public watch_feed {
   timestamp newest() const override { return store_.applied_stamp(); }
   timestamp resolved(const changes_request& range) const override;
   timestamp kept_after(const changes_request& range) const override { return changes_kept_after(store_, range); }
-  result<changes_response> page(const changes_request& range, timestamp after, timestamp upto) const override {
-    return kv::evaluate(range, store_, after, upto, limits_);
-  }
+  result<changes_response> page(const changes_request& range, timestamp after, timestamp upto) const override;
   timestamp position(timestamp at_least) override;
   duration wait_max() const override;
   result<changes_response> first_answer(const watch_table::wait& of, timestamp reached) const override;
   void send(std::uint64_t origin, changes_response response, instant now) override;
 
+  void hold(const changes_request& range, timestamp position) const;
   timestamp close(timestamp stamp);
   void note_expiries();
   bool is_expiry_ahead(std::uint64_t now_ms);

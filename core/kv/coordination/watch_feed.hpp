@@ -39,7 +39,6 @@ class watch_feed {
   // Whether answer_due() has left requests for its next call.
   bool has_slice() const { return is_settled_ && !waits_.is_empty(); }
   std::size_t waiting() const { return waits_.size(); }
-  timestamp oldest_position() const { return waits_.oldest_position(); }
   std::uint64_t told() const { return told_; }  // changes
 
  protected:

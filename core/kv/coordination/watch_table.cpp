@@ -49,7 +49,7 @@ watch_table::range& watch_table::add(wait w) {
   if (w.asked.watch != 0) watches_.try_emplace({w.client, w.asked.watch}, w.origin);
   ends_.emplace(w.over, w.origin);
   if (w.awaited != timestamp{}) awaiting_.emplace(w.awaited, w.origin);
-  if (w.asked.after != timestamp{}) positions_.insert(w.asked.after);
+  if (w.asked.after != timestamp{}) positions_.emplace(w.asked.after, w.origin);
   if (w.asked.with_extensions) ++extension_waits_;
   const auto origin = w.origin;
   place->waits.emplace(origin, std::move(w));
@@ -66,7 +66,7 @@ std::optional<watch_table::wait> watch_table::take(std::uint64_t origin) {
     watches_.erase(watch);
   ends_.erase({taken.over, origin});
   awaiting_.erase({taken.awaited, origin});
-  if (taken.asked.after != timestamp{}) positions_.erase(positions_.find(taken.asked.after));
+  positions_.erase({taken.asked.after, origin});
   if (taken.asked.with_extensions) --extension_waits_;
   if (!place.waits.empty()) return taken;
 

@@ -72,8 +72,8 @@ class watch_table {
   // Returns nullopt also for a watch without a number.
   std::optional<std::uint64_t> waiting_for(std::uint64_t client, std::uint64_t watch) const;
 
-  // Of the requests that have a position; `never`: none has.
-  timestamp oldest_position() const { return positions_.empty() ? never : *positions_.begin(); }
+  // The positions of the requests that have one, each with its origin.
+  const std::set<std::pair<timestamp, std::uint64_t>>& positions() const { return positions_; }
 
   bool has_watcher(std::string_view key) const;
   // Whether any request asks for extensions. Most don't: extended keys need not make them due.
@@ -128,7 +128,7 @@ class watch_table {
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> watches_;
   std::set<std::pair<instant, std::uint64_t>> ends_;
   std::set<std::pair<timestamp, std::uint64_t>> awaiting_;
-  std::multiset<timestamp> positions_;
+  std::set<std::pair<timestamp, std::uint64_t>> positions_;
   std::map<std::uint64_t, range*> due_;
   std::map<std::uint64_t, range*> unsettled_;
   std::size_t extension_waits_ = 0;

@@ -27,8 +27,8 @@ result<read_view> ephemeral_space::open_view(std::string_view prefix, const read
 }
 
 // A registered view keeps the versions that it sees, or records their loss.
-std::optional<error> ephemeral_space::keep_view(std::string_view prefix, std::string_view after, const read_view& view,
-                                                std::uint64_t now_ms) {
+std::optional<error> ephemeral_space::keep_view(const read_keys&, std::string_view prefix, std::string_view after,
+                                                const read_view& view, std::uint64_t now_ms) {
   if (store_->keep_view(prefix, after, view.visible, now_ms)) return std::nullopt;
   return overloaded_for(std::chrono::milliseconds(1000),
                         "partition " + std::to_string(id_.value) + " has too many lists under way");

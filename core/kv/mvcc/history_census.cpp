@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/range_set.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::kv {
@@ -161,7 +162,7 @@ std::optional<error> history_census::add_history(const part& piece, std::uint64_
   return std::nullopt;
 }
 
-// The scope of a removed rule counts for the rule around it.
+// The scope of a removed rule counts for the rule around it, but that of internal keys does not.
 void history_census::note_losses() {
   const auto& scopes = store_.scopes();
   const auto raise = [&](std::uint64_t& known, std::uint64_t found) {
@@ -177,7 +178,9 @@ void history_census::note_losses() {
     raise(rule.since_ms, store_.collected_below_ms());
     if (!scopes.empty()) note(rule, scopes[scope_of(scopes, rule.prefix)]);
   }
-  for (const auto& scope : scopes) note(*routing::longest_match(usage_, scope.prefix), scope);
+  for (const auto& scope : scopes)
+    if (auto& rule = *routing::longest_match(usage_, scope.prefix); !routing::is_hidden(scope.prefix, rule.prefix))
+      note(rule, scope);
 }
 
 }  // namespace kahuna::kv

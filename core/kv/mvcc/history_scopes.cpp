@@ -6,6 +6,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/routing/hash_slices.hpp"
 #include "core/routing/history_setting.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::kv {
@@ -25,15 +26,15 @@ std::vector<key_range> ranges_of(const history_scopes& scopes, std::size_t place
 }
 
 // The scope of a key changes only where a prefix begins or ends.
-std::uint64_t complete_from_ms(const history_scopes& scopes, const read_keys& keys) {
-  if (scopes.empty()) return 0;
-  std::uint64_t from_ms = 0;
+void visit_scopes(const history_scopes& scopes, const read_keys& keys, const std::function<void(std::size_t place)>& visit) {
+  if (scopes.empty()) return;
+  const auto shared = shared_prefix(keys.range);
   const auto look_at = [&](std::string_view key) {
-    if (keys.range.contains(key) && key.find('/', keys.bucket_bytes) == std::string_view::npos)
-      from_ms = std::max(from_ms, scopes[scope_of(scopes, key)].collected_below_ms);
+    if (!keys.range.contains(key) || key.find('/', keys.bucket_bytes) != std::string_view::npos) return;
+    if (const auto place = scope_of(scopes, key); !routing::is_hidden(scopes[place].prefix, shared)) visit(place);
   };
   look_at(keys.range.from);
-  if (keys.range.is_one_key() || KAHUNA_PLANTED("history.inner_rule_ignored")) return from_ms;
+  if (keys.range.is_one_key() || KAHUNA_PLANTED("history.inner_rule_ignored")) return;
   for (const auto& scope : scopes) {
     look_at(scope.prefix);
     if (const auto end = range_of_prefix(scope.prefix).to; !end.empty()) look_at(end);
@@ -41,6 +42,11 @@ std::uint64_t complete_from_ms(const history_scopes& scopes, const read_keys& ke
   // A page of a bucket may begin within a bucket below it.
   if (const auto slash = keys.range.from.find('/', keys.bucket_bytes); slash != std::string::npos)
     look_at(keys.range.from.substr(0, slash) + '0');
+}
+
+std::uint64_t complete_from_ms(const history_scopes& scopes, const read_keys& keys) {
+  std::uint64_t from_ms = 0;
+  visit_scopes(scopes, keys, [&](std::size_t place) { from_ms = std::max(from_ms, scopes[place].collected_below_ms); });
   return from_ms;
 }
 

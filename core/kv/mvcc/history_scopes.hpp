@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,6 +50,10 @@ struct read_keys {
   key_range range{};
   std::size_t bucket_bytes = std::string::npos;  // only keys without a slash after so many bytes
 };
+
+// Visits the places of the scopes of these keys, some of them repeatedly. The scope of internal keys counts only if all the
+// keys are in it, since other reads pass over them (core/routing/internal_keys.hpp).
+void visit_scopes(const history_scopes& scopes, const read_keys& keys, const std::function<void(std::size_t place)>& visit);
 
 // Returns the Unix time from which the scopes have the whole history of these keys.
 std::uint64_t complete_from_ms(const history_scopes& scopes, const read_keys& keys);

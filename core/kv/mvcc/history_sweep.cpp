@@ -140,7 +140,7 @@ void history_sweep::plan(std::size_t scope, const bounds& within) {
   const auto age_ms = own.limits.age_ms_max;
   auto forget_ms = age_ms == 0 ? 0 : below_age(now_ms, age_ms);
   std::uint64_t replace_ms = 0;
-  auto allowed_ms = within.held_from_ms(scopes_[scope].collected_below_ms);
+  auto allowed_ms = within.held_from_ms(scopes_[scope].collected_below_ms, own.rule);
   if (own.pressed_age_ms != 0) {
     replace_ms = below_age(now_ms, own.pressed_age_ms);
     const bool is_short_lived = age_ms != 0 && age_ms <= hour_ms;

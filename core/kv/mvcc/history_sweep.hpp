@@ -52,7 +52,7 @@ class history_sweep {
   struct bounds {
     std::uint64_t now_ms = 0;
     // See history_hold::held_from_ms().
-    std::function<std::uint64_t(std::uint64_t lost_below_ms)> held_from_ms = nullptr;
+    std::function<std::uint64_t(std::uint64_t lost_below_ms, std::string_view rule)> held_from_ms = nullptr;
     const replicated_transactions* transactions = nullptr;
     history_pass::key_predicate is_in_use = nullptr;
     const std::vector<routing::history_usage>* usage = nullptr;

@@ -27,7 +27,7 @@ read_outcome evaluate_list(key_space& keys, const Request& request, std::uint64_
   const auto& response = page->response;
   const auto& needed_after = request.is_reversed ? request.after : response.continue_after;
   if (needs_next_page(response, request.limit))
-    if (auto refusal = keys.keep_view(prefix, needed_after, *view, now_ms)) return {std::move(*refusal)};
+    if (auto refusal = keys.keep_view(keys_read_by(request), prefix, needed_after, *view, now_ms)) return {std::move(*refusal)};
   return {std::move(page->response), page->expired_ms};
 }
 

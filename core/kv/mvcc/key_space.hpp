@@ -53,9 +53,9 @@ class key_space {
   virtual std::optional<error> why_view_is_lost(const read_keys& /*keys*/, const read_view& /*view*/) const {
     return std::nullopt;
   }
-  // Keeps the view for the pages after this key. Error: overloaded, if there are too many.
-  virtual std::optional<error> keep_view(std::string_view prefix, std::string_view after, const read_view& view,
-                                         std::uint64_t now_ms) = 0;
+  // Keeps the view for the pages after this key, which are among `keys`. Error: overloaded, if there are too many.
+  virtual std::optional<error> keep_view(const read_keys& keys, std::string_view prefix, std::string_view after,
+                                         const read_view& view, std::uint64_t now_ms) = 0;
   virtual const version_reader& versions() const = 0;
 };
 

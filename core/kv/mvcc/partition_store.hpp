@@ -136,6 +136,8 @@ class partition_store : public version_reader, public attemptable {
   // Builds a slice of it, and takes out a slice of the keys that have expired by the applied stamp. Every replica does this for
   // itself, between entries. Error: data_corrupted.
   virtual std::optional<error> tend_index() = 0;
+  // Whether the index has begun, but still lacks keys from before its beginning.
+  virtual bool is_building_index() const = 0;
   // No key in the index expires before this stamp.
   virtual timestamp next_indexed_expiry() const = 0;
 

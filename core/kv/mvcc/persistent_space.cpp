@@ -98,8 +98,9 @@ std::optional<error> persistent_space::why_view_is_lost(const read_keys& keys, c
   return view_collected();
 }
 
-std::optional<error> persistent_space::keep_view(std::string_view, std::string_view, const read_view& view, std::uint64_t) {
-  held_.hold(needed_from_ms(view));
+std::optional<error> persistent_space::keep_view(const read_keys& keys, std::string_view, std::string_view,
+                                                 const read_view& view, std::uint64_t) {
+  held_.hold(needed_from_ms(view), keys);
   return std::nullopt;
 }
 

@@ -39,7 +39,7 @@ class persistent_space final : public key_space {
   proposal_number last_change_within(std::string_view prefix) const override;
   result<read_view> open_view(std::string_view prefix, const read_view& asked, std::uint64_t now_ms) override;
   std::optional<error> why_view_is_lost(const read_keys& keys, const read_view& view) const override;
-  std::optional<error> keep_view(std::string_view prefix, std::string_view after, const read_view& view,
+  std::optional<error> keep_view(const read_keys& keys, std::string_view prefix, std::string_view after, const read_view& view,
                                  std::uint64_t now_ms) override;
   const version_reader& versions() const override { return store_; }
 

@@ -10,6 +10,7 @@
 #include "core/base/test_hooks/planted_bug.hpp"
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/etcd/state_machine.hpp"
+#include "core/routing/history_rules.hpp"
 
 namespace kahuna::kv {
 
@@ -324,7 +325,9 @@ void partition_core::fail(error damage) {
 // --- in the background --------------------------------------------------------------------------------------------
 
 void partition_core::take_sweep(const kv::sweep& due, instant now) {
-  history_.limit(due.history);
+  const auto in_force = routing::with_internal_rules(due.history, store_.level());
+  history_.limit(in_force);
+  held_.take_rules(in_force.rules);
   etcd_->limit_history(limits_by(due.history, options_.history).age_ms_max);
   if (!fault_ && !is_storing_ahead()) store_.erase_old_changes();
   sweep(due.stamp, now);
@@ -370,8 +373,9 @@ std::optional<error> partition_core::sweep_history(const read_attempt& attempt) 
     const auto is_in_use = [&](std::string_view key) {
       return persistent_.is_under_way(std::string(key)) || participant_.is_promised(durability::persistent, key);
     };
-    const auto held_from_ms = [&](std::uint64_t lost_below_ms) {
-      return std::min(held_.held_from_ms(is_disk_tight(), lost_below_ms), unix_ms(feed_.oldest_position()));
+    feed_.hold_positions();
+    const auto held_from_ms = [&](std::uint64_t lost_below_ms, std::string_view rule) {
+      return held_.held_from_ms(is_disk_tight(), lost_below_ms, rule);
     };
     auto found = history_.step({now_ms, held_from_ms, &transactions_, is_in_use, &census_.usage(), &attempt});
     attempt.end();
@@ -444,6 +448,7 @@ partition_core::figures partition_core::look() const {
     }
   f.lock_waiters = participant_.lock_waiters();
   f.lock_holders = participant_.holders();
+  f.is_building_index = store_.is_building_index();
   f.takes_data = room_.takes_data;
   f.waiting_watches = feed_.waiting() + etcd_->waiting();
   f.changes_told = feed_.told();

@@ -161,6 +161,11 @@ class partition_core final : private etcd::host {
   figures look() const;
   // Returns the census if its figures have changed since the last call.
   const history_census* take_census() { return census_.take_news() ? &census_ : nullptr; }
+  // Returns whether the index of present keys is being built, if that has changed since the last call.
+  std::optional<bool> take_index_news() {
+    const bool is_building = store_.is_building_index();
+    return std::exchange(was_building_index_, is_building) != is_building ? std::optional(is_building) : std::nullopt;
+  }
 
   void check_invariants() const;
   std::string describe() const;
@@ -372,6 +377,7 @@ class partition_core final : private etcd::host {
   routing::partition_room room_;
   history_sweep history_;
   history_census census_;
+  bool was_building_index_ = false;
   proposal_number sweep_under_way_ = 0;  // what the last sweep found, until it is applied
   struct {
     std::uint64_t versions_collected = 0;

@@ -210,7 +210,7 @@ operation_response partition_core::evaluate_read(const operation& op) {
           return read(request);
         } else if constexpr (std::is_same_v<std::decay_t<decltype(request)>, read_clock_request>) {
           // Usually reads as of this moment follow.
-          held_.hold(unix_ms(clock_.last()));
+          if (request.held) held_.hold(unix_ms(clock_.last()), {*request.held});
           return clock_response{clock_.last()};
         } else {
           KAHUNA_CHECK(false, "this is no read");

@@ -25,6 +25,7 @@ struct partition_figures {
   std::size_t lock_holders = 0;  // transactions that hold locks or have promised
   std::size_t lock_waiters = 0;  // transactions and single writes that wait for one of them
   bool takes_data = true;        // the disks have room for more
+  bool is_building_index = false;
   std::size_t waiting_watches = 0;
   std::uint64_t changes_told = 0;
   std::size_t sessions = 0;

@@ -190,10 +190,11 @@ std::optional<error> partition_core::why_not_yet(timestamp moment) const {
 void partition_core::evaluate_as_of(const partition_request& request, timestamp moment, instant now) {
   if (auto early = why_not_yet(moment)) return reply_now(request.origin, std::move(*early));
   const auto* bucket = std::get_if<get_by_bucket_request>(&request.op);
-  const auto kept_from_ms = held_.readable_from_ms(
-      store_, bucket != nullptr ? keys_read_by(*bucket) : read_keys{range_of_key(prefix_of_keys(request.op))});
+  const auto keys = bucket != nullptr ? keys_read_by(*bucket) : read_keys{range_of_key(prefix_of_keys(request.op))};
+  const auto kept_from_ms = held_.readable_from_ms(store_, keys);
   if (unix_ms(moment) < kept_from_ms) return reply_now(request.origin, moment_collected(kept_from_ms));
-  held_.hold(unix_ms(moment));
+  const auto* exists = std::get_if<exists_request>(&request.op);
+  held_.hold(unix_ms(moment), exists != nullptr && exists->held ? read_keys{*exists->held} : keys);
   if (moment > settled_stamp()) {
     if (awaits_moment(request, moment, now)) return;
     const auto writer = participant_.writer_within(durability::persistent, prefix_of_keys(request.op), {}, moment);

@@ -106,6 +106,62 @@ CAF_TEST(a setting of the cluster overrides the options of its nodes) {
   CAF_CHECK(restarted.comes_to_keep(3));
 }
 
+CAF_TEST(history shows the kept revisions of absent keys) {
+  // The first leader of a log of its own does not wait before it removes history.
+  cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "1", "--logs", "own", "--history-max-revisions", "3"}});
+  nodes.start_all_and_wait();
+  const auto ask = [&](const std::string& command) {
+    return nlohmann::json::parse(nodes.run_cli(1, {"--timeout", "20000", "--format", "json", "-e", command}).output);
+  };
+  const auto set = [&](const std::string& key, int times) {
+    for (int i = 0; i < times; ++i) CAF_REQUIRE_EQUAL(ask("set " + key + " v").value("status", ""), "set");
+  };
+  set("deleted", 9);
+  ask("delete deleted");
+  set("expired", 2);
+  ask("extend expired 1");
+  set("busy", 5);
+  CAF_REQUIRE(eventually(timeout, [&] { return ask("get busy at 0").value("status", "") == "not found"; }, milliseconds(200)));
+  const auto revisions = [&](const std::string& words) {
+    std::string all;
+    for (const auto& item : ask("history " + words).value("items", nlohmann::json::array()))
+      if (item.value("status", "") == "set") all += item["revision"].dump();
+    return all;
+  };
+  CAF_CHECK_EQUAL(revisions("deleted"), "876");
+  CAF_CHECK_EQUAL(revisions("deleted limit 2"), "87");
+  CAF_CHECK_EQUAL(revisions("deleted before 8"), "76");
+  CAF_CHECK_EQUAL(revisions("deleted before 100"), "876");
+  CAF_CHECK_EQUAL(revisions("expired"), "10");
+  CAF_CHECK_EQUAL(revisions("unknown"), "");
+}
+
+CAF_TEST(a reader of one prefix does not keep the history of another rule) {
+  const environment_setting as_usual("KAHUNA_HISTORY_HELD_MS", std::nullopt);
+  cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "1", "--logs", "own"}});
+  nodes.start_all_and_wait();
+  const auto ask = [&](const std::string& command) {
+    return nlohmann::json::parse(nodes.run_cli(1, {"--timeout", "20000", "--format", "json", "-e", command}).output);
+  };
+  for (const std::string prefix : {"config/", "config/inner/", "sessions/"})
+    CAF_REQUIRE(
+        eventually(timeout, [&] { return ask("cluster set history " + prefix + " 15s").value("status", "") == "set"; }));
+  ask("set config/inner/limit old");
+  const std::string moment = ask("set sessions/ann old")["modified"];
+  // The partition knows the rules once it counts the bytes under them.
+  const auto is_counted = [&] { return ask("status")["history_usage"].dump().find("sessions/") != std::string::npos; };
+  CAF_REQUIRE(eventually(timeout, is_counted, milliseconds(200)));
+  CAF_REQUIRE_EQUAL(ask("scan by prefix config/ as of " + moment)["items"].size(), 1u);
+  for (const std::string read : {"get config/limit", "exists config/limit", "scan by prefix conf", "undo by prefix config/"})
+    CAF_CHECK_NOT_EQUAL(ask(read + " as of " + moment).value("status", ""), "error");
+  CAF_CHECK_EQUAL(ask("count config/").value("count", 0), 1);
+  ask("set config/inner/limit new");
+  ask("set sessions/ann new");
+  const auto is_gone = [&] { return ask("get sessions/ann at 0").value("status", "") == "not found"; };
+  CAF_CHECK(eventually(timeout, is_gone, milliseconds(200)));
+  CAF_CHECK_EQUAL(ask("get config/inner/limit as of " + moment).value("value", ""), "old");
+}
+
 CAF_TEST(a slow read is complete although nearly no history is kept) {
   const environment_setting as_usual("KAHUNA_HISTORY_HELD_MS", std::nullopt);
   cluster nodes({.nodes = 1, .node_arguments = {"--partitions", "4", "--history-max-revisions", "1"}});

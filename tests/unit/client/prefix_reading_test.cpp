@@ -181,6 +181,24 @@ CAF_TEST(nodes keep the history until a slow reader has finished) {
   reading->next([](const auto&) {});
 }
 
+CAF_TEST(a reading names the keys whose history it needs) {
+  std::function<void()> renew;
+  auto noting = channel([&](duration, std::function<void()> run) { renew = std::move(run); });
+  std::vector<std::optional<key_range>> held;
+  noting.ask_within = [&](const kv::operation& op, std::chrono::milliseconds, const client_channel::answered& done) {
+    if (const auto* clock = std::get_if<kv::read_clock_request>(&op)) held.push_back(clock->held);
+    if (const auto* exists = std::get_if<kv::exists_request>(&op)) held.push_back(exists->held);
+    done(answer(op));
+  };
+  page_keys = 1;
+  const auto reading =
+      std::make_shared<prefix_reading>(noting, list_query{list_kind::scan, "", {.is_as_of_now = true, .before = "x"}});
+  reading->next([](const auto&) {});
+  CAF_REQUIRE(renew != nullptr);
+  std::exchange(renew, nullptr)();
+  CAF_CHECK(held == std::vector<std::optional<key_range>>(3 * slices.partitions, key_range{"", "x"}));
+}
+
 CAF_TEST(a reading can stop asking and change the size of its pages) {
   auto over = channel();
   std::vector<std::function<void()>> under_way;

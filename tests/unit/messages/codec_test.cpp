@@ -532,6 +532,20 @@ CAF_TEST(queued reservations and the age of promises are written from format lev
   check_round_trip(report);
 }
 
+CAF_TEST(held keys and last revisions are written from format level 9 on) {
+  const kv::exists_request exists{.key = "k", .as_of = timestamp{7}, .with_last_revision = true, .held = key_range{"a", "b"}};
+  CAF_CHECK_EQUAL(hex(encode(exists, 8)), "00" "016b" "00" "07");
+  CAF_CHECK_EQUAL(hex(encode(exists, 9)), "02" "016b" "00" "07" "01" "01" "00" "0161" "0162");
+  check_round_trip(exists);
+  const kv::read_clock_request clock{partition_id{5}, std::nullopt};
+  CAF_CHECK_EQUAL(hex(encode(clock, 8)), "00" "05");
+  CAF_CHECK_EQUAL(hex(encode(clock, 9)), "01" "05" "00");
+  check_round_trip(clock);
+  // Older clients hold the history of all keys.
+  CAF_CHECK(decode<kv::exists_request>(encode(exists, 8))->held == key_range{});
+  CAF_CHECK(decode<kv::read_clock_request>(encode(clock, 8))->held == key_range{});
+}
+
 CAF_TEST(reservations and reads at followers are written from format level 7 on) {
   const auto check = [](const auto& grown, const std::string& version, const std::string& more) {
     CAF_CHECK_EQUAL(hex(encode(grown, 7)), version + hex(encode(grown, 6)).substr(2) + more);

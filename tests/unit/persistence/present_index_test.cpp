@@ -211,9 +211,11 @@ CAF_TEST(the index waits for its format level and is then built in slices) {
   replica.catch_up({sets_at(1'000, 35)});
   replica.tend();
   CAF_CHECK_EQUAL(replica.records(), 0u);
+  CAF_CHECK(!replica.store->is_building_index());
   replica.level.raise(format_level_of_index);
   for (const std::size_t rows : {10, 20, 30, 35}) {
     replica.tend();
+    CAF_CHECK_EQUAL(replica.store->is_building_index(), rows < 35);
     CAF_CHECK_EQUAL(replica.records(), rows + 1);
     CAF_CHECK_EQUAL(replica.met().second, 35u);
     replica.checkpoint();

@@ -12,6 +12,7 @@
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/kv/mvcc/lock_record.hpp"
 #include "core/kv/mvcc/operations/operations.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::kv {
@@ -28,15 +29,6 @@ result<key_change> change_of_lock(std::string_view name, const std::optional<ver
   if (newest) change.modified = newest->created;
   change.holders = seen_holders(*record);
   return change;
-}
-
-std::vector<read_keys> keys_watched_by(const changes_request& range) {
-  if (range.kind == watched_kind::bucket) return {{range_of_prefix(range.name + '/'), range.name.size() + 1}};
-  if (range.kind != watched_kind::prefix)
-    return {{range_of_key(range.kind == watched_kind::lock ? lock_key(range.name) : range.name)}};
-  std::vector<read_keys> parts;
-  for (auto& part : difference_of({range_of_prefix(range.name)}, range.except)) parts.push_back({std::move(part)});
-  return parts;
 }
 
 // Collects a range's changes by stamp, while they fit.
@@ -263,11 +255,21 @@ bool is_watched(const changes_request& range, std::string_view key) {
       return key.size() > range.name.size() && key[range.name.size()] == '/' && key.starts_with(range.name) &&
              key.find('/', range.name.size() + 1) == std::string_view::npos;
     case watched_kind::prefix:
-      return key.starts_with(range.name) && !key.starts_with(routing::reserved_prefix);
+      return key.starts_with(range.name) && !key.starts_with(routing::reserved_prefix) &&
+             (range.space == durability::etcd || !routing::is_hidden(key, range.name));
     case watched_kind::lock:
       return is_lock_key(key) && lock_name(key) == range.name;
   }
   return false;
+}
+
+std::vector<read_keys> keys_watched_by(const changes_request& range) {
+  if (range.kind == watched_kind::bucket) return {{range_of_prefix(range.name + '/'), range.name.size() + 1}};
+  if (range.kind != watched_kind::prefix)
+    return {{range_of_key(range.kind == watched_kind::lock ? lock_key(range.name) : range.name)}};
+  std::vector<read_keys> parts;
+  for (auto& part : difference_of({range_of_prefix(range.name)}, range.except)) parts.push_back({std::move(part)});
+  return parts;
 }
 
 bool is_of_former_cluster(const partition_store& store, timestamp position, timestamp now) {

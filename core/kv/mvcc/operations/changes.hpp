@@ -32,6 +32,9 @@ inline bool is_to_be_told(const changes_response& page) {
 // `key`: as written; for a lock, that of its record.
 bool is_watched(const changes_request& range, std::string_view key);
 
+// Returns the keys whose history the watch needs.
+std::vector<read_keys> keys_watched_by(const changes_request& range);
+
 // Whether a position is from a former cluster: the client may know keys that do not exist here, and no change would tell it so.
 // `now`: by the partition's clock.
 bool is_of_former_cluster(const partition_store& store, timestamp position, timestamp now);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::kv {
@@ -80,13 +81,14 @@ result<list_page> walk(const version_reader& keys, const List& request, std::siz
   return page.take(std::move(cut));
 }
 
+step skip_keys_with(std::string_view prefix, bool is_reversed) {
+  auto range = range_of_prefix(std::string(prefix));
+  return {version_reader::walk::skip_to, std::move(is_reversed ? range.from : range.to)};
+}
+
 }  // namespace
 
-version_reader::step skip_reserved_keys() {
-  std::string past(routing::reserved_prefix);
-  ++past.back();
-  return {version_reader::walk::skip_to, std::move(past)};
-}
+version_reader::step skip_reserved_keys() { return skip_keys_with(routing::reserved_prefix, false); }
 
 std::string prefix_of(const get_by_bucket_request& request) { return request.bucket + '/'; }
 std::string prefix_of(const scan_by_prefix_request& request) { return request.prefix; }
@@ -109,11 +111,11 @@ result<list_page> evaluate(const scan_by_prefix_request& request, const version_
   const auto bytes_max = request.page_bytes != 0 && request.page_bytes < page_bytes_max ? request.page_bytes : page_bytes_max;
   auto made = walk(keys, request, bytes_max, view,
               [&](page_builder& page, std::string_view key, const version* newest) -> step {
-                if (!key.starts_with(routing::reserved_prefix)) return page.offer(key, newest);
+                const bool is_internal = request.space != durability::etcd && routing::is_hidden(key, request.prefix);
+                if (!is_internal && !key.starts_with(routing::reserved_prefix)) return page.offer(key, newest);
                 const auto passed = page.pass(key, newest);
                 if (passed.what == version_reader::walk::stop) return passed;
-                if (!request.is_reversed) return skip_reserved_keys();
-                return {version_reader::walk::skip_to, std::string(routing::reserved_prefix)};
+                return skip_keys_with(is_internal ? routing::internal_prefix_of(key) : routing::reserved_prefix, request.is_reversed);
               });
   // The name of a reserved key is not for clients, and may be too long for their next request.
   if (made && made->response.continue_after.starts_with(routing::reserved_prefix))

@@ -26,9 +26,9 @@ get_response evaluate(const get_request&, const std::optional<version>& newest, 
   return live != nullptr ? found_version(*live) : get_response{};
 }
 
-exists_response evaluate(const exists_request&, const std::optional<version>& newest, std::uint64_t now_ms) {
+exists_response evaluate(const exists_request& request, const std::optional<version>& newest, std::uint64_t now_ms) {
   const auto* live = live_version(newest, now_ms);
-  if (live == nullptr) return {};
+  if (live == nullptr) return {.revision = request.with_last_revision && newest ? newest->revision : no_revision};
   return {true, live->revision, live->expires_at_ms, live->modified};
 }
 

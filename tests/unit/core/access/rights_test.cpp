@@ -5,6 +5,7 @@
 
 #include "core/access/rights.hpp"
 #include "core/base/prng.hpp"
+#include "core/routing/internal_keys.hpp"
 #include "core/routing/partition_map.hpp"
 
 using namespace kahuna;
@@ -166,7 +167,7 @@ CAF_TEST(an open node allows every request) {
 
 CAF_TEST(a node may use the keys of cursors and no others) {
   const auto node = rights::of_node("n1");
-  const auto cursor = std::string(cursor_prefix) + "7:0:ann";
+  const auto cursor = std::string(routing::cursor_prefix) + "7:0:ann";
   for (const auto what : {right::read, right::write}) {
     CAF_CHECK(node.may({what, range_kind::key, cursor}));
     CAF_CHECK(!node.may({what, range_kind::key, "redis0:k"}));

@@ -642,6 +642,30 @@ CAF_TEST(an incomplete page keeps the history for the next one) {
   CAF_CHECK_EQUAL(held.held_from_ms(), unix_ms(answer(page).upto));
 }
 
+CAF_TEST(a watch holds only the rules of its keys) {
+  held.take_time(now);
+  held.take_rules({{.prefix = "a/"}, {.prefix = "b/"}, {.prefix = "c/"}});
+  const auto held_under = [&](std::string_view rule) { return held.held_from_ms(false, 0, rule); };
+  for (std::size_t i = 0; i <= changes_rows_max; ++i) put("a/" + std::to_string(i), "1");
+  apply();
+  const auto page = ask_for(range_of(watched_kind::prefix, "a/", timestamp{1}));
+  const auto position = store->applied_stamp();
+  const auto waiting = ask_for(range_of(watched_kind::key, "b/k", position));
+  feed->hold_positions();
+  CAF_CHECK_EQUAL(held_under("a/"), unix_ms(answer(page).upto));
+  CAF_CHECK_EQUAL(held_under("b/"), unix_ms(position));
+  CAF_CHECK_EQUAL(held_under("c/"), history_hold::nothing);
+  CAF_CHECK_EQUAL(held_under(""), history_hold::nothing);
+  feed->forget(waiting);
+  feed->hold_positions();
+  CAF_CHECK_EQUAL(held_under("b/"), history_hold::nothing);
+  // However many watches come before it, the last one is protected.
+  for (int i = 0; i < 200; ++i) ask_for(range_of(watched_kind::key, "b/k", position));
+  ask_for(range_of(watched_kind::key, "c/k", position));
+  feed->hold_positions();
+  CAF_CHECK_EQUAL(held_under("c/"), unix_ms(position));
+}
+
 // Otherwise a change of leaders could leave its position older than the kept history.
 CAF_TEST(a waiting watch gets a recent position when history is first collected) {
   put("k", "1");

@@ -9,6 +9,7 @@
 #include "core/kv/mvcc/history_census.hpp"
 #include "core/kv/mvcc/history_sweep.hpp"
 #include "core/kv/mvcc/operations/changes.hpp"
+#include "core/routing/history_rules.hpp"
 #include "persistence/data_store.hpp"
 #include "persistence/memory_store.hpp"
 
@@ -78,7 +79,7 @@ struct fixture {
 
   // Applies one step, and returns how many versions it removes.
   std::size_t step(history_sweep& sweep, std::uint64_t now_ms) {
-    const auto found = sweep.step({now_ms, [&](std::uint64_t) { return held_from_ms; }, &transactions, [&](std::string_view key) { return in_use.contains(std::string(key)); }, &usage});
+    const auto found = sweep.step({now_ms, [&](std::uint64_t, std::string_view) { return held_from_ms; }, &transactions, [&](std::string_view key) { return in_use.contains(std::string(key)); }, &usage});
     CAF_REQUIRE(found.has_value());
     if (*found) apply(**found);
     CAF_REQUIRE(!store->tend_index());
@@ -278,6 +279,68 @@ CAF_TEST(a reader holds nothing in a scope that has lost its moment) {
   held.hold(700);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 600), 700u);
   CAF_CHECK_EQUAL(held.held_from_ms(false, 0), 500u);
+}
+
+CAF_TEST(a reader holds only the rules of its keys) {
+  const std::vector<routing::history_rule> rules{{"c/", 0, 1}, {"c/in/", 0, 1}, {"s/", 0, 1}};
+  for (int r = 0; r < 2; ++r)
+    for (const auto* key : {"c/a", "c/in/a", "other", "s/a"}) write(key, r, 1000 * (r + 1));
+  history_hold held;
+  held.take_rules(rules);
+  held.hold(1500, {range_of_prefix("c/")});
+  held.take_rules(rules);
+  history_sweep sweep(*store, {0, 1});
+  sweep.limit({.rules = rules});
+  const auto held_from = [&](std::uint64_t lost_below_ms, std::string_view rule) { return held.held_from_ms(false, lost_below_ms, rule); };
+  for (int i = 0; i < 40; ++i) {
+    const auto found = sweep.step({.now_ms = 1'000'000, .held_from_ms = held_from, .is_in_use = [](std::string_view) { return false; }});
+    CAF_REQUIRE(found.has_value());
+    if (*found) apply(**found);
+  }
+  CAF_CHECK_EQUAL(left(), "c/a1 c/a0 c/in/a1 c/in/a0 other1 s/a1 ");
+
+  held.hold(1400, {range_of_key("c/")});
+  CAF_CHECK_EQUAL(held_from(0, "c/"), 1400u);
+  CAF_CHECK_EQUAL(held_from(0, "c/in/"), 1500u);
+  held.hold(1600);
+  CAF_CHECK_EQUAL(held_from(0, "s/"), 1600u);
+  // The keys that were read may now belong to any rule.
+  held.take_rules({{"c/a", 0, 1}});
+  CAF_CHECK_EQUAL(held_from(0, "c/a"), 1400u);
+}
+
+CAF_TEST(internal keys keep a minute of history and cost other reads nothing) {
+  write("a", 0, 1000);
+  write("redis#cursor:1", 0, 2000, 3000);
+  write("z", 0, 2500);
+  write("a", 1, 4000);
+  const auto rules_at = [](format_level at) { return routing::with_internal_rules({.rules = {{"redis", 0, 0}}}, at).rules; };
+  settle({}, 100'000, rules_at(8));
+  settle({}, 50'000, rules_at(9));
+  CAF_CHECK_EQUAL(left(), "a1 a0 redis#cursor:10 z0 ");
+  const auto watch = [&](std::string prefix) {
+    return *evaluate(changes_request{.kind = watched_kind::prefix, .name = std::move(prefix)}, *store, timestamp{1}, timestamp_at(4000));
+  };
+  CAF_CHECK_EQUAL(watch("").changes.size(), 3u);
+  CAF_CHECK_EQUAL(watch("redis#cursor:").changes.size(), 2u);
+
+  CAF_CHECK_EQUAL(settle({}, 100'000, rules_at(9)), 0u);
+  CAF_CHECK_EQUAL(left(), "a1 a0 z0 ");
+  CAF_CHECK_EQUAL(watch("").changes.size(), 3u);
+  CAF_CHECK_EQUAL(watch("redis#cursor:").oldest, timestamp_at(3001));
+  CAF_CHECK_EQUAL(complete_from({"redis#cursor:0", ""}), 0u);
+  CAF_CHECK_EQUAL(complete_from(range_of_key("redis#cursor:1")), 3001u);
+  history_census census(*store);
+  for (int i = 0; i < 5; ++i) CAF_REQUIRE(!census.step({}, 100'000, false));
+  CAF_CHECK_EQUAL(census.usage().at(0).since_ms, 0u);
+
+  history_hold held;
+  held.take_rules(rules_at(9));
+  held.hold(500);
+  CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis"), 500u);
+  CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "redis#cursor:"), history_hold::nothing);
+  const routing::history_setting own{.rules = {{"redis#cursor:", 0, hour}}};
+  CAF_CHECK(routing::with_internal_rules(own, 9) == own);
 }
 
 CAF_TEST(a revision that jumps outnumbers all versions that it passes) {

@@ -91,6 +91,15 @@ CAF_TEST(a scan lists all live keys with the prefix but the reserved ones) {
   CAF_CHECK_EQUAL(scan("c"), "end");
 }
 
+CAF_TEST(a scan passes over internal keys unless it names their prefix) {
+  for (const auto* key : {"redis#a", "redis#cursor:", "redis#cursor:1", "redis#cursor;"}) put(key, 0, "v");
+  CAF_CHECK_EQUAL(scan(""), "redis#a=v redis#cursor;=v end");
+  CAF_CHECK_EQUAL(scan("redis#cursor"), "redis#cursor;=v end");
+  CAF_CHECK_EQUAL(scan("redis#cursor:"), "redis#cursor:=v redis#cursor:1=v end");
+  CAF_CHECK_EQUAL(text(evaluate(scan_by_prefix_request{.is_reversed = true}, *store, chosen())), "redis#cursor;=v redis#a=v end");
+  CAF_CHECK_EQUAL(evaluate(scan_by_prefix_request{.space = durability::etcd}, *store, chosen())->response.items.size(), 4u);
+}
+
 CAF_TEST(limit and after cut a list and go on with it) {
   for (int i = 0; i < 5; ++i) put("a/k" + std::to_string(i), 0, "v");
   CAF_CHECK_EQUAL(bucket("a", "", 2), "a/k0=v a/k1=v more");

@@ -156,6 +156,10 @@ CAF_TEST(get and exists find live keys only) {
     const auto there = evaluate(exists, s.newest, now_ms);
     CAF_CHECK_EQUAL(there.is_found, s.is_live);
     CAF_CHECK_EQUAL(there.revision, s.is_live ? s.last_revision : -1);
+    exists.with_last_revision = true;
+    const auto last = evaluate(exists, s.newest, now_ms);
+    CAF_CHECK_EQUAL(last.is_found, s.is_live);
+    CAF_CHECK_EQUAL(last.revision, s.last_revision);
   }
 }
 
