@@ -330,6 +330,7 @@ struct history_measured {
   partition_id partition;
   std::vector<routing::history_usage> usage;
   bool has_seen_shortage = false;  // they were counted after the node's disk became short
+  std::vector<routing::horizon_report> progress{};  // where it leads
 };
 
 // link → cluster: why another node is not reached, whenever that changes.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "core/base/test_hooks/planted_bug.hpp"
+#include "core/routing/disk_room.hpp"
 #include "core/routing/membership/placement.hpp"
 
 namespace kahuna::client {
@@ -195,8 +196,13 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   for (std::uint32_t number = 0; number < map.partitions; ++number)
     for (const auto node : routing::replicas_of(map, partition_id{number})) ++held[node];
   overview.history_usage = usage_of_one_copy(all, held, map.partitions);
+  std::map<node_id, routing::disk_room> rooms;
+  std::set<node_id> away;
   for (const auto& member : map.members) {
     auto condition = condition_of(all, member.id);
+    rooms[member.id] = condition.disk_room;
+    if (!all.answered.contains(member.id) && !all.reached.contains(member.id)) away.insert(member.id);
+    overview.history_options.push_back(condition.history_options);
     if (std::any_of(map.drained.begin(), map.drained.end(), [&](const auto& drained) { return drained.id == member.id; }))
       condition.troubles.emplace_back("drained: it leads nothing until its next start");
     if (auto differing = differing_partitions(overview, member.id); !differing.empty()) condition.troubles.push_back(std::move(differing));
@@ -205,11 +211,13 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
     overview.members.push_back({member.name, member.address, all.answered.contains(member.id), led[member.id], held[member.id], member.state, member.zone,
                                 std::move(condition.troubles), condition.level, condition.merged, member.id.value, condition.openness, condition.certificate_until_ms,
                                 std::move(condition.program_version), std::move(condition.http_address), answered_by(all, member.id)});
+    overview.members.back().is_disk_full = condition.disk_room >= routing::disk_room::full;
     if (const auto reply = all.answered.find(member.id); reply != all.answered.end()) {
       overview.members.back().load = reply->second->load;
       overview.members.back().report = reply->second->report;
     }
   }
+  for (auto& partition : overview.partitions) partition.takes_data = routing::room_of(map.placements[partition.id], rooms, away).takes_data;
   overview.level = map.level;
   overview.history = map.history;
   overview.leaders = map.leaders;
@@ -224,6 +232,17 @@ cluster_overview merge_views(const routing::partition_map& map, const std::vecto
   overview.failures_survived = routing::failures_survived(map, alive);
   overview.vital_zones = routing::vital_zones(map, alive);
   return overview;
+}
+
+std::vector<routing::history_usage> losses_of_removed_rules(const cluster_overview& overview) {
+  const auto& rules = overview.history.rules;
+  std::vector<routing::history_usage> losses;
+  for (const auto& usage : overview.history_usage) {
+    const auto rule = routing::longest_match(rules, usage.prefix);
+    const auto around = std::ranges::find(overview.history_usage, rule != rules.end() ? rule->prefix : std::string(), &routing::history_usage::prefix);
+    if (usage.since_ms > (around != overview.history_usage.end() ? around->since_ms : 0)) losses.push_back(usage);
+  }
+  return losses;
 }
 
 void add_usage(routing::history_usage& sum, const routing::history_usage& more) {

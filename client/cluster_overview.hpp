@@ -36,6 +36,7 @@ struct member_overview {
   messages::answered_requests answered{};  // since it began
   std::optional<kv::load_report> load{};   // only from client::inspect_load(), and not of an older release
   std::optional<messages::node_report> report{};  // none if it has not answered, or runs an older release
+  bool is_disk_full = false;
 };
 
 // Where a replica stands, of which its node told.
@@ -64,6 +65,7 @@ struct partition_overview {
   kv::partition_mode mode = kv::partition_mode::open;  // as its leader says
   routing::log_state log = routing::log_state::own;
   kv::verification_result verified{};  // the newest one that a replica knows
+  bool takes_data = true;              // as far as the disks are concerned
 
   // The leader's own replica, where its node answered.
   const replica_state* leading() const;
@@ -88,7 +90,11 @@ struct cluster_overview {
   routing::planned_move move{};
   std::set<std::string> vital_zones{};  // if one of these fails, some partition has no majority
   std::vector<routing::history_usage> history_usage{};  // of one replica of each partition, by rising prefix
+  std::vector<routing::history_setting> history_options{};  // of the nodes
 };
+
+// Returns the entries of `history_usage` for removed rules whose keys have lost more history than the keys around them.
+std::vector<routing::history_usage> losses_of_removed_rules(const cluster_overview& overview);
 
 // Adds the bytes, and takes the later times.
 void add_usage(routing::history_usage& sum, const routing::history_usage& more);

@@ -25,6 +25,7 @@
 #include "core/base/fields.hpp"
 #include "core/routing/acquaintance.hpp"
 #include "core/routing/disk_room.hpp"
+#include "core/routing/history_horizon.hpp"
 #include "core/routing/membership_command.hpp"
 #include "core/routing/partition_leader.hpp"
 #include "core/routing/partition_map.hpp"
@@ -371,6 +372,8 @@ struct node_condition {
   std::vector<routing::history_usage> history{};  // summed over its replicas, by rising prefix
   std::uint64_t helpful_bytes = 0;                // a short disk gains nothing from less freed space than this
   bool is_nearly_full = false;                    // its disk is nearer to `full` than to `enough`
+  std::vector<routing::horizon_report> horizons{};  // of the pressed rules, summed over the partitions that it leads
+  routing::history_setting history_options{};       // its own limits for the keys without a rule
 
   friend bool operator==(const node_condition&, const node_condition&) = default;
 
@@ -381,6 +384,7 @@ struct node_condition {
     if (class_version >= 2) archive& program_version& http_address& start& is_ready& busy_percent& may_share_logs;
     if (class_version >= 3) archive& led;
     if (class_version >= 4) archive& history& helpful_bytes& is_nearly_full;
+    if (class_version >= 5) archive& horizons& history_options;
   }
 };
 
@@ -424,7 +428,7 @@ BOOST_CLASS_VERSION(kahuna::messages::client_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::replica_report, 3)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_request, 2)
 BOOST_CLASS_VERSION(kahuna::messages::cluster_reply, 4)
-BOOST_CLASS_VERSION(kahuna::messages::node_condition, 4)
+BOOST_CLASS_VERSION(kahuna::messages::node_condition, 5)
 BOOST_CLASS_VERSION(kahuna::routing::join_cluster, 1)
 
 namespace kahuna::messages {
@@ -439,7 +443,7 @@ inline constexpr std::array<growth, 3> growths_of<cluster_request>{{{1, 0}, {6, 
 template <>
 inline constexpr std::array<growth, 5> growths_of<cluster_reply>{{{1, 0}, {2, 1}, {5, 2}, {6, 3}, {8, 4}}};
 template <>
-inline constexpr std::array<growth, 5> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}, {7, 3}, {8, 4}}};
+inline constexpr std::array<growth, 6> growths_of<node_condition>{{{2, 0}, {3, 1}, {5, 2}, {7, 3}, {8, 4}, {9, 5}}};
 template <>
 inline constexpr std::array<growth, 6> growths_of<routing::membership_command>{{{1, 4}, {2, 5}, {3, 6}, {5, 8}, {6, 9}, {7, 11}}};
 template <>

@@ -44,6 +44,7 @@ void on_tick(self_pointer self) {
 
   ++state.ticks;
   if (state.ticks % sweep_interval_ticks == 0) {
+    state.disk->follow_horizons();
     for (const auto& [id, partition] : wiring.partitions) post(self, partition, sweep_tick{members.map().history});
     post(self, wiring.log_writer, node_tick{});
   }

@@ -5,6 +5,7 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/disk/disk_monitor.hpp"
+#include "actors/partition/raft_peer_actor.hpp"
 #include "actors/post.hpp"
 #include "core/base/text/units.hpp"
 #include "core/routing/history_pressure.hpp"
@@ -33,14 +34,18 @@ void put_security(const cluster_settings& settings, messages::node_condition& co
 
 }  // namespace
 
-void cluster_disk::tell_partitions() {
+std::vector<routing::partition_room> cluster_disk::judge_rooms() {
   const auto& state = self_->state;
-  if (state.settings.disk == nullptr) return;
-  const auto disk = state.settings.disk->last();
+  const auto& map = state.members->map();
+  const auto now = now_of(*self_);
   std::map<node_id, routing::disk_room> rooms;
   std::map<node_id, routing::disk_shortage> shortages;
+  std::vector<routing::history_setting> options;
+  std::vector<routing::horizon_report> reports;
   const auto note = [&](node_id node, const messages::node_condition& told) {
     rooms[node] = told.disk_room;
+    options.push_back(told.history_options);
+    reports.insert(reports.end(), told.horizons.begin(), told.horizons.end());
     if (told.disk_room == routing::disk_room::enough) return;
     shortages[node] = {told.helpful_bytes, told.is_nearly_full || told.disk_room >= routing::disk_room::full, told.history};
   };
@@ -48,20 +53,57 @@ void cluster_disk::tell_partitions() {
   messages::node_condition own{state.settings.self, {}};
   put(own);
   note(own.node, own);
-  const bool takes_snapshots = disk.marks.takes_snapshots(disk.space.free_bytes);
   std::set<node_id> away;
-  for (const auto& m : state.members->map().members)
+  for (const auto& m : map.members)
     if (m.id != state.settings.self && !state.peers.connected().contains(m.id)) away.insert(m.id);
-  // Only the leader gives up history, and its options are those in force.
-  auto in_force = state.members->map().history;
-  const auto limits = kv::limits_by(in_force, state.settings.history);
-  in_force.revisions_max = limits.revisions_max;
-  in_force.age_ms_max = limits.age_ms_max;
+  const auto lost = absences_.look(away, now);
+  const auto in_force = routing::limits_in_force(map.history, options);
+
+  // A node of an older release halves the history of the partitions that it leads by itself, and reports nothing.
+  const auto is_led_by_older = [&](partition_id partition) {
+    const auto level = state.peers.levels().find(state.leaders->of(partition).leader);
+    return level != state.peers.levels().end() && level->second < routing::horizon_report::level_min;
+  };
+  std::vector<routing::partition_room> judged(map.placements.size());
+  std::map<std::string, routing::history_horizons::pressure> pressed;
+  for (std::uint32_t partition = 0; partition < judged.size() && !shortages.empty(); ++partition) {
+    auto& room = judged[partition] = routing::room_of(map.placements[partition], rooms, away, lost);
+    routing::press_history(room, map.placements[partition], shortages, in_force, lost);
+    for (const auto& [prefix, kept_ms] : room.pressed) {
+      pressed[prefix].partitions += is_led_by_older(partition_id{partition}) ? 0 : 1;
+      pressed[prefix].is_urgent |= room.is_urgent;
+    }
+  }
+  horizons_.step(pressed, reports, map.level, now);
+  for (auto& room : judged)
+    for (auto& [prefix, kept_ms] : room.pressed) kept_ms = horizons_.kept_ms(prefix);
+  return judged;
+}
+
+std::vector<routing::horizon_report> cluster_disk::own_horizons() const {
+  std::vector<routing::horizon_report> reports;
+  for (const auto& [partition, measured] : usage_)
+    reports.insert(reports.end(), measured.progress.begin(), measured.progress.end());
+  return horizons_.sum_up(reports);
+}
+
+void cluster_disk::follow_horizons() {
+  if (horizons_.is_idle()) return;
+  tell_partitions();
+  auto reports = own_horizons();
+  if (reports == told_horizons_) return;
+  told_horizons_ = std::move(reports);
+  self_->state.condition->tell();
+}
+
+void cluster_disk::tell_partitions() {
+  const auto& state = self_->state;
+  if (state.settings.disk == nullptr) return;
+  const auto disk = state.settings.disk->last();
+  const auto rooms = judge_rooms();
   for (const auto& [id, partition] : state.members->wiring().partitions) {
-    const auto& held = state.members->map().placements.at(id.value);
-    room_changed news{routing::room_of(held, rooms, away), takes_snapshots};
+    room_changed news{rooms.at(id.value), disk.marks.takes_snapshots(disk.space.free_bytes)};
     news.room.is_short_here = disk.room != routing::disk_room::enough;
-    routing::press_history(news.room, held, shortages, in_force);
     auto& told = told_rooms_[id];
     if (told == std::pair(partition, news)) continue;
     told = {partition, news};
@@ -73,6 +115,8 @@ void cluster_disk::put(messages::node_condition& condition) const {
   const auto& settings = self_->state.settings;
   put_security(settings, condition);
   condition.history = usage_sum_;
+  condition.horizons = own_horizons();
+  condition.history_options = {settings.history.revisions_max, settings.history.age_ms_max};
   if (settings.disk == nullptr) return;
   const auto disk = settings.disk->last();
   condition.disk_room = disk.room;

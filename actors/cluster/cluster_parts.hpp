@@ -239,6 +239,8 @@ class cluster_disk {
   void look();
   // Tells the partitions here what has changed for them.
   void tell_partitions();
+  // As often as partitions sweep: passes on the progress of the pressed rules, so that a halving takes less than a second.
+  void follow_horizons();
   // Fills in the disk and the security of this node.
   void put(messages::node_condition& condition) const;
   void compact_all_files();
@@ -252,6 +254,9 @@ class cluster_disk {
   };
 
   void sum_usage();
+  // Returns the room of each partition of the map, with the horizons of its pressed rules.
+  std::vector<routing::partition_room> judge_rooms();
+  std::vector<routing::horizon_report> own_horizons() const;
 
   const cluster_pointer self_;
   messages::merge_report merged_;
@@ -261,6 +266,9 @@ class cluster_disk {
   std::chrono::steady_clock::time_point had_room_at_ = std::chrono::steady_clock::now();
   bool is_sum_current_ = false;                       // for a short disk
   std::map<std::string, logged_loss> logged_losses_;  // by prefix
+  routing::absence_watch absences_;
+  routing::history_horizons horizons_;
+  std::vector<routing::horizon_report> told_horizons_;
 };
 
 // The readiness of this node, and what it waits for.

@@ -264,8 +264,8 @@ void sweep(self_pointer self, const sweep_tick& due) {
   const auto at = std::lower_bound(all.begin(), all.end(), due.partition.value_or(partition_id{}));
   if (at == all.end()) return;
   state.driver->find(*at)->step(kv::sweep{state.settings.clock->now(), due.history}, now_of(*self));
-  if (const auto* census = state.driver->find(*at)->take_census())
-    post(self, state.cluster, history_measured{*at, census->usage(), census->has_seen_shortage()});
+  if (auto& core = *state.driver->find(*at); core.take_history_news())
+    post(self, state.cluster, history_measured{*at, core.census().usage(), core.census().has_seen_shortage(), core.sweep_progress()});
   if (const auto is_building = state.driver->find(*at)->take_index_news())
     state.settings.events->write(severity::info, *is_building ? "building the index" : "index built", {{"partition", std::to_string(at->value)}});
   if (const auto next = std::next(at); next != all.end()) post_to_self<partition_message>(self, sweep_tick{due.history, *next});

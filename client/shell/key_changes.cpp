@@ -264,7 +264,9 @@ error blame_rules(client::client& connection, const key_selection& range, const 
   if (!overview && may_except && range.kind != kv::watched_kind::key)
     why.message += "; if some of the keys keep less history than others, leave them out by adding: except prefix PREFIX";
   if (!overview) return why;
-  const auto& rules = overview->history.rules;
+  auto rules = overview->history.rules;
+  for (const auto& loss : client::losses_of_removed_rules(*overview)) rules.push_back({.prefix = loss.prefix});
+  std::ranges::sort(rules, {}, &routing::history_rule::prefix);
   const auto has_lost = [&](const std::string& prefix) {
     return has_lost_history(connection, range, difference_of(routing::keys_under(rules, prefix), unread), moment);
   };
@@ -273,7 +275,8 @@ error blame_rules(client::client& connection, const key_selection& range, const 
   std::string exceptions;
   for (const auto& rule : rules) {
     if (!has_lost(rule.prefix)) continue;
-    blamed.push_back(escape_text(rule.prefix) + ' ' + routing::terms_of(rule));
+    const bool is_removed = routing::find_rule(overview->history.rules, rule.prefix) == nullptr;
+    blamed.push_back(escape_text(rule.prefix) + ' ' + (is_removed ? "(since removed)" : routing::terms_of(rule)));
     exceptions += " except prefix " + (is_bare_word(rule.prefix) ? rule.prefix : quote(rule.prefix));
     may_except &= !keys_around(range).front().from.starts_with(rule.prefix);
   }

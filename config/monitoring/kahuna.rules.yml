@@ -28,7 +28,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }}: partition {{ $labels.partition }} takes no more data, the disks of most of its nodes are full"
+          summary: "{{ $labels.job }}: partition {{ $labels.partition }} takes no more data, because most of its nodes have full disks or are down"
           description: "Delete what is not needed, or make the disks larger; data is taken again by itself then"
 
       - alert: KahunaClosed

@@ -44,6 +44,13 @@ error disks_full(partition_id partition) {
                                " are full, so that it takes no more data; delete keys, or give the nodes more room"};
 }
 
+// Released nodes recognize the refusal by its beginning.
+error disks_full_and_nodes_down(partition_id partition) {
+  return {errc::read_only, std::string(disks_begin) + std::to_string(partition.value) +
+                               " cannot take data, because a node is down and the disk of another is full; start the nodes "
+                               "that are down, or give the full disks more room"};
+}
+
 bool are_disks_full(const error& refusal) {
   return refusal.code == errc::read_only && refusal.message.find(disks_begin) != std::string::npos;
 }

@@ -23,6 +23,7 @@ bool is_no_memory_left(const error& refusal);
 
 // read_only: the partition takes no more data. An operator's read-only mode has the same code.
 error disks_full(partition_id partition);
+error disks_full_and_nodes_down(partition_id partition);
 bool are_disks_full(const error& refusal);
 
 // unavailable: the request's time is more than request_lead_ms_max ahead of the partition's.

@@ -16,19 +16,6 @@ constexpr std::uint64_t out_max = 128 * mib;
 constexpr std::uint64_t spare_max = 256 * mib;
 constexpr std::uint64_t tight_max = 20 * gib;
 
-disk_room lacking(disk_room room, const std::map<node_id, disk_room>& rooms, node_id node) {
-  const auto known = rooms.find(node);
-  return known != rooms.end() ? std::max(room, known->second) : room;
-}
-
-bool has_majority_with_room(const std::vector<node_id>& voters, const std::map<node_id, disk_room>& rooms,
-                            const std::set<node_id>& away) {
-  const auto count = std::count_if(voters.begin(), voters.end(), [&](node_id node) {
-    return lacking({}, rooms, node) < disk_room::full && !away.contains(node);
-  });
-  return static_cast<std::size_t>(count) * 2 > voters.size();
-}
-
 }  // namespace
 
 const char* to_string(disk_room room) {
@@ -85,20 +72,43 @@ disk_room disk_gauge::look(std::uint64_t free_bytes, const disk_marks& marks, bo
   return room_;
 }
 
-partition_room room_of(const placement& held, const std::map<node_id, disk_room>& rooms, const std::set<node_id>& away) {
+std::set<node_id> absence_watch::look(const std::set<node_id>& away, instant now) {
+  std::erase_if(away_since_, [&](const auto& entry) { return !away.contains(entry.first); });
+  std::set<node_id> lost;
+  for (const auto node : away)
+    if (now >= away_since_.try_emplace(node, now).first->second + lost_after) lost.insert(node);
+  return lost;
+}
+
+bool blocks_majority(const std::vector<node_id>& voters, const std::function<bool(node_id)>& is_short,
+                     const std::set<node_id>& absent) {
+  const auto unusable = std::ranges::count_if(voters, [&](node_id node) { return is_short(node) || absent.contains(node); });
+  return std::ranges::any_of(voters, is_short) && 2 * unusable >= std::ssize(voters);
+}
+
+bool needs_space(const std::vector<node_id>& voters, const std::function<bool(node_id)>& is_short,
+                 const std::set<node_id>& lost) {
+  if (KAHUNA_PLANTED("history.given_up_for_a_minority")) return std::ranges::any_of(voters, is_short);
+  const bool has_quorum = !blocks_majority(voters, [&](node_id node) { return lost.contains(node); });
+  return has_quorum ? blocks_majority(voters, is_short, lost) : blocks_majority(voters, is_short);
+}
+
+partition_room room_of(const placement& held, const std::map<node_id, disk_room>& rooms, const std::set<node_id>& away,
+                       const std::set<node_id>& lost) {
+  const auto is_at = [&rooms](disk_room room) {
+    return [&rooms, room](node_id node) { return rooms.contains(node) && rooms.at(node) >= room; };
+  };
   partition_room out;
-  auto tightest = disk_room::enough;
+  bool are_most_full = false;
   for (const auto* voters : {&held.voters, &held.target}) {
-    if (voters->empty()) continue;
-    std::vector<disk_room> sorted;
-    for (const auto node : *voters) sorted.push_back(lacking({}, rooms, node));
-    std::sort(sorted.begin(), sorted.end());
-    tightest = std::max(tightest, sorted.back());
-    out.majority = std::max(out.majority,
-                            sorted[KAHUNA_PLANTED("history.given_up_for_a_minority") ? sorted.size() - 1 : sorted.size() / 2]);
+    out.takes_data &= !blocks_majority(*voters, is_at(disk_room::full), away);
+    are_most_full |= blocks_majority(*voters, is_at(disk_room::full));
+    if (needs_space(*voters, is_at(disk_room::full), lost))
+      out.majority = disk_room::full;
+    else if (needs_space(*voters, is_at(disk_room::tight), {}))
+      out.majority = std::max(out.majority, disk_room::tight);
   }
-  out.takes_data = tightest < disk_room::full || (has_majority_with_room(held.voters, rooms, away) &&
-                                                  (held.target.empty() || has_majority_with_room(held.target, rooms, away)));
+  out.misses_nodes = !out.takes_data && !are_most_full;
   return out;
 }
 

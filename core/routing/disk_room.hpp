@@ -9,13 +9,16 @@
 // The stores' sizes derive from the same figures, so that their last writes fit.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "core/base/ids.hpp"
+#include "core/base/time.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::routing {
@@ -79,15 +82,41 @@ class disk_gauge {
 
 struct partition_room {
   bool takes_data = true;                  // a majority has room for more
-  disk_room majority = disk_room::enough;  // at least half of its disks have no more room than this
-  std::vector<std::string> pressed{};      // the prefixes of the rules whose history gives way (history_pressure.hpp)
-  bool is_urgent = false;                  // half of the disks are nearly full
-  bool is_short_here = false;              // this replica's own disk
+  disk_room majority = disk_room::enough;  // no majority has more room than this
+  // The rules whose history gives way (history_pressure.hpp), by prefix, with their horizons (history_horizon.hpp).
+  std::map<std::string, std::uint64_t> pressed{};
+  bool is_urgent = false;      // writes are refused, or about to be
+  bool is_short_here = false;  // this replica's own disk
+  bool misses_nodes = false;   // it would take data if no node were away
 
   friend bool operator==(const partition_room&, const partition_room&) = default;
 };
 
-// A node missing in `rooms` counts as having room. But if a disk is full, nodes in `away` do not count: they commit nothing.
-partition_room room_of(const placement& held, const std::map<node_id, disk_room>& rooms, const std::set<node_id>& away = {});
+// Tells which of the nodes that are away are *lost*. A refusal ends with its cause, but history that was given up never
+// returns. So a node counts for refusing writes as soon as it is away, and for giving up history only once a restart would be
+// over.
+class absence_watch {
+ public:
+  static constexpr std::chrono::seconds lost_after{30};
+
+  // Returns the lost nodes.
+  std::set<node_id> look(const std::set<node_id>& away, instant now);
+
+ private:
+  std::map<node_id, instant> away_since_;
+};
+
+// Whether some of the voters have short disks, and those that are neither short nor absent are no majority. Both the refusal of
+// writes and the giving up of history follow from this.
+bool blocks_majority(const std::vector<node_id>& voters, const std::function<bool(node_id)>& is_short,
+                     const std::set<node_id>& absent = {});
+
+// The same for giving up history. Lost nodes count only while the others are a majority, since no space helps otherwise.
+bool needs_space(const std::vector<node_id>& voters, const std::function<bool(node_id)>& is_short,
+                 const std::set<node_id>& lost);
+
+// A node missing in `rooms` counts as having room. Beside a full disk, nodes that are away do not: they commit nothing.
+partition_room room_of(const placement& held, const std::map<node_id, disk_room>& rooms, const std::set<node_id>& away = {},
+                       const std::set<node_id>& lost = {});
 
 }  // namespace kahuna::routing

@@ -6,8 +6,6 @@
 #include <string>
 #include <tuple>
 
-#include "core/base/test_hooks/planted_bug.hpp"
-
 namespace kahuna::routing {
 
 namespace {
@@ -66,32 +64,40 @@ void add_usage(std::vector<history_usage>& sum, const std::vector<history_usage>
   }
 }
 
+history_setting limits_in_force(history_setting said, const std::vector<history_setting>& options) {
+  for (const auto limit : {&history_setting::revisions_max, &history_setting::age_ms_max}) {
+    auto& in_force = said.*limit;
+    if (in_force) continue;
+    for (const auto& node : options)
+      if (const auto own = (node.*limit).value_or(0); own != 0) in_force = std::min(in_force.value_or(own), own);
+  }
+  return said;
+}
+
 void press_history(partition_room& room, const placement& held, const std::map<node_id, disk_shortage>& shortages,
-                   const history_setting& setting) {
-  if (room.majority == disk_room::enough) return;
-  std::set<std::string> pressed;
+                   const history_setting& setting, const std::set<node_id>& lost) {
   for (const auto* voters : {&held.voters, &held.target}) {
-    std::map<std::string, std::size_t> askers;
-    std::size_t beyond_help = 0;
-    std::size_t nearly_full = 0;
+    std::map<node_id, std::vector<std::string>> asked;  // of a disk that no history helps: nothing
+    std::set<std::string> candidates;
     for (const auto node : *voters) {
       const auto disk = shortages.find(node);
       if (disk == shortages.end() || disk->second.helpful_bytes == disk_shortage::still_counting) continue;
-      const auto prefixes = prefixes_to_press(disk->second, setting);
-      for (const auto& prefix : prefixes) ++askers[prefix];
-      beyond_help += prefixes.empty() ? 1 : 0;
-      nearly_full += disk->second.is_nearly_full ? 1 : 0;
+      const auto& prefixes = asked[node] = prefixes_to_press(disk->second, setting);
+      candidates.insert(prefixes.begin(), prefixes.end());
     }
-    const auto is_half = [&](std::size_t disks) {
-      return 2 * disks >= voters->size() || KAHUNA_PLANTED("history.given_up_for_a_minority");
-    };
-    for (const auto& [prefix, disks] : askers) {
-      if (!is_half(disks + beyond_help)) continue;
-      pressed.insert(prefix);
-      room.is_urgent |= is_half(nearly_full);
+    const auto is_nearly_full = [&](node_id node) { return asked.contains(node) && shortages.at(node).is_nearly_full; };
+    for (const auto& prefix : candidates) {
+      const auto stays_short = [&](node_id node) {
+        const auto disk = asked.find(node);
+        return disk != asked.end() && (disk->second.empty() || std::ranges::count(disk->second, prefix) != 0);
+      };
+      const auto stays_nearly_full = [&](node_id node) { return stays_short(node) && is_nearly_full(node); };
+      if (!needs_space(*voters, stays_short, {}) && !needs_space(*voters, stays_nearly_full, lost)) continue;
+      room.pressed.try_emplace(prefix);
+      room.majority = std::max(room.majority, disk_room::tight);
+      room.is_urgent |= needs_space(*voters, is_nearly_full, lost);
     }
   }
-  room.pressed.assign(pressed.begin(), pressed.end());
 }
 
 }  // namespace kahuna::routing

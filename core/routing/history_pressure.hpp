@@ -1,12 +1,13 @@
 // Decides which history a partition gives up for short disks. Pure.
 //
-// History goes only if at least half of the partition's disks are short, because the others keep it available otherwise. It
-// goes only if it is enough to help, and the rule that keeps the least gives way first.
-// A rule stays if giving up shorter ones would leave only a minority of the disks short.
+// History goes only if the short disks would refuse writes once they are full (disk_room.hpp). A lost node may yet return, so
+// it counts only beside a disk that is nearly full. History goes only if it is enough to help, and the rule that keeps the
+// least gives way first. A rule stays if giving up shorter ones would leave only a minority of the disks short.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "core/routing/disk_room.hpp"
@@ -30,9 +31,12 @@ disk_shortage shortage_of(std::uint64_t free_bytes, const disk_marks& marks, dis
 // Adds one replica's figures to those of its node. Both are by rising prefix.
 void add_usage(std::vector<history_usage>& sum, const std::vector<history_usage>& replica);
 
-// Fills in `pressed` and `is_urgent`. `shortages` has the nodes whose disks are short. `setting` has the limits in force,
-// including those that come from the node's options.
+// Returns the setting with its missing limits taken from the nodes' options. Any node may lead, so the strictest option counts.
+history_setting limits_in_force(history_setting said, const std::vector<history_setting>& options);
+
+// Adds the pressed rules, without their horizons, to what room_of() has returned. `shortages` has the nodes whose disks are
+// short, and `setting` the limits in force.
 void press_history(partition_room& room, const placement& held, const std::map<node_id, disk_shortage>& shortages,
-                   const history_setting& setting);
+                   const history_setting& setting, const std::set<node_id>& lost = {});
 
 }  // namespace kahuna::routing

@@ -161,6 +161,9 @@ class Rules(unittest.TestCase):
         self.assertIn("invalid_argument: the history of that moment", self.said("count", "app/", "as", "of", moment, status=1))
         undo = f"undo by prefix app/ as of {moment}"
         self.assertIn("under the rule app/tmp/ 1s", self.said("-e", undo, status=1))
+        self.do("cluster set history app/tmp/ off")
+        wait_for("status to name the removed rule", lambda: "app/tmp/ had a rule that was removed" in self.said("status"))
+        self.assertIn("(since removed); leave those keys out by adding: except prefix app/tmp/", self.said("-e", undo, status=1))
         self.assertIn("0 restored, 1 changed", self.said("-e", f"{undo} except prefix app/tmp/ yes"))
         self.assertEqual([item["value"] for item in self.cluster.ask("history", "count/quiet")["items"]], ["5", "4", "3"])
         self.assertTrue(self.cluster.ask("history", "count/quiet", "limit", "2")["more"])

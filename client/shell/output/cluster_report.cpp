@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/text/units.hpp"
+#include "core/routing/history_pressure.hpp"
 #include "core/routing/history_rules.hpp"
 #include "messages/json/cluster.hpp"
 #include "client/shell/language/text_lists.hpp"
@@ -434,7 +435,7 @@ void put_status(json::value& object, const client::cluster_overview& overview) {
   if (const auto access = admission_of(overview)) object["access"] = access->word;
   if (const auto* first = first_to_expire(overview)) object["certificates_until"] = first->certificate_until_ms;
   if (overview.history_since_ms != 0) object["history_since"] = overview.history_since_ms;
-  put_settings(object, overview.history, overview.leaders);
+  put_settings(object, routing::limits_in_force(overview.history, overview.history_options), overview.leaders);
   put_history_usage(object, overview);
   if (const auto mode = mode_of(overview); !mode.empty()) object["mode"] = mode;
   if (!overview.identity.empty()) object["identity"] = overview.identity;

@@ -26,6 +26,18 @@ std::string trouble_with_leader_zone(const client::cluster_overview& overview) {
          "; if that lasts for minutes, check this zone's nodes, or use \"cluster transfer-leader\"";
 }
 
+// Returns an empty text if the disks let every partition take data.
+std::string refusal_by_disks(const client::cluster_overview& overview) {
+  const auto refusing =
+      static_cast<std::size_t>(std::ranges::count(overview.partitions, false, &client::partition_overview::takes_data));
+  if (refusing == 0) return {};
+  std::vector<std::string> full;
+  for (const auto& member : overview.members)
+    if (member.is_disk_full) full.push_back(member.name);
+  return "writes that add data are refused in " + counted(refusing, "partition") + ", because the " +
+         (full.size() == 1 ? "disk of " + full.front() + " is full" : "disks of " + joined(full) + " are full");
+}
+
 }  // namespace
 
 bool is_restoring(const client::cluster_overview& overview) {
@@ -84,6 +96,8 @@ verdict judge(const client::cluster_overview& overview) {
   if (is_restoring(overview) && !is_working_standby(overview))
     return {tone::bad, "impaired",
             "impaired: a restore has not finished, so clients are refused" + (down.empty() ? "" : "; " + down_text)};
+  if (const auto refusal = refusal_by_disks(overview); !refusal.empty())
+    return {tone::bad, "impaired", "impaired: " + refusal + (down.empty() ? "" : " and " + down_text)};
   if (!down.empty()) return {tone::warning, "degraded", "degraded: " + down_text + "; every partition has a leader"};
   if (const auto troubles = troubles_of(overview); !troubles.empty())
     return {tone::warning, "degraded", "degraded: " + troubles.front() + (troubles.size() > 1 ? "; and more, see above" : "")};

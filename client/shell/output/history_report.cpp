@@ -9,6 +9,7 @@
 #include "client/shell/language/text_lists.hpp"
 #include "client/shell/output/output.hpp"
 #include "core/base/text/units.hpp"
+#include "core/routing/history_pressure.hpp"
 #include "core/routing/history_rules.hpp"
 
 namespace kahuna::cli {
@@ -89,10 +90,13 @@ std::vector<std::vector<cell>> history_rows(const client::cluster_overview& over
     if (!rule.is_in_backups) parts.emplace_back("no backups");
     rows.push_back(history_row(name + ' ', std::move(parts), usage));
   }
+  for (const auto& loss : client::losses_of_removed_rules(overview))
+    rows.push_back(history_row(escape_text(loss.prefix) + ' ', {"had a rule that was removed"}, loss));
   auto usage = usage_under(overview, {history_rule{}});
-  // The census also counts what a removed rule has lost.
+  // Older nodes report no usage.
   usage.since_ms = std::max(usage.since_ms, overview.history_since_ms);
-  auto parts = limits_in_words(overview.history.age_ms_max, overview.history.revisions_max);
+  const auto in_force = routing::limits_in_force(overview.history, overview.history_options);
+  auto parts = limits_in_words(in_force.age_ms_max, in_force.revisions_max);
   const bool is_notable = !parts.empty() || usage.since_ms != 0 || usage.given_up_ms != 0;
   if (is_notable || (!rows.empty() && usage.live_bytes + usage.history_bytes != 0))
     rows.push_back(history_row(rows.empty() ? "" : "other keys: ", std::move(parts), usage));
@@ -122,13 +126,18 @@ std::string warning_on_backups(const client::cluster_overview& overview) {
   if (overview.history_since_ms > last_ms)
     return "the history does not reach back to the last backup, so no backup will have the moments since then; make one now";
   const std::string remedy = "; back up more often, or keep more history";
-  if (is_too_short(overview.history.age_ms_max.value_or(0)))
+  if (is_too_short(routing::limits_in_force(overview.history, overview.history_options).age_ms_max.value_or(0)))
     return "the last two are further apart than the history reaches, so moments between backups can be lost" + remedy;
   // No operator has chosen a default rule, so none expects the moments that it loses.
   std::vector<std::string> names;
   for (const auto& [name, rules] : groups_of(overview.history.rules))
     if (const auto& rule = rules.front(); rule.is_in_backups && !routing::is_default(rule))
       if (is_too_short(rule.age_ms_max) || usage_under(overview, rules).since_ms > last_ms) names.push_back(name);
+  for (const auto& loss : client::losses_of_removed_rules(overview)) {
+    const auto around = routing::longest_match(overview.history.rules, loss.prefix);
+    const bool is_expected = around == overview.history.rules.end() || (around->is_in_backups && !routing::is_default(*around));
+    if (is_expected && loss.since_ms > last_ms) names.push_back(escape_text(loss.prefix));
+  }
   if (names.empty()) return {};
   return "the history of " + joined(names) + " is too short for the moments between backups" + remedy;
 }

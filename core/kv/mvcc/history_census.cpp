@@ -162,7 +162,8 @@ std::optional<error> history_census::add_history(const part& piece, std::uint64_
   return std::nullopt;
 }
 
-// The scope of a removed rule counts for the rule around it, but that of internal keys does not.
+// The scope of a removed rule gets an entry without bytes, if it has lost more than the rule around it. That of internal keys
+// is left out.
 void history_census::note_losses() {
   const auto& scopes = store_.scopes();
   const auto raise = [&](std::uint64_t& known, std::uint64_t found) {
@@ -178,9 +179,14 @@ void history_census::note_losses() {
     raise(rule.since_ms, store_.collected_below_ms());
     if (!scopes.empty()) note(rule, scopes[scope_of(scopes, rule.prefix)]);
   }
-  for (const auto& scope : scopes)
-    if (auto& rule = *routing::longest_match(usage_, scope.prefix); !routing::is_hidden(scope.prefix, rule.prefix))
-      note(rule, scope);
+  for (const auto& scope : scopes) {
+    auto entry = routing::longest_match(usage_, scope.prefix);
+    if (routing::is_hidden(scope.prefix, entry->prefix)) continue;
+    if (entry->prefix != scope.prefix && scope.collected_below_ms > entry->since_ms)
+      entry = usage_.insert(std::ranges::lower_bound(usage_, scope.prefix, {}, &routing::history_usage::prefix),
+                            {.prefix = scope.prefix});
+    note(*entry, scope);
+  }
 }
 
 }  // namespace kahuna::kv

@@ -33,7 +33,7 @@ class history_census {
                             const read_attempt* attempt = nullptr);
   void note_changed() { is_changed_ = true; }
 
-  // By rising prefix; empty before the first census.
+  // By rising prefix; empty before the first census. It also names the removed rules whose losses are still felt.
   const std::vector<routing::history_usage>& usage() const { return usage_; }
   // Whether usage() was counted after the disk became short.
   bool has_seen_shortage() const { return has_seen_shortage_; }

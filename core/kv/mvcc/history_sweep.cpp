@@ -16,11 +16,6 @@ constexpr std::array pass_kinds{pass_kind::forget, pass_kind::replace, pass_kind
 // A pass waits until a sixteenth of the age limit is due, within these bounds, so that few writes need few entries.
 constexpr std::uint64_t stretch_ms_min = 2'000;
 constexpr std::uint64_t stretch_ms_max = 60'000;
-// Disk comes back a while after something was removed. No more is taken before, unless that was less than an eighth of the history.
-constexpr std::uint64_t halving_rest_ms = 30'000;
-constexpr std::uint64_t urgent_halving_rest_ms = 5'000;
-// The rest is longer by the time that a compaction may need for what was removed.
-constexpr std::uint64_t compacted_bytes_in_a_ms = 1'000;
 
 // Returns the Unix time before which a change has at least this age.
 std::uint64_t below_age(std::uint64_t now_ms, std::uint64_t age_ms) {
@@ -37,6 +32,7 @@ void history_sweep::reset() {
   left_.clear();
   unstored_rows_ = 0;
   is_behind_ = false;
+  has_news_ |= !std::exchange(progress_, {}).empty();
 }
 
 void history_sweep::limit(const routing::history_setting& said) {
@@ -88,50 +84,68 @@ void history_sweep::drop_needless_scopes() {
 
 std::optional<error> history_sweep::follow_pressure(std::size_t scope, const bounds& within) {
   auto& own = plans_[scope];
-  if (std::ranges::find(room_.pressed, own.rule) == room_.pressed.end()) {
-    own.pressed_age_ms = 0;
+  const bool has_stepped = std::exchange(own.has_stepped, true);
+  const auto pressed = room_.pressed.find(own.rule);
+  if (pressed == room_.pressed.end()) {
+    own.pressure.reset();
     return std::nullopt;
   }
-  auto age_ms = own.pressed_age_ms;
-  if (age_ms == 0) {
+  if (own.pressure && own.pressure->kept_ms == pressed->second) return std::nullopt;
+  scope_pressure next{.kept_ms = pressed->second, .is_measured = has_stepped || pressed->second == 0};
+  if (own.pressure) next.given_up_bytes = own.pressure->given_up_bytes + own.pressure->removed_bytes;
+  if (next.kept_ms != 0) {
+    next.wanted_ms = below_age(within.now_ms, next.kept_ms);
+  } else {
     auto oldest_ms = std::max(scopes_[scope].replaced_below_ms, unix_ms(store_.cluster_since()));
     const auto first_row = [&](const change_row& row) {
       oldest_ms = unix_ms(row.stamp);
       return false;
     };
     if (is_listed(scope, pass_kind::replace))
-      if (auto damage = store_.walk_changes(timestamp_at(oldest_ms), store_.applied_stamp(), first_row)) return damage;
-    age_ms = within.now_ms - std::min(within.now_ms, oldest_ms);
-    if (own.limits.age_ms_max != 0) age_ms = std::min(age_ms, own.limits.age_ms_max);
-    own.removed_bytes = own.given_up_bytes = 0;
-  } else if (!is_halving_due(scope, within)) {
-    return std::nullopt;
+      if (auto damage = store_.walk_changes(timestamp_at(std::exchange(oldest_ms, within.now_ms)), store_.applied_stamp(), first_row)) return damage;
+    next.oldest_age_ms = within.now_ms - std::min(within.now_ms, oldest_ms);
+    if (own.limits.age_ms_max != 0) next.oldest_age_ms = std::min(next.oldest_age_ms, own.limits.age_ms_max);
   }
-  // Older nodes tell no figures, so it is not known whether the history helps.
-  const bool is_blind = store_.level() < format_level_of_scopes && !room_.is_urgent;
-  own.pressed_age_ms = std::max(age_ms / 2, is_blind ? hour_ms : grace_ms);
-  own.halved_at_ms = within.now_ms;
-  own.given_up_bytes += std::exchange(own.removed_bytes, 0);
-  own.rests_from_ms = 0;
+  own.pressure = next;
   return std::nullopt;
 }
 
-bool history_sweep::is_halving_due(std::size_t scope, const bounds& within) {
-  auto& own = plans_[scope];
-  if (own.rests_from_ms == 0) {
-    // Readers and promises may prevent the last halving.
-    const auto wanted_ms = below_age(own.halved_at_ms, own.pressed_age_ms);
-    const auto kind = due_below_ms(scope, pass_kind::replace) != 0 ? pass_kind::replace : pass_kind::forget;
-    if (scopes_[scope].replaced_below_ms < wanted_ms && (is_due(scope, kind) || due_below_ms(scope, kind) < wanted_ms)) return false;
-    // The census may still count what earlier halvings have removed.
-    std::uint64_t history_bytes = 0;
-    if (within.usage != nullptr)
-      if (const auto found = std::ranges::find(*within.usage, own.rule, &routing::history_usage::prefix); found != within.usage->end())
-        history_bytes = found->history_bytes - std::min(found->history_bytes, own.given_up_bytes);
-    if (8 * own.removed_bytes <= history_bytes) return true;
-    own.rests_from_ms = within.now_ms + own.removed_bytes / compacted_bytes_in_a_ms;
+// The scopes of removed rules count for the rule around them. A report no longer changes once its scopes are swept.
+void history_sweep::note_progress(const bounds& within) {
+  std::vector<routing::horizon_report> reports;
+  for (const auto& [prefix, kept_ms] : room_.pressed) {
+    // Another node may have heard of a new rule first.
+    if (std::ranges::find(plans_, prefix, &scope_plan::rule) == plans_.end()) continue;
+    routing::horizon_report report{.prefix = prefix, .kept_ms = kept_ms, .swept = 1, .measured = 1};
+    std::uint64_t given_up_bytes = 0;
+    for (std::size_t scope = 0; scope < scopes_.size(); ++scope) {
+      auto& own = plans_[scope].pressure;
+      if (!own || plans_[scope].rule != prefix) continue;
+      const auto kind = due_below_ms(scope, pass_kind::replace) != 0 ? pass_kind::replace : pass_kind::forget;
+      // Readers and promises may hold the history.
+      const bool is_free = due_below_ms(scope, kind) >= own->wanted_ms;
+      own->is_swept |= scopes_[scope].replaced_below_ms >= own->wanted_ms || (is_free && !is_due(scope, kind));
+      if (!own->is_swept && is_free) report.sweeping = 1;
+      if (!own->is_swept) report.swept = 0;
+      if (!own->is_measured) report.measured = 0;
+      report.oldest_age_ms = std::max(report.oldest_age_ms, own->oldest_age_ms);
+      report.removed_bytes += own->removed_bytes;
+      given_up_bytes += own->given_up_bytes;
+    }
+    const auto last = std::ranges::find(progress_, prefix, &routing::horizon_report::prefix);
+    if (report.swept == 0) {
+      report = {.prefix = prefix, .kept_ms = kept_ms, .sweeping = report.sweeping};
+    } else if (last != progress_.end() && last->kept_ms == kept_ms && last->swept != 0) {
+      report = *last;
+    } else if (within.usage != nullptr) {
+      // The census may still count what was removed for earlier horizons.
+      if (const auto found = std::ranges::find(*within.usage, prefix, &routing::history_usage::prefix); found != within.usage->end())
+        report.history_bytes = found->history_bytes - std::min(found->history_bytes, given_up_bytes);
+    }
+    reports.push_back(std::move(report));
   }
-  return within.now_ms >= own.rests_from_ms + (room_.is_urgent ? urgent_halving_rest_ms : halving_rest_ms);
+  has_news_ |= reports != progress_;
+  progress_ = std::move(reports);
 }
 
 void history_sweep::plan(std::size_t scope, const bounds& within) {
@@ -141,8 +155,8 @@ void history_sweep::plan(std::size_t scope, const bounds& within) {
   auto forget_ms = age_ms == 0 ? 0 : below_age(now_ms, age_ms);
   std::uint64_t replace_ms = 0;
   auto allowed_ms = within.held_from_ms(scopes_[scope].collected_below_ms, own.rule);
-  if (own.pressed_age_ms != 0) {
-    replace_ms = below_age(now_ms, own.pressed_age_ms);
+  if (own.pressed_age_ms() != 0) {
+    replace_ms = below_age(now_ms, own.pressed_age_ms());
     const bool is_short_lived = age_ms != 0 && age_ms <= hour_ms;
     forget_ms = std::max(forget_ms, is_short_lived ? replace_ms : std::min(replace_ms, below_age(now_ms, hour_ms)));
     allowed_ms = room_.is_urgent ? history_hold::nothing : std::max(allowed_ms, std::min(replace_ms, below_age(now_ms, hour_ms)));
@@ -164,7 +178,7 @@ void history_sweep::plan(std::size_t scope, const bounds& within) {
 bool history_sweep::is_due(std::size_t scope, pass_kind kind) const {
   const auto& own = plans_[scope];
   const auto cursor_ms = scopes_[scope].*cursor_of(kind);
-  const auto age_ms = kind == pass_kind::count ? 0 : own.pressed_age_ms != 0 ? own.pressed_age_ms : own.limits.age_ms_max;
+  const auto age_ms = kind == pass_kind::count ? 0 : own.pressed_age_ms() != 0 ? own.pressed_age_ms() : own.limits.age_ms_max;
   auto stretch_ms = std::clamp(age_ms / 16, stretch_ms_min, stretch_ms_max);
   if (cursor_ms < own.listed_from_ms) stretch_ms = std::max(stretch_ms, (own.listed_from_ms - cursor_ms) / 2);
   return due_below_ms(scope, kind) >= cursor_ms + (cursor_ms == 0 ? 1 : stretch_ms);
@@ -257,8 +271,10 @@ result<std::optional<write_batch>> history_sweep::step(const bounds& within) {
   is_behind_ = !found.removals.empty() || (within.attempt != nullptr && within.attempt->has_missed());
   unstored_rows_ += found.rows + found.versions;
   const bool is_worth_storing = !passes_[1] && unstored_rows_ >= removed_history::rows_max && store_.level() >= format_level_of_scopes;
-  if (found.removals.empty() && !is_worth_storing) return std::optional<write_batch>();
-  return std::optional(batch_of(std::move(found), within.now_ms));
+  std::optional<write_batch> batch;
+  if (!found.removals.empty() || is_worth_storing) batch = batch_of(std::move(found), within.now_ms);
+  note_progress(within);
+  return batch;
 }
 
 write_batch history_sweep::batch_of(removed_history found, std::uint64_t now_ms) {
@@ -269,9 +285,9 @@ write_batch history_sweep::batch_of(removed_history found, std::uint64_t now_ms)
     auto& scope = scopes_[place];
     auto& own = plans_[place];
     scope.collected_below_ms = std::max(scope.collected_below_ms, removed.below_ms);
-    own.removed_bytes += removed.bytes;
+    if (own.pressure) (own.pressure->is_swept ? own.pressure->given_up_bytes : own.pressure->removed_bytes) += removed.bytes;
     const bool is_within_rule = own.limits.age_ms_max == 0 || removed.below_ms > below_age(now_ms, own.limits.age_ms_max);
-    if (own.pressed_age_ms == 0 || !is_within_rule || found.kind == pass_kind::count) continue;
+    if (own.pressed_age_ms() == 0 || !is_within_rule || found.kind == pass_kind::count) continue;
     KAHUNA_SOMETIMES("history.given_up");
     scope.given_up_ms = now_ms;
   }
@@ -280,7 +296,7 @@ write_batch history_sweep::batch_of(removed_history found, std::uint64_t now_ms)
     const auto& own = plans_[place];
     // The rows that a cursor has yet to read stay.
     auto below_ms = scope.collected_below_ms;
-    if (own.limits.age_ms_max != 0 || own.pressed_age_ms != 0) below_ms = std::min(below_ms, scope.forgotten_below_ms);
+    if (own.limits.age_ms_max != 0 || own.pressed_age_ms() != 0) below_ms = std::min(below_ms, scope.forgotten_below_ms);
     if (own.limits.revisions_max != 0) below_ms = std::min(below_ms, scope.counted_below_ms);
     scope.unlisted_below_ms = std::max(scope.unlisted_below_ms, below_ms);
   }

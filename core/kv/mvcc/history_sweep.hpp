@@ -7,9 +7,9 @@
 //     starts at r0. (Without an age limit an absent key's last versions stay, and its count of revisions.)
 // and never sooner than `grace_ms` after it was superseded, nor while a reader may need it (history_hold.hpp).
 //
-// Short disks may *press* a scope (core/routing/history_pressure.hpp). Its history then gives way whatever its rule says: first the
-// older half, then half of the rest, down to `grace_ms`. Readers keep their last hour until a disk is nearly full. An absent key
-// keeps its count of revisions for an hour, unless its rule keeps no more than that.
+// Short disks may *press* a scope (core/routing/history_pressure.hpp). Its history then gives way up to the rule's horizon
+// (core/routing/history_horizon.hpp), and the sweep reports how far it has come. Readers keep their last hour until a disk is nearly
+// full. An absent key keeps its count of revisions for an hour, unless its rule keeps no more than that.
 #pragma once
 
 #include <array>
@@ -18,12 +18,14 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/kv/mvcc/history_hold.hpp"
 #include "core/kv/mvcc/history_pass.hpp"
 #include "core/kv/mvcc/partition_store.hpp"
 #include "core/routing/disk_room.hpp"
+#include "core/routing/history_horizon.hpp"
 #include "core/routing/history_setting.hpp"
 
 namespace kahuna::kv {
@@ -42,7 +44,7 @@ inline history_limits limits_by(const routing::history_setting& said, const hist
 
 class history_sweep {
  public:
-  static constexpr std::uint64_t grace_ms = 15'000;
+  static constexpr std::uint64_t grace_ms = routing::history_horizons::kept_ms_min;
   static constexpr std::uint64_t hour_ms = 3'600'000;
 
   // `own`: the node's limits for the keys without a rule. `store` must outlive this.
@@ -70,24 +72,37 @@ class history_sweep {
 
   // Whether the disks are waiting for the next step.
   bool is_in_a_hurry() const { return is_behind_ && !room_.pressed.empty(); }
+  // One report for each pressed rule, as of the last step.
+  const std::vector<routing::horizon_report>& progress() const { return progress_; }
+  // Returns whether progress() has changed since the last call.
+  bool take_news() { return std::exchange(has_news_, false); }
 
  private:
+  // A pressed scope under its present horizon.
+  struct scope_pressure {
+    std::uint64_t kept_ms = 0;         // 0: the horizon is not chosen yet
+    std::uint64_t oldest_age_ms = 0;   // only then
+    std::uint64_t wanted_ms = 0;       // the scope is swept once its cursor is here
+    bool is_measured = false;          // this leader has been there from the horizon's beginning
+    bool is_swept = false;
+    std::uint64_t removed_bytes = 0;   // until it was swept
+    std::uint64_t given_up_bytes = 0;  // all else since the scope was pressed
+  };
   struct scope_plan {
     history_limits limits;
     std::string rule;                  // the prefix of the rule that applies
-    std::uint64_t pressed_age_ms = 0;  // 0: it is not pressed
-    std::uint64_t halved_at_ms = 0;
-    std::uint64_t removed_bytes = 0;   // since then
-    std::uint64_t given_up_bytes = 0;  // by earlier halvings
-    std::uint64_t rests_from_ms = 0;   // the last halving has been carried out by then; 0: not yet
+    std::optional<scope_pressure> pressure{};
+    bool has_stepped = false;
     std::uint64_t listed_from_ms = 0;  // the list has its rows from here on
     std::uint64_t due_below_ms[3] = {};  // by pass_kind; 0: nothing is due
+
+    std::uint64_t pressed_age_ms() const { return pressure ? pressure->kept_ms : 0; }
   };
 
   void lay_out_scopes();
   void drop_needless_scopes();
   std::optional<error> follow_pressure(std::size_t scope, const bounds& within);
-  bool is_halving_due(std::size_t scope, const bounds& within);
+  void note_progress(const bounds& within);
   void plan(std::size_t scope, const bounds& within);
   std::uint64_t due_below_ms(std::size_t scope, pass_kind kind) const { return plans_[scope].due_below_ms[static_cast<std::size_t>(kind)]; }
   bool is_listed(std::size_t scope, pass_kind kind) const { return scopes_[scope].*cursor_of(kind) >= plans_[scope].listed_from_ms; }
@@ -112,6 +127,8 @@ class history_sweep {
   std::size_t turn_ = 0;           // the scope and kind that may begin the next pass
   std::size_t unstored_rows_ = 0;  // that a new leader would read again
   bool is_behind_ = false;
+  std::vector<routing::horizon_report> progress_;
+  bool has_news_ = false;
 };
 
 }  // namespace kahuna::kv

@@ -336,6 +336,11 @@ void partition_core::take_sweep(const kv::sweep& due, instant now) {
   });
 }
 
+bool partition_core::take_history_news() {
+  const bool has_counted = census_.take_news();
+  return history_.take_news() || has_counted;
+}
+
 void partition_core::sweep(timestamp stamp, instant now) {
   read_in_background(background_work::expiries, [&](const read_attempt&) { return store_.list_older_expiries(); });
   read_in_background(background_work::index, [&](const read_attempt&) { return store_.tend_index(); });

@@ -159,8 +159,10 @@ class partition_core final : private etcd::host {
 
   using figures = partition_figures;
   figures look() const;
-  // Returns the census if its figures have changed since the last call.
-  const history_census* take_census() { return census_.take_news() ? &census_ : nullptr; }
+  // Returns whether census() or sweep_progress() has changed since the last call.
+  bool take_history_news();
+  const history_census& census() const { return census_; }
+  const std::vector<routing::horizon_report>& sweep_progress() const { return history_.progress(); }
   // Returns whether the index of present keys is being built, if that has changed since the last call.
   std::optional<bool> take_index_news() {
     const bool is_building = store_.is_building_index();

@@ -133,7 +133,7 @@ std::optional<error> partition_core::why_not_written(const partition_request& re
   const bool is_large = (adds_data(request.op) && !only_shortens_lives(request.op, store_, unix_ms(clock_.last()))) ||
                         request.receipt.size() > receipt_bytes_on_full_disks_max;
   if (!is_large || KAHUNA_PLANTED("partition.full_disks_take_data")) return std::nullopt;
-  return disks_full(id_);
+  return room_.misses_nodes ? disks_full_and_nodes_down(id_) : disks_full(id_);
 }
 
 void partition_core::evaluate(partition_request& request, instant now, std::optional<txn::transaction_id> holder) {

@@ -5,6 +5,7 @@
 
 #include "core/base/test_hooks/sometimes.hpp"
 #include "core/api/operation_routing.hpp"
+#include "core/routing/history_horizon.hpp"
 #include "core/routing/history_pressure.hpp"
 #include "core/routing/membership/placement.hpp"
 #include "tests/support/index_checks.hpp"
@@ -236,6 +237,8 @@ void node::tell_rooms() {
     const auto& held = placements.at(r->id().value);
     auto room = routing::room_of(held, rooms, away);
     routing::press_history(room, held, shortages, board_.w.history_rules);
+    // No run is long enough for a longer horizon.
+    for (auto& [prefix, kept_ms] : room.pressed) kept_ms = routing::history_horizons::kept_ms_min;
     // A log tells all partitions that it carries.
     if (is_half_short(held.voters) || is_half_short(held.target))
       for (std::uint32_t partition = 0; partition < placements.size(); ++partition) board_.coordination.removals.take_short_disks(partition_id{partition});

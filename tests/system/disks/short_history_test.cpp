@@ -2,6 +2,8 @@
 // the privilege to mount.
 #define CAF_SUITE system_short_history
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
 #include <thread>
@@ -12,6 +14,7 @@
 #include "tests/support/cluster/cluster_fixture.hpp"
 #include "tests/support/cluster/small_disk.hpp"
 #include "tests/support/loads/register_load.hpp"
+#include "tests/support/random_bytes.hpp"
 
 using namespace kahuna;
 using namespace kahuna::testing;
@@ -73,5 +76,37 @@ CAF_TEST(the age in the options of a node gives way before a longer rule) {
   const auto has_lost = [&] { return !is_kept("config/routes") || !is_kept("sessions/ann"); };
   CAF_REQUIRE(eventually(milliseconds(90'000), has_lost, milliseconds(200)));
   CAF_CHECK(is_kept("config/routes"));
+  nodes.kill_all();
+}
+
+CAF_TEST(history gives way when a lost node and a full disk refuse writes) {
+  constexpr milliseconds patience(120'000);
+  cluster nodes({.node_arguments = slow_elections});
+  // The disk is full below 100 MiB, and takes data again from 150 MiB.
+  const auto disk = small_disk::mount(nodes.data_directory(1), 400 << 20);
+  if (!disk) return;
+  nodes.start_all_and_wait();
+  auto user = connect_or_fail({nodes.endpoint(1), nodes.endpoint(2)}, milliseconds(30'000));
+  prng dice(5);
+  const auto value = random_bytes(dice, 512 << 10);
+  for (int i = 0; i < 120; ++i) CAF_REQUIRE(user.set(set_of("sessions/ann", value)).has_value());
+  CAF_REQUIRE_EQUAL(nodes.run_cli(1, {"--timeout", "60s", "cluster", "compact"}).status, 0);
+  // While this file is there, the 60 MiB of history cannot help.
+  const auto other_file = nodes.data_directory(1) / "other";
+  std::ofstream(other_file) << std::string(65 << 20, 'x');
+  disk->fill(45 << 20);
+  nodes.kill(3);
+
+  const auto is_refused = [&] {
+    const auto written = user.set(set_of("config/limit", "10"));
+    return !written && written.error().message.find("a node is down and the disk of another is full") != std::string::npos;
+  };
+  CAF_REQUIRE(eventually(patience, is_refused, milliseconds(500)));
+  const auto says_so = [&] {
+    return nodes.run_cli(2, {"status"}).output.find("the disk of n1 is full and n3 does not answer") != std::string::npos;
+  };
+  CAF_CHECK(eventually(patience, says_so, milliseconds(500)));
+  std::filesystem::remove(other_file);
+  CAF_CHECK(eventually(patience, [&] { return user.set(set_of("config/limit", "10")).has_value(); }, milliseconds(500)));
   nodes.kill_all();
 }

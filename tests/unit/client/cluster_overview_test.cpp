@@ -202,6 +202,17 @@ CAF_TEST(who is let in by a node and until when its certificate is good) {
   CAF_CHECK(overview.members[2].openness == messages::openness::unknown);
 }
 
+CAF_TEST(a full disk refuses data only while another node is away) {
+  auto reply = said(n1, {n1, n2, n3}, 4, n1, role_kind::leader, 30, 30);
+  reply.conditions = {{n1, {}, format_level_max, routing::disk_room::full}};
+  reply.conditions[0].history_options.age_ms_max = 5;
+  CAF_CHECK(merge_views(one_partition(), {reply}).partitions[0].takes_data);
+  reply.alive.pop_back();
+  const auto overview = merge_views(one_partition(), {reply});
+  CAF_CHECK(!overview.partitions[0].takes_data && overview.members[0].is_disk_full && !overview.members[1].is_disk_full);
+  CAF_CHECK(overview.history_options.at(0).age_ms_max == 5u);
+}
+
 CAF_TEST(a guest is shown as sharing although its host has a higher term) {
   auto map = routing::form_cluster({{"n1", "h:1"}}, 3, 1);
   map.hosts = {partition_id{0}, partition_id{1}, partition_id{1}};

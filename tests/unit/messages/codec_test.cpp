@@ -580,6 +580,14 @@ CAF_TEST(reservations and reads at followers are written from format level 7 on)
   CAF_CHECK_EQUAL(level_of_body(kv::participant_resolve{timestamp{9}}), 1);
 }
 
+CAF_TEST(horizons and options of history are written from format level 9 on) {
+  auto condition = sample_condition();
+  condition.horizons = {{"p", 300, 1, 2, 3, 4, 5, 6}};
+  condition.history_options = {7, 8};
+  CAF_CHECK_EQUAL(hex(encode(condition, 9)), "05" + hex(encode(condition, 8)).substr(2) + "01" "000170ac02010203040506" "010107010800");
+  check_round_trip(condition);
+}
+
 CAF_TEST(grown classes end in what is new) {
   const auto condition = sample_condition();
   CAF_CHECK_EQUAL(hex(encode(condition, 3)), "01" + hex(encode(condition, 2)).substr(2) + "03ac02");

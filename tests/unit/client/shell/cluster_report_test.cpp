@@ -508,6 +508,28 @@ CAF_TEST(status shows the rules that matter and what they hold) {
   CAF_CHECK(formatted(settings_answer{overview.history}).ends_with("redis9: 1m revisions 2\nleaders                auto\n5 settings 12ms\n"));
 }
 
+CAF_TEST(status shows the options in force and the losses of removed rules) {
+  auto overview = two_nodes(false, false);
+  const auto shows = [&](const std::string& text) { return status_lines(overview, false).find(text) != std::string::npos; };
+  overview.history_options = {{0, 3'600'000}};
+  overview.history_usage = {{"", 10, 20}, {"tmp/", 0, 0, 0, 2000}};
+  overview.backups = {timestamp_at(1'700'000'000'000), timestamp_at(1'600'000'000'000)};
+  CAF_CHECK(shows("history      tmp/ had a rule that was removed; since 1970-01-01 00:00:02 UTC\n"
+                  "history      other keys: kept for 1h; 10B live, 20B of history\n"));
+  CAF_CHECK(shows("the last two are further apart than the history reaches"));
+  json::value status;
+  put_status(status, overview);
+  CAF_CHECK_EQUAL(status["history_max_age_ms"].dump(), "3600000");
+}
+
+CAF_TEST(status says that a full disk refuses writes) {
+  auto overview = two_nodes(true, false);
+  overview.members[0].is_disk_full = true;
+  overview.partitions[0].takes_data = false;
+  CAF_CHECK_EQUAL(judge(overview).text,
+                  "impaired: writes that add data are refused in 1 partition, because the disk of n1 is full and n2 does not answer");
+}
+
 CAF_TEST(status warns if backups are further apart than the history reaches) {
   constexpr std::uint64_t hour_ms = 3'600'000, last_ms = 1'700'000'000'000;
   const auto warns = [&](std::uint64_t apart_ms, std::optional<std::uint64_t> age_ms_max, std::uint64_t history_since_ms) {

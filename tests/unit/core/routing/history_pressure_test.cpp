@@ -27,7 +27,7 @@ std::string pressed_by(std::uint32_t short_disks, const std::vector<std::pair<st
   auto room = room_of(held, rooms);
   press_history(room, held, shortages, setting);
   std::string names;
-  for (const auto& prefix : room.pressed) names += '[' + prefix + ']';
+  for (const auto& [prefix, kept_ms] : room.pressed) names += '[' + prefix + ']';
   return names;
 }
 
@@ -59,12 +59,58 @@ CAF_TEST(the neediest disk does not decide alone) {
     press_history(room, held, {{node_id{1}, {first_bytes, true, history}}, {node_id{2}, {second_bytes, false, history}}},
                   setting);
     CAF_CHECK(!room.is_urgent);
-    return room.pressed;
+    std::vector<std::string> pressed;
+    for (const auto& [prefix, kept_ms] : room.pressed) pressed.push_back(prefix);
+    return pressed;
   };
   using prefixes = std::vector<std::string>;
   CAF_CHECK(pressed_for(500, 50) == prefixes{"a:"});
   CAF_CHECK((pressed_for(5'000, 500) == prefixes{"", "a:"}));
   CAF_CHECK(pressed_for(disk_shortage::still_counting, 50).empty());
+}
+
+CAF_TEST(history gives way where a lost node makes a full disk refuse writes) {
+  const auto node = [](std::uint32_t number) { return node_id{number}; };
+  const auto decide = [&](std::uint32_t nodes, disk_room first, bool is_nearly_full, const std::set<node_id>& away,
+                          bool is_lost) {
+    placement held;
+    for (std::uint32_t number = 1; number <= nodes; ++number) held.voters.push_back(node(number));
+    const auto lost = is_lost ? away : std::set<node_id>();
+    auto room = room_of(held, {{node(1), first}}, away, lost);
+    press_history(room, held, {{node(1), {100, is_nearly_full, {{.disk_bytes = 900}}}}}, {}, lost);
+    return room;
+  };
+  const partition_room untouched;
+  const partition_room refusing{.takes_data = false, .misses_nodes = true};
+  const partition_room giving_up{false, disk_room::full, {{"", 0}}, true, false, true};
+  CAF_CHECK(decide(3, disk_room::full, true, {node(3)}, true) == giving_up);
+  CAF_CHECK(decide(5, disk_room::full, true, {node(4), node(5)}, true) == giving_up);
+  CAF_CHECK((decide(3, disk_room::tight, true, {node(3)}, true) == partition_room{true, disk_room::tight, {{"", 0}}, true}));
+  // A restart costs no history, nor that of etcd's key space.
+  CAF_CHECK(decide(3, disk_room::full, true, {node(3)}, false) == refusing);
+  CAF_CHECK(decide(3, disk_room::tight, true, {node(3)}, false) == untouched);
+  // No refusal is near.
+  CAF_CHECK(decide(3, disk_room::tight, false, {node(3)}, true) == untouched);
+  CAF_CHECK(decide(5, disk_room::full, true, {node(5)}, true) == untouched);
+  // Free space does not help a node that is cut off.
+  CAF_CHECK(decide(3, disk_room::full, true, {node(2), node(3)}, true) == refusing);
+}
+
+CAF_TEST(a node is lost only after an unbroken absence) {
+  const std::set away{node_id{3}};
+  absence_watch watch;
+  const auto is_lost = [&](const std::set<node_id>& nodes, int seconds) {
+    return watch.look(nodes, instant(std::chrono::seconds(seconds))) == away;
+  };
+  CAF_CHECK(!is_lost(away, 100) && !is_lost(away, 129) && !is_lost({}, 130));
+  CAF_CHECK(!is_lost(away, 131) && !is_lost(away, 160) && is_lost(away, 161));
+}
+
+CAF_TEST(the strictest option is in force where the cluster sets no limit) {
+  const std::vector<history_setting> options{{}, {0, 2 * an_hour}, {5, an_hour}, {7, 0}};
+  CAF_CHECK((limits_in_force({}, options) == history_setting{5, an_hour}));
+  CAF_CHECK((limits_in_force({0, 9 * an_hour}, options) == history_setting{0, 9 * an_hour}));
+  CAF_CHECK(limits_in_force({}, {{0, 0}}) == history_setting{});
 }
 
 CAF_TEST(less helps the nearer a disk is to full) {

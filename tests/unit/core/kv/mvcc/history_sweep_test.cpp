@@ -77,8 +77,24 @@ struct fixture {
                   .scopes = batch.scopes.empty() ? nullptr : &batch.scopes});
   }
 
+  void press(const std::string& prefix, bool is_urgent = false) { pressed[prefix] = {1 + others.size(), is_urgent}; }
+
+  // Does for the sweep what its node would do.
+  void follow_horizons(history_sweep& sweep, std::uint64_t now_ms) {
+    auto reports = sweep.progress();
+    for (const auto& other : others) reports.push_back(other(horizons.kept_ms("")));
+    horizons.step(pressed, reports, format_level_max, instant(std::chrono::milliseconds(now_ms)));
+    routing::partition_room room{true, routing::disk_room::tight};
+    for (const auto& [prefix, need] : pressed) {
+      room.pressed[prefix] = horizons.kept_ms(prefix);
+      room.is_urgent = need.is_urgent;
+    }
+    sweep.press(room);
+  }
+
   // Applies one step, and returns how many versions it removes.
   std::size_t step(history_sweep& sweep, std::uint64_t now_ms) {
+    if (!pressed.empty()) follow_horizons(sweep, now_ms);
     const auto found = sweep.step({now_ms, [&](std::uint64_t, std::string_view) { return held_from_ms; }, &transactions, [&](std::string_view key) { return in_use.contains(std::string(key)); }, &usage});
     CAF_REQUIRE(found.has_value());
     if (*found) apply(**found);
@@ -141,11 +157,10 @@ struct fixture {
   replicated_transactions transactions;
   std::set<std::string> in_use;
   std::vector<routing::history_usage> usage;
+  std::map<std::string, routing::history_horizons::pressure> pressed;
+  routing::history_horizons horizons;
+  std::vector<std::function<routing::horizon_report(std::uint64_t kept_ms)>> others;  // the reports of other partitions
 };
-
-routing::partition_room pressing(std::vector<std::string> prefixes, bool is_urgent = false) {
-  return {true, routing::disk_room::tight, std::move(prefixes), is_urgent};
-}
 
 // Returns the names of the versions that these limits keep. A walk counts the grace of an outnumbered version from its
 // replacement, and the list counts it from the write that has outnumbered it.
@@ -645,7 +660,7 @@ CAF_TEST(only a pressed scope gives way and that is noted) {
   write("s:1", 0, 3000, 4000);
   history_sweep sweep(*store, {});
   sweep.limit({.rules = {{"s:", 0, hour}}});
-  sweep.press(pressing({"s:"}));
+  press("s:");
   settle(sweep, 100'000);
   CAF_CHECK_EQUAL(left(), "config1 config0 ");
   CAF_CHECK_EQUAL(store->scopes().at(0).given_up_ms, 0u);
@@ -656,7 +671,7 @@ CAF_TEST(a short disk takes expired values and keeps their revisions for an hour
   write("a", 0, 2 * hour);
   write("a", 1, 2 * hour + 1000, 2 * hour + 2000);
   history_sweep sweep(*store, {});
-  sweep.press(pressing({""}));
+  press("");
   CAF_CHECK_EQUAL(settle(sweep, 2 * hour + 60'000), 2 * hour + 2001);
   CAF_CHECK_EQUAL(left(), "a1x ");
   settle(sweep, 3 * hour);
@@ -669,7 +684,7 @@ CAF_TEST(each halving waits for its compaction even if the census is old) {
   for (int r = 0; r <= 64; ++r) write("a", r, (r + 1) * hour, 0, false, std::string(1'000, 'v'));
   usage = {{.history_bytes = 64'000}};
   history_sweep sweep(*store, {});
-  sweep.press(pressing({""}));
+  press("");
   auto now_ms = 65 * hour + 60'000;
   for (const unsigned kept : {33u, 17u, 9u, 5u, 3u}) {
     settle(sweep, now_ms);
@@ -679,12 +694,46 @@ CAF_TEST(each halving waits for its compaction even if the census is old) {
   }
 }
 
+CAF_TEST(a quiet partition keeps its recent history while another gives up its older half) {
+  constexpr auto day = 24 * hour;
+  write("limit", 0, 10 * day);
+  write("limit", 1, 29 * day);
+  others.emplace_back([](std::uint64_t kept_ms) {
+    return routing::horizon_report{"", kept_ms, 20 * day, 0, 1, 1, kept_ms == 0 ? 0u : 5'000u, 5'100};
+  });
+  history_sweep sweep(*store, {});
+  press("");
+  settle(sweep, 30 * day);
+  settle(sweep, 30 * day + 29'000);
+  CAF_CHECK_EQUAL(horizons.kept_ms(""), 10 * day);
+  CAF_CHECK_EQUAL(left(), "limit1 limit0 ");
+}
+
+CAF_TEST(a new leader and a held scope do not report that little was lost) {
+  for (int r = 0; r < 3; ++r) write("a", r, (r + 1) * hour);
+  const auto report_of = [&](history_sweep& sweep) {
+    sweep.press({true, routing::disk_room::tight, {{"", grace}}});
+    settle(sweep, 3 * hour + 60'000);
+    return sweep.progress().at(0);
+  };
+  history_sweep first(*store, {}), second(*store, {});
+  settle(first, 3 * hour);
+  held_from_ms = 3 * hour;
+  CAF_CHECK((report_of(first) == routing::horizon_report{"", grace}));
+  held_from_ms = history_hold::nothing;
+  CAF_CHECK((report_of(first) == routing::horizon_report{"", grace, 0, 0, 1, 1, 4}));
+  CAF_CHECK(first.take_news());
+  first.reset();
+  CAF_CHECK(first.take_news() && first.progress().empty());
+  CAF_CHECK((report_of(second) == routing::horizon_report{"", grace, 0, 0, 1, 0}));
+}
+
 CAF_TEST(history from before the list is halved like any other) {
   for (int r = 0; r <= 8; ++r) write("cold", r, (r + 1) * hour);
   for (int r = 0; r < 20; ++r) write("hot", r, 9 * hour + r);
   history_sweep sweep(*store, {10, 0});
   settle(sweep, 9 * hour + 60'000);
-  sweep.press(pressing({""}));
+  press("");
   settle(sweep, 9 * hour + 60'000);
   CAF_CHECK_EQUAL(histories().at("cold").size(), 6u);
 }
@@ -693,10 +742,10 @@ CAF_TEST(only a nearly full disk asks no reader) {
   for (int r = 0; r < 4; ++r) write("a", r, 1000 * (r + 1));
   history_sweep sweep(*store, {1, 0});
   held_from_ms = 0;
-  sweep.press(pressing({""}));
+  press("");
   settle(sweep, 1'000'000);
   CAF_CHECK_EQUAL(left(), "a3 a2 a1 a0 ");
-  sweep.press(pressing({""}, true));
+  press("", true);
   settle(sweep, 1'000'000);
   CAF_CHECK_EQUAL(left(), "a3 ");
 }
@@ -732,14 +781,13 @@ CAF_TEST(the census counts live and historical bytes under each rule and then re
   CAF_CHECK(census.has_seen_shortage() && census.usage().front().history_bytes == 300);
 }
 
-CAF_TEST(the census counts the history that a removed rule has lost for the keys around it) {
+CAF_TEST(the census names the prefix of a removed rule that has lost history) {
   write("c", 0, 1000);
   write("s:1", 0, 2000, 50'000);
   settle({}, 2 * hour, {{"s:", 0, hour}});
   history_census census(*store);
   for (int i = 0; i < 5; ++i) CAF_REQUIRE(!census.step({}, 2 * hour, false));
-  CAF_REQUIRE_EQUAL(census.usage().size(), 1u);
-  CAF_CHECK_EQUAL(census.usage().front().since_ms, 50'001u);
+  CAF_CHECK((census.usage() == std::vector<routing::history_usage>{{"", 2}, {"s:", 0, 0, 0, 50'001}}));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

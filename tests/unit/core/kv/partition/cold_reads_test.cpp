@@ -184,9 +184,8 @@ CAF_TEST(cold history is removed and counted in the background) {
   CAF_CHECK_GREATER(orders, 0);
   CAF_CHECK(!core->fault());
   CAF_CHECK_EQUAL(core->look().versions_collected, 600u);
-  const auto* census = core->take_census();
-  CAF_REQUIRE(census != nullptr);
-  CAF_CHECK_EQUAL(census->usage().front().live_bytes, 300u * 7);
+  CAF_REQUIRE(core->take_history_news());
+  CAF_CHECK_EQUAL(core->census().usage().front().live_bytes, 300u * 7);
 }
 
 CAF_TEST(a follower keeps its cache current for when it leads) {

@@ -2,6 +2,7 @@
 #define CAF_SUITE full_disk
 #include "caf/test/unit_test.hpp"
 
+#include "core/base/refusals.hpp"
 #include "tests/unit/core/kv/partition/partition_fixture.hpp"
 
 using namespace kahuna;
@@ -60,7 +61,18 @@ struct fixture : partition_fixture {
       wall += step_ms;
       step(sweep{timestamp_at(wall)});
       commit();
+      if (pressing.pressed.empty()) continue;
+      horizons.step({{"", {1, pressing.is_urgent}}}, core->sweep_progress(), format_level_max,
+                    instant(std::chrono::milliseconds(wall)));
+      pressing.pressed[""] = horizons.kept_ms("");
+      step(pressing);
     }
+  }
+
+  // Presses the keys without a rule, as the node would.
+  void press(routing::partition_room room) {
+    room.pressed[""] = 0;
+    step(pressing = std::move(room));
   }
 
   std::string left() {
@@ -74,6 +86,8 @@ struct fixture : partition_fixture {
   }
 
   std::uint64_t transactions = 0;
+  routing::partition_room pressing;
+  routing::history_horizons horizons;
 };
 
 }  // namespace
@@ -97,6 +111,15 @@ CAF_TEST(requests that add data are refused and all others are served) {
   CAF_CHECK_EQUAL(done(set("b", "1"), 500, 2), "set r0");
   step(routing::partition_room{true, disk_room::tight});
   CAF_CHECK_EQUAL(done(set("c", "1")), "set r0");
+}
+
+CAF_TEST(a refusal says whether a node is missed) {
+  for (const bool misses_nodes : {false, true}) {
+    step(routing::partition_room{.takes_data = false, .misses_nodes = misses_nodes});
+    const auto refusal = std::get<error>(replies.at(ask(set("a", "1"))));
+    CAF_CHECK(are_disks_full(refusal));
+    CAF_CHECK_EQUAL(refusal.message.find("a node is down") != std::string::npos, misses_nodes);
+  }
 }
 
 CAF_TEST(the system may write to a full disk) {
@@ -142,7 +165,7 @@ CAF_TEST(on a nearly full disk the oldest history is deleted first) {
   step(routing::partition_room{true, disk_room::tight});
   pass(5'000);
   CAF_CHECK_EQUAL(left(), "a11 a10 a9 a8 a7 a6 a5 a4 a3 a2 a1 a0 ");
-  step(routing::partition_room{true, disk_room::tight, {""}});
+  press({true, disk_room::tight});
   pass(5'000);
   // Half by age; the rest waits to see whether that suffices.
   const auto after_first = left();
@@ -159,7 +182,7 @@ CAF_TEST(on a nearly full disk a deleted key keeps its revision for an hour) {
   done(set("a", "2"));
   done(set("b", "1"));
   done(removing("b"));
-  step(routing::partition_room{true, disk_room::tight, {""}});
+  press({true, disk_room::tight});
   pass(hour - 60'000, 10'000);
   CAF_CHECK_EQUAL(left(), "a1 b0x ");
   pass(200'000);
@@ -169,13 +192,13 @@ CAF_TEST(on a nearly full disk a deleted key keeps its revision for an hour) {
 CAF_TEST(on a full disk the values of deleted and expired keys are removed at once and revisions continue) {
   done(expiring("a", "1", 100));
   for (int i = 0; i < 3; ++i) done(set("b", "1"));
-  step(routing::partition_room{false, disk_room::full, {""}, true});
+  press({false, disk_room::full, {}, true});
   done(removing("b"));
   pass(10'000);
   CAF_CHECK_EQUAL(left(), "a0 b2x b2 b1 b0 ");
   pass(10'000);
   CAF_CHECK_EQUAL(left(), "a0x b2x ");
-  step(routing::partition_room{true, disk_room::enough});
+  step(pressing = {});
   CAF_CHECK_EQUAL(done(set("a", "2")), "set r1");
   CAF_CHECK_EQUAL(done(set("b", "2")), "set r3");
   pass(2 * hour, 60'000);
