@@ -123,7 +123,7 @@ void cluster_disk::put(messages::node_condition& condition) const {
   condition.free_bytes = disk.space.free_bytes;
   condition.merged = merged_;
   if (disk.room == routing::disk_room::enough) return;
-  const auto shortage = routing::shortage_of(disk.space.free_bytes, disk.marks, disk.room);
+  const auto shortage = routing::shortage_of(disk.lasting_free_bytes, disk.marks, disk.room);
   condition.helpful_bytes = is_sum_current_ ? shortage.helpful_bytes : routing::disk_shortage::still_counting;
   condition.is_nearly_full = shortage.is_nearly_full;
 }

@@ -18,6 +18,7 @@ struct disk_reading {
   routing::disk_room room = routing::disk_room::enough;
   persistence::disk_space space;
   routing::disk_marks marks;
+  std::uint64_t lasting_free_bytes = 0;  // what is expected to be free once the running merge has returned its space
 };
 
 class disk_monitor {
@@ -48,6 +49,7 @@ class disk_monitor {
   std::function<void(const disk_reading&)> changed_;
   routing::disk_gauge gauge_;
   disk_reading last_;
+  std::uint64_t bytes_since_look_ = 0;
 };
 
 }  // namespace kahuna::actors

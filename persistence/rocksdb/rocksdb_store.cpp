@@ -465,6 +465,31 @@ class rocksdb_store final : public ordered_store {
     return error{errc::unavailable, settings_.path + ": " + done->ToString()};
   }
 
+  // After a snapshot, one small file may erase the old state of all partitions. It can only be merged with all of that at once,
+  // for which a short disk has no room. Files of the last level hide nothing, so those without a present key are simply deleted.
+  // Returns whether there was one.
+  bool delete_erased_files(rocksdb::ColumnFamilyHandle* family, const rocksdb::ColumnFamilyMetaData& files) {
+    auto last = files.levels.size() - 1;
+    while (last > 0 && files.levels[last].files.empty()) --last;
+    if (last == 0) return false;
+    rocksdb::ReadOptions options;
+    options.total_order_seek = true;
+    options.fill_cache = false;
+    std::vector<std::string> erased;
+    for (const auto& file : files.levels[last].files) {
+      const auto end = file.largestkey + '\0';
+      const rocksdb::Slice bound(end);
+      options.iterate_upper_bound = &bound;
+      const std::unique_ptr<rocksdb::Iterator> present(db_->NewIterator(options, family));
+      present->Seek(file.smallestkey);
+      if (!present->Valid() && present->status().ok() && !file.being_compacted) erased.push_back(file.name);
+    }
+    // An older view may still read these files, and so may a start after a crash unless the erasure is on disk.
+    if (erased.empty() || is_set(rocksdb::DB::Properties::kNumSnapshots)) return false;
+    if (compaction_failure(compacting_.run([this] { return families_.flush(rocksdb::FlushOptions()); }))) return false;
+    return std::ranges::count_if(erased, [this](const std::string& name) { return db_->DeleteFile(name).ok(); }) != 0;
+  }
+
   // By CompactFiles(), which flushes nothing. CompactRange() flushes before it merges, and before RocksDB 8.1 leaves out families
   // that were empty a moment earlier: a crash would then find what was applied, and not all that it led to.
   std::optional<error> merge(rocksdb::ColumnFamilyHandle* family, std::optional<key_range> range) {
@@ -479,6 +504,7 @@ class rocksdb_store final : public ordered_store {
       const auto step = steps.next(files, {std::min(family_options.max_compaction_bytes, room), family_options.target_file_size_base});
       if (!step) return std::nullopt;
       const auto done = compacting_.compact(*db_, family, *step);
+      if (done && done->IsCompactionTooLarge() && delete_erased_files(family, files)) continue;
       // Others merge some of these files, or have done so since they were looked up.
       const bool is_in_use = done && (done->IsAborted() || done->IsInvalidArgument());
       if (!is_in_use) {

@@ -68,6 +68,19 @@ CAF_TEST(a disk is out only if no merge holds the space) {
   CAF_CHECK(watch.look().room == disk_room::out);
 }
 
+CAF_TEST(the space that a merge holds makes no disk full but writes during the merge do) {
+  free_mib = 700;
+  CAF_CHECK(watch.look().room == disk_room::tight);
+  is_merging = true;
+  free_mib = 300;
+  CAF_CHECK(watch.look().room == disk_room::tight);
+  // The log still waits for the merge.
+  CAF_CHECK(watch.written(90 * mib));
+  CAF_CHECK(watch.last().room == disk_room::tight);
+  watch.written(10 * mib);
+  CAF_CHECK(watch.last().room == disk_room::full);
+}
+
 CAF_TEST(a disk is not out if a merge ends while it is looked at) {
   free_mib = 100;
   returned_mib = 200;

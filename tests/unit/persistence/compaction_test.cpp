@@ -18,6 +18,7 @@
 #include "persistence/rocksdb/rocksdb_store.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/process.hpp"
+#include "tests/support/random_bytes.hpp"
 
 using namespace kahuna;
 using namespace kahuna::persistence;
@@ -172,6 +173,41 @@ CAF_TEST(merging drops what was erased and nothing else while others write) {
   // A second merge changes nothing.
   CAF_CHECK(!store->merge(merging::everything));
   check();
+}
+
+CAF_TEST(an erased range is freed although there is no room to merge it) {
+  const kahuna::testing::temporary_directory directory;
+  const auto room = std::make_shared<compaction_room>();
+  const auto opened = open_rocksdb({.path = directory.path().string(),
+                                    .kept = journal::none,
+                                    .may_create = true,
+                                    .write_buffer_bytes = 64 << 10,
+                                    .room = room});
+  CAF_REQUIRE(opened.has_value());
+  auto& store = **opened;
+  prng dice(3);
+  for (int i = 0; i < 400; ++i) {
+    const auto batch = store.make_batch();
+    batch->put(family::main, (i < 390 ? "old " : "stay") + std::to_string(1'000 + i),
+               kahuna::testing::random_bytes(dice, 10'000));
+    CAF_REQUIRE(!store.write(*batch, sync::no));
+    if (i % 10 == 9) CAF_REQUIRE(!store.flush());
+  }
+  CAF_REQUIRE(!store.merge(merging::everything));
+  CAF_REQUIRE(kahuna::testing::eventually(std::chrono::seconds(60), [&] { return !store.is_merging(); }));
+  room->allow(512 << 10, 0);
+  const auto batch = store.make_batch();
+  batch->erase_range(family::main, "old ", "old!");
+  CAF_REQUIRE(!store.write(*batch, sync::no));
+  store.note_erased({"old ", "old!"}, 3'900'000);
+  CAF_CHECK(kahuna::testing::eventually(std::chrono::seconds(60), [&] {
+    static_cast<void>(store.merge(merging::at_once));
+    return store.file_bytes() < 1'000'000;
+  }));
+  for (int i = 0; i < 400; ++i) {
+    const auto found = store.get(family::main, (i < 390 ? "old " : "stay") + std::to_string(1'000 + i));
+    CAF_CHECK(found.has_value() && found->has_value() == (i >= 390));
+  }
 }
 
 CAF_TEST(steps move old files down to the last level of their keys) {
