@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -258,6 +259,11 @@ struct link_broken {
 struct link_changed {
   node_id peer;
   bool is_connected = false;
+};
+
+// cluster → gateway: the nodes that have recently reported that they are ready (routing::way_to_leader).
+struct ready_peers_changed {
+  std::set<node_id> peers;
 };
 
 // raft_peer → cluster: the leader that this replica knows has changed.
@@ -545,6 +551,7 @@ class gateway_message : public std::variant<
     members_remembered,  // lets the node in that waits for it
     link_broken,         // answers what was forwarded there
     link_changed,        // goes by way of others while it is down
+    ready_peers_changed, // goes by way of these
     map_changed,         // routes by it, tells the clients, and closes on who is no member any more
     access_changed,      // judges by it, and closes on who may not be here any more; answers access_taken
     partition_carried, links_changed, replicas_changed, membership_answered, access_answered, order_answered, node_tick, stop, drain> {

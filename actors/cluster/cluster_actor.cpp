@@ -67,6 +67,7 @@ void on_tick(self_pointer self) {
   if (const auto& address = state.settings.address; !address.empty()) members.step(routing::address_told{state.settings.self, address});
   state.leaders->tell();
   state.leaders->forget_silent();
+  state.peers.count_silence();
 }
 
 // Collects the replicas' answers; whoever does not answer in time is left out.

@@ -32,6 +32,10 @@ using cluster_pointer = network_pointer<cluster_handle, cluster_state>;
 class cluster_peers {
  public:
   const std::set<node_id>& connected() const { return connected_; }
+  // The connected nodes whose reports arrive. Those come over the other node's connection, which may fail alone.
+  const std::set<node_id>& heard() const { return heard_; }
+  // The nodes of `heard` that report to be ready.
+  const std::set<node_id>& ready() const { return ready_; }
   // The format level that each speaks.
   const std::map<node_id, format_level>& levels() const { return levels_; }
   // The last reports of connected nodes.
@@ -53,9 +57,16 @@ class cluster_peers {
   void note_reached() { has_been_reached_ = true; }
   // The link to the node has ended.
   void forget(node_id peer);
+  // To be called as often as nodes repeat their reports.
+  void count_silence();
 
  private:
+  void classify(node_id peer);
+
   std::set<node_id> connected_;
+  std::map<node_id, int> silent_rounds_;  // of connected nodes, since their last reports
+  std::set<node_id> heard_;
+  std::set<node_id> ready_;
   std::map<node_id, format_level> levels_;
   std::map<node_id, messages::node_condition> conditions_;
   std::map<node_id, std::string> unreached_;
@@ -279,7 +290,7 @@ class cluster_readiness {
   routing::readiness_verdict judge(const std::vector<replica_status>& replicas);
   // Once a second: logs what the node waits for if it is not ready for a while.
   void watch();
-  // At each tick: tells the ports whether they have to send their clients away.
+  // At each tick: tells the gateway its relays, and the ports whether they have to send their clients away.
   void watch_leaders();
   // Whether this node has all committed entries, so that others can be stopped.
   bool is_caught_up() const;
@@ -295,11 +306,13 @@ class cluster_readiness {
   routing::readiness core_;
   routing::level_wait waits_for_level_;
   routing::strand_watch strand_;
+  routing::missing_leaders missing_;  // as of the last watch_leaders()
+  std::set<node_id> told_ready_;      // to the gateway
   bool has_heard_all_ = false;
-  bool was_ready_ = false;   // when last judged
+  bool was_ready_ = false;   // without a detour, when last judged
   bool may_be_late_ = true;  // replicas were not seen to have caught up since a node came or went
   std::optional<instant> unready_since_;
-  std::string noted_;  // the reason last logged
+  std::string noted_;  // the trouble last logged
   instant noted_at_{};
 };
 

@@ -5,18 +5,44 @@
 
 namespace kahuna::actors {
 
+namespace {
+
+constexpr int silent_reports_max = 3;
+
+}  // namespace
+
 // --- the others ---------------------------------------------------------------------------------------------------
 
 bool cluster_peers::on_seen(const peer_seen& seen) {
   if (!seen.is_connected) {
     conditions_.erase(seen.peer);
-    return connected_.erase(seen.peer) != 0;
+    const bool has_gone = connected_.erase(seen.peer) != 0;
+    classify(seen.peer);
+    return has_gone;
   }
   levels_[seen.peer] = seen.level;
   unreached_.erase(seen.peer);
   refusing_.erase(seen.peer);
   contradicting_.erase(seen.peer);
-  return connected_.insert(seen.peer).second;
+  const bool has_come = connected_.insert(seen.peer).second;
+  classify(seen.peer);
+  return has_come;
+}
+
+void cluster_peers::classify(node_id peer) {
+  heard_.erase(peer);
+  ready_.erase(peer);
+  if (!connected_.contains(peer)) {
+    silent_rounds_.erase(peer);
+  } else if (silent_rounds_[peer] <= silent_reports_max) {
+    heard_.insert(peer);
+    if (const auto told = conditions_.find(peer); told != conditions_.end() && told->second.is_ready) ready_.insert(peer);
+  }
+}
+
+void cluster_peers::count_silence() {
+  for (const auto peer : connected_)
+    if (auto& rounds = silent_rounds_[peer]; rounds <= silent_reports_max && ++rounds > silent_reports_max) classify(peer);
 }
 
 void cluster_peers::on_unreached(const peer_unreached& news) {
@@ -29,12 +55,16 @@ void cluster_peers::on_unreached(const peer_unreached& news) {
 }
 
 messages::node_condition cluster_peers::on_condition(messages::node_condition heard) {
-  auto& known = conditions_[heard.node];
-  return std::exchange(known, std::move(heard));
+  const auto peer = heard.node;
+  auto former = std::exchange(conditions_[peer], std::move(heard));
+  silent_rounds_.erase(peer);
+  classify(peer);
+  return former;
 }
 
 void cluster_peers::forget(node_id peer) {
   connected_.erase(peer);
+  classify(peer);
   unreached_.erase(peer);
   refusing_.erase(peer);
   contradicting_.erase(peer);

@@ -19,17 +19,9 @@ constexpr std::chrono::seconds same_note_interval{60};
 
 constexpr const char* readiness_trouble = "readiness";
 
-std::set<partition_id> leaderless_of(const cluster_state& state) {
-  std::set<partition_id> leaderless;
-  for (const auto& known : state.leaders->all())
-    if (known.leader == no_node) leaderless.insert(known.partition);
-  return leaderless;
-}
-
-bool lacks_leader(const cluster_state& state) {
-  return std::any_of(state.leaders->all().begin(), state.leaders->all().end(), [&](const auto& known) {
-    const auto& voters = state.members->map().placements.at(known.partition.value).voters;
-    return known.leader == no_node && std::binary_search(voters.begin(), voters.end(), state.settings.self);
+bool votes_in_any(const cluster_state& state, const std::set<partition_id>& partitions) {
+  return std::ranges::any_of(partitions, [&](partition_id partition) {
+    return std::ranges::binary_search(state.members->map().placements.at(partition.value).voters, state.settings.self);
   });
 }
 
@@ -48,7 +40,8 @@ cluster_readiness::cluster_readiness(cluster_pointer self)
 void cluster_readiness::note_waiting(const routing::readiness_verdict& verdict) {
   const auto& state = self_->state;
   const auto now = now_of(*self_);
-  if (verdict.is_ready) {
+  const auto trouble = verdict.is_ready ? verdict.detour : "not ready: " + verdict.reason;
+  if (trouble.empty()) {
     unready_since_.reset();
     if (!std::exchange(noted_, "").empty()) {
       state.settings.events->write(severity::info, "ready", {});
@@ -58,12 +51,15 @@ void cluster_readiness::note_waiting(const routing::readiness_verdict& verdict) 
   }
   if (!unready_since_) unready_since_ = now;
   if (now - *unready_since_ < timeout) return;
-  const auto interval = verdict.reason == noted_ ? same_note_interval : other_note_interval;
+  const auto interval = trouble == noted_ ? same_note_interval : other_note_interval;
   if (!noted_.empty() && now - noted_at_ < interval) return;
-  if (noted_ != verdict.reason) state.condition->take({readiness_trouble, "not ready: " + verdict.reason});
-  noted_ = verdict.reason;
+  if (noted_ != trouble) state.condition->take({readiness_trouble, trouble});
+  noted_ = trouble;
   noted_at_ = now;
-  state.settings.events->write(severity::warn, "not ready", {{"reason", verdict.reason}});
+  if (verdict.is_ready)
+    state.settings.events->write(severity::warn, "serving through other nodes", {{"reason", verdict.detour}});
+  else
+    state.settings.events->write(severity::warn, "not ready", {{"reason", verdict.reason}});
 }
 
 routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_status>& replicas) {
@@ -75,8 +71,7 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   for (const auto& replica : replicas) own.push_back({replica.partition, replica.is_voter, replica.has_caught_up});
   // So that a node which reports that it is ready has stopped sending clients away.
   watch_leaders();
-  const auto leaderless = leaderless_of(state);
-  auto verdict = core_.judge({map, leaderless, own, peers.connected(), peers.unreached(), peers.has_been_reached()});
+  auto verdict = core_.judge({map, missing_, own, peers.connected(), peers.unreached(), peers.has_been_reached()});
   if (!verdict.is_ready && state.settings.damages->found()) verdict.reason = "this node's data is damaged; see its log";
   // A lone node that has moved waits for the map to have its new address, which the answer to `cluster add` names.
   const auto& said = state.settings.address;
@@ -89,11 +84,11 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   if (verdict.is_ready && waits_for_level_.holds(state.settings.is_forming, level, has_heard_all_, now_of(*self_)))
     verdict = {false, level == format_level_first ? "the new cluster does not have its format level yet"
                                                   : "this node has not heard from all founders of the new cluster yet"};
-  if (!takes_part(state) && leaderless.empty())
+  if (!takes_part(state) && missing_.leaderless.empty() && missing_.relayed.empty())
     verdict = {false, "this node has no data yet, and votes once the other members know it; waits for " +
                           routing::describe_missing(map, state.settings.acquaintances->awaited(), peers.unreached())};
-  was_ready_ = verdict.is_ready;
-  if (verdict.is_ready &&
+  was_ready_ = verdict.is_ready && verdict.detour.empty();
+  if (was_ready_ &&
       std::all_of(own.begin(), own.end(), [](const auto& replica) { return !replica.is_voter || replica.has_caught_up; }))
     may_be_late_ = false;
   if (verdict.is_ready && state.leaders->is_drained())
@@ -109,19 +104,22 @@ bool cluster_readiness::is_caught_up() const { return was_ready_ && !may_be_late
 
 void cluster_readiness::watch() {
   // Asks replicas only if something may be wrong.
-  if (!was_ready_ || unready_since_ || may_be_late_ || lacks_leader(self_->state))
+  if (!was_ready_ || unready_since_ || may_be_late_ || votes_in_any(self_->state, missing_.leaderless) ||
+      votes_in_any(self_->state, missing_.relayed))
     collect_status(self_, [this](const node_status& status) { note_waiting(status.readiness); });
 }
 
 void cluster_readiness::watch_leaders() {
   const auto& state = self_->state;
-  const auto leaderless = leaderless_of(state);
-  std::set<node_id> ready;
-  for (const auto& [node, told] : state.peers.conditions())
-    if (!leaderless.empty() && told.is_ready) ready.insert(node);
+  const auto& map = state.members->map();
+  const auto& peers = state.peers;
+  if (state.members->is_wired() && told_ready_ != peers.ready()) {
+    told_ready_ = peers.ready();
+    post(self_, state.members->wiring().gateway, ready_peers_changed{told_ready_});
+  }
+  missing_ = routing::find_missing_leaders(map, state.settings.self, state.leaders->all(), peers.connected(), peers.ready());
   const std::chrono::milliseconds election_timeout(state.settings.membership.election_timeout_ms);
-  const bool is_stranded =
-      strand_.look(state.members->map(), leaderless, state.peers.connected(), ready, election_timeout, now_of(*self_));
+  const bool is_stranded = strand_.look(map, missing_, peers.heard(), election_timeout, now_of(*self_));
   if (state.settings.http->note_stranded(is_stranded) == is_stranded) return;
   state.settings.events->write(severity::info, is_stranded ? "sending clients away" : "keeping clients again", {});
 }

@@ -216,6 +216,7 @@ caf::behavior gateway_actor(gateway_pointer self, gateway_settings settings, clu
       [=](const members_remembered& done) { on_members_remembered(self, done); },
       [=](const link_broken& broken) { take_link_broken(self, broken); },
       [=](const link_changed& change) { self->state.routes.take(change); },
+      [=](const ready_peers_changed& news) { self->state.routes.take(news); },
       [=](const node_tick&) { on_tick(self); },
       [=](const stop&) { on_stop(self); }),
       [=](const inbox_filled&) { take_inbox(self); },

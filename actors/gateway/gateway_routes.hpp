@@ -45,7 +45,7 @@ class gateway_routes {
   result<kv::request_route> find(const kv::operation& op, routing::may_go way, node_id self,
                                  const routing::partition_map& map) const {
     return kv::find_route(
-        op, way, {self, map, leaders_, connected_},
+        op, way, {self, map, leaders_, connected_, ready_},
         [this](partition_id partition) { return wiring_.partitions.contains(partition); },
         [this](node_id node) { return wiring_.links.contains(node); });
   }
@@ -82,6 +82,7 @@ class gateway_routes {
     else
       connected_.erase(news.peer);
   }
+  void take(const ready_peers_changed& news) { ready_ = news.peers; }
 
  private:
   gateway_wiring wiring_;
@@ -89,6 +90,7 @@ class gateway_routes {
   std::vector<routing::partition_leader> leaders_;
   std::map<partition_id, partition_carried> carriers_;  // of partitions that share a log
   std::set<node_id> connected_;                         // nodes with working links
+  std::set<node_id> ready_;
 };
 
 }  // namespace kahuna::actors

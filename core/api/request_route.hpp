@@ -19,6 +19,7 @@ struct routing_knowledge {
   const routing::partition_map& map;
   const std::vector<routing::partition_leader>& leaders;  // by partition
   const std::set<node_id>& connected;                     // nodes that this one reaches
+  const std::set<node_id>& ready;                         // see routing::way_to_leader()
 };
 
 struct request_route {
@@ -42,7 +43,9 @@ result<request_route> find_route(const operation& op, routing::may_go way, const
   const auto leader = known.leaders[partition->value].leader;
   // Asks this node's replica even if its leadership is only suspected: it knows best.
   if (leader == known.self && has_replica(*partition)) return request_route{*partition, known.self};
-  const auto next = routing::next_hop(leader == known.self ? no_node : leader, way, known.connected, is_linked);
+  const auto& voters = known.map.placements[partition->value].voters;
+  const auto next =
+      routing::next_hop(leader == known.self ? no_node : leader, way, voters, known.connected, known.ready, is_linked);
   if (next == no_node) return no_way_to(*partition, leader);
   return request_route{*partition, next};
 }

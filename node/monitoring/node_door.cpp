@@ -118,7 +118,7 @@ class node_door::answers {
   reply readiness(bool accepts_standby) const {
     const auto now = sources_.status();
     if (!now) return unknown_state();
-    const auto& [is_ready, reason] = now->readiness;
+    const bool is_ready = now->readiness.is_ready;
     if (now->map.move.has_begun()) return {503, text_type, "closed: " + now->map.move.text() + '\n'};
     // Only the probe tells this: for systemd and for the other members the node has caught up, and may take over from them.
     const auto closed = std::ranges::find(now->partitions, kv::partition_mode::restoring,
@@ -128,7 +128,7 @@ class node_door::answers {
         return {503, text_type, "closed: a restore has not finished, so clients are refused\n"};
       if (!accepts_standby) return {503, text_type, "closed: this cluster is a standby, so clients are refused\n"};
     }
-    return {is_ready ? 200 : 503, text_type, (is_ready ? "ready" : reason) + '\n'};
+    return {is_ready ? 200 : 503, text_type, (is_ready ? "ready" : now->readiness.reason) + '\n'};
   }
 
   const node_door_sources sources_;

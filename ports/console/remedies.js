@@ -27,6 +27,8 @@ export const remedies = [
   ['trouble', 'replaces its data', 'Keep the other nodes running, and check this disk.', 'operate/failures.md#data-is-damaged'],
   ['trouble', 'not ready: ', 'Start the nodes that it waits for, and check the network between them.',
     'operate/troubleshooting.md#a-node-does-not-become-ready'],
+  ['trouble', 'cut off from the leader of ', 'Repair the network between these nodes before you stop any other node.',
+    'operate/proxy.md#a-node-that-cannot-serve'],
   ['trouble', 'the disk is full', 'Enlarge the disk, or delete keys and history.', 'operate/failures.md#a-disk-fills-up'],
   ['trouble', 'the disk is nearly full', 'Enlarge the disk, or delete keys and history.', 'operate/failures.md#a-disk-fills-up'],
   ['trouble', 'the disk hangs', 'Repair the disk, or replace the node.', 'operate/failures.md#a-disk-hangs-or-is-slow'],

@@ -33,6 +33,7 @@ foreach(shape "" _five_nodes)
   redis_test(redis_port${shape} port_test.py Connections Keys Secured)
   redis_test(redis_cluster${shape} port_test.py SeveralNodes)
   redis_test(redis_faults${shape} faults_test.py Faults)
+  redis_test(redis_one_cut_link${shape} faults_test.py OneCutLink)
 
   foreach(name redis_lost_answers${shape} redis_faults${shape})
     add_dependencies(${name} redis_check)

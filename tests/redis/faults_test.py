@@ -1,12 +1,15 @@
 """The Redis port under kills, pauses and cut links. It needs redis-py.
 
 KAHUNA_REDIS_ROUNDS says how often each fault occurs. From the second round on, pauses and cuts may outlast the node's retries.
+With KAHUNA_FULL, OneCutLink cuts every link in turn.
 """
 
 from __future__ import annotations
 
 import collections
 import contextlib
+import itertools
+import json
 import os
 import random
 import signal
@@ -17,10 +20,11 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Iterator
 
 from servers import Node, is_late, leader_of, start_cluster, wait_for
+from callers import EtcdGrpc, Http, OriginalGrpc
 from cluster import use_test_hooks_or_skip
 from links import Links
 from messages import etcd_watch
-from resp import OK, Connection
+from resp import OK, PONG, Connection
 from timing import ASSERTS_TIMES, time_limit
 from wire import Http2, connect, framed, http_request, to_json, to_protobuf
 from workloads import Attempt, Bank, Client, Counters, Locks, Registers, check, check_counter, library_at
@@ -119,6 +123,60 @@ class Stranded(WithLinks):
             self.assertEqual(elsewhere.ask("GET", "k"), b"v")
         wait_for("the node", node.is_ready)
         self.assertEqual(self.client_at(node).ask("GET", "k").reply, b"v")
+
+
+class OneCutLink(WithLinks):
+    """tests/unit/core/routing/cut_links_test.cpp applies the rule to every link, with every leader."""
+
+    options = ["--election-timeout", "1s"]
+
+    def misses(self, node: Node) -> set[str]:
+        return {member["id"] for member in json.loads(node.page("/v1/cluster"))["members"] if not member["alive"]}
+
+    def is_served_by_redis(self, node: Node) -> bool:
+        with contextlib.suppress(ConnectionError), Connection(node.redis_port) as client:
+            return client.ask("MSET", *(word for number in range(32) for word in (f"key{number}", node.name))) == OK
+        return False
+
+    def check_ports(self, node: Node) -> None:
+        wait_for(f"{node.name} to be ready", node.is_ready)
+        wait_for(f"the Redis port of {node.name}", lambda: self.is_served_by_redis(node))
+        for kind in (Http, EtcdGrpc, OriginalGrpc):
+            caller = kind(self.cluster)
+            caller.port = node.http_port
+            # A list asks every partition.
+            wait_for(f"{kind.name} at {node.name}", lambda: caller.set("watched").is_ok and caller.list("none").is_ok)
+
+    def serves_despite(self, directions: list[tuple[Node, Node]]) -> None:
+        nodes, (first, second) = self.cluster.nodes, directions[0]
+        wait_for("all links", lambda: not any(map(self.misses, nodes)))
+        with contextlib.ExitStack() as stack:
+            idle = [stack.enter_context(Connection(node.redis_port)) for node in nodes]
+            watch, watching = etcd_watch("watched"), [stack.enter_context(Http2(node.http_port)) for node in nodes]
+            for grpc in watching:
+                grpc.send(grpc.begin(watch.grpc_path), framed(to_protobuf(watch.message)), is_last=False)
+                while not any(grpc.replies[1].messages()):
+                    self.assertFalse(grpc.replies[1].is_over)
+                    grpc.receive()
+            stack.enter_context(self.cut(directions))
+            wait_for("the cut to be noticed", lambda: second.name in self.misses(first) and first.name in self.misses(second))
+            time.sleep(4)  # longer than a stranded node keeps its clients
+            self.assertEqual([client.ask("PING") for client in idle], [PONG] * len(nodes))
+            for node in nodes:
+                self.check_ports(node)
+            for grpc in watching:
+                while b"watched" not in grpc.replies[1].body:
+                    self.assertEqual((grpc.replies[1].is_over, grpc.goaway), (False, None))
+                    grpc.receive()
+
+    def test_every_port_of_every_node_serves(self) -> None:
+        leader = leader_of(self.cluster)
+        pairs = itertools.combinations(self.cluster.nodes, 2) if "KAHUNA_FULL" in os.environ else [(leader, self.others_than(leader)[0])]
+        for first, second in pairs:
+            for directions in ([(first, second), (second, first)], [(first, second)], [(second, first)]):
+                print("cut:", [(sender.name, receiver.name) for sender, receiver in directions], flush=True)
+                self.serves_despite(directions)
+        self.assertEqual(self.cluster.faults(), [])
 
 
 class Faults(WithLinks):

@@ -6,6 +6,7 @@
 
 #include "core/base/sorted_nodes.hpp"
 #include "core/routing/membership/placement.hpp"
+#include "core/routing/next_hop.hpp"
 
 namespace kahuna::routing {
 
@@ -49,18 +50,29 @@ bool is_outvoted(const partition_map& map, node_id self, const std::set<node_id>
   return 2 * against > all || (is_about_self && against > 0 && against + 1 == all);
 }
 
-bool strand_watch::look(const partition_map& map, const std::set<partition_id>& leaderless, const std::set<node_id>& connected,
-                        const std::set<node_id>& ready, duration election_timeout, instant now) {
-  if (leaderless.empty()) {
+missing_leaders find_missing_leaders(const partition_map& map, node_id self, const std::vector<partition_leader>& leaders,
+                                     const std::set<node_id>& connected, const std::set<node_id>& ready) {
+  missing_leaders missing;
+  for (const auto& known : leaders) {
+    if (known.leader == self) continue;
+    const auto next = way_to_leader(known.leader, map.placements.at(known.partition.value).voters, connected, ready);
+    if (next == no_node)
+      missing.leaderless.insert(known.partition);
+    else if (next != known.leader)
+      missing.relayed.insert(known.partition);
+  }
+  return missing;
+}
+
+bool strand_watch::look(const partition_map& map, const missing_leaders& missing, const std::set<node_id>& heard,
+                        duration election_timeout, instant now) {
+  if (missing.leaderless.empty()) {
     since_.reset();
     return false;
   }
   if (!since_) since_ = now;
   if (now - *since_ < std::max<duration>(wait_min, 3 * election_timeout)) return false;
-  const auto is_led_elsewhere = [&](partition_id partition) {
-    return std::ranges::any_of(map.placements.at(partition.value).voters, [&](node_id node) { return ready.contains(node); });
-  };
-  return 2 * (connected.size() + 1) < active_members(map).size() || std::ranges::any_of(leaderless, is_led_elsewhere);
+  return 2 * (heard.size() + 1) < active_members(map).size();
 }
 
 readiness_verdict readiness::judge(const readiness_view& view) {
@@ -69,6 +81,7 @@ readiness_verdict readiness::judge(const readiness_view& view) {
   if (own == nullptr) return {false, "this node is no member of its cluster any more"};
 
   std::set<partition_id> leaderless;
+  std::set<partition_id> relayed;
   std::set<partition_id> late;
   for (std::uint32_t p = 0; p < map.partitions; ++p) {
     const partition_id id{p};
@@ -76,11 +89,13 @@ readiness_verdict readiness::judge(const readiness_view& view) {
       caught_up_.erase(id);
       continue;
     }
-    if (view.leaderless.contains(id)) leaderless.insert(id);
     const auto here =
         std::find_if(view.replicas.begin(), view.replicas.end(), [&](const own_replica& r) { return r.partition == id; });
     if (here != view.replicas.end() && here->is_voter && here->has_caught_up) caught_up_.insert(id);
     if (!caught_up_.contains(id)) late.insert(id);
+    if (view.missing.leaderless.contains(id)) leaderless.insert(id);
+    // No replica can catch up through a relay.
+    if (view.missing.relayed.contains(id)) (late.contains(id) ? leaderless : relayed).insert(id);
   }
   if (!leaderless.empty()) {
     const auto missing = describe_missing(map, missing_of(view, self_, leaderless), view.unreached);
@@ -101,7 +116,11 @@ readiness_verdict readiness::judge(const readiness_view& view) {
   if (!late.empty())
     return {false, counted(late.size()) + " of this node " + (late.size() == 1 ? "has" : "have") + " not caught up yet"};
   is_settling_ = false;
-  return {true, ""};
+  if (relayed.empty()) return {true, ""};
+  const auto missing = describe_missing(map, missing_of(view, self_, relayed), view.unreached);
+  return {true, "",
+          "cut off from the leader of " + counted(relayed.size()) + ", whose requests go through other nodes" +
+              (missing.empty() ? "" : "; waits for " + missing)};
 }
 
 // Empty: this node holds its share, or did once.

@@ -1,10 +1,13 @@
 // Decides whether a node reports that it is ready, or what it waits for. Pure.
 //
-// Ready means that the next node may be taken down, and its disk replaced:
-//   - every partition in which this node votes has a known leader, and the node has caught up with it;
+// Ready means that the node can serve, and has finished its start:
+//   - it has a way to the leader of every partition in which it votes (next_hop.hpp), and has caught up with that leader;
 //   - a node that joined or rejoined holds its share: the member that it replaces is gone, and no change under way involves it.
-// Once ready, a node is unready only while a partition has no leader: neither load nor a replica gained for balance matters. A
-// node without a share is ready if there is none to have, or if a member that is down delays it.
+// Once ready, a node is unready only while it has no way to such a leader: neither load nor a replica gained for balance
+// matters. A node without a share is ready if there is none to have, or if a member that is down delays it.
+//
+// The next node may be taken down only if this one is ready without a detour, because a replica that is cut off from its leader
+// gets no writes.
 #pragma once
 
 #include <chrono>
@@ -17,6 +20,7 @@
 
 #include "core/base/format_level.hpp"
 #include "core/base/time.hpp"
+#include "core/routing/partition_leader.hpp"
 #include "core/routing/partition_map.hpp"
 
 namespace kahuna::routing {
@@ -27,9 +31,19 @@ struct own_replica {
   bool has_caught_up = false;  // with its leader
 };
 
+// The partitions whose leaders a node does not reach directly.
+struct missing_leaders {
+  std::set<partition_id> relayed;     // their requests go through another node
+  std::set<partition_id> leaderless;  // no way to a leader is known
+};
+
+// Applies way_to_leader() to all partitions.
+missing_leaders find_missing_leaders(const partition_map& map, node_id self, const std::vector<partition_leader>& leaders,
+                                     const std::set<node_id>& connected, const std::set<node_id>& ready);
+
 struct readiness_view {
   const partition_map& map;
-  const std::set<partition_id>& leaderless;         // partitions without a leader known here
+  const missing_leaders& missing;
   const std::vector<own_replica>& replicas;         // that have reported their state
   const std::set<node_id>& connected;               // other nodes
   const std::map<node_id, std::string>& unreached;  // why others are not, if known
@@ -38,7 +52,8 @@ struct readiness_view {
 
 struct readiness_verdict {
   bool is_ready = false;
-  std::string reason;  // why not, and which nodes it waits for; one line
+  std::string reason;    // why not, and which nodes it waits for; one line
+  std::string detour{};  // of a ready node: which of its replicas are cut off from their leaders; "": none
 };
 
 class readiness {
@@ -61,17 +76,17 @@ class readiness {
   bool got_more_ = false;
 };
 
-// Decides whether a node is *stranded*: it has lacked the leader of a partition for longer than an election takes, and another
-// node may serve its clients better. That is so if it misses a majority of the members, or if a node that votes in that
-// partition is ready. A partition that has lost its quorum thus strands no node that can still serve the other partitions.
+// Decides whether a node is *stranded*: it has had no way to the leader of a partition for longer than an election takes, and
+// it misses a majority of the members, which may serve its clients better. A partition that has lost its quorum thus strands no
+// node that can still serve the other partitions.
 class strand_watch {
  public:
   // Nodes repeat their reports every second, so a shorter wait would judge by those from before an election.
   static constexpr std::chrono::seconds wait_min{2};
 
-  // `ready`: the connected nodes that report to be ready.
-  bool look(const partition_map& map, const std::set<partition_id>& leaderless, const std::set<node_id>& connected,
-            const std::set<node_id>& ready, duration election_timeout, instant now);
+  // `heard`: the connected nodes whose reports arrive.
+  bool look(const partition_map& map, const missing_leaders& missing, const std::set<node_id>& heard, duration election_timeout,
+            instant now);
 
  private:
   std::optional<instant> since_;

@@ -50,8 +50,9 @@ void exchange::route(int node, routing::may_go way, kv::partition_request reques
   std::set<node_id> connected;
   for (const auto& m : view.map.members)
     if (is_linked(m.id) && is_connected(node, static_cast<int>(m.id.value) - 1)) connected.insert(m.id);
+  const std::set<node_id> ready;  // the simulation's requests take any relay
   // A node without the replica refuses the request when it arrives.
-  const auto found = kv::find_route(request.op, way, {self, view.map, view.leaders, connected}, [](partition_id) { return true; }, is_linked);
+  const auto found = kv::find_route(request.op, way, {self, view.map, view.leaders, connected, ready}, [](partition_id) { return true; }, is_linked);
   if (!found) return done({found.error(), {}, {}});
   const bool is_here = found->next == self || request.is_for_follower;
   if (!is_here && !connected.contains(found->next)) return done({kv::no_way_to(found->partition, found->next), {}, {}});

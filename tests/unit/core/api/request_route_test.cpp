@@ -22,7 +22,7 @@ constexpr node_id n3{3};
 struct fixture {
   result<request_route> route(const operation& op, may_go way = may_go::anywhere) const {
     return find_route(
-        op, way, {n1, map, leaders, connected}, [&](partition_id) { return has_replica; },
+        op, way, {n1, map, leaders, connected, ready}, [&](partition_id) { return has_replica; },
         [&](node_id node) { return linked.contains(node); });
   }
   node_id next(may_go way = may_go::anywhere) const {
@@ -42,6 +42,7 @@ struct fixture {
   routing::partition_map map = routing::form_cluster({{"n1", "h:1"}, {"n2", "h:2"}, {"n3", "h:3"}}, 1, 3);
   std::vector<routing::partition_leader> leaders{{partition_id{0}, term_id{1}, n1}};
   std::set<node_id> connected{n2, n3};
+  std::set<node_id> ready;
   std::set<node_id> linked{n2, n3};
   bool has_replica = true;
 };

@@ -14,7 +14,7 @@ namespace {
 constexpr node_id n1{1}, n2{2}, n3{3}, n4{4};
 
 node_id hop(node_id leader, may_go way, const std::set<node_id>& connected, const std::set<node_id>& linked) {
-  return next_hop(leader, way, connected, [&](node_id node) { return linked.contains(node); });
+  return next_hop(leader, way, {}, connected, {}, [&](node_id node) { return linked.contains(node); });
 }
 
 // Nodes that each take somebody for the leader. The nodes that a request comes to, the first one included.
@@ -26,7 +26,7 @@ struct nodes {
     std::vector<node_id> way{asked};
     for (auto may = may_go::anywhere; way.back() != leader; may = after(may)) {
       const auto here = way.back();
-      const auto next = next_hop(believed.at(here), may, connected.at(here), [&](node_id node) { return node != here; });
+      const auto next = next_hop(believed.at(here), may, {}, connected.at(here), {}, [&](node_id node) { return node != here; });
       if (next == no_node || !connected.at(here).contains(next)) break;
       way.push_back(next);
     }

@@ -35,7 +35,8 @@ struct fixture {
       if (std::binary_search(voters.begin(), voters.end(), self))
         replicas.push_back({partition_id{p}, !learning.contains(partition_id{p}), !late.contains(partition_id{p})});
     }
-    return judged.judge({map, leaderless, replicas, connected, unreached, has_been_reached});
+    const missing_leaders missing{relayed, leaderless};
+    return judged.judge({map, missing, replicas, connected, unreached, has_been_reached});
   }
   std::string reason() {
     const auto verdict = judge();
@@ -50,7 +51,7 @@ struct fixture {
   partition_map map;
   node_id self;
   readiness judged;
-  std::set<partition_id> leaderless, late, learning;
+  std::set<partition_id> relayed, leaderless, late, learning;
   std::set<node_id> connected;
   std::map<node_id, std::string> unreached;
   bool has_been_reached = true;
@@ -163,19 +164,33 @@ CAF_TEST(an added node is ready when it has its share or there is none for it) {
   CAF_CHECK_EQUAL(held_up.reason(), "");
 }
 
+CAF_TEST(a node that is cut off from a leader stays ready if it has a relay) {
+  fixture n(of(3, 4), 1);
+  n.lose(2, "h:2: the connection is silent");
+  n.relayed = n.late = {partition_id{2}};
+  CAF_CHECK_EQUAL(n.reason(), "a partition hosted here has no leader; waits for n2 (h:2: the connection is silent)");
+  n.late.clear();
+  CAF_CHECK_EQUAL(n.reason(), "");
+  CAF_CHECK_EQUAL(n.judge().detour,
+                  "cut off from the leader of 1 partition, whose requests go through other nodes; waits for n2 (h:2: the "
+                  "connection is silent)");
+  n.relayed.clear();
+  CAF_CHECK_EQUAL(n.judge().detour, "");
+}
+
 CAF_TEST(a node is stranded only after an election and only if another node may do better) {
   using namespace std::chrono_literals;
   const auto map = of(3, 4);
-  const std::set<partition_id> one{partition_id{2}};
   const std::set<node_id> others{node_id{2}, node_id{3}}, second{node_id{2}};
   const auto is_stranded = [&](const std::set<node_id>& connected, const std::set<node_id>& ready, duration after,
                                duration election_timeout = 300ms) {
+    const auto one = find_missing_leaders(map, node_id{1}, {{partition_id{2}, term_id{1}, no_node}}, connected, ready);
     strand_watch watch;
-    CAF_CHECK(!watch.look(map, one, connected, ready, election_timeout, instant(1h)));
-    const bool verdict = watch.look(map, one, connected, ready, election_timeout, instant(1h) + after);
+    CAF_CHECK(!watch.look(map, one, connected, election_timeout, instant(1h)));
+    const bool verdict = watch.look(map, one, connected, election_timeout, instant(1h) + after);
     // The next election has its own time.
-    CAF_CHECK(!watch.look(map, {}, connected, ready, election_timeout, instant(2h)));
-    CAF_CHECK(!watch.look(map, one, connected, ready, election_timeout, instant(3h)));
+    CAF_CHECK(!watch.look(map, {}, connected, election_timeout, instant(2h)));
+    CAF_CHECK(!watch.look(map, one, connected, election_timeout, instant(3h)));
     return verdict;
   };
   CAF_CHECK(!is_stranded({}, {}, 1900ms));
@@ -183,7 +198,7 @@ CAF_TEST(a node is stranded only after an election and only if another node may 
   CAF_CHECK(!is_stranded({}, {}, 8s, 3s));
   CAF_CHECK(is_stranded({}, {}, 9s, 3s));
   // Only the link to the leader is cut.
-  CAF_CHECK(is_stranded(second, second, 2s));
+  CAF_CHECK(!is_stranded(second, second, 1min));
   // No node has a leader of this partition.
   CAF_CHECK(!is_stranded(others, {}, 1min));
   CAF_CHECK(!is_stranded(second, {}, 1min));
