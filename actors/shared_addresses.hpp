@@ -50,6 +50,14 @@ class shared_addresses {
   bool is_stranded() const { return is_stranded_; }
   bool note_stranded(bool is_so) { return is_stranded_.exchange(is_so); }
 
+  // Whether this node is drained or stops. Only its next start ends that.
+  bool is_leaving() const { return is_leaving_; }
+  void note_leaving() { is_leaving_ = true; }
+
+  // Whether the Redis port has open connections.
+  bool has_conversations() const { return conversations_ != 0; }
+  void count_conversations(int change) { conversations_ += change; }
+
   // A node has reported its URL. The URL of a member that is down is kept.
   void heard(node_id node, const std::string& url) {
     const std::lock_guard guard(mutex_);
@@ -75,6 +83,8 @@ class shared_addresses {
   }
 
   std::atomic<bool> is_stranded_{false};
+  std::atomic<bool> is_leaving_{false};
+  std::atomic<int> conversations_{0};
   mutable std::mutex mutex_;
   std::map<node_id, place> places_;
   std::string identity_;

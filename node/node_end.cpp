@@ -14,6 +14,9 @@ namespace {
 
 // Open transactions delay a handover by up to a second, and so may one attempt to copy the ephemeral keys.
 constexpr std::chrono::milliseconds handover_time_max{3000};
+// From the beginning of a stop, for the ports' requests and Redis transactions. Requests that are still under way then get
+// web_system::drain_time_max more.
+constexpr std::chrono::milliseconds finishing_time_max{2000};
 
 }  // namespace
 
@@ -78,12 +81,18 @@ void running_node::implementation::hand_over() {
 void running_node::stop() {
   auto& node = *implementation_;
   node.events->write(severity::info, "stopping", {});
+  const auto deadline = std::chrono::steady_clock::now() + finishing_time_max;
+  node.http_places->note_leaving();
   node.hand_over();
   // The actors would wait for the disk. Acknowledged writes are durable without them.
   if (node.pace.reading().is_hanging) {
     node.events->write(severity::warn, "stopped while the disk hangs", {{"data_dir", node.options.data_dir}});
     ::_exit(exit_status());
   }
+  // The http port ends last, because a balancer cuts the Redis connections of a node that does not answer its checks.
+  while (node.http_places->has_conversations() && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  if (node.http) node.http->drain(deadline);
   node.stop_actors();
   // Not needed for safety, but saves the next start from replaying the log.
   if (const auto failure = node.directory->data()->flush())

@@ -199,6 +199,8 @@ std::optional<start_failure> running_node::implementation::open_http() {
     return move.has_begun() ? move.text() + (move.is_decided ? "; connect to that cluster" : "; retry") : std::string();
   };
   serving.is_stranded = [places = http_places] { return places->is_stranded(); };
+  serving.is_leaving = [places = http_places] { return places->is_leaving(); };
+  serving.count_conversations = [places = http_places](int change) { places->count_conversations(change); };
   serving.served = [load = http_load](const web::served_call& call) { count_http_load(*load, call); };
   http->serve(*listening, serving, std::move(doors));
   const auto figures = [this] { return figures_for_redis(memory.total, evictions->value()); };

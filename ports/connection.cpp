@@ -111,6 +111,7 @@ connection::connection(connection_keeper& keeper, std::uint64_t number, int sock
   if (converse) {
     talk_ = converse(*this);
     phase_ = phase::talking;
+    keeper_.count_conversations(1);
   }
   events_ = wanted_events();
   watch_time(true);
@@ -126,7 +127,10 @@ void connection::close() {
   hold_body(0);
   hold_backlog(0);
   if (auto* exchange = std::exchange(serving_, nullptr)) exchange->detach();
-  if (talk_ != nullptr) talk_->detach();
+  if (talk_ != nullptr) {
+    talk_->detach();
+    keeper_.count_conversations(-1);
+  }
   if (http2_ != nullptr) {
     // Tells the caller which calls were not begun, if the socket takes that at once.
     auto last = http2_->close();
@@ -179,7 +183,7 @@ void connection::hold_backlog(std::size_t bytes) {
 // has waited before the reset has given up, as a balancer does with a frozen node. It may have sent newer writes elsewhere.
 void connection::on_broken() {
   const bool has_left_in_order = stream_.is_muted() || is_silent_ || has_hung_up_;
-  if (phase_ == phase::talking && (has_left_in_order || stream_.quiet_time() < keeper_.times().farewell_max))
+  if (phase_ == phase::talking && (has_left_in_order || !is_quiet()))
     stream_.mute();
   else
     close();
@@ -195,21 +199,47 @@ void connection::on_stranded() {
 
 bool connection::has_unread() const { return is_reading() && !stream_.is_full() && !stream_.peek().value_or("").empty(); }
 
+// Bytes that arrive at a closed socket reset the connection, and the caller may then lose the answers that it has not read.
+bool connection::is_busy() const {
+  if (phase_ == phase::over) return false;
+  return waits_for_ == wait::none || waits_for_ == wait::room || (waits_for_ == wait::farewell && !is_quiet());
+}
+
+bool connection::may_stay() const {
+  if (keeper_.is_draining() || (talk_ != nullptr && keeper_.is_leaving())) return false;
+  return stream_.tls() == nullptr || !keeper_.is_outdated(*stream_.tls());
+}
+
+// Called at each look. A request of HTTP/1 that is under way gets the last answer of its connection, in put_head().
+void connection::dismiss(clock::time_point now, bool is_idle) {
+  if (phase_ == phase::reading && is_idle) return close();
+  // Lasting calls end only with the server.
+  if (phase_ == phase::calls && (is_idle || keeper_.is_draining())) return http2_->drain();
+  if (phase_ != phase::talking) return;
+  if (!dismissed_at_) dismissed_at_ = now;
+  if (keeper_.is_draining() || now - *dismissed_at_ >= keeper_.times().dismissal_max)
+    talk_->end({});
+  else
+    talk_->dismiss();
+  // A connection that rests in its client's pool would not answer the farewell.
+  if (is_idle && talk_->now() == conversation::state::over && is_quiet()) close();
+}
+
 void connection::look(clock::time_point now) {
   if (keeper_.is_stranded()) on_stranded();
   if (phase_ == phase::over || (waits_for_ == wait::none && http2_ == nullptr && talk_ == nullptr)) return;
   const turn one(*this);
   const bool is_idle = waits_for_ == wait::request && !stream_.has_unsent();
-  const bool may_stay = !keeper_.is_draining() && (stream_.tls() == nullptr || !keeper_.is_outdated(*stream_.tls()));
-  if (is_idle && !may_stay && http2_ == nullptr) return close();
+  if (!may_stay()) dismiss(now, is_idle);
+  if (phase_ == phase::over) return;
   const auto& shown = (talk_ != nullptr ? from_ : calls_from_).certificate;
   const bool has_expired = shown && shown->expires_at <= std::chrono::system_clock::now();
   if (phase_ == phase::talking) {
-    if (!may_stay || has_expired) talk_->end({});
+    if (has_expired) talk_->end({});
     if (is_idle && talk_->may_idle()) return;
   }
   if (phase_ == phase::calls) {
-    if (keeper_.is_draining() || has_expired || (is_idle && !may_stay)) http2_->drain();
+    if (has_expired) http2_->drain();
     const auto& times = keeper_.times();
     http2_->look(now, {times.body_max, times.stalled_max, times.stream_stalled_max});
     // gRPC clients keep many connections for rare calls. Such a connection stays until a new one needs its place.
@@ -452,9 +482,8 @@ void connection::refuse(const refusal& why) {
 void connection::put_head(int status, const fields& head, answer_framing framing) {
   keeper_.count(admitted_.by, status);
   const auto wish = head.find("Connection");
-  const bool is_to_close = (wish && is_same_name(*wish, "close")) || keeper_.is_draining() || keeper_.is_stranded() ||
-                           framing.how == answer_framing::body::to_end ||
-                           (stream_.tls() != nullptr && keeper_.is_outdated(*stream_.tls()));
+  const bool is_to_close = (wish && is_same_name(*wish, "close")) || !may_stay() || keeper_.is_stranded() ||
+                           framing.how == answer_framing::body::to_end;
   is_kept_alive_ = is_kept_alive_ && !is_to_close;
   framing.is_kept_alive = is_kept_alive_;
   framing.is_for_1_0 = !takes_chunks_;

@@ -3,6 +3,9 @@
 // A caller that begins with HTTP/2's preface may have many gRPC calls open at once (http2_session.hpp). A connection to
 // another port passes all its bytes to a conversation (conversation.hpp).
 //
+// No planned event loses an answer. A drain, a stop and a renewed certificate all *dismiss* a connection: it finishes what is
+// under way, begins nothing more, and closes after its last answer. may_stay() says which connections they concern.
+//
 // A slow, silent or lost caller costs only its own connection: each wait for it has a limit.
 #pragma once
 
@@ -34,6 +37,7 @@ struct connection_times {
   std::chrono::milliseconds stalled_max{10'000};         // while the caller reads nothing of the answer
   std::chrono::milliseconds stream_stalled_max{60'000};  // likewise, for a lasting call by gRPC
   std::chrono::milliseconds farewell_max{1'000};         // for the caller to close, after the last answer
+  std::chrono::milliseconds dismissal_max{10'000};       // for a dismissed conversation to finish its transaction
 };
 
 struct admission {
@@ -84,8 +88,10 @@ class connection_keeper {
   virtual bool is_outdated(const security::web_channel& tls) const = 0;
   // Whether the server ends: connections close after their answers.
   virtual bool is_draining() const = 0;
-  // See server_options::is_stranded.
+  // See server_options for these.
   virtual bool is_stranded() const = 0;
+  virtual bool is_leaving() const = 0;
+  virtual void count_conversations(int change) = 0;
 };
 
 // The protocol that a caller may use; its first byte decides.
@@ -106,7 +112,8 @@ class connection final : private http2_carrier, private conversation_carrier {
 
   std::uint32_t events() const { return events_; }  // to watch for; later changes go to connection_keeper::want()
 
-  bool is_busy() const { return waits_for_ == wait::none || waits_for_ == wait::room; }
+  // Whether closing it now might lose an answer.
+  bool is_busy() const;
   bool is_over() const { return phase_ == phase::over; }
   // Whether the caller has sent something that handle() would read now.
   bool has_unread() const;
@@ -115,7 +122,7 @@ class connection final : private http2_carrier, private conversation_carrier {
   // Gives the output to the kernel. Returns whether it has taken any bytes.
   bool flush();
   void on_flushed();
-  // Ends calls or the connection after a timeout, and closes it if it is idle and may not stay.
+  // Ends calls or the connection after a timeout, and dismisses it if it may not stay.
   void look(clock::time_point now);
   // Closes the connection if it has a conversation, calls by gRPC, or a request that a closed cluster would refuse.
   void send_away();
@@ -147,6 +154,9 @@ class connection final : private http2_carrier, private conversation_carrier {
   void hold_backlog(std::size_t bytes);
   void on_broken();
   void on_stranded();
+  bool may_stay() const;
+  void dismiss(clock::time_point now, bool is_idle);
+  bool is_quiet() const { return stream_.quiet_time() >= keeper_.times().farewell_max; }
   void talk();
   caller known_caller() override;
 
@@ -213,6 +223,7 @@ class connection final : private http2_carrier, private conversation_carrier {
   std::uint64_t requests_ = 0;  // complete ones
   std::uint64_t waits_since_request_ = 0;
   clock::time_point deadline_{};
+  std::optional<clock::time_point> dismissed_at_;                   // of a conversation
   std::optional<connection_keeper::waiting_list::iterator> place_;  // in keeper_.waiting()
 
   // State of the request being read or served.

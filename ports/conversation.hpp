@@ -47,6 +47,8 @@ class conversation {
   // Whether the caller is known, so that its connection may stay while it is idle.
   virtual bool may_idle() const = 0;
 
+  // Ends at the next point at which the caller loses nothing: all that has arrived is answered, and no transaction is open.
+  virtual void dismiss() = 0;
   // Begins no further request, and tells the caller the reason, if one is given.
   virtual void end(std::string_view reason) = 0;
   // The connection has closed, and the carrier must not be used any more.

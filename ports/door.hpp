@@ -44,7 +44,7 @@ class door {
   virtual bool takes_rpc(const request&) const { return false; }
   virtual void serve_rpc(std::shared_ptr<rpc_exchange>) {}
 
-  // The server ends within a second: answer waiting requests, and end open streams.
+  // The server is about to end: answer waiting requests, and end open streams.
   virtual void drain() {}
 };
 

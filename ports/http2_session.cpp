@@ -160,6 +160,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   void when_left(std::function<void()> left) {
     if (!is_over_) left_ = std::move(left);
   }
+  void when_draining(std::function<void()> finish) { finish_ = std::move(finish); }
 
   void begin() {
     if (is_over_ || has_ended_ || has_begun_) return;
@@ -403,6 +404,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   std::size_t held_bytes_ = 0;
   std::function<void(std::optional<std::string>)> take_;
   std::function<void()> left_;
+  std::function<void()> finish_;
   std::list<piece> outgoing_;
   std::size_t unread_bytes_ = 0;  // of them
   std::size_t taken_bytes_ = 0;   // since the last progress
@@ -452,6 +454,7 @@ class stream_exchange final : public rpc_exchange {
   void answer_in_parts(std::vector<shared_bytes> parts) override { on_->answer_in_parts(std::move(parts)); }
   void end(int code, std::string_view text) override { on_->end(code, text); }
   void when_left(std::function<void()> left) override { on_->when_left(std::move(left)); }
+  void when_draining(std::function<void()> finish) override { on_->when_draining(std::move(finish)); }
 
  private:
   std::shared_ptr<http2_stream> on_;
@@ -611,8 +614,13 @@ void http2_session::drain() {
   for (const auto& [id, stream] : all) {
     // Other calls end by themselves within a moment, and their callers could not know whether to repeat them.
     if (!stream->record().is_lasting) continue;
+    if (const auto finish = std::exchange(stream->finish_, {})) {
+      finish();
+      continue;
+    }
     stream->leave(carrier_);
-    stream->end(unavailable, "etcdserver: server stopped");
+    // Also drops the messages that wait, which a door would otherwise get after its caller's login.
+    stream->fail(unavailable, "etcdserver: server stopped");
   }
 }
 

@@ -79,7 +79,7 @@ class http2_session {
   void look(clock::time_point now, const http2_times& times);
   // Both sides have ended the connection.
   bool is_over() const;
-  // Takes no new calls, and ends those that last.
+  // Takes no new calls, and ends those that last, or has them finish (rpc_exchange::when_draining).
   void drain();
   // The connection closes, so all callers have left. Returns the last bytes for the other side: a GOAWAY frame.
   std::string close();

@@ -59,6 +59,9 @@ class rpc_exchange {
 
   // `left` runs once if the caller cancels the call or hangs up before the call has ended. Dropped like `take`.
   virtual void when_left(std::function<void()> left) = 0;
+  // For a lasting call, which would otherwise be ended at once when its connection drains. `finish` runs once instead, and has
+  // to end the call as soon as the requests under way are answered. It must not own the exchange.
+  virtual void when_draining(std::function<void()> /*finish*/) {}
 
  private:
   request asked_;

@@ -86,8 +86,24 @@ void server::handle(std::uint64_t number, std::uint32_t events) {
   if (const auto found = connections_.find(number); found != connections_.end()) found->second->handle(events);
 }
 
+void server::close_port(std::size_t port) {
+  if (const int socket = std::exchange(listening_[port].socket, -1); is_first_ && socket >= 0) ::close(socket);
+}
+
+// A balancer passes a refused connection on to another node, and its client notices nothing.
+void server::close_ports_if_leaving() {
+  if (!is_first_ || !is_leaving()) return;
+  for (std::size_t port = 0; port < listening_.size(); ++port) {
+    if (!protocols_[port] || listening_[port].socket < 0) continue;
+    close_port(port);
+    events_.write(severity::info, "port closed",
+                  {{"address", listening_[port].address}, {"reason", "this node is drained, or is stopping"}});
+  }
+}
+
 void server::on_connections(std::size_t port) {
-  for (int i = 0; i < taken_in_a_row; ++i) {
+  close_ports_if_leaving();
+  for (int i = 0; i < taken_in_a_row && listening_[port].socket >= 0; ++i) {
     const auto taken = taker_.take(listening_[port].socket);
     if (taken.was_closed) continue;
     if (taken.socket < 0) return;
@@ -169,6 +185,7 @@ void server::note_eviction() {
 }
 
 void server::look_at_times() {
+  close_ports_if_leaving();
   const auto now = connection::clock::now();
   // A connection that closes is erased in a later turn.
   for (const auto& [number, one] : connections_) one->look(now);
@@ -180,9 +197,7 @@ void server::look_at_times() {
 
 void server::drain() {
   if (std::exchange(is_draining_, true)) return;
-  if (is_first_)
-    for (const auto& listener : listening_) ::close(listener.socket);
-  listening_.clear();
+  for (std::size_t port = 0; port < listening_.size(); ++port) close_port(port);
   for (const auto& one : doors_) one->drain();
   look_at_times();
 }
@@ -220,6 +235,10 @@ bool server::has_place() const { return connections_.size() - waiting_.size() < 
 
 void server::report(const served_call& call) {
   if (options_.served) options_.served(call);
+}
+
+void server::count_conversations(int change) {
+  if (options_.count_conversations) options_.count_conversations(change);
 }
 
 void server::count(const door* by, int status) {

@@ -50,6 +50,10 @@ struct server_options {
   // Whether this node cannot serve while others may. Callers then lose their connections too, but requests by HTTP and gRPC
   // are still tried, since some of them ask for the node's state.
   std::function<bool()> is_stranded{};
+  // Whether this node is about to stop; once true, it stays so. The ports of conversations then close, and their connections
+  // are dismissed. Callers by HTTP and gRPC are served until the server drains.
+  std::function<bool()> is_leaving{};
+  std::function<void(int change)> count_conversations{};  // as their connections open and close
 };
 
 class server;
@@ -86,6 +90,8 @@ class server final : private connection_keeper {
  private:
   void handle(std::uint64_t number, std::uint32_t events);
   void on_connections(std::size_t port);
+  void close_port(std::size_t port);
+  void close_ports_if_leaving();
   server& choose_server();
   void adopt(int socket, std::size_t port);
   bool make_place();
@@ -115,6 +121,8 @@ class server final : private connection_keeper {
   bool is_outdated(const security::web_channel& tls) const override;
   bool is_draining() const override { return is_draining_; }
   bool is_stranded() const override { return options_.is_stranded && options_.is_stranded(); }
+  bool is_leaving() const override { return options_.is_leaving && options_.is_leaving(); }
+  void count_conversations(int change) override;
 
   event_loop& loop_;
   event_log& events_;
@@ -126,7 +134,7 @@ class server final : private connection_keeper {
   std::size_t chosen_ = 0;             // the server that got the last connection
   messages::connection_taker taker_;
   std::vector<std::unique_ptr<door>> doors_;
-  std::vector<messages::listener> listening_;
+  std::vector<messages::listener> listening_;  // a closed one has the socket -1
   std::vector<conversation_maker> protocols_;  // one for each of them; they outlive their conversations
   std::unordered_map<std::uint64_t, std::unique_ptr<connection>> connections_;
   waiting_list waiting_;

@@ -106,16 +106,8 @@ web_system::web_system(std::size_t workers, event_log& events, std::size_t threa
 
 // The threads post to each other, so each step is done for all of them before the next.
 web_system::~web_system() {
-  if (threads_.front()->serving != nullptr) {
-    for (const auto& one : threads_) one->run_there([&] { one->serving->drain(); });
-    const auto deadline = std::chrono::steady_clock::now() + drain_time_max;
-    for (bool is_busy = true; is_busy && std::chrono::steady_clock::now() < deadline;) {
-      is_busy = false;
-      for (const auto& one : threads_) one->run_there([&] { is_busy |= one->serving->is_busy(); });
-      if (is_busy) std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    }
-    for (const auto& one : threads_) one->run_there([&] { one->serving.reset(); });
-  }
+  drain(std::chrono::steady_clock::now() + drain_time_max);
+  for (const auto& one : threads_) one->run_there([&] { one->serving.reset(); });
   for (const auto& one : threads_) {
     std::promise<void> removed;
     one->run_there([&] {
@@ -127,6 +119,16 @@ web_system::~web_system() {
   // Their threads use the loops, so they end first.
   for (const auto& one : threads_) one->actors.reset();
   for (const auto& one : threads_) one->loop->stop();
+}
+
+void web_system::drain(std::chrono::steady_clock::time_point deadline) {
+  if (threads_.front()->serving == nullptr) return;
+  for (const auto& one : threads_) one->run_there([&] { one->serving->drain(); });
+  for (bool is_busy = true; is_busy && std::chrono::steady_clock::now() < deadline;) {
+    is_busy = false;
+    for (const auto& one : threads_) one->run_there([&] { is_busy |= one->serving->is_busy(); });
+    if (is_busy) std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
 }
 
 caf::actor_system& web_system::actors(std::size_t index) { return threads_.at(index)->actors->system; }

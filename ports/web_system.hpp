@@ -46,6 +46,9 @@ class web_system {
   // Adds a port with another protocol, after serve().
   void serve_also(const std::vector<messages::listener>& listening, std::vector<conversation_maker> each);
 
+  // Takes no further connections, and returns once the current answers are sent, or at the deadline.
+  void drain(std::chrono::steady_clock::time_point deadline);
+
  private:
   struct server_thread;
 

@@ -91,7 +91,8 @@ routing::readiness_verdict cluster_readiness::judge(const std::vector<replica_st
   if (was_ready_ &&
       std::all_of(own.begin(), own.end(), [](const auto& replica) { return !replica.is_voter || replica.has_caught_up; }))
     may_be_late_ = false;
-  if (verdict.is_ready && state.leaders->is_drained())
+  // A balancer cuts the connections of a node that is not ready, so they end first.
+  if (verdict.is_ready && state.leaders->is_drained() && !state.settings.http->has_conversations())
     verdict = {false, "this node is drained: it leads nothing until its next start"};
   if (verdict.is_ready && state.settings.http->is_stranded())
     verdict = {false, "this node does not reach the leader of a partition that other nodes hold"};
@@ -118,6 +119,7 @@ void cluster_readiness::watch_leaders() {
     post(self_, state.members->wiring().gateway, ready_peers_changed{told_ready_});
   }
   missing_ = routing::find_missing_leaders(map, state.settings.self, state.leaders->all(), peers.connected(), peers.ready());
+  if (state.leaders->is_drained()) state.settings.http->note_leaving();
   const std::chrono::milliseconds election_timeout(state.settings.membership.election_timeout_ms);
   const bool is_stranded = strand_.look(map, missing_, peers.heard(), election_timeout, now_of(*self_));
   if (state.settings.http->note_stranded(is_stranded) == is_stranded) return;

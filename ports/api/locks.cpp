@@ -49,9 +49,11 @@ struct claiming : std::enable_shared_from_this<claiming> {
         self->take_back();
       });
     call->with().record().is_lasting = wait.count() != 0;
-    call->when_ending([self = weak_from_this()] {
-      if (const auto claim = self.lock()) claim->stop();
-    });
+    // A claim that does not wait gets its answer, like any other write.
+    if (wait.count() != 0)
+      call->when_ending([self = weak_from_this()] {
+        if (const auto claim = self.lock()) claim->stop();
+      });
     if (!has_stopped) ask();
   }
 

@@ -13,6 +13,7 @@ namespace {
 
 constexpr int type_field = 1, number_field = 2;
 constexpr int malformed = 3;  // gRPC's INVALID_ARGUMENT
+constexpr int stream_unavailable = 14;
 
 // The number that the answer repeats, and the call's message.
 struct stream_item {
@@ -49,11 +50,32 @@ std::string write_item(std::uint64_t type, std::uint64_t number, int call, std::
 
 }  // namespace
 
+void item_stream::start() {
+  with_->when_draining([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->finish();
+  });
+  listen();
+}
+
+void item_stream::finish() {
+  is_finishing_ = true;
+  with_->listen({});
+  end_if_done();
+}
+
+void item_stream::end_if_done() {
+  if (awaited_ + unread_ != 0) return;
+  if (has_input_ended_)
+    with_->end(0);
+  else if (is_finishing_)
+    with_->end(stream_unavailable, "this node ends the stream, and has applied no unanswered item; send those again");
+}
+
 void item_stream::listen() {
   with_->listen([self = shared_from_this()](const std::optional<std::string>& item) {
     if (item) return self->take(*item);
     self->has_input_ended_ = true;
-    if (self->awaited_ + self->unread_ == 0) self->with_->end(0);
+    self->end_if_done();
   });
 }
 
@@ -86,11 +108,11 @@ void item_stream::answer(std::string item) {
 void item_stream::was_read(std::size_t bytes) {
   --unread_;
   unread_bytes_ -= bytes;
-  if (is_paused_ && !is_full(2)) {
+  if (is_paused_ && !is_finishing_ && !is_full(2)) {
     is_paused_ = false;
     listen();
   }
-  if (has_input_ended_ && awaited_ + unread_ == 0) with_->end(0);
+  end_if_done();
 }
 
 bool item_stream::is_full(std::size_t parts) const {

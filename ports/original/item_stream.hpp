@@ -4,6 +4,8 @@
 // Takes no more items while the caller has not read the answers to items_max of them, or answers of bytes_max in total; pending
 // answers are assumed to be as large as the last ones. Further items wait in the connection, where the server counts their
 // memory.
+//
+// When its connection drains, it answers the items that it has taken, and then ends. The others were not applied.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +27,7 @@ class item_stream : public std::enable_shared_from_this<item_stream> {
   item_stream(std::shared_ptr<rpc_exchange> with, const stream& of, backend_maker make_backend)
       : with_(std::move(with)), of_(of), make_backend_(std::move(make_backend)) {}
 
-  void start() { listen(); }
+  void start();
 
  private:
   void listen();
@@ -35,6 +37,8 @@ class item_stream : public std::enable_shared_from_this<item_stream> {
   // Whether the limits, divided by `parts`, are reached.
   bool is_full(std::size_t parts) const;
   void pause_if_full();
+  void finish();
+  void end_if_done();
 
   const std::shared_ptr<rpc_exchange> with_;
   const stream& of_;
@@ -45,6 +49,7 @@ class item_stream : public std::enable_shared_from_this<item_stream> {
   std::size_t expected_bytes_ = 128 << 10;  // of the next answer
   bool is_paused_ = false;
   bool has_input_ended_ = false;
+  bool is_finishing_ = false;
 };
 
 }  // namespace kahuna::web::original

@@ -96,7 +96,15 @@ void session::load_own(const principal_pointer& by, kv::get_request request,
   });
 }
 
-bool session::wants_bytes() const { return !is_ending_ && reader_.unread_bytes() < portion_bytes; }
+bool session::is_unfinished() const {
+  return reader_.has_begun() || !waiting_.empty() || parts_ || multi_ || !watched_.empty() || unconfirmed_watches_ != 0;
+}
+
+// A dismissed session does not read ahead, or a busy caller would always have another command waiting.
+bool session::wants_bytes() const {
+  if (is_dismissed_ && (awaited_ != 0 || !is_unfinished())) return false;
+  return !is_ending_ && reader_.unread_bytes() < portion_bytes;
+}
 
 void session::receive(std::string_view bytes) {
   served_.bytes += bytes.size();
@@ -105,7 +113,7 @@ void session::receive(std::string_view bytes) {
 
 conversation::state session::now() const {
   if (awaited_ != 0 || !out_.empty()) return state::serving;
-  if (is_ending_) return state::over;
+  if (is_ending_ || (is_dismissed_ && !is_unfinished())) return state::over;
   return reader_.has_begun() ? state::receiving : state::idle;
 }
 

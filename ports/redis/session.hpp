@@ -64,6 +64,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   std::string take_output() override;
   state now() const override;
   bool may_idle() const override { return by_ != nullptr || login_; }
+  void dismiss() override { is_dismissed_ = true; }
   void end(std::string_view reason) override;
   void detach() override;
 
@@ -149,6 +150,8 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void load_own(const principal_pointer& by, kv::get_request request,
                 const std::function<void(const result<kv::get_response>&)>& then);
   bool is_cluster_upgraded() const { return front_.settings().level() >= kv::format_level_of_redis; }
+  // Whether a command has begun to arrive or waits, or a transaction is open.
+  bool is_unfinished() const;
   read_command* peek();
   void serve_next();
   void dispatch();
@@ -242,6 +245,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
   std::size_t awaited_ = 0;
   std::string out_;
   bool is_ending_ = false;
+  bool is_dismissed_ = false;
   std::optional<messages::act_for> login_;  // an idle session keeps this instead of its client, since those are limited
   common::login_guard::ticket guarded_;
   std::shared_ptr<void> attached_ = std::make_shared<bool>();  // expires with the connection

@@ -359,4 +359,25 @@ CAF_TEST(a refusal names its pause and the last frame of a connection is GOAWAY)
   CAF_CHECK(session.close() == std::string("\0\0\x08\x07\0\0\0\0\0\0\0\0\x01\0\0\0\0", 17));
 }
 
+CAF_TEST(a drain lets a lasting call finish and passes on no message of one that it has ended) {
+  const auto finishing = client.call("/s/M", framed("taken"), false);
+  const auto ended = client.call("/s/M", framed("waiting"), false);
+  exchange();
+  CAF_REQUIRE_EQUAL(calls.size(), 2u);
+  for (const auto& call : calls) call->record().is_lasting = true;
+  int finishes = 0;
+  calls[0]->when_draining([&] { ++finishes; });
+  session.drain();
+  calls[1]->listen([&](const std::optional<std::string>& message) { heard.push_back(message.value_or("end")); });
+  exchange();
+  CAF_CHECK_EQUAL(finishes, 1);
+  CAF_CHECK(heard.empty());
+  CAF_CHECK_EQUAL(client.answers[ended].fields["grpc-status"], "14");
+  calls[0]->send("answer");
+  calls[0]->end(14);
+  exchange();
+  CAF_CHECK_EQUAL(client.answers[finishing].body, framed("answer"));
+  CAF_CHECK(!session.has_calls());
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -29,6 +29,7 @@ struct caller_side {
   std::vector<std::string> heard{};
   std::vector<std::function<void()>> unread{};
   std::optional<int> ended{};
+  std::function<void()> drain{};
 
   void say(std::optional<std::string> item) {
     said.push_back(std::move(item));
@@ -68,6 +69,7 @@ class memory_call final : public web::rpc_exchange {
     if (!caller_.ended) caller_.ended = code;
   }
   void when_left(std::function<void()>) override {}
+  void when_draining(std::function<void()> finish) override { caller_.drain = std::move(finish); }
 
  private:
   caller_side& caller_;
@@ -141,6 +143,17 @@ CAF_TEST(no more items are read from a caller that reads no answers) {
   for (int i = 0; i < 100 && !caller.ended; ++i) caller.read();
   CAF_CHECK_EQUAL(caller.heard.size(), items);
   CAF_CHECK(caller.ended == 0);
+}
+
+CAF_TEST(a stream that drains ends after the answers to the items that it has taken) {
+  open("/KeyValuer/BatchClientKeyValueRequests");
+  for (std::size_t i = 0; i < 2 * item_stream::items_max; ++i) caller.say(item_of(6, i, 8, ""));
+  caller.drain();
+  CAF_CHECK(!caller.ended);
+  caller.read();
+  CAF_CHECK_EQUAL(caller.heard.size(), item_stream::items_max);
+  CAF_CHECK_EQUAL(caller.said.size(), item_stream::items_max);
+  CAF_CHECK(caller.ended == 14);
 }
 
 CAF_TEST(unread answers take bounded memory) {
