@@ -47,9 +47,6 @@ services:
     environment: { BIND: "0.0.0.0:6379" }
     ports: ["127.0.0.1:4876:6379"]
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
-    depends_on:                     # it looks the names up when it starts
-      n1: { condition: service_healthy }
-      n2: { condition: service_healthy }
-      n3: { condition: service_healthy }
+    depends_on: [n1, n2, n3]        # it also starts while a node is unhealthy
 
 volumes: { n1: {}, n2: {}, n3: {} }

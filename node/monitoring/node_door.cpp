@@ -1,6 +1,7 @@
 #include "node/monitoring/node_door.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdio>
 #include <utility>
 
@@ -70,6 +71,12 @@ std::string own_path(const std::string& path) {
   return path == "/readyz" || is_single_check(path) ? "/ready" : path;
 }
 
+// The query of /ready.
+struct probe {
+  bool accepts_standby = false;
+  bool is_of_haproxy = false;
+};
+
 reply unknown_state() { return {503, "application/json", "{\"error\":\"the node did not say in time where it stands\"}\n"}; }
 
 void tell(web::exchange& asking, reply what) {
@@ -105,8 +112,8 @@ class node_door::answers {
     return disk.is_hanging ? std::optional(reply{503, text_type, hanging_text(disk) + '\n'}) : std::nullopt;
   }
 
-  reply find(const web::caller& who, std::string_view authorization, std::string_view path, bool accepts_standby) {
-    if (path == "/ready") return readiness(accepts_standby);
+  reply find(const web::caller& who, std::string_view authorization, std::string_view path, probe asked) {
+    if (path == "/ready") return answer_probe(asked);
     if (auto verdict = guard_.judge(who, authorization, path); verdict.status != 200)
       return {verdict.status, text_type, std::move(verdict.text) + '\n'};
     if (path == "/metrics") return {200, "text/plain; version=0.0.4", sources_.metrics()};
@@ -115,6 +122,15 @@ class node_door::answers {
   }
 
  private:
+  // After a quick restart, HAProxy still passes connections on, and has already counted failed checks. One more would make it
+  // cut those connections, whereas 404 only keeps new ones away.
+  reply answer_probe(probe asked) {
+    auto found = readiness(asked.accepts_standby);
+    if (found.status == 200) has_passed_probe_ = true;
+    if (found.status != 200 && asked.is_of_haproxy && !has_passed_probe_) found.status = 404;
+    return found;
+  }
+
   reply readiness(bool accepts_standby) const {
     const auto now = sources_.status();
     if (!now) return unknown_state();
@@ -133,6 +149,7 @@ class node_door::answers {
 
   const node_door_sources sources_;
   http_guard guard_;
+  std::atomic<bool> has_passed_probe_{false};
 };
 
 node_door::node_door(web::executor& thread, node_door_sources sources)
@@ -146,12 +163,13 @@ bool node_door::takes(const web::request& head) const {
 
 void node_door::serve(std::shared_ptr<web::exchange> asking) {
   if (auto known = answers_->at_once(own_path(asking->asked().path()))) return tell(*asking, std::move(*known));
+  const auto& target = asking->asked().asks_for;
   // Copied, since the exchange belongs to the server's thread.
   thread_.work(
       [answers = answers_, who = asking->asked().from, path = own_path(asking->asked().path()),
-       accepts_standby = asking->asked().asks_for.find("standby").has_value(),
+       asked = probe{target.find("standby").has_value(), target.find("haproxy").has_value()},
        authorization = std::string(asking->asked().head.find("Authorization").value_or(""))]() mutable {
-        auto found = answers->find(who, authorization, path, accepts_standby);
+        auto found = answers->find(who, authorization, path, asked);
         security::wipe(authorization);
         return found;
       },

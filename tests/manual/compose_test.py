@@ -9,7 +9,9 @@ import re
 import shlex
 import shutil
 import socket
+import struct
 import subprocess
+import threading
 from pathlib import Path
 
 import yaml
@@ -20,12 +22,37 @@ from sites import Background, sites
 FILE = SOURCE / "config/compose.yaml"
 
 
+class NameServer:
+    """Answers for the names in `addresses`, as the DNS of a container network does."""
+
+    def __init__(self, address: str) -> None:
+        self.addresses: dict[str, str] = {}
+        self.asked: set[str] = set()
+        self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self._socket.bind((address, 53))
+        Path("resolv.conf").write_text(f"nameserver {address}\n")
+        bash("mount --bind resolv.conf /etc/resolv.conf")
+        threading.Thread(target=self._serve, daemon=True).start()
+
+    def _serve(self) -> None:
+        while True:
+            query, sender = self._socket.recvfrom(512)
+            question = query[12:query.index(0, 12) + 5]
+            name = question[1:-5].decode()  # of one label
+            address = self.addresses.get(name)
+            has_record = address is not None and question[-4:-2] == b"\0\1"
+            record = struct.pack("!HHHIH", 0xC00C, 1, 1, 1, 4) + socket.inet_aton(address) if address and has_record else b""
+            head = query[:2] + struct.pack("!HHHHH", 0x8180 if address else 0x8183, 1, has_record, 0, 0)
+            self._socket.sendto(head + question + record, sender)
+            self.asked.add(name)
+
+
 class Service:
     def __init__(self, name: str, number: int, settings: dict) -> None:
         self._name, self._settings = name, settings
         network = "nsenter", f"--net=/run/netns/{name}"
         self.enter = "unshare", "--mount", "sh", "-c", 'mount --bind names /etc/hosts && exec "$@"', "sh", *network
-        address = f"10.78.0.{number}"
+        self.address = address = f"10.78.0.{number}"
         bash(f"""ip netns add {name}; ip link add name {name} up master services type veth peer name eth0 netns {name}
                  echo {address} {name} >>names""")
         bash(f"ip link set lo up; ip address add {address}/24 dev eth0; ip link set eth0 up", *self.enter)
@@ -47,7 +74,7 @@ class Service:
         assert mount == "/usr/local/etc/haproxy/haproxy.cfg", "the image reads another file"
         program = shutil.which("haproxy", path=f"/usr/sbin:{SOURCE}/build/haproxy/usr/sbin")
         assert program, "haproxy is missing; scripts/test fetches it"
-        Background(self._name, shlex.join(self.inside(program, "-f", str(FILE.parent / file))))
+        self.node = Background(self._name, shlex.join(self.inside(program, "-f", str(FILE.parent / file))))
 
     def inside(self, *command: str) -> list[str]:
         return [*self.enter, "env", *(f"{name}={value}" for name, value in self._settings["environment"].items()), *command]
@@ -71,6 +98,7 @@ def main() -> None:
         print("  -> skipped: Docker Compose 2 is not installed, so `config` has not validated compose.yaml")
     bash("""mount -t tmpfs run /run
             ip link add name services address 02:00:00:00:00:01 up type bridge; ip address add 10.78.0.1/24 dev services""")
+    dns = NameServer("10.78.0.1")
     described = yaml.safe_load(FILE.read_text())["services"]
     *services, balancer = [Service(name, number, described[name]) for number, name in enumerate(described, 2)]
     first, second, third = services
@@ -90,6 +118,18 @@ def main() -> None:
     assert bash("kahuna-cli -c 127.0.0.1:4870,127.0.0.1:4872 --timeout 60s --raw get greeting").strip() == "hello"
     wait_until("two are healthy", lambda: [service.is_healthy() for service in services] == [False, True, True])
     wait_until("the balancer avoids the dead node", lambda: all(ask_redis("EXISTS", "session") == ":1" for _ in range(6)))
+
+    # So far, the names were only in /etc/hosts. The balancer now starts without any, and finds a node after its address has changed.
+    balancer.node.kill()
+    Path("no-names").write_text("")
+    balancer.enter = tuple(word.replace("--bind names", "--bind no-names") for word in balancer.enter)
+    dns.addresses, dns.asked = {"n2": first.address}, set()
+    balancer.start_balancer()
+    wait_until("the balancer asks for the names", lambda: "n2" in dns.asked)
+    assert ask_redis("EXISTS", "session") == ""
+    dns.addresses = {"n2": second.address}
+    wait_until("the balancer follows the name", lambda: ask_redis("EXISTS", "session") == ":1")
+
     second.node.kill()
     wait_until("a node without a quorum is unhealthy", lambda: not third.is_healthy())
     first.start()

@@ -168,7 +168,7 @@ def start_balancer(test: unittest.TestCase, cluster: Cluster, nodes: list[Node],
     """Runs config/haproxy.cfg with the addresses of these nodes, and returns its port once every node has passed some checks."""
     port, config = free_ports(1)[0], (SOURCE / "config/haproxy.cfg").read_text()
     for number, node in enumerate(nodes, 1):
-        config = config.replace(f"n{number}:6379", f"127.0.0.1:{node.redis_port} port {node.http_port}")
+        config = config.replace(f"n{number}:6379 port 4871", f"127.0.0.1:{node.redis_port} port {node.http_port}")
     # The nodes of a shared machine may answer a check late.
     config += "" if ASSERTS_TIMES else "  timeout check 2s\n"
     (cluster.folder / "haproxy.cfg").write_text(f"global\n  stats socket {cluster.folder}/haproxy.socket\n{config}")
@@ -188,7 +188,7 @@ def are_all_up(cluster: Cluster) -> bool:
             return False
         stats.sendall(b"show stat -1 4 -1\n")  # the servers of all proxies
         with stats.makefile() as table:
-            return [server["status"] for server in csv.DictReader(table)] == ["UP"] * 3
+            return [server["status"] for server in csv.DictReader(table)] == ["UP"] * 6
 
 
 def tcp_sockets() -> list[str]:
