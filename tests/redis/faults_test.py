@@ -164,6 +164,9 @@ class OneCutLink(WithLinks):
             self.assertEqual([client.ask("PING") for client in idle], [PONG] * len(nodes))
             for node in nodes:
                 self.check_ports(node)
+            if len(nodes) == 3:
+                wait_for("the trouble", lambda: leader_of(self.cluster) not in (first, second) or any(
+                    "cut off from the leader of" in node.page("/v1/cluster") for node in nodes))
             for grpc in watching:
                 while b"watched" not in grpc.replies[1].body:
                     self.assertEqual((grpc.replies[1].is_over, grpc.goaway), (False, None))

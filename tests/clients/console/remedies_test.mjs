@@ -24,7 +24,7 @@ test('the page and the anchor of each warning exist', () => {
 });
 
 test('the words by which a warning is recognized are in the programs', () => {
-  const sources = ['actors/', 'client/', 'node/'].flatMap(sourcesIn).join('\n');
+  const sources = ['actors/', 'client/', 'core/routing/', 'node/'].flatMap(sourcesIn).join('\n');
   for (const [name, part] of remedies) {
     assert.ok(sources.includes(`"${name}"`), `status has no line ${name}`);
     assert.ok(sources.includes(part), `no message contains "${part}"`);
