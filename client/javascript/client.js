@@ -6,7 +6,7 @@ import { Change, Entry, lockState, numberOf, sessionState, toBytes, written } fr
 import {
   checkExact, checkFunction, digitsOf, optionsOf, pathOf, refuseSurplus, refuseUnknown, timeLeft, timeLeftOrNever,
 } from './arguments.js';
-import { Core, json, nodeTimeout } from './core.js';
+import { Core, json } from './core.js';
 import { Election } from './election.js';
 import { InvalidArgument, isLostAtNode, mayBeApplied } from './errors.js';
 import { KeptKeys } from './kept.js';
@@ -62,7 +62,7 @@ export class Client {
   /** @param {string} method @param {string} key @param {Api.ExistsOptions} options @param {number} [at] */
   #read(method, key, { asOf, ephemeral, etcd, timeout = this.#core.timeout, signal, ...others }, at) {
     refuseUnknown(others);
-    const query = { at, as_of: checkExact('asOf', asOf), etcd, ephemeral, timeout: nodeTimeout(timeout) };
+    const query = { at, as_of: checkExact('asOf', asOf), etcd, ephemeral };
     return this.#core.send({ method, path: pathOf('keys', key), query, form: 'value', expected: ['not found'], timeout, signal });
   }
 
@@ -247,8 +247,7 @@ export class Client {
       throw new InvalidArgument('a password cannot go with a line; give the command as an array of words');
     const headers = isLine ? { 'Content-Type': 'text/plain' } : json;
     const body = isLine ? command : JSON.stringify({ command, password }, (_, word) => (typeof word === 'bigint' ? String(word) : word));
-    const query = { timeout: timeout && nodeTimeout(timeout) };
-    return this.#core.ask({ method: 'POST', path: '/v1/command', query, headers, body, timeout, signal, effect: 'once' });
+    return this.#core.ask({ method: 'POST', path: '/v1/command', headers, body, timeout, signal, effect: 'once' });
   }
 
   /** @param {Api.RequestOptions} [options] @param {never[]} surplus @returns {Promise<Record<string, unknown>>} */
@@ -259,7 +258,7 @@ export class Client {
   /** @param {string} path @param {Record<string, import('./arguments.js').Parameter>} query @param {Api.RequestOptions} options */
   #ask(path, query, { timeout = this.#core.timeout, signal, ...others }) {
     refuseUnknown(others);
-    return this.#core.ask({ path, query: { ...query, timeout: nodeTimeout(timeout) }, expected: ['found', 'not found'], timeout, signal });
+    return this.#core.ask({ path, query, expected: ['found', 'not found'], timeout, signal });
   }
 }
 

@@ -10,7 +10,7 @@
 /** @import { Transport } from './transport.js' */
 
 import { checkTime, optionsOf, queryOf, refuseUnknown } from './arguments.js';
-import { CredentialFile } from './credentials.js';
+import { CredentialFile, adviceOn } from './credentials.js';
 import {
   InvalidArgument, KahunaError, Overloaded, RequestTimeout, Unauthenticated, Unavailable, errorOf, isPassing, withApplied,
 } from './errors.js';
@@ -18,7 +18,7 @@ import { Broken, Lines, exchange, foreignError, isNodeError, isNodeResult, objec
 import { Nodes } from './nodes.js';
 import { isInBrowser, isInNode, platform } from './platform.js';
 import { Queue, depthOf } from './queue.js';
-import { Pauses, ignore, now, sleep, until } from './timing.js';
+import { Pauses, ignore, now, settled, sleep, until } from './timing.js';
 import { fetchTransport } from './transport.js';
 
 const loginRenewedAfter = 6 * 3600_000;
@@ -28,6 +28,8 @@ const askingNodesMax = 1000;
 // A node delays its answer to a user beyond its limit.
 const refusalMax = 250;
 const filesCheckedEvery = 1000;
+// A node gets this share of the time of a try. The rest is for its explanation to arrive.
+const nodeShare = 0.9;
 export const json = { 'Content-Type': 'application/json' };
 
 /**
@@ -55,8 +57,8 @@ export const json = { 'Content-Type': 'application/json' };
 /** @typedef {Received & { answer: Answer, node: Node }} Result */
 /** @typedef {{ token: string, at: number, cluster?: string | null }} Login */
 
-/** Returns the `timeout` of a query, with which the node answers before the client's time is up. @param {number} timeout */
-export const nodeTimeout = timeout => Math.min(Math.max(1, Math.ceil(timeout * 0.95)), 60_000);
+/** Returns the ms after which a node is to give up, so that a client that waits for `ms` still learns why. @param {number} ms */
+export const nodeTimeout = ms => Math.min(Math.max(1, Math.ceil(ms * nodeShare)), 60_000);
 
 export class Core {
   queue = new Queue();
@@ -141,7 +143,11 @@ export class Core {
   /** Returns the beginning of an answer that consists of lines. @param {Request} request */
   async stream(request) {
     const result = await this.send({ ...request, form: 'lines', expected: [] });
-    return { header: result.reply.header, lines: new Lines(result, () => this.#nodes.passOver(result.node)) };
+    const passOver = () => {
+      result.passOver();
+      this.#nodes.passOver(result.node);
+    };
+    return { header: result.reply.header, lines: new Lines(result, passOver) };
   }
 
   /** Queues a request, and retries it until an answer is final or its time is over. @param {Request} request */
@@ -178,6 +184,8 @@ export class Core {
     let cluster = null;
     /** @type {KahunaError | undefined} */
     let why;
+    /** The last reason that a node has given. It tells more than a later try that has reached none. */
+    let explanation = '';
     // A try with less time would only replace the last error by one that tells less.
     let needed = 0;
     for (let left = deadline - calledAt; left > needed && !signal?.aborted; left = deadline - now()) {
@@ -185,23 +193,29 @@ export class Core {
       if (!isUnknown) cluster = this.#nodes.cluster;
       const triedAt = now();
       // A node that hangs must leave time for the next one. Even a single address may lead to several nodes.
-      const share = waits > 0 ? waits + this.timeout / 2 : Math.max(left / 2, 1000);
+      const waitLeft = Math.max(0, calledAt + waits - triedAt);
+      const share = waits > 0 ? waitLeft + this.timeout / 2 : Math.max(left / 2, 1000);
       const patience = Math.min(left, patienceMax, share);
       let isSent = false;
       let login = null;
       let isOtherCluster = false;
       try {
         if (node.isLearned && !await this.#within(node.verified ??= this.#verify(node), patience, request)) continue;
-        login = this.#validLogin ?? (this.#password ? await this.#within(this.#logIn(node, patience), patience, request) : null);
+        // The login gives up first, because its error names the cause.
+        const logIn = () => this.#within(this.#logIn(node, patience * nodeShare), patience, request);
+        login = this.#validLogin ?? (this.#password ? await logIn() : null);
         const headers = { ...request.headers, ...this.#headersFor(node, login) };
         if (identity) headers['Kahuna-Request'] = identity.nextTry(here);
         // A promoted standby may have the write's effect, but does not remember its request.
         if (effect && isUnknown && waits === 0 && cluster) headers['Kahuna-Cluster'] = cluster;
-        const url = node.url + queryOf(request.path, typeof request.query === 'function' ? request.query() : request.query);
+        const sentAt = now();
+        const nodeMs = nodeTimeout((effect === 'once' ? deadline : triedAt + patience - waitLeft) - sentAt);
+        const target = queryOf(request.path, typeof request.query === 'function' ? request.query() : request.query);
+        const url = node.url + queryOf(target, { timeout: nodeMs });
         // A retry may name the former cluster, and a node of the present one rightly refuses it.
         const isSuspect = node.isLearned && String(this.#nodes.cluster).startsWith(headers['Kahuna-Cluster'] ?? '');
         isSent = true;
-        const received = await this.#exchange({ method, url, headers, body: request.body }, {
+        const received = await this.#exchange({ method, url, headers, body: request.body, addresses: node.addresses }, {
           patience: triedAt + patience - now(),
           patienceIfSent: effect === 'once' ? deadline - now() : undefined,
           isStream: request.form === 'lines',
@@ -221,13 +235,14 @@ export class Core {
           // A node without a majority also begins a watch.
           if (request.lane !== 'watches') this.queue.answered();
           const learning = this.#learn(node, header('kahuna-cluster'), isBackground);
-          if (learning) await learning;
+          if (learning) await settled(learning, deadline - now(), isBackground);
           return { ...received, answer, node };
         }
         isOtherCluster = login?.cluster !== header('kahuna-cluster');
         const isOwn = isNodeError(answer);
         why = isOwn ? errorOf(answer, status) : foreignError(node.url, status);
-        isUnknown ||= !isOwn || why.applied !== 'no';
+        // A node that has run out of time does not know what has become of a request without an effect, such as a step.
+        isUnknown ||= !isOwn || why.applied !== 'no' || (!effect && now() - sentAt >= nodeMs);
         if (isOwn ? isSuspect && status === 421 : node.isLearned && !isPassing(why)) {
           this.#nodes.drop(node);
           why = new Unavailable(why.message);
@@ -250,11 +265,13 @@ export class Core {
       }
       if (why instanceof Unavailable || isPassing(why)) this.#nodes.passOver(node);
       if (!isPassing(why)) break;
+      if (why.answer.code) explanation = why.message;
+      else if (explanation) why = new Unavailable(`${explanation}; then ${why.message}`);
       if (why instanceof Overloaded) this.queue.answered();
       else this.queue.failed(triedAt, why.message);
       if (isUnknown ? effect === 'once' : request.notRetried?.includes(why.answer.code)) break;
       needed = why instanceof Overloaded ? refusalMax : why instanceof RequestTimeout ? timeout / 10 : Math.min(timeout / 20, 250);
-      await pauses.take(deadline - now(), why.message).catch(ignore);
+      await pauses.take(deadline - now(), why.answer.message).catch(ignore);
     }
     const applied = effect && isUnknown ? 'unknown' : 'no';
     // The signal of a lock aborts with an error of this client, which must not deny the write.
@@ -317,14 +334,14 @@ export class Core {
     const ask = async () => {
       const password = (this.#passwordTried = await this.#presentPassword());
       const body = JSON.stringify({ user: this.#user, password });
-      const outgoing = { method: 'POST', url: `${node.url}/v1/login`, headers: { ...json, ...this.#headersFor(node, null) }, body };
+      const headers = { ...json, ...this.#headersFor(node, null) };
+      const outgoing = { method: 'POST', url: `${node.url}/v1/login`, headers, body, addresses: node.addresses };
       const { reply, bytes } = await this.#exchange(outgoing, { patience, isBackground: true });
       const answer = objectIn(bytes);
       if (reply.status === 200 && typeof answer.token === 'string')
         return (this.#login = { token: answer.token, at: now(), cluster: reply.header('kahuna-cluster') });
       if (node.isLearned && reply.status === 421) throw new Broken('it belongs to another cluster', false);
-      if (answer.code === Unauthenticated.code && String(password).endsWith('\n'))
-        answer.message += '; the password ends with a line break, so give its file as passwordFile';
+      if (answer.code === Unauthenticated.code) answer.message += adviceOn(String(password));
       throw isNodeError(answer) ? errorOf(answer, reply.status) : foreignError(node.url, reply.status);
     };
     return (this.#loggingIn ??= ask().finally(() => { this.#loggingIn = null; }));
@@ -334,7 +351,7 @@ export class Core {
 
   /** @param {Node} node @param {Record<string, string>} headers */
   async #askNodes(node, headers, isBackground = true) {
-    const outgoing = { method: 'GET', url: `${node.url}/v1/nodes`, headers };
+    const outgoing = { method: 'GET', url: `${node.url}/v1/nodes`, headers, addresses: node.addresses };
     const { reply, bytes } = await this.#exchange(outgoing, { patience: askingNodesMax, isBackground });
     const answer = objectIn(bytes);
     return { cluster: answer.cluster ?? reply.header('kahuna-cluster'), items: answer.items };

@@ -8,6 +8,21 @@ import { InvalidArgument } from './errors.js';
 // A file system may give the same time to two changes that are this many milliseconds apart.
 const timeResolution = 2000;
 
+/** The password is the first line. White space there is a part of a password, but not of a secret. @param {string} text */
+function passwordIn(text) {
+  const line = /^[^\r\n]+/.exec(text)?.[0];
+  return line && /^kahuna_[0-9a-f]{64}$/.test(line.trim()) ? line.trim() : line;
+}
+
+/** @param {string} text */
+const certificatesIn = text => /^.*-----END CERTIFICATE-----/s.exec(text)?.[0];
+
+/** Names a likely cause of a refused password, or returns "". @param {string} password */
+export function adviceOn(password) {
+  if (password.endsWith('\n')) return '; the password ends with a line break, so give its file as passwordFile';
+  return password === password.trim() ? '' : '; the password begins or ends with white space, which counts as part of it';
+}
+
 /** @param {Uint8Array} bytes */
 function encodingOf([first, second]) {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
@@ -18,29 +33,29 @@ function encodingOf([first, second]) {
 export class CredentialFile {
   #option;
   #path;
-  #pattern;
+  #contentIn;
   #remedy;
   /** @type {string | undefined} */
   #content;
   /** Identifies the state of the file that was read last. It is empty if another state could look the same. */
   #version = '';
 
-  /** The password is the first line, as for kahuna-cli. @param {string | URL} path */
+  /** @param {string | URL} path */
   static ofPassword(path) {
-    return new CredentialFile('passwordFile', path, /^[^\r\n]+/, 'has no password; write it on the first line');
+    return new CredentialFile('passwordFile', path, passwordIn, 'has no password; write it on the first line');
   }
 
   /** @param {string | URL} path */
   static ofAuthority(path) {
-    return new CredentialFile('ca', path, /^.*-----END CERTIFICATE-----/s, "has no certificate; give the cluster's ca.crt");
+    return new CredentialFile('ca', path, certificatesIn, "has no certificate; give the cluster's ca.crt");
   }
 
-  /** @param {string} option @param {string | URL} path @param {RegExp} pattern Matches the content. @param {string} remedy */
-  constructor(option, path, pattern, remedy) {
+  /** @param {string} option @param {string | URL} path @param {(text: string) => string | undefined} contentIn @param {string} remedy */
+  constructor(option, path, contentIn, remedy) {
     if (typeof path !== 'string' && !(path instanceof URL)) throw new InvalidArgument(`${option} is of type ${kindOf(path)}; give a path`);
     this.#option = option;
     this.#path = path;
-    this.#pattern = pattern;
+    this.#contentIn = contentIn;
     this.#remedy = remedy;
   }
 
@@ -54,7 +69,7 @@ export class CredentialFile {
       if (version === this.#version && this.#content !== undefined) return this.#content;
       const bytes = files.readFileSync(this.#path);
       this.#version = now - ctimeMs > timeResolution ? version : '';
-      this.#content = this.#pattern.exec(new TextDecoder(encodingOf(bytes)).decode(bytes))?.[0] ?? this.#content;
+      this.#content = this.#contentIn(new TextDecoder(encodingOf(bytes)).decode(bytes)) ?? this.#content;
     } catch (error) {
       why = `${/** @type {Error} */ (error).message}; check that the file exists, and that you may read it`;
     }

@@ -5,7 +5,6 @@
 
 import { leaderAmong } from './answers.js';
 import { checkName, optionsOf, pathOf, refuseUnknown } from './arguments.js';
-import { nodeTimeout } from './core.js';
 import { InvalidArgument } from './errors.js';
 import { startWatch } from './watch.js';
 
@@ -34,7 +33,7 @@ export class Election {
   async leader(options) {
     const { timeout = this.#core.timeout, signal, ...others } = optionsOf(options);
     refuseUnknown(others);
-    const request = { path: pathOf('locks', this.name), query: { timeout: nodeTimeout(timeout) }, expected: ['held', 'free'] };
+    const request = { path: pathOf('locks', this.name), expected: ['held', 'free'] };
     return leaderAmong((await this.#core.ask({ ...request, timeout, signal })).holders);
   }
 

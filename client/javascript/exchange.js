@@ -20,7 +20,7 @@ const decoder = new TextDecoder();
  * @property {AbortSignal} [signal]
  */
 
-/** @typedef {{ reply: Reply, bytes: Uint8Array, abort: () => void }} Received */
+/** @typedef {{ reply: Reply, bytes: Uint8Array, abort: () => void, passOver: () => void }} Received */
 
 /** A try has got no answer. */
 export class Broken extends Error {
@@ -42,19 +42,23 @@ export function exchange(transport, outgoing, { patience, patienceIfSent = patie
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const sending = transport.send(outgoing);
+    const passOver = sending.passOver ?? ignore;
+    let isOver = false;
     /** @param {unknown} why */
     const fail = why => {
+      if (!isOver && !signal?.aborted) passOver();
       end();
       sending.abort();
       reject(new Broken(reasonOf(why), sending.isSent));
     };
-    const giveUp = () => fail('no answer in time');
+    const giveUp = () => fail(sending.isLookingUp ? 'the name servers do not answer' : 'no answer in time');
     let timer = after(patience, () => {
       if (sending.isSent && patienceIfSent > patience) timer = after(patienceIfSent - patience, giveUp, isBackground);
       else giveUp();
     }, isBackground);
     let forget = ignore;
     const end = () => {
+      isOver = true;
       clearTimeout(timer);
       forget();
     };
@@ -62,7 +66,8 @@ export function exchange(transport, outgoing, { patience, patienceIfSent = patie
     sending.reply.then(async reply => {
       const bytes = isStream && reply.status === 200 ? new Uint8Array() : await reply.bytes();
       end();
-      resolve({ reply, bytes, abort: sending.abort });
+      if (reply.status >= 500 || reply.status === 429) passOver();
+      resolve({ reply, bytes, abort: sending.abort, passOver });
     }).catch(fail);
   });
 }

@@ -88,7 +88,7 @@ export async function writeKey(core, { op, key, value, conditions = {}, query, t
     const headers = {};
     if (nx) headers['If-None-Match'] = '*';
     if (cmprev !== undefined || xx) headers['If-Match'] = cmprev === undefined ? '*' : `"${cmprev}"`;
-    const whole = { ...query, cmp: cmp ?? bytesIn(conditions, 'cmp'), timeout: nodeTimeout(timeout) };
+    const whole = { ...query, cmp: cmp ?? bytesIn(conditions, 'cmp') };
     return core.ask({ ...request, method: methods[op], path, query: whole, headers, body: value, expected: statuses[op], timeout });
   }
   const operation = {
@@ -119,7 +119,7 @@ export async function untilNotAborted(core, request, timeout) {
   const whole = { numbers: writeNumbers, ...request, method: 'POST', headers: json, since: Date.now() };
   for (let left = timeout; ; left = deadline - now()) {
     try {
-      return await core.send({ ...whole, query: { timeout: nodeTimeout(left) }, timeout: left });
+      return await core.send({ ...whole, timeout: left });
     } catch (error) {
       if (request.signal?.aborted) throw error;
       // A node gives these answers only if no try has committed the transaction.
@@ -156,7 +156,6 @@ export async function* listKeys(core, options, surplus, convert, names) {
     const query = {
       prefix, bucket, contains, after, before, reverse: Boolean(reverse), names, ephemeral, etcd, as_of: moment ?? checkExact('asOf', asOf),
       ...(last && { [reverse ? 'before' : 'after']: last.key ?? bytesIn(last, 'key') }),
-      timeout: nodeTimeout(timeout),
       limit: limit && count > 0 ? limit - count : limit,
     };
     const left = deadline ? deadline - now() : timeout;

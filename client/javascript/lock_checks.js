@@ -9,7 +9,6 @@
 /** @import { Instant } from './timing.js' */
 
 import { pathOf } from './arguments.js';
-import { nodeTimeout } from './core.js';
 import { PermissionDenied } from './errors.js';
 import { usualTtl } from './sessions.js';
 import { ignore, instant, now, onAbort, sleep } from './timing.js';
@@ -142,9 +141,9 @@ export class LockChecks {
     if (!lock.confirm(answer, askedAt)) lock.gone();
   }
 
-  /** @param {Request} request @param {number} timeout @param {object} [query] */
+  /** @param {Request} request @param {number} timeout @param {Request['query']} [query] */
   #ask(request, timeout, query) {
     const how = { timeout, isBackground: true, signal: this.#stop.signal };
-    return this.#core.ask({ ...request, ...how, query: { ...query, timeout: nodeTimeout(timeout) }, lane: 'checks' });
+    return this.#core.ask({ ...request, ...how, query, lane: 'checks' });
   }
 }

@@ -4,10 +4,13 @@
 
 import { InvalidArgument } from './errors.js';
 
+const failedAddressesMax = 64;
+
 /**
  * @typedef {object} Node
  * @property {string} url Without a slash at its end.
  * @property {boolean} isLearned
+ * @property {Addresses} addresses
  * @property {Promise<boolean>} [verified] Whether a learned address belongs to the cluster.
  */
 
@@ -22,6 +25,27 @@ function urlOf(text) {
 /** @template T @param {Iterable<T>} items */
 const shuffled = items => [...items].map(item => ({ item, at: Math.random() })).sort((a, b) => a.at - b.at).map(({ item }) => item);
 
+/** A host name may have several IP addresses, each with another node behind it. They take turns as the endpoints do. */
+export class Addresses {
+  /** The one that has failed last is the last. @type {string[]} */
+  #failed = [];
+
+  /** Changes when the order does. A connection that was opened under another value may lead to the address that has failed. */
+  get turn() {
+    return this.#failed.at(-1) ?? '';
+  }
+
+  /** Returns the result of a lookup in the order in which it is to be tried. @template {{ address: string }} T @param {T[]} found */
+  sorted(found) {
+    return [...found].sort((a, b) => this.#failed.indexOf(a.address) - this.#failed.indexOf(b.address));
+  }
+
+  /** @param {string} address */
+  passOver(address) {
+    this.#failed = [...this.#failed.filter(other => other !== address), address].slice(-failedAddressesMax);
+  }
+}
+
 export class Nodes {
   /** The identity of the cluster, as the given addresses report it. @type {string | null} */
   cluster = null;
@@ -33,7 +57,7 @@ export class Nodes {
     const given = typeof endpoints === 'string' ? endpoints.split(',') : Array.from(endpoints ?? []);
     if (given.length === 0 || given.some(text => typeof text !== 'string'))
       throw new InvalidArgument('no endpoint; give one as http://HOST:PORT');
-    this.#all = shuffled(given).map(text => ({ url: urlOf(text), isLearned: false }));
+    this.#all = shuffled(given).map(text => ({ url: urlOf(text), isLearned: false, addresses: new Addresses() }));
   }
 
   /** The node for the next request. */
@@ -86,6 +110,6 @@ export class Nodes {
     const scheme = `${new URL(from.url).protocol}//`;
     const found = new Set(items.flatMap(({ url }) => (url?.startsWith(scheme) ? [urlOf(url)] : [])));
     this.#all = this.#all.filter(node => found.delete(node.url) || !node.isLearned);
-    this.#all.push(...shuffled(found).map(url => ({ url, isLearned: true })));
+    this.#all.push(...shuffled(found).map(url => ({ url, isLearned: true, addresses: new Addresses() })));
   }
 }

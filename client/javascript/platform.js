@@ -32,12 +32,13 @@ const nodeModule = name => import(/* webpackIgnore: true */ /* @vite-ignore */ [
 /** @returns {Promise<Platform>} */
 async function load() {
   if (!isInNode || isInBrowser) return { fillRandomly: bytes => crypto.getRandomValues(bytes) };
-  const [http, https, { randomFillSync }, hooks, fs] = await Promise.all(['http', 'https', 'crypto', 'async_hooks', 'fs'].map(nodeModule));
+  const names = ['http', 'https', 'dns', 'crypto', 'async_hooks', 'fs'];
+  const [http, https, dns, { randomFillSync }, hooks, fs] = await Promise.all(names.map(nodeModule));
   // Bun and Deno only imitate node:http, and have a fast fetch.
   const isImitated = 'bun' in process.versions || 'deno' in process.versions;
   return {
     fillRandomly: randomFillSync,
-    transport: isImitated ? undefined : () => new NodeTransport(http, https),
+    transport: isImitated ? undefined : () => new NodeTransport(http, https, dns.default),
     files: { readFileSync: fs.readFileSync, statSync: fs.statSync },
     bodies: new hooks.AsyncLocalStorage(),
   };

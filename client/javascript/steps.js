@@ -5,7 +5,7 @@
 /** @import { Answer } from './answers.js' */
 /** @import { Core, Request } from './core.js' */
 
-import { json, nodeTimeout } from './core.js';
+import { json } from './core.js';
 import { Aborted, InvalidArgument, mayBeApplied, withApplied } from './errors.js';
 import { lastingNumbers } from './numbers.js';
 import { after, clearTimeout, ignore, now, onAbort, settled, sleep, until } from './timing.js';
@@ -208,7 +208,7 @@ export class Steps {
   #send(body, request) {
     const { timeout } = this.#core;
     return this.#core.ask({
-      method: 'POST', path: '/v1/transaction', query: { timeout: nodeTimeout(timeout) }, headers: json, body: JSON.stringify(body),
+      method: 'POST', path: '/v1/transaction', headers: json, body: JSON.stringify(body),
       lane: null, patienceMax: timeout, ...request,
     });
   }

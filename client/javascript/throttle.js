@@ -2,7 +2,6 @@
 
 /** @import { Core } from './core.js' */
 
-import { nodeTimeout } from './core.js';
 import { Overloaded, isOutage } from './errors.js';
 import { now, pauseIn } from './timing.js';
 
@@ -46,7 +45,7 @@ export class Throttle {
 
   /** @param {AbortSignal} signal */
   async #ask(signal) {
-    const query = { prefix: `${this.#name}\u{10ffff}`, limit: 1, timeout: nodeTimeout(askingMax) };
+    const query = { prefix: `${this.#name}\u{10ffff}`, limit: 1 };
     const request = { path: '/v1/locks', query, expected: ['found'], notRetried: ['overloaded'], timeout: askingMax };
     const error = await this.#core.ask({ ...request, lane: 'watches', isBackground: true, signal }).then(() => null, why => why);
     const pause = error instanceof Overloaded ? pauseIn(error.message) : 0;

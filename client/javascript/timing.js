@@ -96,8 +96,8 @@ export function until(promise, signal, limit) {
  * Waits until a promise has settled, but no longer than `ms`. It ignores the outcome.
  * @param {Promise<unknown>} promise @param {number} ms
  */
-export async function settled(promise, ms) {
-  await until(promise, undefined, { ms, error: () => new Error('too late') }).catch(ignore);
+export async function settled(promise, ms, isBackground = false) {
+  await until(promise, undefined, { ms, isBackground, error: () => new Error('too late') }).catch(ignore);
 }
 
 /** @param {number} ms @param {AbortSignal} [signal] @returns {Promise<void>} */

@@ -6,6 +6,7 @@
  * @property {string} url
  * @property {Record<string, string>} headers
  * @property {string | Uint8Array<ArrayBuffer>} [body]
+ * @property {import('./nodes.js').Addresses} addresses The order of the host's IP addresses, which fetch cannot follow.
  * @property {string} [ca] The certificates of the trusted authorities. Only node:https takes them.
  */
 
@@ -21,6 +22,8 @@
  * @typedef {object} Exchange
  * @property {Promise<Reply>} reply
  * @property {boolean} isSent False only if the server has certainly received nothing.
+ * @property {boolean} [isLookingUp] Whether it waits for the addresses of the host.
+ * @property {() => void} [passOver] Lets the next requests prefer the other IP addresses of the host.
  * @property {() => void} abort Closes the connection, unless the answer was read.
  */
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
 import os
 import ssl
 from typing import Any, AsyncGenerator, Callable, Coroutine
@@ -27,6 +28,10 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
 def resolve(future: asyncio.Future[None] | None) -> None:
     if future is not None and not future.done():
         future.set_result(None)
+
+
+def throw(error: BaseException) -> None:
+    raise error
 
 
 async def until(future: asyncio.Future[None], seconds: float) -> None:
@@ -192,7 +197,7 @@ class AsyncioTransport:
     def loop(self) -> asyncio.AbstractEventLoop | None:
         return running_loop()
 
-    async def open(self, host: str, port: int, tls: ssl.SSLContext | None, seconds: float, stop: Event) -> AsyncioStream:
+    async def open(self, host: str, address: str, port: int, tls: ssl.SSLContext | None, seconds: float, stop: Event) -> AsyncioStream:
         loop = asyncio.get_running_loop()
         tenancy = Tenancy.of(loop)
         ended = Event()
@@ -201,7 +206,8 @@ class AsyncioTransport:
         # If the caller is gone when this ends, the stream is dropped, and so closed.
         async def connect() -> None:
             try:
-                streams.append(AsyncioStream((await loop.create_connection(lambda: Receiver(tenancy), host, port, ssl=tls))[1]))
+                opening = loop.create_connection(lambda: Receiver(tenancy), address, port, ssl=tls, server_hostname=host if tls else None)
+                streams.append(AsyncioStream((await opening)[1]))
             except Exception as failure:
                 streams.append(failure)
             ended.set()
@@ -255,6 +261,28 @@ class AsyncioTransport:
         tenancy.tasks.add(task)
         task.add_done_callback(ended)
         return AsyncioTask(tenancy, task)
+
+    async def call_back(self, function: Callable[[], object]) -> BaseException | None:
+        try:
+            if not inspect.isawaitable(result := function()):
+                return None
+            # In a task of its own, the program's CancelledError cannot be mistaken for a cancellation of the calling task.
+            task = asyncio.ensure_future(result)
+        except (KeyboardInterrupt, SystemExit) as end:
+            # These stop the event loop, as they do in any task. The calling task continues if the loop is run again.
+            asyncio.get_running_loop().call_soon(throw, end)
+            return None
+        except BaseException as error:
+            return error
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            task.cancel()
+            raise
+        try:
+            return task.exception()
+        except asyncio.CancelledError as cancelled:
+            return cancelled
 
     def caller(self) -> object:
         return asyncio.current_task()

@@ -15,8 +15,8 @@ from ._transport import Event, Gate, Stopped, now
 T = TypeVar("T")
 
 
-def transaction_request(core: Core, body: Answer, seconds: float | None = None) -> Request:
-    return Request("POST", "/v1/transaction", ("open",), {"timeout": core.node_timeout(seconds)}, effect=Effect.REPEATABLE).with_json(body)
+def transaction_request(body: Answer) -> Request:
+    return Request("POST", "/v1/transaction", ("open",), effect=Effect.REPEATABLE).with_json(body)
 
 
 class Call(Coroutine[Any, Any, T]):
@@ -130,7 +130,7 @@ class Attempt:
     async def step(self, one: Answer) -> Answer:
         """Returns the result of the operation."""
         begin = self._options if self._state is None else {"transaction": self._state}
-        request = transaction_request(self._core, {"operations": [one], "commit": False, **begin})
+        request = transaction_request({"operations": [one], "commit": False, **begin})
         # The step may wait for a lock as long as the transaction lasts.
         request.patience_max = self._core.options.timeout
         identity = None
@@ -175,7 +175,7 @@ class Attempt:
                 raise call.error
         if self._state is None:
             return
-        request = transaction_request(self._core, {"transaction": self._state, "operations": []})
+        request = transaction_request({"transaction": self._state, "operations": []})
         request.expects, request.is_over_if_overloaded = ("committed",), True
         identity = Identity(self._local.lasting, self._since)
         try:
@@ -210,7 +210,7 @@ class Attempt:
                 reply = await self._core.ask(self._first[0], None, Lane.ORPHANS, self._first[1])
                 self._state = reply.answer["transaction"]
             if self._state is not None:
-                request = transaction_request(self._core, {"transaction": self._state, "rollback": True})
+                request = transaction_request({"transaction": self._state, "rollback": True})
                 request.expects, request.effect = ("rolled back",), Effect.NONE
                 await self._core.ask(request, None, Lane.BACKGROUND)
         except errors.KahunaError as error:

@@ -97,7 +97,7 @@ class AsyncClient:
     ) -> Entry | None:
         """`etcd`, here and in other methods: the key is one of etcd clients."""
         query: Parameters = {"at": revision, "as_of": moment(as_of)}
-        reply = await self._core.ask(self._about("GET", key, FOUND, query, ephemeral, etcd, timeout), timeout)
+        reply = await self._core.ask(self._about("GET", key, FOUND, query, ephemeral, etcd), timeout)
         if reply.answer:
             return Entry.of(reply.answer) if reply.status == "found" else None
         head = reply.response.head
@@ -107,7 +107,7 @@ class AsyncClient:
     async def exists(
         self, key: str, *, as_of: Moment | None = None, ephemeral: bool = False, etcd: bool = False, timeout: float | None = None
     ) -> bool:
-        reply = await self._core.ask(self._about("HEAD", key, FOUND, {"as_of": moment(as_of)}, ephemeral, etcd, timeout), timeout)
+        reply = await self._core.ask(self._about("HEAD", key, FOUND, {"as_of": moment(as_of)}, ephemeral, etcd), timeout)
         return reply.status == "found"
 
     async def set(
@@ -133,7 +133,7 @@ class AsyncClient:
             answer = await write_in_transaction(self._core, one, timeout)
             return Written.of(answer, answer["status"] == "set")
         query: Parameters = {"ex": time_left(expires), "session": session.id if session else None}
-        request = condition.put(self._about("PUT", key, ("set", "not set"), query, ephemeral, etcd, timeout))
+        request = condition.put(self._about("PUT", key, ("set", "not set"), query, ephemeral, etcd))
         request.body = to_bytes(value)
         write = functools.partial(self._core.write, request, timeout, is_ephemeral=ephemeral)
         reply = await (session.carry(write) if session else write())
@@ -144,7 +144,7 @@ class AsyncClient:
     ) -> Written:
         """Makes the key expire after this many seconds; 0: never."""
         query: Parameters = {"ex": time_left_or_never(expires)}
-        request = self._about("PATCH", key, ("extended", "not extended", "not found"), query, ephemeral, False, timeout)
+        request = self._about("PATCH", key, ("extended", "not extended", "not found"), query, ephemeral, False)
         reply = await self._core.write(Condition(if_revision=if_revision).put(request), timeout, is_ephemeral=ephemeral)
         return Written.of(reply.answer, reply.status == "extended")
 
@@ -160,7 +160,7 @@ class AsyncClient:
     ) -> Written:
         condition = Condition(if_revision=if_revision, if_value=if_value)
         if condition.fits_in_query or etcd:
-            request = self._about("DELETE", key, ("deleted", "not deleted", "not found"), {}, ephemeral, etcd, timeout)
+            request = self._about("DELETE", key, ("deleted", "not deleted", "not found"), {}, ephemeral, etcd)
             answer = (await self._core.write(condition.put(request), timeout, is_ephemeral=ephemeral)).answer
         else:
             answer = await write_in_transaction(self._core, operation("delete", key, ephemeral, condition.fields()), timeout)
@@ -178,7 +178,7 @@ class AsyncClient:
     ) -> int | None:
         """The sum, or None if it would be below `minimum` or above `maximum`. An absent key counts as 0."""
         query: Parameters = {"add": by, "min": minimum, "max": maximum}
-        request = self._about("PATCH", key, ("added", "not added"), query, ephemeral, False, timeout)
+        request = self._about("PATCH", key, ("added", "not added"), query, ephemeral, False)
         reply = await self._core.write(request, timeout, is_ephemeral=ephemeral)
         return int(reply.answer["value"]) if reply.status == "added" else None
 
@@ -211,13 +211,13 @@ class AsyncClient:
         check_texts(prefix=prefix, bucket=bucket, contains=contains, after=after, before=before)
         query: Parameters = {"prefix": prefix, "bucket": bucket, "contains": contains, "after": after, "before": before}
         query.update(reverse=flag(reverse), limit=limit, as_of=moment(as_of))
-        return list_keys(self._core, {**query, **self._common(ephemeral, etcd, timeout)}, timeout)
+        return list_keys(self._core, {**query, **self._common(ephemeral, etcd)}, self._core.seconds(timeout))
 
     async def history(
         self, key: str, *, limit: int = 20, before: int | None = None, etcd: bool = False, timeout: float | None = None
     ) -> Changes:
         """The last changes of a key, latest first."""
-        query: Parameters = {"limit": limit, "before": before, **self._common(False, etcd, timeout)}
+        query: Parameters = {"limit": limit, "before": before, **self._common(False, etcd)}
         request = Request.about("GET", "history", check_name(key), FOUND, query)
         return [Change.from_answer(item) for item in (await self._core.ask(request, timeout)).answer.get("items", ())]
 
@@ -348,7 +348,7 @@ class AsyncClient:
 
     async def command(self, command: str | Words, *, password: str | None = None, timeout: float | None = None) -> Answer:
         """Runs a command of kahuna-cli, given as a line or as words. Sends it only once, since it may change something."""
-        request = Request("POST", "/v1/command", (), {"timeout": None if timeout is None else milliseconds(timeout)}, effect=Effect.ONCE)
+        request = Request("POST", "/v1/command", (), effect=Effect.ONCE)
         if not isinstance(command, str):
             request.with_json({"command": command, **({"password": password} if password else {})})
         elif password:
@@ -370,13 +370,11 @@ class AsyncClient:
                 self._own_session = OwnSession(self._core)
             return self._own_session
 
-    def _common(self, ephemeral: bool, etcd: bool, timeout: float | None) -> Parameters:
-        return {"ephemeral": flag(ephemeral), "etcd": flag(etcd), "timeout": self._core.node_timeout(timeout)}
+    def _common(self, ephemeral: bool, etcd: bool) -> Parameters:
+        return {"ephemeral": flag(ephemeral), "etcd": flag(etcd)}
 
-    def _about(
-        self, method: str, key: str, expects: Sequence[str], query: Parameters, ephemeral: bool, etcd: bool, timeout: float | None
-    ) -> Request:
-        return Request.about(method, "keys", check_name(key), expects, {**query, **self._common(ephemeral, etcd, timeout)})
+    def _about(self, method: str, key: str, expects: Sequence[str], query: Parameters, ephemeral: bool, etcd: bool) -> Request:
+        return Request.about(method, "keys", check_name(key), expects, {**query, **self._common(ephemeral, etcd)})
 
 
 def check_session(session: Session | None) -> None:

@@ -7,7 +7,7 @@ import ssl
 from typing import NamedTuple
 
 from . import errors
-from ._arguments import check_seconds, milliseconds
+from ._arguments import check_seconds
 from ._credentials import Password
 from ._http import Connection, Malformed, Response, encode_request
 from ._local import Home, Lane, Local, depth
@@ -15,6 +15,7 @@ from ._nodes import Nodes, Options
 from ._requests import Effect, Foreign, Identity, Reply, Request, answer_in, parse
 from ._transport import NEVER, Event, Pauses, Stopped, Transport, now
 
+NODE_SHARE = 0.9  # of the time of a try; the rest is for the node's explanation to arrive
 TOKEN_RENEWED_AFTER = 6 * 3600.0
 CONNECT_MAX = 2.0
 LEARNING_MAX = 1.0
@@ -23,6 +24,11 @@ BODY_MAX = 64 << 20  # a node reads that much of a request that it refuses, so t
 
 # Another try may succeed.
 TRANSIENT = (errors.Unavailable, errors.Overloaded, errors.RequestTimeout)
+
+
+def node_timeout(seconds: float) -> int:
+    """The milliseconds after which a node is to give up, so that a client that waits for `seconds` still learns why."""
+    return min(int(max(seconds, 0.0) * NODE_SHARE * 1000) + 1, 60_000)
 
 
 class Login(NamedTuple):
@@ -54,10 +60,6 @@ class Core:
     def seconds(self, timeout: float | None) -> float:
         return self.options.timeout if timeout is None else check_seconds(timeout)
 
-    def node_timeout(self, timeout: float | None = None) -> int:
-        """The parameter `timeout`, with which the node answers before the client's time is up."""
-        return min(milliseconds(self.seconds(timeout)) * 95 // 100 + 1, 60_000)
-
     async def ask(
         self, request: Request, timeout: float | None = None, lane: Lane = Lane.CALLS, identity: Identity | None = None, stop: Event = NEVER
     ) -> Reply:
@@ -87,7 +89,7 @@ class Core:
                 home.asked(tries, tries.is_answered)
                 gate.leave()
         if lane not in (Lane.RENEWALS, Lane.CHECKS) and self.nodes.begin_learning():
-            await tries.learn()
+            await tries.learn(min(deadline, now() + LEARNING_MAX))
         return reply
 
     async def write(self, request: Request, timeout: float | None = None, lane: Lane = Lane.CALLS, is_ephemeral: bool = False) -> Reply:
@@ -119,7 +121,9 @@ class Tries:
         self._applied = identity.applied if identity else "no"
         self._cluster = core.nodes.cluster  # that may have applied the request
         self._node = core.nodes.choose()
+        self._address = ""  # the IP address of the present try, once it has a connection
         self._why: errors.KahunaError | None = None  # the last try has failed
+        self._explanation = ""  # the last one that a node has given
         self._is_sent = False  # of the present try
         self._login: Login | None = None  # that it was sent with
         self._answered_by: str | None = None  # the cluster of the last answer
@@ -131,7 +135,9 @@ class Tries:
             while not self._stop.is_set and (left := deadline - now()) > 0:
                 if isinstance(self._why, errors.Overloaded) and left < REFUSAL_MAX:
                     break  # the try would get no answer, which looks like an outage
-                self._node, self._is_sent, self._login = self._nodes.choose(), False, None
+                if self._explanation and left < min(seconds / 20, REFUSAL_MAX):
+                    break  # the node would give up before it knows a reason
+                self._node, self._address, self._is_sent, self._login = self._nodes.choose(), "", False, None
                 try:
                     reply = await self._try(self._patience(left), deadline)
                     self.is_answered = True
@@ -180,8 +186,9 @@ class Tries:
                 raise self._final(refused)
             finally:
                 del refused  # as in run()
-        elif not isinstance(refused, errors.RequestTimeout):
-            self._nodes.pass_over(self._node)
+        else:
+            self._home.last_failure = self._explanation = str(refused)
+            self._nodes.pass_over(self._node, self._address)
 
     def _may_login_help(self) -> bool:
         """An older token than this request may have expired. After a move, some connections still lead to the former cluster."""
@@ -191,21 +198,23 @@ class Tries:
         node = self._node
         if self._nodes.is_learned(node) and not self._is_sent:
             # The address may be reachable only from other nodes.
-            return self._nodes.rest(node)
+            return self._nodes.rest(node, self._address)
         if isinstance(broken, ssl.SSLCertVerificationError):
             advice = "check ca="
             if broken.verify_code in (62, 64):  # X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH
                 advice = "use an address that the node's certificate has, or add this one with kahuna-cli certs node"
             raise self._final(errors.Unauthenticated(f"{node.authority}: {broken.verify_message.rstrip('.')}; {advice}")) from broken
         self._doubt()
-        self._why = errors.unanswered(f"{node.authority}: {str(broken) or type(broken).__name__}", self._applied)
+        cause = f"{node.authority}: {str(broken) or type(broken).__name__}"
+        self._home.last_failure = cause = f"{self._explanation}; then {cause}" if self._explanation else cause
+        self._why = errors.unanswered(cause, self._applied)
         self._why.__cause__ = broken
-        self._nodes.pass_over(node)
+        self._nodes.pass_over(node, self._address)
 
     def _patience(self, left: float) -> float:
         """A node that hangs must leave time for the next one. Even a single address may lead to several nodes."""
         if self._request.waits_until is not None:
-            return min(left, max(self._request.waits_until - now(), 0.0) + self._core.options.timeout / 2)
+            return min(left, self._request.wait_left + self._core.options.timeout / 2)
         is_last = self._request.effect is Effect.ONCE
         return min(left if is_last else max(left / 2, min(left, 1.0)), self._request.patience_max)
 
@@ -229,7 +238,7 @@ class Tries:
 
     async def _try(self, patience: float, deadline: float) -> Reply:
         head = await self._credentials(patience, deadline)
-        connection = await self._connect(patience)
+        connection = await self._connect(patience, deadline)
         if self._identity:
             head["Kahuna-Request"] = self._identity.next_try()
         if self._applied == "no":
@@ -238,6 +247,7 @@ class Tries:
             # A promoted standby may have the write's effect, but does not remember its request.
             head["Kahuna-Cluster"] = self._cluster
         self._is_sent = True
+        self._request.query["timeout"] = node_timeout(min(patience, deadline - now()) - self._request.wait_left)
         return await self._exchange(connection, self._request, head, patience, deadline)
 
     async def _exchange(self, connection: Connection, request: Request, head: dict[str, str], patience: float, deadline: float) -> Reply:
@@ -293,21 +303,20 @@ class Tries:
             response.is_given_back = True
             self._home.keep(self._node, response.connection)
 
-    async def _connect(self, patience: float) -> Connection:
+    async def _connect(self, patience: float, deadline: float) -> Connection:
         node, certificates = self._node, self._core.options.certificates
         tls = certificates.context() if certificates and node.is_tls else None
-        if connection := self._home.idle_connection(node, tls):
+        if connection := self._home.idle_connection(node, self._nodes.address_of(node), tls):
+            self._address = connection.address
             return connection
         is_learned = self._nodes.is_learned(node)
         seconds = min(patience, LEARNING_MAX if is_learned else CONNECT_MAX)
-        try:
-            connection = Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop), tls)
-        except UnicodeError as wrong:
-            raise OSError("this is not the name of a host") from wrong
+        found = await self._local.lookups.addresses_of(node.host, min(now() + seconds, deadline), self._stop)
+        connection = await self._open(self._nodes.take_addresses(node, found), tls, min(now() + seconds, deadline))
         if not is_learned:
             return connection
         # Each new connection is checked, since the address may have been given to another machine. No credentials are sent before.
-        response = await self._response(connection, Request("GET", "/v1/nodes", ()), {}, seconds, now() + seconds)
+        response = await self._response(connection, Request("GET", "/v1/nodes", ()), {}, seconds, min(now() + seconds, deadline))
         cluster = response.head.get("kahuna-cluster") or parse(response.body).get("cluster")
         if not self._nodes.is_own(cluster):
             connection.close()
@@ -315,7 +324,24 @@ class Tries:
         if not response.is_last:
             return connection
         connection.close()
-        return Connection(await self._core.transport.open(node.host, node.port, tls, seconds, self._stop), tls)
+        return await self._open([connection.address], tls, min(now() + seconds, deadline))
+
+    async def _open(self, addresses: list[str], tls: ssl.SSLContext | None, deadline: float) -> Connection:
+        """Connects to the first of the addresses that accepts."""
+        node, (address, *others) = self._node, addresses
+        while True:
+            try:
+                stream = await self._core.transport.open(node.host, address, node.port, tls, deadline - now(), self._stop)
+            except OSError as broken:
+                if self._stop.is_set:
+                    raise
+                self._nodes.pass_over_address(node, address)
+                if not others or now() >= deadline or isinstance(broken, (TimeoutError, ssl.SSLCertVerificationError)):
+                    raise
+                address, *others = others
+            else:
+                self._address = address
+                return Connection(stream, address, tls)
 
     async def _credentials(self, patience: float, deadline: float) -> dict[str, str]:
         core, options = self._core, self._core.options
@@ -329,35 +355,33 @@ class Tries:
 
     async def _log_in(self, password: Password, outdated: Login | None, patience: float, deadline: float) -> Login:
         """Checking a password is slow, so calls share one login."""
-        core, gate, until = self._core, self._home.gate("login"), now() + patience
+        core, gate, until = self._core, self._home.gate("login"), min(now() + patience, deadline)
         if not await gate.enter(lambda: until, self._stop):
             raise TimeoutError("no answer to the login in time")
         try:
             login = core.login
             if login is None or login is outdated:
-                token = await self._ask_token(password.text(), patience, deadline)
+                token = await self._ask_token(password, patience, deadline)
                 core.login = login = Login(token, now(), self._answered_by)
             return login
         finally:
             gate.leave()
 
-    async def _ask_token(self, password: str, patience: float, deadline: float) -> str:
-        login = Request("POST", "/v1/login", ()).with_json({"user": self._core.options.user, "password": password})
+    async def _ask_token(self, password: Password, patience: float, deadline: float) -> str:
+        login = Request("POST", "/v1/login", ()).with_json({"user": self._core.options.user, "password": password.text()})
         try:
-            return str((await self._exchange(await self._connect(patience), login, {}, patience, deadline)).answer["token"])
+            return str((await self._exchange(await self._connect(patience, deadline), login, {}, patience, deadline)).answer["token"])
         except errors.Unauthenticated as refused:
-            if not str(password).endswith("\n"):
+            if not (advice := password.advice()):
                 raise
-            advice = "the password ends with a line break, so give its file as password_file"
             raise errors.Unauthenticated(f"{refused}; {advice}", answer=refused.answer) from None
 
-    async def learn(self) -> None:
+    async def learn(self, deadline: float) -> None:
         """Asks the node that has answered for the addresses of the others, in case the known ones fail."""
-        deadline = now() + LEARNING_MAX
         try:
             head = await self._credentials(LEARNING_MAX, deadline)
             request = Request("GET", "/v1/nodes", ("found",))
-            reply = await self._exchange(await self._connect(LEARNING_MAX), request, head, LEARNING_MAX, deadline)
+            reply = await self._exchange(await self._connect(LEARNING_MAX, deadline), request, head, LEARNING_MAX, deadline)
             self._nodes.learn(self._node, reply.answer)
         except (OSError, Stopped, Stranger, Replaced, *TRANSIENT):
             self._nodes.learn_soon()

@@ -7,6 +7,7 @@ import contextlib
 import functools
 import logging
 import os
+import re
 import ssl
 from typing import Iterable, Union
 
@@ -15,6 +16,7 @@ from ._transport import now
 Path = Union[str, "os.PathLike[str]"]
 
 RELOAD_PAUSE = 1.0  # while the files are invalid
+SECRET = re.compile("kahuna_[0-9a-f]{64}")
 
 log = logging.getLogger("kahuna")
 
@@ -68,7 +70,7 @@ class Certificates:
 
 
 class Password:
-    """Is given, or is the first line of a file, as for `kahuna-cli`."""
+    """Is given, or is the first line of a file. White space there is a part of a password, but not of a secret."""
 
     def __init__(self, given: str | None, file: Path | None) -> None:
         self.paths = [] if file is None else [os.path.abspath(file)]
@@ -87,4 +89,13 @@ class Password:
         text = content.decode("utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
         if not (line := text.partition("\n")[0].removesuffix("\r")):
             raise ValueError(f"{self.paths[0]} has no password; write it on the first line")
-        return line
+        return line.strip() if SECRET.fullmatch(line.strip()) else line
+
+    def advice(self) -> str | None:
+        """Names a likely cause if the password is refused."""
+        text = str(self._text)
+        if text.endswith("\n"):
+            return "the password ends with a line break, so give its file as password_file"
+        if text != text.strip():
+            return f"the password{f' in {self.paths[0]}' if self.paths else ''} begins or ends with white space, which counts as part of it"
+        return None

@@ -25,7 +25,7 @@ class Election:
         return self._lock(self.name, wait=wait, note=self.value or None)
 
     async def leader(self) -> Leader | None:
-        request = Request.about("GET", "locks", self.name, ("held", "free"), {"timeout": self._core.node_timeout()})
+        request = Request.about("GET", "locks", self.name, ("held", "free"), {})
         return Leader.among((await self._core.ask(request)).answer.get("holders", ()))
 
     def observe(self) -> Watch[Leader | None]:

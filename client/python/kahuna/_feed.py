@@ -84,7 +84,7 @@ class Feed:
             if self._reply is None and not self.closed.is_set and not await self.is_held_back() and not self.has_begun:
                 raise
             if self._reply and isinstance(error, TimeoutError):
-                self._core.nodes.pass_over(self._reply.node)
+                self._core.nodes.pass_over(self._reply.node, self._reply.address)
             lines = [self._break()]
         if self.closed.is_set:
             self.disconnect()
@@ -144,7 +144,7 @@ class Feed:
                 self._follow(line)
                 lines.append(line)
         except (OSError, *TRANSIENT):
-            self._core.nodes.pass_over(self._reply.node)
+            self._core.nodes.pass_over(self._reply.node, self._reply.address)
             return [*lines, self._break()]
         except errors.Unauthenticated:
             # The token or certificate has run out. The next connection has a new one, or is refused.

@@ -57,8 +57,9 @@ def number_in(text: str | bytes, base: int = 10) -> int:
 
 
 class Connection:
-    def __init__(self, stream: Stream, tls: object) -> None:
+    def __init__(self, stream: Stream, address: str, tls: object) -> None:
         self.stream = stream
+        self.address = address  # the IP address of the other end
         self.tls = tls  # has the certificates with which it was opened
         self.received = bytearray()
         self.used_at = now()
@@ -66,7 +67,7 @@ class Connection:
     async def ask(self, request: bytes, is_head: bool, silence_max: float, deadline: float) -> Response:
         """Returns once the head of the answer has arrived."""
         try:
-            await self.stream.write(request, silence_max)
+            await self.stream.write(request, min(silence_max, deadline - now()))
         except OSError:
             # A node that refuses a large request answers before it has read all of it.
             response = await self._response(is_head, LAST_WORDS_MAX, now() + LAST_WORDS_MAX)

@@ -57,7 +57,7 @@ async def list_keys(core: Core, query: Parameters, timeout: float | None) -> Asy
                 kind = errors.Overloaded if isinstance(broken, errors.Overloaded) else errors.Unavailable
                 raise kind(f"the list was cut off: {broken}; read it again") from broken
             if isinstance(broken, TimeoutError):
-                core.nodes.pass_over(reply.node)
+                core.nodes.pass_over(reply.node, reply.address)
         finally:
             reply.response.close()
         await pauses.take()

@@ -11,8 +11,9 @@ from weakref import WeakSet, WeakValueDictionary
 
 from . import errors
 from ._http import Connection, Endpoint
+from ._lookups import Lookups
 from ._requests import Numbers
-from ._transport import NEVER, Event, Gate, Loop, Pauses, Task, Transport, now
+from ._transport import FOREVER, NEVER, Event, Gate, Loop, Pauses, Task, Transport, now
 
 IDLE_CONNECTIONS_MAX = 128  # for each node
 IDLE_MAX = 30.0  # nodes close a connection after 60 s, and a request must not cross that
@@ -53,10 +54,11 @@ class Home:
         self._mutex = RLock()
         self._gates: dict[Hashable, Gate] = {}
         self._lines: WeakValueDictionary[Hashable, Gate] = WeakValueDictionary()
-        self._idle: dict[Endpoint, list[Connection]] = {}
+        self._idle: dict[tuple[Endpoint, str], list[Connection]] = {}  # by the node and its IP address
         self.guarded: set[Gate] = set()  # see `_transaction.take_turn`
         self._unanswered: set[object] = set()
         self._silent_since: float | None = None  # requests have been waiting since then, and no node has answered any
+        self.last_failure = ""  # of a try since then
 
     def gate(self, name: Hashable, size: int = 1) -> Gate:
         return self._gates.get(name) or self._gates.setdefault(name, Gate(self._transport, size))
@@ -88,7 +90,8 @@ class Home:
             if (due := deadline()) - now() >= seconds / 10:
                 return due
             gate.leave()
-        raise errors.Unavailable("no node has answered while the call waited for its turn; it was not sent")
+        cause = f"; the calls before it have failed with: {self.last_failure}" if self.last_failure else ""
+        raise errors.Unavailable(f"no node has answered while the call waited for its turn; it was not sent{cause}")
 
     def asking(self, request: object) -> None:
         self._unanswered.add(request)
@@ -98,11 +101,12 @@ class Home:
         self._unanswered.discard(request)
         if is_answered:
             self._silent_since = now() if self._unanswered else None
+            self.last_failure = ""
 
-    def idle_connection(self, node: Endpoint, tls: object) -> Connection | None:
+    def idle_connection(self, node: Endpoint, address: str, tls: object) -> Connection | None:
         while True:
             try:
-                connection = self._idle[node].pop()
+                connection = self._idle[node, address].pop()
             except LookupError:
                 return None
             if connection.tls is tls and now() - connection.used_at < IDLE_MAX and connection.is_idle():
@@ -110,18 +114,20 @@ class Home:
             connection.close()
 
     def keep(self, node: Endpoint, connection: Connection) -> None:
-        idle = self._idle.setdefault(node, [])
+        if (node, connection.address) not in self._idle:
+            self.close_connections(IDLE_MAX)  # their addresses may never be used again
+        idle = self._idle.setdefault((node, connection.address), [])
         connection.used_at = now()
         if len(idle) < IDLE_CONNECTIONS_MAX:
             idle.append(connection)
         else:
             connection.close()
 
-    def close_connections(self) -> None:
+    def close_connections(self, idle_for: float = -FOREVER) -> None:
         for idle in list(self._idle.values()):
             try:
-                while True:
-                    idle.pop().close()
+                while now() - idle[0].used_at > idle_for:
+                    idle.pop(0).close()
             except IndexError:
                 pass
 
@@ -141,6 +147,7 @@ class Local:
     def __init__(self, transport: Transport) -> None:
         self.transport = transport
         self.mutex = RLock()
+        self.lookups = Lookups(transport)
         self.writes = Numbers()
         self.lasting = Numbers()  # for requests that may stay open for long, and must not hold back the floor of `writes`
         self.closing = Event()  # is set and replaced by close()

@@ -110,7 +110,7 @@ class LockChecks:
     async def _look_up(self, locks: list[Standing]) -> None:
         seconds = self._period / 2
         query: Parameters = {"prefix": os.path.commonprefix([lock.name for lock in locks]), "limit": LISTED_FOR_EACH_MAX * len(locks)}
-        request = Request("GET", "/v1/locks", ("found",), {**query, "timeout": self._core.node_timeout(seconds)})
+        request = Request("GET", "/v1/locks", ("found",), query)
         request.is_over_if_overloaded = True
         try:
             reply = await self._core.ask(request, seconds, Lane.CHECKS, stop=self._stop)
@@ -122,7 +122,7 @@ class LockChecks:
             lock.confirm(found.get(lock.name, {}), reply.sent)
 
     async def _ask_holders(self, lock: Standing) -> None:
-        request = Request.about("GET", "locks", lock.name, ("held", "free"), {"timeout": self._core.node_timeout(self._period)})
+        request = Request.about("GET", "locks", lock.name, ("held", "free"), {})
         reply = await self._core.ask(request, self._period, Lane.CHECKS, stop=self._stop)
         if not lock.confirm(reply.answer, reply.sent):
             lock.gone()

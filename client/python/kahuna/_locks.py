@@ -129,8 +129,7 @@ class Held(Ending):
         self._was_lost = reply.status != "unlocked" and self._releases == 1
 
     def _request(self, method: str, done: str, query: Parameters) -> Request:
-        common: Parameters = {"token": self.token, "timeout": self._core.node_timeout()}
-        return Request.about(method, "locks", self.name, (done, "not held"), {**query, **common})
+        return Request.about(method, "locks", self.name, (done, "not held"), {**query, "token": self.token})
 
     def _may_be_held(self) -> bool:
         return not self._session.is_over if self._session else now() < self._held_until + self._core.options.timeout
@@ -162,7 +161,6 @@ class Claim:
         identity.began = self._began  # its age is its place in line
         life: Parameters = {"session": session.id} if session else {"ex": time_left(self._expires)}
         request = Request.about("PUT", "locks", self._name, ("locked", "busy"), {**life, **self._query})
-        request.query["timeout"] = self._core.node_timeout()
         request.effect = Effect.REPEATABLE
         if wait > 0:
             request.waits_until = now() + wait

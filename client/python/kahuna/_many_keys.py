@@ -33,7 +33,7 @@ async def delete_by_prefix(core: Core, prefix: str, ephemeral: bool, timeout: fl
         raise errors.InvalidArgument(f"the prefix is {prefix!r}, which would delete every key; give the text with which the keys begin")
     if not isinstance(prefix, str):
         raise TypeError(f"prefix is a str, not {type(prefix).__name__}; convert it")
-    query: Parameters = {"prefix": prefix, "names": "true", "ephemeral": flag(ephemeral), "timeout": core.node_timeout(timeout)}
+    query: Parameters = {"prefix": prefix, "names": "true", "ephemeral": flag(ephemeral)}
     names: list[str] = []
     deleted = 0
 

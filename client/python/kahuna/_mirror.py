@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import logging
 from collections import deque
 from dataclasses import replace
@@ -137,8 +136,10 @@ class Copy(Mapping[str, Entry]):
             self._local.spawn(self._follow)
 
     async def _follow(self) -> None:
+        local = self._local
         try:
-            while not self._feed.closed.is_set:
+            # If on_change forks, it returns in the child too.
+            while not self._feed.closed.is_set and local.is_here:
                 if not self._lines:
                     await self._read()
                 elif (changes := self._take(self._lines.popleft())) and self._on_change:
@@ -169,11 +170,8 @@ class Copy(Mapping[str, Entry]):
             self.error = None
 
     async def _tell(self, on_change: OnChange, changes: list[Change]) -> None:
-        try:
-            if inspect.isawaitable(result := on_change(changes)):
-                await result
-        except Exception:
-            log.exception("on_change of the mirror of %r has raised an exception", self.prefix)
+        if (error := await self._core.transport.call_back(lambda: on_change(changes))) is not None:
+            log.error("on_change of the mirror of %r has raised an exception", self.prefix, exc_info=error)
 
     def _take(self, line: Answer) -> list[Change]:
         """Returns the changes that the line has made visible."""

@@ -63,6 +63,7 @@ def make_options(
 class Nodes:
     """The addresses that the program gave, and those learned from their cluster.
 
+    A host name may have several IP addresses, each with another node behind it. They take turns as the endpoints do.
     A learned address may lead elsewhere for this client, so it is used only while it answers with the cluster's identity.
     Threads share this without a mutex: a lost update only changes the order of tries.
     """
@@ -72,6 +73,7 @@ class Nodes:
         self._given = frozenset(options.endpoints)
         self._order = random.sample(list(self._given), len(self._given))
         self._rests_until: dict[Endpoint, float] = {}
+        self._addresses: dict[Endpoint, list[str]] = {}  # the IP addresses, in the order in which they are tried
         self._learn_at = 0.0 if options.discover else float("inf")
 
     def is_learned(self, node: Endpoint) -> bool:
@@ -80,14 +82,27 @@ class Nodes:
     def choose(self) -> Endpoint:
         return next(node for node in self._order if self._rests_until.get(node, 0.0) <= now())
 
-    def pass_over(self, node: Endpoint) -> None:
-        order = self._order
-        if node in order:
-            self._order = [*(other for other in order if other != node), node]
+    def address_of(self, node: Endpoint) -> str:
+        """The IP address for the next request; empty before the first lookup."""
+        return self._addresses.get(node, [""])[0]
 
-    def rest(self, learned: Endpoint) -> None:
+    def take_addresses(self, node: Endpoint, found: list[str]) -> list[str]:
+        """Returns the result of a lookup in the order in which it is to be tried."""
+        kept = [address for address in self._addresses.get(node, ()) if address in found]
+        order = self._addresses[node] = list(dict.fromkeys(kept + found))
+        return order
+
+    def pass_over_address(self, node: Endpoint, address: str) -> None:
+        if known := self._addresses.get(node):
+            self._addresses[node] = sorted(known, key=lambda other: other == address)
+
+    def pass_over(self, node: Endpoint, address: str) -> None:
+        self.pass_over_address(node, address)
+        self._order = sorted(self._order, key=lambda other: other == node)
+
+    def rest(self, learned: Endpoint, address: str) -> None:
         self._rests_until[learned] = now() + REST
-        self.pass_over(learned)
+        self.pass_over(learned, address)
 
     def drop(self, learned: Endpoint) -> None:
         self._order = [node for node in self._order if node != learned]

@@ -9,7 +9,7 @@ from typing import Any, Callable, Iterable, List, Mapping, Union
 from . import errors
 from ._arguments import Value, put_bytes, to_bytes
 from ._attempt import transaction_request
-from ._core import Core
+from ._core import Core, node_timeout
 from ._remarks import show_remarks
 from ._requests import Answer, Effect, Identity, Request, unix_ms
 from ._transport import Pauses, now
@@ -48,7 +48,7 @@ async def send_operations(core: Core, operations: list[Answer], timeout: float |
 
     def make(left: float) -> Request:
         # The body's timeout is that of the transaction, if it has to wait for locks.
-        request = transaction_request(core, {"operations": operations, "timeout": f"{core.node_timeout(left)}ms"}, left)
+        request = transaction_request({"operations": operations, "timeout": f"{node_timeout(left)}ms"})
         request.expects = ("committed", "not committed")
         request.effect = Effect.NONE if is_read else Effect.ONCE if is_ephemeral else Effect.REPEATABLE
         return request
@@ -87,9 +87,8 @@ async def run_script(core: Core, text: str, parameters: ScriptParameters | None,
         raise TypeError(f"a script is a str, not {type(text).__name__}; convert it")
     body = {"script": text, **parameter_fields({} if parameters is None else parameters)}
 
-    def make(left: float) -> Request:
-        query: Answer = {"timeout": core.node_timeout(left)}
-        return Request("POST", "/v1/script", ("committed", "rolled back", "thrown"), query, effect=Effect.REPEATABLE).with_json(body)
+    def make(_: float) -> Request:
+        return Request("POST", "/v1/script", ("committed", "rolled back", "thrown"), effect=Effect.REPEATABLE).with_json(body)
 
     try:
         answer = await until_not_aborted(core, make, timeout)

@@ -173,7 +173,7 @@ class Kept(Ending):
             self._turn.leave()
 
     def _request(self, method: str, expects: tuple[str, ...]) -> Request:
-        return Request.about(method, "keys", self.key, expects, {"timeout": self._core.node_timeout()})
+        return Request.about(method, "keys", self.key, expects, {})
 
     def _is_in_session(self) -> bool:
         return self._session is not None and not self._session.is_over

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import logging
 import warnings
 from typing import Any, Mapping
 
@@ -10,6 +11,8 @@ from .answers import text_in
 from .errors import ScriptWarning
 
 OWN_MODULES = __name__.removesuffix("_remarks")
+
+log = logging.getLogger("kahuna")
 
 
 def show_remarks(answer: Mapping[str, Any]) -> None:
@@ -22,6 +25,9 @@ def show_remarks(answer: Mapping[str, Any]) -> None:
     for remark in answer["remarks"]:
         warning = ScriptWarning(f"line {remark['line']}, column {remark['column']}: {text_in(remark, 'message')}")
         try:
-            warnings.warn(warning, stacklevel=level)
-        except ScriptWarning:
-            warnings.showwarning(warning, ScriptWarning, frame.f_code.co_filename if frame else "", frame.f_lineno if frame else 0)
+            try:
+                warnings.warn(warning, stacklevel=level)
+            except ScriptWarning:
+                warnings.showwarning(warning, ScriptWarning, frame.f_code.co_filename if frame else "", frame.f_lineno if frame else 0)
+        except Exception:
+            log.exception("warnings.showwarning has raised an exception for this warning: %s", warning)

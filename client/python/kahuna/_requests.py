@@ -58,11 +58,15 @@ class Request:
         self.body = json.dumps(body, separators=(",", ":")).encode()
         return self
 
+    @property
+    def wait_left(self) -> float:
+        return 0.0 if self.waits_until is None else max(self.waits_until - now(), 0.0)
+
     def target(self) -> str:
         pairs = [*self.repeated, *self.query.items()]
         if self.waits_until is not None:
             # A wait of 0 would withdraw the claim.
-            pairs.append(("wait", max(1, round((self.waits_until - now()) * 1000))))
+            pairs.append(("wait", max(1, round(self.wait_left * 1000))))
         query = "&".join(f"{name}={encode_text(str(value), '')}" for name, value in pairs if value is not None)
         return f"{self.path}?{query}" if query else self.path
 
@@ -79,6 +83,10 @@ class Reply:
     response: Response
     answer: Answer  # empty for a raw value, and for lines
     sent: float  # when the try began that it answers
+
+    @property
+    def address(self) -> str:
+        return self.response.connection.address
 
     @property
     def status(self) -> str:

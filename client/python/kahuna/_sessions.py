@@ -238,7 +238,7 @@ class Session(Ending):
             self._news.set()
 
     async def _ask_renewal(self, parts: list[str], seconds: float, stop: Event) -> None:
-        request = Request("PUT", f"/v1/sessions/{self.id}", ("open",), {"timeout": self._core.node_timeout(seconds)})
+        request = Request("PUT", f"/v1/sessions/{self.id}", ("open",))
         reply = await self._core.ask(request.with_json({"parts": parts}), seconds, Lane.RENEWALS, stop=stop)
         self._hear([str(part) for part in reply.answer.get("parts", ())], reply.sent)
 
@@ -297,7 +297,7 @@ class Session(Ending):
             return self._is_used
 
     async def _delete(self, lane: Lane) -> None:
-        await self._core.ask(Request("DELETE", f"/v1/sessions/{self.id}", ("ended",), {"timeout": self._core.node_timeout()}), lane=lane)
+        await self._core.ask(Request("DELETE", f"/v1/sessions/{self.id}", ("ended",)), lane=lane)
 
 
 async def open_session(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
 import os
 import socket
 import ssl
@@ -10,7 +11,7 @@ import threading
 import weakref
 from typing import Any, Awaitable, Callable, Coroutine, TypeVar
 
-from ._transport import Event, is_readable
+from ._transport import Event, is_readable, now
 
 T = TypeVar("T")
 
@@ -92,9 +93,11 @@ class SocketTransport:
     def loop(self) -> None:
         return None
 
-    async def open(self, host: str, port: int, tls: ssl.SSLContext | None, seconds: float, stop: Event) -> SocketStream:
-        connected = socket.create_connection((host, port), max(seconds, 0.001))
+    async def open(self, host: str, address: str, port: int, tls: ssl.SSLContext | None, seconds: float, stop: Event) -> SocketStream:
+        deadline = now() + seconds
+        connected = socket.create_connection((address, port), max(seconds, 0.001))
         try:
+            connected.settimeout(max(deadline - now(), 0.001))
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return SocketStream(tls.wrap_socket(connected, server_hostname=host) if tls else connected)
         except BaseException:
@@ -127,6 +130,14 @@ class SocketTransport:
         except RuntimeError:  # the interpreter is ending, or the system has no more threads
             return None
         return thread
+
+    async def call_back(self, function: Callable[[], object]) -> BaseException | None:
+        try:
+            if inspect.isawaitable(result := function()):
+                run(result)
+        except BaseException as error:  # even SystemExit would end only this thread
+            return error
+        return None
 
     def caller(self) -> None:
         return None

@@ -34,7 +34,7 @@ class Throttle:
         return now() < self.excused_until
 
     async def _ask(self) -> None:
-        query: Parameters = {"prefix": f"{self._name}\U0010ffff", "limit": 1, "timeout": self._core.node_timeout(ASKING_MAX)}
+        query: Parameters = {"prefix": f"{self._name}\U0010ffff", "limit": 1}
         request = Request("GET", "/v1/locks", ("found",), query, is_over_if_overloaded=True)
         self.is_limited = False
         try:

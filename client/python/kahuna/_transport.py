@@ -93,13 +93,17 @@ class Transport(Protocol):
 
     def loop(self) -> Loop | None: ...  # the caller's event loop
 
-    async def open(self, host: str, port: int, tls: ssl.SSLContext | None, seconds: float, stop: Event) -> Stream: ...
+    # Connects to an IP address of `host`, for which the certificate must be valid.
+    async def open(self, host: str, address: str, port: int, tls: ssl.SSLContext | None, seconds: float, stop: Event) -> Stream: ...
 
     async def wait(self, seconds: float, *events: Event) -> None: ...  # until one of them is set; may return early
 
     async def pass_turn(self) -> None: ...  # lets the other tasks run that are ready
 
     def spawn(self, work: Callable[[], Coroutine[Any, Any, None]], cancelled: Callable[[], None]) -> Task | None: ...  # None: not now
+
+    # Calls a function of the program, awaits its result if that is awaitable, and returns what it has raised.
+    async def call_back(self, function: Callable[[], object]) -> BaseException | None: ...
 
     def caller(self) -> object: ...  # the calling task
 
