@@ -14,7 +14,7 @@ import time
 import unittest
 import urllib.request
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, Sequence
 from unittest import mock
 
 # It overrides the number of nodes that a test would start. Each partition has at most three replicas.
@@ -78,12 +78,16 @@ def keep_log(name: str, text: str) -> None:
 
 
 class Cluster:
-    def __init__(self, programs: str, nodes: int = TEST_NODES or 3) -> None:
-        """More than three nodes are in three zones, and their leaders stay spread."""
+    def __init__(self, programs: str, nodes: int = TEST_NODES or 3, ports: Sequence[int] = (), relays: Sequence[int] = ()) -> None:
+        """More than three nodes are in three zones, and their leaders stay spread.
+
+        `ports` are the founders' native ports, and then their http ports. `relays` are the ports at which they reach each other.
+        """
         self._node = os.path.join(programs, "kahuna-node")
         self._folder = tempfile.mkdtemp(prefix="kahuna-clients-")
         self._founders = nodes
-        ports = free_ports(2 * nodes)
+        self._relays = relays
+        ports = list(ports) or free_ports(2 * nodes)
         self._listen, self._http = ports[:nodes], ports[nodes:]
         self._processes: list[subprocess.Popen[bytes] | None] = [None] * nodes
         for number in range(nodes):
@@ -122,7 +126,7 @@ class Cluster:
         return len(self._processes) - 1
 
     def start(self, number: int) -> None:
-        members = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(self._listen[:self._founders]))
+        members = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(self._relays or self._listen[:self._founders]))
         options = {
             "node-id": f"n{number + 1}",
             "listen": f"127.0.0.1:{self._listen[number]}",
@@ -133,6 +137,8 @@ class Cluster:
             # A busy machine may pause a leader, and ephemeral keys and locks end with an election.
             "election-timeout": os.environ.get("TEST_ELECTION_TIMEOUT_MS", "1000"),
         }
+        if number < len(self._relays):
+            options["advertise"] = f"127.0.0.1:{self._relays[number]}"
         if len(self._listen) > 3:
             options["zone"] = f"z{number % 3}"
         words = [word for name, value in options.items() for word in (f"--{name}", value)]
@@ -144,6 +150,18 @@ class Cluster:
 
     def _log_of(self, number: int) -> Path:
         return Path(self._folder, f"n{number + 1}.log")
+
+    def process_id(self, number: int) -> int:
+        process = self._processes[number]
+        assert process is not None
+        return process.pid
+
+    def stop(self, number: int) -> None:
+        """Ends the node in an orderly way."""
+        process = self._processes[number]
+        assert process is not None
+        process.terminate()
+        process.wait()
 
     def kill(self, number: int) -> None:
         process = self._processes[number]

@@ -139,8 +139,7 @@ async def run_all(options: argparse.Namespace, cluster: Cluster) -> int:
         while waiting:
             name, number = waiting.pop()
             seed, folder = Seed(name, number, nodes), options.keep / f"{name}-{number}"
-            command = [word.format(here=HERE, **vars(options)) for word in DRIVERS[name]]
-            await judge(seed, command, ports, folder, f"{options.programs}/conformance_check")
+            await judge(seed, command_of(name, options), ports, folder, f"{options.programs}/conformance_check")
             totals[name].update({"seeds": 1, "failed": int(bool(seed.violations)), **seed.successes})
             if seed.violations:
                 print(f"FAILED: {name}, seed {number}", *seed.violations[:5], f"The history and the trace are in {folder}", sep="\n  ")
@@ -177,24 +176,36 @@ def drivers_of(text: str) -> list[str]:
     return names
 
 
-def read_options() -> argparse.Namespace:
+def add_program_options(parser: argparse.ArgumentParser) -> None:
     root = HERE.parents[2]
-    parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--drivers", type=drivers_of, default=list(DRIVERS), help=f"some of {','.join(DRIVERS)} (all)")
-    parser.add_argument("--seeds", type=seeds_of, default=range(1, 4), metavar="A..B", help="the seeds for each driver (1..3)")
     parser.add_argument("--bin", type=Path, default=root / "build/dev/bin", help="the folder of kahuna-node (build/dev/bin)")
     parser.add_argument("--programs", type=Path, help="the folder of conformance_check and conformance_driver (BIN/../tests)")
     parser.add_argument("--source", type=Path, default=root, help="the tree whose Python and JavaScript clients are used (this one)")
     parser.add_argument("--python", default=sys.executable, help="the program for the Python drivers (the runner's)")
     parser.add_argument("--node", default="node", help="the program for the JavaScript driver (node)")
+
+
+def find_programs(options: argparse.Namespace) -> None:
+    options.programs = options.programs or options.bin.parent / "tests"
+    options.bin = programs_or(options.bin)
+    options.source = options.source.resolve()
+
+
+def command_of(name: str, options: argparse.Namespace) -> list[str]:
+    return [word.format(here=HERE, **vars(options)) for word in DRIVERS[name]]
+
+
+def read_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_program_options(parser)
+    parser.add_argument("--seeds", type=seeds_of, default=range(1, 4), metavar="A..B", help="the seeds for each driver (1..3)")
     parser.add_argument("--jobs", type=int, default=8, help="how many seeds run at the same time (8)")
     parser.add_argument("--keep", type=Path, help="where the files of failed seeds are kept (a new temporary folder)")
     parser.add_argument("--fail-fast", action="store_true", help="starts no more seeds after a failure")
     parser.add_argument("--verbose", action="store_true", help="also prints the seeds that pass")
     options = parser.parse_args()
-    options.programs = options.programs or options.bin.parent / "tests"
-    options.bin = programs_or(options.bin)
-    options.source = options.source.resolve()
+    find_programs(options)
     if options.jobs < 1:
         parser.error("--jobs is below 1; no seed would run")
     commands = [DRIVERS[name][0].format(**vars(options)) for name in options.drivers if DRIVERS[name]]

@@ -66,10 +66,26 @@ async def mirror(db: Any, call: Json) -> None:
             await inboxes[call["id"]].get()
 
 
+async def listen(db: Any, call: Json) -> None:
+    async def on_change(changes: list[Any]) -> None:
+        for change in changes:
+            lines.misbehave(call, change.text)
+            if change.text == "cancel":
+                worker = asyncio.create_task(asyncio.Event().wait())
+                worker.cancel()
+                await worker
+            if change.text == "block":
+                await inboxes[call["id"]].get()
+
+    async with db.mirror(call["prefix"], on_change=on_change):
+        tell(call, "begun")
+        await asyncio.Event().wait()
+
+
 async def perform(call: Json) -> Any:
     op = call["op"]
     if op == "connect":
-        login = lines.picked(call, "user", "password", "ca")
+        login = lines.picked(call, "user", "password", "password_file", "ca")
         clients[call["id"]] = aio.connect(call["addresses"], **login, **lines.seconds_in(call, "timeout"))
         return None
     db = clients[call["client"]]
@@ -94,6 +110,8 @@ async def perform(call: Json) -> Any:
         return await follow(call, db.watch(**lines.picked(call, "bucket", "prefix", "state", "current")), "change", lines.change_of)
     if op == "mirror":
         return await mirror(db, call)
+    if op == "listen":
+        return await listen(db, call)
     if op == "lock":
         options = {**lines.picked(call, "shared"), **lines.seconds_in(call, "wait", "expires")}
         held[call["id"]] = await db.lock(call["name"], note=call["value"], **options)

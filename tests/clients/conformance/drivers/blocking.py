@@ -74,10 +74,27 @@ def mirror(db: Any, call: Json) -> None:
             lines.tell_state(call, copy)
 
 
+def listen(db: Any, call: Json) -> None:
+    resumed = threading.Semaphore(0)
+
+    def on_change(changes: list[Any]) -> None:
+        for change in changes:
+            lines.misbehave(call, change.text)
+            if change.text == "cancel":
+                sys.exit(1)
+            if change.text == "block":
+                resumed.acquire()
+
+    with db.mirror(call["prefix"], on_change=on_change):
+        tell(call, "begun")
+        while "resume" in inboxes[call["id"]].get():
+            resumed.release()
+
+
 def perform(call: Json) -> Any:
     op = call["op"]
     if op == "connect":
-        login = lines.picked(call, "user", "password", "ca")
+        login = lines.picked(call, "user", "password", "password_file", "ca")
         clients[call["id"]] = kahuna.connect(call["addresses"], **login, **lines.seconds_in(call, "timeout"))
         return None
     db = clients[call["client"]]
@@ -106,6 +123,8 @@ def perform(call: Json) -> Any:
         return follow(call, changes, "change", lines.change_of)
     if op == "mirror":
         return mirror(db, call)
+    if op == "listen":
+        return listen(db, call)
     if op == "lock":
         options = {**lines.picked(call, "shared"), **lines.seconds_in(call, "wait", "expires")}
         held[call["id"]] = db.lock(call["name"], note=call["value"], **options)

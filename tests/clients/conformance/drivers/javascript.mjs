@@ -93,8 +93,8 @@ function hold(id, lock) {
 }
 
 const operations = {
-  connect: (_, { id, addresses, timeout_ms: timeout, user, password, ca }) =>
-    void clients.set(id, connect(addresses, { timeout, user, password, ca })),
+  connect: (_, { id, addresses, timeout_ms: timeout, user, password, password_file: passwordFile, ca }) =>
+    void clients.set(id, connect(addresses, { timeout, user, password, passwordFile, ca })),
   close: db => db.close(),
   get: async (db, { key }) => entryOf(await db.get(key)),
   set: async (db, call) => writtenOf(await db.set(call.key, call.value, conditionsOf(call))),
@@ -119,6 +119,20 @@ const operations = {
     own.tell('begun');
     do tellState();
     while ((await own.take()).read);
+    await copy.close();
+  },
+  async listen(db, { prefix }, own) {
+    let resume;
+    const onChange = ([{ text }]) => {
+      own.tell('called', text);
+      if (text === 'throw') throw new Error('the callback failed on purpose');
+      if (text === 'escape') throw undefined;
+      if (text === 'cancel') return Promise.reject(globalThis.AbortSignal.abort().reason);
+      return text === 'block' && new Promise(resolve => (resume = resolve));
+    };
+    const copy = await db.mirror(prefix, { onChange });
+    own.tell('begun');
+    while ((await own.take()).resume) resume();
     await copy.close();
   },
   lock: async (db, { id, name, value: note, wait_ms: wait, expires_ms: expires, shared }, { signal }) =>

@@ -2,6 +2,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <cstdlib>
 #include <deque>
 #include <future>
 #include <iostream>
@@ -10,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <variant>
@@ -19,6 +21,7 @@
 
 #include "client/client.hpp"
 #include "client/election.hpp"
+#include "client/password_source.hpp"
 
 namespace {
 
@@ -229,6 +232,7 @@ class driver {
     if (op == "run_and_commit") return run_and_commit(db, call.at("steps"));
     if (op == "script") return run_script(db, call);
     if (op == "watch") return watch(db, call);
+    if (op == "listen") return listen(db, call);
     if (op == "lock") return hold(call, db.lock(call.at("name"), lock_options_of(call)));
     client::election election(db, {.name = call.at("name"), .value = call.value("value", "")});
     if (op == "campaign") return hold(call, election.campaign(time_in(call, "wait_ms")));
@@ -245,6 +249,10 @@ class driver {
     options.timeout = options.connect_timeout = time_in(call, "timeout_ms");
     options.user = call.value("user", "");
     options.password = call.value("password", "");
+    if (call.contains("password_file")) {
+      ::setenv("KAHUNA_PASSWORD_FILE", call.at("password_file").get<std::string>().c_str(), 1);
+      options.password = value_of(client::read_password());
+    }
     options.certs = call.value("ca", "");
     options.certs.resize(options.certs.rfind('/') + 1);
     clients_.put(call.at("id"), std::make_shared<client::client>(value_of(client::client::connect(options))));
@@ -328,6 +336,25 @@ class driver {
     const bool is_cancelled = inboxes_.at(call.at("id"))->take().contains("cancel");
     changes.stop();
     if (!is_cancelled) reading.get();
+    return {};
+  }
+
+  json listen(client::client& db, const json& call) {
+    const auto orders = inboxes_.at(call.at("id"));
+    inbox resumptions;
+    const auto misbehave = [&, has_begun = false](const result<client::watch_batch>& batch) mutable {
+      if (!batch) return;
+      if (!std::exchange(has_begun, true)) tell(call, "begun");
+      for (const auto& change : batch->changes) {
+        const auto value = change.value.str();
+        tell(call, "called", value);
+        if (value == "throw") throw std::runtime_error("the callback failed on purpose");
+        if (value == "escape" || value == "cancel") throw not_committed{};
+        if (value == "block") resumptions.take();
+      }
+    };
+    const auto listening = db.watch({.prefix = call.at("prefix").get<std::string>(), .with_beginning = true}, misbehave);
+    while (orders->take().contains("resume")) resumptions.put(json::object());
     return {};
   }
 

@@ -18,6 +18,18 @@ class Raised(Exception):
     """The body of a transaction fails on purpose."""
 
 
+class Escape(BaseException):
+    """A callback fails with something that `except Exception` does not catch."""
+
+
+def misbehave(call: Json, value: str) -> None:
+    tell(call, "called", value)
+    if value == "throw":
+        raise ValueError("the callback failed on purpose")
+    if value == "escape":
+        raise Escape
+
+
 def say(line: Json) -> None:
     with output:
         sys.stdout.write(json.dumps(line) + "\n")
