@@ -54,7 +54,7 @@ export const json = { 'Content-Type': 'application/json' };
  * @property {AbortSignal} [signal]
  */
 
-/** @typedef {Received & { answer: Answer, node: Node }} Result */
+/** @typedef {Received & { answer: Answer, node: Node, deadline: number }} Result */
 /** @typedef {{ token: string, at: number, cluster?: string | null }} Login */
 
 /** Returns the ms after which a node is to give up, so that a client that waits for `ms` still learns why. @param {number} ms */
@@ -147,7 +147,7 @@ export class Core {
       result.passOver();
       this.#nodes.passOver(result.node);
     };
-    return { header: result.reply.header, lines: new Lines(result, passOver) };
+    return { header: result.reply.header, lines: new Lines(result, passOver), deadline: result.deadline };
   }
 
   /** Queues a request, and retries it until an answer is final or its time is over. @param {Request} request */
@@ -236,7 +236,7 @@ export class Core {
           if (request.lane !== 'watches') this.queue.answered();
           const learning = this.#learn(node, header('kahuna-cluster'), isBackground);
           if (learning) await settled(learning, deadline - now(), isBackground);
-          return { ...received, answer, node };
+          return { ...received, answer, node, deadline };
         }
         isOtherCluster = login?.cluster !== header('kahuna-cluster');
         const isOwn = isNodeError(answer);

@@ -11,6 +11,7 @@ import { Pauses, now, onAbort, until } from './timing.js';
 
 export const shortHeartbeat = 2000;
 const usualHeartbeat = 10_000;
+const lateBeginning = 'the watch has not begun in time, since its keys have no leader or the node does not answer';
 const beatsMissedMax = 2.5;
 // A node may be cut off although the user is beyond its limit, and a feed with a position loses little by trying another.
 const heldBackMax = 300_000;
@@ -159,6 +160,8 @@ export class Feed {
   /** Until it has begun, the time at which the feed fails. @type {number | undefined} */
   #deadline;
   #hasBegun = false;
+  /** Whether a node has said that it waits for the keys' partitions. */
+  #hasWaited = false;
   #changes = 0;
   #startedAt = now();
   /** @type {Lines | undefined} */
@@ -220,7 +223,7 @@ export class Feed {
         const wasDisconnected = lines !== this.#lines;
         if (this.#hasBegun && !wasDisconnected) this.#reader.waiting();
         const isStuck = !lines || (!this.#hasBegun && this.#left <= 0);
-        if (isStuck && !await this.isHeldBack(signal) && !this.#hasBegun) throw signal.reason ?? error;
+        if (isStuck && !await this.isHeldBack(signal) && !this.#hasBegun) throw signal.reason ?? this.#explained(error);
       } finally {
         lines?.close();
         this.#lines = undefined;
@@ -230,6 +233,12 @@ export class Feed {
       await until(this.#reader.room?.() ?? Promise.resolve(), signal);
       this.#reported.reconnect(this.#wanted.things.length);
     }
+  }
+
+  /** Adds what a node has said to the error of a later try that has reached none. @param {unknown} error */
+  #explained(error) {
+    if (!this.#hasWaited || !(error instanceof Unavailable) || error.answer.code || error.message === lateBeginning) return error;
+    return new Unavailable(`the watch has not begun in time, since its keys have no leader; then ${error.message}`);
   }
 
   /** @param {AbortSignal} signal */
@@ -244,10 +253,10 @@ export class Feed {
     const left = this.#hasBegun || this.#deadline === undefined ? timeout : this.#left;
     // The answer to a limited user begins only with the first heartbeat.
     const limits = this.#throttle.isLimited ? { timeout: 2 * this.#silenceMax, patienceMax: this.#silenceMax } : { timeout: left };
-    const { lines } = await this.#core.stream({
+    const { lines, deadline } = await this.#core.stream({
       path: '/v1/watch', query: [...things, ...Object.entries(all)], ...limits, lane: 'watches', isBackground: true, signal,
     });
-    this.#deadline ??= now() + timeout;
+    this.#deadline ??= this.#throttle.isLimited ? now() + timeout : deadline;
     return lines;
   }
 
@@ -273,6 +282,7 @@ export class Feed {
           this.#take(line);
           continue;
         }
+        this.#hasWaited = true;
         if (this.#hasBegun) this.#reader.waiting();
         // A new connection would have to read again what this one has been charged for.
         if (++waits <= this.#patience || await this.isHeldBack(signal)) continue;
@@ -287,7 +297,7 @@ export class Feed {
   /** Reads the next lines of a feed that has not begun, until its deadline. @param {Lines} lines @param {AbortSignal} signal */
   async #readFirst(lines, signal) {
     const reading = lines.read(this.#silenceMax, true);
-    const late = new Unavailable('the watch has not begun in time, since its keys have no leader or the node does not answer');
+    const late = new Unavailable(lateBeginning);
     do {
       try {
         return await until(reading, signal, { ms: this.#left, error: () => late, isBackground: true });

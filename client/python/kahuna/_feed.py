@@ -52,6 +52,7 @@ class Feed:
         self._failure: errors.KahunaError | None = None  # is raised after the lines before it
         self._waiting_since = FOREVER
         self._waiting_max = WAITING_FIRST
+        self._has_waited = False  # a node has said that it waits for the keys' partitions
         self._drained = 0.0  # there was nothing to read at this time
         self._local: Local | None = None
         self._enrol()
@@ -82,6 +83,8 @@ class Feed:
             lines = self._take()
         except (OSError, Foreign, *TRANSIENT) as error:
             if self._reply is None and not self.closed.is_set and not await self.is_held_back() and not self.has_begun:
+                if self._has_waited and isinstance(error, errors.Unavailable) and not error.answer:
+                    raise errors.Unavailable(f"the watch has not begun in time, since its keys have no leader; then {error}") from error
                 raise
             if self._reply and isinstance(error, TimeoutError):
                 self._core.nodes.pass_over(self._reply.node, self._reply.address)
@@ -159,7 +162,7 @@ class Feed:
         if kind in (None, "finished"):
             raise ConnectionResetError("the node has ended the watch")
         if kind == "waiting":
-            self._waiting_since = min(self._waiting_since, now())
+            self._waiting_since, self._has_waited = min(self._waiting_since, now()), True
             return
         self._waiting_since = FOREVER
         self._throttle.advanced()

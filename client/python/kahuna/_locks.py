@@ -229,6 +229,7 @@ class Claimant:
         self._home = own.local.home()
         self._pauses = Pauses(own.core.transport, self._stop)
         self._claim: Claim | None = None
+        self._has_failed = False  # in an outage, which has used a part of the timeout
 
     async def take(self) -> Held:
         line = self._home.line((self._name, id(self._given), self._query["shared"]), WAITING_FOR_ONE_MAX)
@@ -266,6 +267,7 @@ class Claimant:
             except TRANSIENT as error:
                 if now() >= max(self._deadline, self._began + self._core.options.timeout * 0.9):
                     raise errors.with_applied(error, self._claim.identity.applied if self._claim else "no")
+                self._has_failed = True
                 await self._pauses.take()
 
     async def _try(self) -> Held | None:
@@ -279,7 +281,9 @@ class Claimant:
             finally:
                 connections.leave()
         else:
-            reply = await claim.ask(0.0, None, Lane.CLAIMS, self._stop)
+            timeout = self._core.options.timeout
+            left = min(timeout, max(self._deadline + timeout - now(), timeout / 10)) if self._has_failed else timeout
+            reply = await claim.ask(0.0, left, Lane.CLAIMS, self._stop)
         if reply.status == "locked":
             return await self._confirm(claim, reply)
         if wait <= 0:
