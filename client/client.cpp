@@ -11,7 +11,14 @@ namespace kahuna::client {
 result<client> client::connect(client_options options) {
   auto begun = implementation::start(std::move(options));
   if (!begun) return begun.error();
-  if (auto failure = wait_for<std::optional<error>>([&](auto done) { (*begun)->meet_cluster(std::move(done)); })) return std::move(*failure);
+  auto waiting = (*begun)->blocking(call_limit::within((*begun)->options.connect_timeout, false));
+  auto failure = waiting.wait_for<std::optional<error>>([&](auto done) {
+    (*begun)->meet_cluster([kept = *begun, done](std::optional<error> why) { done(std::move(why)); });
+  });
+  if (failure) {
+    (*begun)->shut_down();
+    return std::move(*failure);
+  }
   (*begun)->make_session();
   return client(std::move(*begun));
 }
@@ -69,32 +76,32 @@ namespace {
 
 // All under way at once; the answers in the order of the requests.
 template <class Request>
-std::vector<result<typename Request::response_type>> call_many(client& asked, std::vector<Request> requests) {
+std::vector<result<typename Request::response_type>> call_many(client& asked, std::vector<Request> requests, blocking_call waiting) {
   std::vector<std::future<kv::operation_response>> answers;
   answers.reserve(requests.size());
   for (auto& request : requests)
     answers.push_back(answer_of<kv::operation_response>([&](auto done) { asked.submit(std::move(request), std::move(done)); }));
   std::vector<result<typename Request::response_type>> results;
   results.reserve(answers.size());
-  for (auto& answer : answers) results.push_back(answer_as<typename Request::response_type>(answer.get()));
+  for (auto& answer : answers) results.push_back(answer_as<typename Request::response_type>(waiting.take(std::move(answer))));
   return results;
 }
 
 }  // namespace
 
 std::vector<result<kv::set_response>> client::set_many(std::vector<kv::set_request> requests) {
-  return call_many(*this, std::move(requests));
+  return call_many(*this, std::move(requests), implementation_->blocking(call_limit::per_step(implementation_->options.timeout, true)));
 }
 
 std::vector<result<kv::get_response>> client::get_many(std::vector<kv::get_request> requests) {
-  return call_many(*this, std::move(requests));
+  return call_many(*this, std::move(requests), implementation_->blocking(call_limit::per_step(implementation_->options.timeout, false)));
 }
 
 std::optional<error> client::visit_bucket(const std::string& bucket, const std::function<bool(const kv::listed_key&)>& visit,
                                           kv::durability space) {
   const auto reading = implementation_->read({list_kind::bucket, bucket, {.space = space}});
   for (;;) {
-    const auto page = wait_for<result<std::vector<kv::listed_key>>>([&](auto done) { reading->next(std::move(done)); });
+    const auto page = implementation_->wait_for_read<result<std::vector<kv::listed_key>>>([&](auto done) { reading->next(std::move(done)); });
     if (!page) return page.error();
     if (page->empty()) return std::nullopt;
     for (const auto& item : *page)
@@ -103,11 +110,11 @@ std::optional<error> client::visit_bucket(const std::string& bucket, const std::
 }
 
 result<key_list> client::get_by_bucket(const std::string& bucket, list_options options) {
-  return wait_for<result<key_list>>([&](auto done) { submit_list({list_kind::bucket, bucket, std::move(options)}, std::move(done)); });
+  return implementation_->wait_for_read<result<key_list>>([&](auto done) { submit_list({list_kind::bucket, bucket, std::move(options)}, std::move(done)); });
 }
 
 result<key_list> client::scan_by_prefix(const std::string& prefix, list_options options) {
-  return wait_for<result<key_list>>([&](auto done) { submit_list({list_kind::scan, prefix, std::move(options)}, std::move(done)); });
+  return implementation_->wait_for_read<result<key_list>>([&](auto done) { submit_list({list_kind::scan, prefix, std::move(options)}, std::move(done)); });
 }
 
 std::shared_ptr<prefix_reading> client::read_prefix(std::string prefix, list_options options) {

@@ -6,6 +6,8 @@
 //
 // Any node will do as an endpoint: the rest are learned from it. Requests are retried within their deadline under one
 // request identity, so that a write is applied once. Thread safe: any number of threads may share one client.
+//
+// An exception that escapes from a callback is written to standard error, and the client continues.
 #pragma once
 
 #include <chrono>
@@ -41,7 +43,7 @@ namespace kahuna::client {
 struct client_options {
   std::vector<std::string> endpoints = {"127.0.0.1:4870"};  // HOST:PORT; tried in turn until one answers
   std::chrono::milliseconds timeout{5000};                  // of each request, 1 ms to 60 s
-  std::chrono::milliseconds connect_timeout{5000};          // until the first node must have answered, from when its name is looked up
+  std::chrono::milliseconds connect_timeout{5000};          // until the first node must have answered, including the lookup of its name
   // Calls from many threads travel over one connection a node; this many independent connections are opened to each
   // node instead, requests being spread over them.
   std::size_t connections = 1;

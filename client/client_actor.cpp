@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/callbacks.hpp"
 #include "client/internal/change_requests.hpp"
 #include "client/internal/client_beat.hpp"
 #include "client/internal/client_core.hpp"
@@ -53,6 +54,13 @@ class client_broker : public messages::turn_taking_broker {
     return outcome;
   }
 
+  template <class Function, class... Arguments>
+  void run_callback(Function&& function, Arguments&&... arguments) const {
+    call_back(std::forward<Function>(function), std::forward<Arguments>(arguments)...);
+    callback_returned();
+  }
+
+ private:
   // A callback that forks returns in the child too, on what was the client's thread, which would go on with the parent's connections.
   void callback_returned() const {
     if (!made_in_.is_inherited()) return;
@@ -61,7 +69,6 @@ class client_broker : public messages::turn_taking_broker {
     ::_exit(EXIT_FAILURE);
   }
 
- private:
   process_mark made_in_;
 };
 
@@ -127,6 +134,13 @@ class callback_table {
 struct client_state {
   static inline const char* name = "kahuna_client";
 
+  // The program may end the actor as any other, while requests are under way.
+  ~client_state() {
+    if (callbacks.is_empty()) return;
+    core->close("the client's actor has ended");
+    for (auto& [token, response] : core->take_ready().answers) call_back(callbacks.take(token), std::move(response));
+  }
+
   struct waiting_for_cluster {
     std::function<void(result<cluster_found>)> done;
     duration patience{};
@@ -190,14 +204,14 @@ void take_access_reply(self_pointer self, node_slot slot, messages::access_reply
   const auto token = reply.token;
   if (!reply.refusal) return state.changes.reply_came(slot, token, std::move(reply), now_of(self));
   if (token == 0) {
-    if (const auto denied = std::exchange(state.order_denied, nullptr)) denied(std::move(*reply.refusal));
+    if (const auto denied = std::exchange(state.order_denied, nullptr)) self->run_callback(denied, std::move(*reply.refusal));
     return;
   }
   const auto inquiry = std::find_if(state.inquiries.begin(), state.inquiries.end(), [&](const auto& i) { return i.progress.question().token == token; });
   if (inquiry == state.inquiries.end()) return state.changes.reply_came(slot, token, std::move(*reply.refusal), now_of(self));
   const auto done = std::move(inquiry->done);
   state.inquiries.erase(inquiry);
-  done(std::move(*reply.refusal));
+  self->run_callback(done, std::move(*reply.refusal));
 }
 
 void send_changes(self_pointer self) {
@@ -282,8 +296,7 @@ void tell_connected(self_pointer self) {
   const bool is_connected =
       std::any_of(state.connections.begin(), state.connections.end(), [](const auto& connection) { return connection->is_open(); });
   if (is_connected == std::exchange(state.was_connected, is_connected) || !state.connection_changed) return;
-  state.connection_changed(is_connected);
-  self->callback_returned();
+  self->run_callback(state.connection_changed, is_connected);
 }
 
 void ask_where_it_stands(self_pointer self, node_slot slot, cluster_inquiry& inquiry) {
@@ -339,32 +352,32 @@ void open_connection(self_pointer self, node_slot slot, const std::string& addre
 
 // --- the one place that sends and answers --------------------------------------------------------------------------
 
+error why_no_cluster(const client_state& state) {
+  if (auto failure = state.core->last_failure()) return std::move(*failure);
+  for (const auto& connection : state.connections)
+    if (connection->is_looking_up()) return {errc::unavailable, connection->settings().address + ": the name servers do not answer"};
+  return {errc::unavailable, "no node answered"};
+}
+
 void settle_waiting(self_pointer self) {
   auto& state = self->state;
   if (state.waiting.empty()) return;
   const auto now = now_of(self);
-  // For the first time: a name whose nodes are down is looked up again and again.
-  bool is_looking_up = false;
-  for (std::size_t slot = 0; slot < state.connections.size(); ++slot)
-    is_looking_up |= state.connections[slot]->is_looking_up() && !state.is_unreachable[slot];
   const bool is_stretching = state.login != nullptr && state.login->is_stretching();
   std::vector<std::pair<std::function<void(result<cluster_found>)>, result<cluster_found>>> settled;
   std::erase_if(state.waiting, [&](client_state::waiting_for_cluster& waiting) {
-    // Looking up names has a time of its own, and so has stretching a password.
-    if (is_looking_up || is_stretching) waiting.deadline = std::max(waiting.deadline, now + waiting.patience);
+    // Stretching a password has a time of its own.
+    if (is_stretching) waiting.deadline = std::max(waiting.deadline, now + waiting.patience);
     if (state.core->has_met_cluster()) {
       settled.emplace_back(std::move(waiting.done), cluster_found{state.hello.client_id, state.core->map()->partitions, routing::slices_of(*state.core->map())});
     } else if (state.core->refusal_of_all() != nullptr || now >= waiting.deadline) {
-      settled.emplace_back(std::move(waiting.done), state.core->last_failure().value_or(error{errc::unavailable, "no node answered"}));
+      settled.emplace_back(std::move(waiting.done), why_no_cluster(state));
     } else {
       return false;
     }
     return true;
   });
-  for (auto& [done, found] : settled) {
-    done(std::move(found));
-    self->callback_returned();
-  }
+  for (auto& [done, found] : settled) self->run_callback(done, std::move(found));
 }
 
 // Requires that the core's new slots have their connections: whoever is not known yet would not be waited for.
@@ -384,10 +397,9 @@ void settle_inquiries(self_pointer self) {
   for (auto& inquiry : settled) {
     const auto replies = inquiry.progress.replies();
     if (state.core->map() && !replies.empty())
-      inquiry.done(merge_views(*state.core->map(), replies));
+      self->run_callback(inquiry.done, merge_views(*state.core->map(), replies));
     else
-      inquiry.done(refusal != nullptr ? *refusal : error{errc::unavailable, "no node answered in time"});
-    self->callback_returned();
+      self->run_callback(inquiry.done, refusal != nullptr ? *refusal : error{errc::unavailable, "no node answered in time"});
   }
 }
 
@@ -424,10 +436,7 @@ void honour(self_pointer self) {
   settle_waiting(self);
   settle_inquiries(self);
   tell_connected(self);
-  for (auto& [token, response] : ready.answers) {
-    state.callbacks.take(token)(std::move(response));
-    self->callback_returned();
-  }
+  for (auto& [token, response] : ready.answers) self->run_callback(state.callbacks.take(token), std::move(response));
   if (state.is_stopping && state.callbacks.is_empty()) return leave(self);
   hurry_if_due(self);
 }
@@ -440,8 +449,7 @@ void run_errands(self_pointer self) {
   if (state.next_alarm && *state.next_alarm <= now) state.next_alarm.reset();
   while (!state.errands.empty() && state.errands.begin()->first <= now) {
     const auto due = state.errands.extract(state.errands.begin());
-    due.mapped()();
-    self->callback_returned();
+    self->run_callback(due.mapped());
   }
   if (state.errands.empty()) return;
   const auto next = state.errands.begin()->first;
@@ -539,12 +547,9 @@ void stop(self_pointer self, stop_client& order) {
   state.core->close(why.message);
   honour(self);
   // A partial overview would call the nodes down that have not answered yet.
-  for (const auto& inquiry : std::exchange(state.inquiries, {})) {
-    inquiry.done(why);
-    self->callback_returned();
-  }
+  for (const auto& inquiry : std::exchange(state.inquiries, {})) self->run_callback(inquiry.done, why);
   state.changes.end_all();
-  for (const auto& waiting : std::exchange(state.waiting, {})) waiting.done(why);
+  for (const auto& waiting : std::exchange(state.waiting, {})) self->run_callback(waiting.done, why);
   std::exchange(state.errands, {}).clear();
   if (order.last.empty()) return leave(self);
   state.is_stopping = true;
@@ -658,18 +663,19 @@ caf::behavior client_actor(self_pointer self, client_actor_options options) {
         auto& current = self->state;
         current.changes.add(messages::membership_request{current.next_token++, std::move(asked.what)}, now_of(self) + asked.timeout,
                             [done = std::move(asked.done)](const result<messages::access_reply>& reply) {
-                              done(reply ? std::nullopt : std::optional(reply.error()));
+                              call_back(done, reply ? std::nullopt : std::optional(reply.error()));
                             });
         want_drain(self);
       },
       [=](access_submission& asked) {
         auto& current = self->state;
-        current.changes.add(messages::access_request{current.next_token++, std::move(asked.what)}, now_of(self) + asked.timeout, std::move(asked.done));
+        current.changes.add(messages::access_request{current.next_token++, std::move(asked.what)}, now_of(self) + asked.timeout,
+                            [done = std::move(asked.done)](result<messages::access_reply> reply) { call_back(done, std::move(reply)); });
         want_drain(self);
       },
       [=](client_errand& errand) {
         if (self->state.is_stopping) return;  // as stop() has dropped the others, so that an order under way ends
-        if (errand.pause <= duration{}) return errand.run();
+        if (errand.pause <= duration{}) return self->run_callback(errand.run);
         self->state.errands.emplace(now_of(self) + errand.pause, std::move(errand.run));
         run_errands(self);
       },

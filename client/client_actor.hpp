@@ -80,6 +80,7 @@ struct submission {
 struct submission_queue {
   std::mutex mutex;
   std::vector<submission> waiting;
+  bool is_abandoned = false;  // its actor has ended
 };
 struct submissions_waiting {
   std::shared_ptr<submission_queue> queue;

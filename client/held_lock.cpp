@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/blocking_call.hpp"
 #include "client/internal/session_state.hpp"
 #include "core/api/claim_wait.hpp"
 #include "core/api/validation.hpp"
@@ -410,7 +411,8 @@ bool held_lock::wait_while_sure(std::chrono::milliseconds timeout) const {
 }
 
 result<kv::release_response> held_lock::unlock() {
-  return wait_for<result<kv::release_response>>([&](auto done) { submit_unlock(std::move(done)); });
+  blocking_call call(state_->of->client, call_limit::within(state_->of->client.timeout, true));
+  return call.wait_for<result<kv::release_response>>([&](auto done) { submit_unlock(std::move(done)); });
 }
 
 void held_lock::submit_unlock(std::function<void(result<kv::release_response>)> done) {
@@ -432,7 +434,8 @@ result<kv::relock_response> held_lock::relock(std::chrono::milliseconds expires)
     state_->sure_until = std::min(state_->sure_until, sent + whole - whole / 16);
     state_->gone_at = std::max(state_->gone_at, sent + whole + whole / 16 + state_->of->client.timeout);
   }
-  auto answer = answer_as<kv::relock_response>(wait_for<kv::operation_response>([&](auto done) {
+  blocking_call call(state_->of->client, call_limit::within(state_->of->client.timeout, true));
+  auto answer = answer_as<kv::relock_response>(call.wait_for<kv::operation_response>([&](auto done) {
     state_->of->client.ask(kv::relock_request{kv::lock_key(state_->name), state_->token, expires.count()}, std::move(done));
   }));
   if (answer && answer->is_relocked) state_->hold_for(expires, sent);

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/internal/answers.hpp"
+#include "client/internal/client_implementation.hpp"
 #include "client/internal/rate_limited.hpp"
 #include "core/access/rate_limiter.hpp"
 #include "core/routing/hash_slices.hpp"
@@ -127,8 +127,10 @@ void submit_deletions(client& connection, list_query query, std::function<void(r
 
 result<std::uint64_t> client::erase_by_prefix(const std::string& prefix, kv::durability space) {
   if (prefix.empty()) return error{errc::invalid_argument, "the prefix is empty, so all keys would be deleted; give a prefix"};
-  return wait_for<result<std::uint64_t>>(
-      [&](auto done) { submit_deletions(*this, {list_kind::scan, prefix, {.space = space}}, std::move(done)); });
+  const auto caller = std::make_shared<char>();  // the deletion refers to this client, so it stops if the call gives up
+  return implementation_->wait_for_write<result<std::uint64_t>>([&](auto done) {
+    submit_deletions(*this, {list_kind::scan, prefix, {.space = space}}, std::move(done), {.owner = caller});
+  });
 }
 
 }  // namespace kahuna::client

@@ -2,12 +2,18 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
 
 #include "client/internal/password_prompt.hpp"
 #include "core/base/text/utf16.hpp"
+#include "messages/security/scram.hpp"
+#include "messages/security/secret_bytes.hpp"
 
 namespace kahuna::client {
 
@@ -18,6 +24,15 @@ constexpr std::size_t password_bytes_max = 4096;
 error wrong(const char* path, const char* what) {
   return {errc::invalid_argument,
           std::string("KAHUNA_PASSWORD_FILE: ") + path + what + "; name a file that contains only the password"};
+}
+
+// White space is a part of a password, but not of a secret.
+std::optional<std::string> secret_on_first_line(std::string_view content) {
+  const auto text = security::text_of_file(content);
+  auto line = text.view().substr(0, text.view().find('\n'));
+  line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
+  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t")));
+  return security::is_secret(line) ? std::optional(std::string(line)) : std::nullopt;
 }
 
 }  // namespace
@@ -35,6 +50,7 @@ result<std::string> read_password() {
   password.resize(std::fread(password.data(), 1, password.size(), file.get()));
   if (std::ferror(file.get()) != 0) return wrong(path, " can't be read");
   if (password.size() == password_bytes_max) return wrong(path, " is too long");
+  if (auto secret = secret_on_first_line(password)) return std::move(*secret);
   // UTF-16 is returned as a whole: login_secret decodes it.
   if (utf16_mark(password)) return password;
   if (password.ends_with('\n')) password.pop_back();

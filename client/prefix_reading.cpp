@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/callbacks.hpp"
 #include "client/internal/rate_limited.hpp"
 #include "core/access/rate_limiter.hpp"
 #include "core/api/collected_history.hpp"
@@ -98,7 +99,7 @@ void prefix_reading::settle(std::function<void()> done) {
 
 void prefix_reading::settle_if_quiet() {
   const bool is_quiet = std::none_of(parts_.begin(), parts_.end(), [](const part& p) { return p.is_under_way; });
-  if (settled_ && is_quiet) std::exchange(settled_, nullptr)();
+  if (settled_ && is_quiet) call_back(std::exchange(settled_, nullptr));
 }
 
 void prefix_reading::next(batch_done done) {
@@ -318,7 +319,7 @@ std::vector<kv::listed_key> prefix_reading::merge() {
 }
 
 void prefix_reading::finish(result<std::vector<kv::listed_key>> batch) {
-  if (done_) std::exchange(done_, nullptr)(std::move(batch));
+  if (done_) call_back(std::exchange(done_, nullptr), std::move(batch));
 }
 
 }  // namespace kahuna::client

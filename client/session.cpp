@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/blocking_call.hpp"
 #include "client/internal/session_state.hpp"
 #include "messages/wall_clock.hpp"
 
@@ -108,7 +109,7 @@ void session::state::work(instant wanted) {
   }
   for (const auto& duty : due) send(duty);
   if (changed)
-    for (const auto certainty : to_tell) changed(certainty);
+    for (const auto certainty : to_tell) call_back(changed, certainty);
   for (const auto& [then, is_current] : settled) then(is_current);
   for (const auto& [done, is_over] : over)
     done(is_over ? std::nullopt
@@ -212,7 +213,7 @@ std::vector<kv::operation> session::state::close() {
   }
   if (changed && !to_tell.empty())
     client.run_later({}, [told = changed, to_tell] {
-      for (const auto certainty : to_tell) told(certainty);
+      for (const auto certainty : to_tell) call_back(told, certainty);
     });
   for (const auto& s : left) s.then(false);
   return last;  // destroying `unheard` answers pending end() calls
@@ -294,7 +295,8 @@ session_certainty session::certainty() const {
 }
 
 result<kv::attach_response> session::set(kv::set_request request) {
-  return wait_for<result<kv::attach_response>>([&](auto done) { submit_set(std::move(request), std::move(done)); });
+  blocking_call call(state_->client, call_limit::per_step(state_->client.timeout, true));
+  return call.wait_for<result<kv::attach_response>>([&](auto done) { submit_set(std::move(request), std::move(done)); });
 }
 
 void session::submit_set(kv::set_request request, std::function<void(result<kv::attach_response>)> done) {
@@ -304,7 +306,8 @@ void session::submit_set(kv::set_request request, std::function<void(result<kv::
 
 std::optional<error> session::end() {
   if (state_->made_in.is_inherited()) return inherited_error();
-  return wait_for<std::optional<error>>([&](auto done) { state_->end(std::move(done)); });
+  blocking_call call(state_->client, call_limit::within(state_->client.timeout, true));
+  return call.wait_for<std::optional<error>>([&](auto done) { state_->end(std::move(done)); });
 }
 
 // --- kept_key ------------------------------------------------------------------------------------------------------

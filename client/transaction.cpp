@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/internal/answers.hpp"
+#include "client/internal/blocking_call.hpp"
 #include "client/history_pin.hpp"
 #include "client/internal/machine.hpp"
 #include "client/process_mark.hpp"
@@ -397,33 +398,25 @@ void transaction::submit_list(const std::string& bucket, list_options options, l
 
 // --- blocking -----------------------------------------------------------------------------------------------------
 
-namespace {
-
 template <class Response>
-result<Response> run_step(transaction& t, kv::transaction_step step) {
-  auto response = wait_for<kv::operation_response>([&](auto done) { t.submit(std::move(step), std::move(done)); });
+result<Response> transaction::run_step(kv::transaction_step step) {
+  blocking_call call(state_->channel, call_limit::per_step(state_->channel.timeout, kv::is_commit(step)));
+  auto response = call.wait_for<kv::operation_response>([&](auto done) { submit(std::move(step), std::move(done)); });
   if (const auto* refusal = std::get_if<kv::commit_refusal>(&response)) return error_of(*refusal);
   return answer_as<Response>(std::move(response));
 }
 
-template <class Request>
-result<typename Request::response_type> run_operation(transaction& t, Request request) {
-  return run_step<typename Request::response_type>(t, std::move(request));
-}
-
-}  // namespace
-
-result<kv::set_response> transaction::set(kv::set_request request) { return run_operation(*this, std::move(request)); }
-result<kv::get_response> transaction::get(kv::get_request request) { return run_operation(*this, std::move(request)); }
-result<kv::exists_response> transaction::exists(kv::exists_request request) { return run_operation(*this, std::move(request)); }
-result<kv::delete_response> transaction::erase(kv::delete_request request) { return run_operation(*this, std::move(request)); }
-result<kv::extend_response> transaction::extend(kv::extend_request request) { return run_operation(*this, std::move(request)); }
-result<kv::add_response> transaction::add(kv::add_request request) { return run_operation(*this, std::move(request)); }
-result<kv::commit_response> transaction::commit() { return run_step<kv::commit_response>(*this, kv::commit_step{}); }
+result<kv::set_response> transaction::set(kv::set_request request) { return run_step<kv::set_response>(std::move(request)); }
+result<kv::get_response> transaction::get(kv::get_request request) { return run_step<kv::get_response>(std::move(request)); }
+result<kv::exists_response> transaction::exists(kv::exists_request request) { return run_step<kv::exists_response>(std::move(request)); }
+result<kv::delete_response> transaction::erase(kv::delete_request request) { return run_step<kv::delete_response>(std::move(request)); }
+result<kv::extend_response> transaction::extend(kv::extend_request request) { return run_step<kv::extend_response>(std::move(request)); }
+result<kv::add_response> transaction::add(kv::add_request request) { return run_step<kv::add_response>(std::move(request)); }
+result<kv::commit_response> transaction::commit() { return run_step<kv::commit_response>(kv::commit_step{}); }
 
 result<std::vector<kv::step_answer>> transaction::run(std::vector<kv::step_operation> operations) {
   const auto asked = operations.size();
-  auto done = run_step<kv::several_response>(*this, kv::several_step{std::move(operations)});
+  auto done = run_step<kv::several_response>(kv::several_step{std::move(operations)});
   if (!done) return done.error();
   if (done->answers.size() != asked) return error{errc::internal, "a node answered another number of operations than it was asked"};
   return std::move(done->answers);
@@ -445,24 +438,25 @@ result<std::vector<kv::get_response>> transaction::get_many(std::vector<kv::get_
 }
 
 std::optional<error> transaction::lock(std::vector<kv::wanted_lock> keys) {
-  const auto done = run_step<kv::lock_response>(*this, kv::lock_step{std::move(keys)});
+  const auto done = run_step<kv::lock_response>(kv::lock_step{std::move(keys)});
   return done ? std::nullopt : std::optional(done.error());
 }
 
 std::optional<error> transaction::require(const held_lock& held) { return require(held.name(), held.token()); }
 
 std::optional<error> transaction::require(const std::string& name, timestamp token) {
-  const auto done = run_step<kv::require_response>(*this, kv::require_request{kv::lock_key(name), token});
+  const auto done = run_step<kv::require_response>(kv::require_request{kv::lock_key(name), token});
   return done ? std::nullopt : std::optional(done.error());
 }
 
 std::optional<error> transaction::rollback() {
-  const auto done = run_step<kv::rollback_response>(*this, kv::rollback_step{});
+  const auto done = run_step<kv::rollback_response>(kv::rollback_step{});
   return done ? std::nullopt : std::optional(done.error());
 }
 
 result<key_list> transaction::get_by_bucket(const std::string& bucket, list_options options) {
-  return wait_for<result<key_list>>([&](auto done) { submit_list(bucket, std::move(options), std::move(done)); });
+  blocking_call call(state_->channel, call_limit::per_step(state_->channel.timeout, false));
+  return call.wait_for<result<key_list>>([&](auto done) { submit_list(bucket, std::move(options), std::move(done)); });
 }
 
 }  // namespace kahuna::client

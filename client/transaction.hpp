@@ -118,6 +118,8 @@ class [[nodiscard]] transaction {
  private:
   struct state;
 
+  template <class Response>
+  result<Response> run_step(kv::transaction_step step);
   void submit_gathered(kv::several_step step, step_done done);
 
   explicit transaction(std::shared_ptr<state> shared) : state_(std::move(shared)) {}

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/internal/callbacks.hpp"
 #include "client/internal/machine.hpp"
 #include "client/internal/watch_state.hpp"
 
@@ -108,10 +109,10 @@ void watch::state::deliver() {
     auto batch = take();
     if (!batch) return;
     const auto taken = every_taker_;  // the callback may end it
-    (*taken)(std::move(*batch));
+    call_back(*taken, std::move(*batch));
   }
   if (!next_taker_) return;
-  if (auto batch = take()) std::exchange(next_taker_, nullptr)(std::move(*batch));
+  if (auto batch = take()) call_back(std::exchange(next_taker_, nullptr), std::move(*batch));
 }
 
 result<watch_batch> watch::state::next(std::optional<std::chrono::milliseconds> timeout, bool is_sync) {
@@ -166,8 +167,8 @@ void watch::state::close() {
 void watch::state::finish(error why) {
   end_ = std::move(why);
   news_.notify_all();
-  if (next_taker_) std::exchange(next_taker_, nullptr)(*end_);
-  if (const auto taken = std::exchange(every_taker_, nullptr)) (*taken)(*end_);
+  if (next_taker_) call_back(std::exchange(next_taker_, nullptr), *end_);
+  if (const auto taken = std::exchange(every_taker_, nullptr)) call_back(*taken, *end_);
 }
 
 // --- watch, watch_handle -------------------------------------------------------------------------------------------

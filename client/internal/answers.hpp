@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/internal/callbacks.hpp"
 #include "core/api/operation.hpp"
 #include "core/base/errc.hpp"
 
@@ -27,7 +28,7 @@ class reply_once {
   ~reply_once() { give(closed_error()); }
 
   void give(Answer answer) {
-    if (const auto done = std::exchange(done_, nullptr)) done(std::move(answer));
+    if (const auto done = std::exchange(done_, nullptr)) call_back(done, std::move(answer));
   }
 
  private:

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "client/internal/client_implementation.hpp"
@@ -16,16 +17,21 @@ result<kept_key> client::keep(kv::set_request request) {
   if (implementation_->made_in.is_inherited()) return inherited_error();
   const auto key = std::make_shared<kept_key::state>(implementation_->own_session, std::move(request));
   implementation_->own_session->keep(key);
-  const auto put = [&] { return wait_for<std::optional<error>>([&](auto done) { key->put(std::move(done)); }); };
+  const auto put = [&] {
+    return implementation_->wait_for_write<std::optional<error>>([&](auto done) { key->put(std::move(done)); });
+  };
   auto failure = put();
   // The session had ended unnoticed: the next use opens another one.
   if (failure && failure->code == errc::lost) failure = put();
-  if (failure) return *failure;
-  return kept_key(key);
+  if (!failure) return kept_key(key);
+  key->stop();  // an answer that comes after the call has given up must not keep the key
+  return *failure;
 }
 
 result<held_lock> client::lock(const std::string& name, lock_options options) {
-  return wait_for<result<held_lock>>([&](auto done) { submit_lock(name, std::move(options), std::move(done)); });
+  const auto timeout = implementation_->options.timeout;
+  auto waiting = implementation_->blocking({std::max(options.wait, timeout), timeout, true});
+  return waiting.wait_for<result<held_lock>>([&](auto done) { submit_lock(name, std::move(options), std::move(done)); });
 }
 
 void client::submit_lock(const std::string& name, lock_options options, std::function<void(result<held_lock>)> done) {
@@ -45,7 +51,7 @@ result<kv::holders_response> client::holders(const std::string& name) {
 }
 
 result<lock_list> client::locks(lock_query query) {
-  return wait_for<result<lock_list>>([&](auto done) { submit_locks(query, std::move(done)); });
+  return implementation_->wait_for_read<result<lock_list>>([&](auto done) { submit_locks(query, std::move(done)); });
 }
 
 void client::submit_locks(const lock_query& query, std::function<void(result<lock_list>)> done) {
@@ -53,7 +59,8 @@ void client::submit_locks(const lock_query& query, std::function<void(result<loc
 }
 
 result<std::vector<listed_session>> client::sessions(const std::string& prefix) {
-  return wait_for<result<std::vector<listed_session>>>([&](auto done) { submit_sessions(prefix, std::move(done)); });
+  return implementation_->wait_for_read<result<std::vector<listed_session>>>(
+      [&](auto done) { submit_sessions(prefix, std::move(done)); });
 }
 
 void client::submit_sessions(const std::string& prefix, std::function<void(result<std::vector<listed_session>>)> done) {

@@ -419,7 +419,7 @@ void client_core::node_lost(node_slot number, const error& reason, bool is_final
     if (request.at != number) continue;
     const bool is_unsent = std::find(outbox.begin(), outbox.end(), request.sequence) != outbox.end();
     request.may_be_applied |= !is_unsent && leaves_traces(request.op) && !KAHUNA_PLANTED("client.broken_connection_applies_nothing");
-    request.last_error = reason;
+    if (!request.is_explained) request.last_error = reason;
     leave_slot(request);
     request.retry_at = now;
     dispatch(request, now);
@@ -528,6 +528,9 @@ void client_core::take_reply(node_slot slot, messages::client_reply& reply, inst
       [[fallthrough]];
     case errc::not_leader:
     case errc::unavailable:
+      // A node may explain itself only when the time of its attempt is over.
+      if (is_current || !request.is_explained) request.last_error = *failure;
+      request.is_explained = true;
       if (!is_current) return;
       if (const auto why = is_closed_for_move(*failure) ? final_error() : std::nullopt)
         return answer(request, request.may_be_applied ? unknown_before(*why) : *why);
@@ -537,7 +540,6 @@ void client_core::take_reply(node_slot slot, messages::client_reply& reply, inst
       }
       // The cluster was paused, or the first node's clock was wrong. The next attempt gets the estimate of its own time.
       if (!request.may_be_applied && is_request_ahead(*failure)) request.issued_at = {};
-      request.last_error = *failure;
       return retry(request, now);
     case errc::overloaded:
       if (is_current && is_page(request.op)) {

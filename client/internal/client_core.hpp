@@ -162,6 +162,7 @@ class client_core {
     // That a node must speak.
     format_level level() const { return std::max<format_level>(kv::level_of(op), origin ? 5 : format_level_first); }
     std::optional<error> last_error;
+    bool is_explained = false;  // a node has refused it, which tells more than a connection that breaks later
   };
 
   void dispatch(pending_request& request, instant now);

@@ -15,6 +15,7 @@
 #include "client/client_actor.hpp"
 #include "client/client_channel.hpp"
 #include "client/internal/answers.hpp"
+#include "client/internal/blocking_call.hpp"
 #include "client/internal/transaction_attempts.hpp"
 #include "client/process_mark.hpp"
 #include "messages/connection/broker_system.hpp"
@@ -57,7 +58,7 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
     auto& lane = lanes[number];
     {
       const std::lock_guard guard(lane.queue->mutex);
-      if (!is_closing) {
+      if (!is_closing && !lane.queue->is_abandoned) {
         const bool is_first = lane.queue->waiting.empty();
         lane.queue->waiting.push_back(std::move(s));
         if (is_first) caf::anon_send(lane.actor, submissions_waiting{lane.queue});
@@ -67,10 +68,25 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
     s.done(closed_error());
   }
 
+  blocking_call blocking(call_limit limit) {
+    return {[this](const std::function<void()>& errand) { run_later({}, errand); }, limit};
+  }
+  // These two are for calls that may consist of many requests.
+  template <class Answer, class Start>
+  Answer wait_for_read(Start&& start) {
+    return blocking(call_limit::per_step(options.timeout, false)).wait_for<Answer>(std::forward<Start>(start));
+  }
+  template <class Answer, class Start>
+  Answer wait_for_write(Start&& start) {
+    return blocking(call_limit::per_step(options.timeout, true)).wait_for<Answer>(std::forward<Start>(start));
+  }
+
   template <class Request>
   result<typename Request::response_type> call(Request request) {
-    return answer_as<typename Request::response_type>(
-        wait_for<kv::operation_response>([&](auto done) { submit({std::move(request), options.timeout, std::move(done)}); }));
+    kv::operation op = std::move(request);
+    auto waiting = blocking(call_limit::within(options.timeout, kv::is_write(op) || kv::is_claim(op)));
+    return answer_as<typename Request::response_type>(waiting.wait_for<kv::operation_response>(
+        [&](auto done) { submit({std::move(op), options.timeout, std::move(done)}); }));
   }
 
   // Returns a channel over that lane. `is_view_told`: see client_core::submit().

@@ -49,6 +49,17 @@ std::optional<error> check_options(const client_options& options) {
   return check_identity(options);
 }
 
+// Answers the requests that an actor has left in its queue at its end, and refuses later ones.
+void abandon(submission_queue& queue) {
+  std::vector<submission> left;
+  {
+    const std::lock_guard guard(queue.mutex);
+    queue.is_abandoned = true;
+    left.swap(queue.waiting);
+  }
+  for (auto& s : left) call_back(s.done, closed_error());
+}
+
 }  // namespace
 
 result<std::shared_ptr<client::implementation>> client::implementation::start(client_options options) {
@@ -68,6 +79,7 @@ result<std::shared_ptr<client::implementation>> client::implementation::start(cl
         spawn_client(system, {options.endpoints, options.timeout, std::move(listener), options.certs, options.user,
                               std::string(secret.view()), options.act_for, options.relay_budget != nullptr, options.is_pinned,
                               options.zone, options.dials_members});
+    begun->lanes.back().actor->attach_functor([queue = begun->lanes.back().queue](const caf::error&) { abandon(*queue); });
   }
   begun->options = std::move(options);
   return begun;
@@ -124,20 +136,8 @@ void client::implementation::close() {
   if (own_session != nullptr) last = own_session->close();
   is_shut_down = true;
   for (auto& lane : lanes) {
-    std::unique_lock lock(lane.queue->mutex);
-    const auto actor = lane.actor;
-    caf::anon_send(actor, stop_client{std::exchange(last, {}), session_end_timeout});
-    lock.unlock();
-    // Answers requests that a dead actor left in the queue, which would otherwise keep itself alive. If the actor has ended
-    // already, this runs at once.
-    actor->attach_functor([queue = lane.queue](const caf::error&) {
-      std::vector<submission> left;
-      {
-        const std::lock_guard queue_guard(queue->mutex);
-        left.swap(queue->waiting);
-      }
-      for (auto& s : left) s.done(closed_error());
-    });
+    const std::lock_guard guard(lane.queue->mutex);
+    caf::anon_send(lane.actor, stop_client{std::exchange(last, {}), session_end_timeout});
   }
 }
 

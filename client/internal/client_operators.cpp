@@ -21,7 +21,8 @@ constexpr std::chrono::milliseconds drain_interval{1000};  // between two reques
 }  // namespace
 
 result<cluster_overview> client::inspect_cluster(std::optional<std::uint32_t> described) {
-  return wait_for<result<cluster_overview>>([&](auto done) { submit_inspection(described, std::move(done)); });
+  return implementation_->wait_for_read<result<cluster_overview>>(
+      [&](auto done) { submit_inspection(described, std::move(done)); });
 }
 
 namespace {
@@ -87,7 +88,8 @@ struct client::transfer : followed_order<client::transfer> {
 };
 
 result<cluster_overview> client::transfer_leader(std::uint32_t partition, const std::string& to) {
-  return wait_for<result<cluster_overview>>([&](auto done) { submit_transfer(partition, to, std::move(done)); });
+  return implementation_->wait_for_write<result<cluster_overview>>(
+      [&](auto done) { submit_transfer(partition, to, std::move(done)); });
 }
 
 void client::submit_transfer(std::uint32_t partition, std::string to, std::function<void(result<cluster_overview>)> done) {
@@ -132,7 +134,7 @@ struct client::file_merge : followed_order<client::file_merge> {
 };
 
 result<cluster_overview> client::merge_files() {
-  return wait_for<result<cluster_overview>>([&](auto done) { submit_merge(std::move(done)); });
+  return implementation_->wait_for_write<result<cluster_overview>>([&](auto done) { submit_merge(std::move(done)); });
 }
 
 void client::submit_merge(std::function<void(result<cluster_overview>)> done) {
@@ -153,7 +155,7 @@ void client::submit_activity_inspection(std::function<void(result<cluster_overvi
 }
 
 result<cluster_overview> client::inspect_load() {
-  return wait_for<result<cluster_overview>>([&](auto done) { submit_load_inspection(std::move(done)); });
+  return implementation_->wait_for_read<result<cluster_overview>>([&](auto done) { submit_load_inspection(std::move(done)); });
 }
 
 void client::submit_load_inspection(std::function<void(result<cluster_overview>)> done) {
@@ -223,7 +225,7 @@ struct client::member_change : followed_order<client::member_change> {
     if (overview && left != overview->steps_left) {
       left = overview->steps_left;
       moved_at = now;
-      if (progress) progress(*overview);
+      if (progress) call_back(progress, *overview);
     }
     if (now - moved_at >= timeout)
       return finish(
@@ -235,7 +237,8 @@ struct client::member_change : followed_order<client::member_change> {
 };
 
 result<cluster_overview> client::change_members(routing::membership_command what) {
-  return wait_for<result<cluster_overview>>([&](auto done) { submit_change(std::move(what), nullptr, std::move(done)); });
+  return implementation_->wait_for_write<result<cluster_overview>>(
+      [&](auto done) { submit_change(std::move(what), nullptr, std::move(done)); });
 }
 
 void client::submit_change(routing::membership_command what, std::function<void(const cluster_overview&)> progress,
@@ -273,7 +276,7 @@ struct client::node_drain : followed_order<client::node_drain> {
     }
     const bool may_pass = refusal->code == errc::unavailable || refusal->code == errc::timeout;
     if (!may_pass || now >= until) return finish(std::move(*refusal));
-    if (progress && told != refusal->message) progress(refusal->message);
+    if (progress && told != refusal->message) call_back(progress, refusal->message);
     told = refusal->message;
     const auto pause = std::min<std::chrono::steady_clock::duration>(drain_interval, until - now);
     caf::anon_send(actor,
@@ -294,7 +297,8 @@ struct client::node_drain : followed_order<client::node_drain> {
 };
 
 result<cluster_overview> client::drain(const std::string& node, std::chrono::milliseconds wait) {
-  return wait_for<result<cluster_overview>>([&](auto done) { submit_drain(node, wait, nullptr, std::move(done)); });
+  return implementation_->wait_for_write<result<cluster_overview>>(
+      [&](auto done) { submit_drain(node, wait, nullptr, std::move(done)); });
 }
 
 void client::submit_drain(std::string node, std::chrono::milliseconds wait, std::function<void(const std::string&)> progress,
@@ -311,7 +315,8 @@ void client::submit_drain(std::string node, std::chrono::milliseconds wait, std:
 }
 
 result<access_report> client::change_access(access::access_command what) {
-  return wait_for<result<access_report>>([&](auto done) { submit_access(std::move(what), std::move(done)); });
+  return implementation_->wait_for_write<result<access_report>>(
+      [&](auto done) { submit_access(std::move(what), std::move(done)); });
 }
 
 void client::submit_access(access::access_command what, std::function<void(result<access_report>)> done) {

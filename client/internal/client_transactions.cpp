@@ -59,7 +59,7 @@ void client::implementation::begin(transaction_options options, std::function<vo
 }
 
 result<transaction> client::begin(transaction_options options) {
-  return wait_for<result<transaction>>([&](auto done) { submit_begin(options, std::move(done)); });
+  return implementation_->wait_for_read<result<transaction>>([&](auto done) { submit_begin(options, std::move(done)); });
 }
 
 result<timestamp> client::read_clock() { return read_clock_for(key_range{}); }
@@ -119,9 +119,11 @@ struct client::running_transaction : std::enable_shared_from_this<running_transa
     auto self = shared_from_this();
     ++attempt_number;
     const auto run_body = [self] {
-      self->body(*self->attempt, [self, number = self->attempt_number](std::optional<error> failure) {
+      const auto ended = [self, number = self->attempt_number](std::optional<error> failure) {
         if (number == self->attempt_number && !std::exchange(self->is_body_over, true)) self->body_ended(std::move(failure));
-      });
+      };
+      if (!call_back(self->body, *self->attempt, ended))
+        ended(error{errc::invalid_argument, "the transaction's body has thrown an exception, so nothing was committed"});
     };
     is_body_over = false;
     if (attempts.locks().empty()) return run_body();
@@ -146,7 +148,7 @@ struct client::running_transaction : std::enable_shared_from_this<running_transa
     owner->run_later(pause, [self = shared_from_this()] { self->begin_attempt(); });
   }
 
-  void finish(result<kv::commit_response> outcome) { std::exchange(done, nullptr)(std::move(outcome)); }
+  void finish(result<kv::commit_response> outcome) { call_back(std::exchange(done, nullptr), std::move(outcome)); }
 
   std::shared_ptr<implementation> owner;
   transaction_attempts attempts;

@@ -122,7 +122,7 @@ void client::submit_run_and_commit(std::vector<kv::step_operation> operations, t
 
 result<kv::run_and_commit_response> client::run_and_commit(std::vector<kv::step_operation> operations,
                                                            transaction_options options) {
-  return wait_for<result<kv::run_and_commit_response>>(
+  return implementation_->wait_for_write<result<kv::run_and_commit_response>>(
       [&](auto done) { submit_run_and_commit(std::move(operations), options, {}, std::move(done)); });
 }
 
@@ -155,7 +155,8 @@ void client::submit_script(kv::script_step script, const submit_options& how,
 }
 
 result<kv::script_response> client::run_script(kv::script_step script) {
-  return wait_for<result<kv::script_response>>([&](auto done) { submit_script(std::move(script), {}, std::move(done)); });
+  return implementation_->wait_for_write<result<kv::script_response>>(
+      [&](auto done) { submit_script(std::move(script), {}, std::move(done)); });
 }
 
 void client::submit_redis(kv::redis_step step, std::function<void(result<kv::redis_response>)> done) {

@@ -46,8 +46,11 @@ std::optional<refusal> login_exchange::take(const frame& received) {
     // The node cannot know why it got no proof.
     const auto* keys = password_ != nullptr ? password_->keys() : nullptr;
     if (keys != nullptr && !*keys) return refusal{keys->error(), keys->error().code == errc::unauthenticated};
-    if (phase_ == phase::proven && said->reason.code == errc::unauthenticated && who_->has_reading_after(reading_))
-      said->is_final = false;
+    if (phase_ == phase::proven && said->reason.code == errc::unauthenticated) {
+      if (who_->has_reading_after(reading_)) said->is_final = false;
+      if (who_->is_padded())
+        said->reason.message += "; the password begins or ends with white space or an empty line, which counts as part of it";
+    }
     return std::move(*said);
   }
   if (received.kind == frame_kind::challenge && phase_ == phase::asked) {

@@ -89,6 +89,7 @@ void outbound_connection::look_whether_found() {
   // One that connects and then says nothing is not to be the first for ever.
   std::rotate(found->addresses.begin(), found->addresses.begin() + static_cast<std::ptrdiff_t>(first_address_ % found->addresses.size()),
               found->addresses.end());
+  addresses_ = found->addresses.size();
   race_ = address_race(std::move(found->addresses));
   phase_ = phase::connecting;
   last_failure_ = "no answer in time";
@@ -131,7 +132,11 @@ void outbound_connection::begin_talking(int socket) {
     }
     shown_ = judged_by_ = std::move(*own);
   }
-  deadline_ = now() + (is_secured ? std::max(settings_.connect_timeout, secured_greeting_timeout) : settings_.connect_timeout);
+  greeting_deadline_ =
+      now() + (is_secured ? std::max(settings_.connect_timeout, secured_greeting_timeout) : settings_.connect_timeout);
+  // A frozen node must leave a client time for the other addresses of its name.
+  const bool has_other_address = settings_.hello.role == connection_role::client && failed_handshakes_ + 1 < addresses_;
+  deadline_ = has_other_address ? now() + settings_.connect_timeout : greeting_deadline_;
   // What is not sent yet is to wait here, where what is small may pass what is large.
   const int unsent_max = 256 * 1024;
   static_cast<void>(::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, sizeof unsent_max));
@@ -189,6 +194,7 @@ bool outbound_connection::take(caf::io::new_data_msg& message) {
   }
   if (!is_connected_by(message.handle)) return false;
   heard_at_ = now();
+  if (phase_ == phase::securing) deadline_ = std::max(deadline_, greeting_deadline_);
   if (phase_ == phase::greeting && tls_ == nullptr && !stream_->has_partial_frame() &&
       security::is_tls_alert({message.buf.data(), message.buf.size()})) {
     lose({errc::unavailable, address() + ": speaks TLS; give --certs a folder of certificates, and name the port for clients, 4870 unless set"},
@@ -339,6 +345,7 @@ void outbound_connection::open_to(const welcome& said) {
   phase_ = phase::open;
   stream_->speak(said.version);
   pauses_.reset();
+  failed_handshakes_ = 0;
   pinged_at_ = now();
   if (events_.clock_heard) send_ping();
   events_.opened(said);
@@ -430,7 +437,10 @@ void outbound_connection::take_pong(const pong& answer) {
 }
 
 void outbound_connection::lose(error reason, bool is_final) {
-  if (has_connection() && phase_ != phase::open) ++first_address_;
+  if (has_connection() && phase_ != phase::open) {
+    ++first_address_;
+    ++failed_handshakes_;
+  }
   if (phase_ != phase::open && !settings_.other_addresses.empty()) {
     target_ = (target_ + 1) % (settings_.other_addresses.size() + 1);
     is_unsure_ = true;

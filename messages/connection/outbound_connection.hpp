@@ -216,6 +216,9 @@ class outbound_connection {
   std::shared_ptr<const name_lookup> lookup_;  // one at a time
   address_race race_;                          // while connecting
   std::size_t first_address_ = 0;              // of those that a name has
+  std::size_t addresses_ = 0;                  // that the name had at its last lookup
+  std::size_t failed_handshakes_ = 0;          // since the connection was last open
+  instant greeting_deadline_{};                // of a node that has begun to answer
   std::string last_failure_;
   std::optional<broker_stream> stream_;        // of the last connection that came about
   const security::tls_channel* tls_ = nullptr;  // of stream_, which owns it

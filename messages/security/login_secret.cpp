@@ -67,6 +67,12 @@ login_secret::login_secret(std::string user, std::string_view password) : user_(
   add(password);
 }
 
+bool login_secret::is_padded() const {
+  const auto is_space = [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; };
+  const auto text = readings_.front()->view();
+  return !text.empty() && (is_space(text.front()) || is_space(text.back()));
+}
+
 std::size_t login_secret::reading() const {
   const std::lock_guard guard(mutex_);
   return reading_;

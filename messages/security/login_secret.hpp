@@ -42,6 +42,9 @@ class login_secret {
 
   const std::string& user() const { return user_; }
 
+  // Whether the password begins or ends with white space, which is a likely cause of a refusal.
+  bool is_padded() const;
+
   // The reading to use now.
   std::size_t reading() const;
   // The node has refused that reading: returns whether there is another.

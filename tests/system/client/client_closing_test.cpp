@@ -1,4 +1,5 @@
-// No call of the C++ client waits forever when the client is closed, and no error hides a write that was applied.
+// No call of the C++ client waits forever when the client is closed or a callback misbehaves, and no error hides a write that
+// was applied.
 #define CAF_SUITE system_client_closing
 #include "caf/test/unit_test.hpp"
 
@@ -13,10 +14,12 @@
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <variant>
 #include <vector>
 
 #include "client/access.hpp"
 #include "client/client.hpp"
+#include "client/client_actor.hpp"
 #include "tests/support/callers/many_clients.hpp"
 #include "tests/support/chosen_seed.hpp"
 #include "tests/support/cluster/cluster_fixture.hpp"
@@ -124,17 +127,54 @@ CAF_TEST(a closed client ends a sync that begins before its actor has stopped) {
   CAF_CHECK(!synced && synced.error().code == kahuna::errc::unavailable);
 }
 
-CAF_TEST(a client can be closed after a callback has ended its actor) {
+CAF_TEST(a client continues after its callbacks have thrown and can be closed) {
   cluster nodes({.nodes = 1, .node_arguments = {}});
   nodes.start_all_and_wait();
-  many_clients clients({.endpoints = nodes.endpoints()});
+  std::atomic<int> thrown{0};
+  const auto fail = [&](const auto&...) {
+    ++thrown;
+    throw std::runtime_error("thrown by the program");
+  };
+  const auto has_thrown = [&](int count) { return eventually(std::chrono::seconds(60), [&] { return thrown >= count; }); };
+  many_clients clients({.endpoints = nodes.endpoints(),
+                        .timeout = std::chrono::seconds(60),
+                        .connection_changed = fail,
+                        .session = {.changed = fail}});
   clients.connect(1);
   auto& ended = *clients.all.front();
-  ended.submit(kahuna::kv::get_request{.key = "k"}, [](const auto&) { throw std::runtime_error("thrown by the program"); });
-  CAF_REQUIRE(eventually(std::chrono::seconds(60), [&] { return clients.system.registry().running() == 0; }));
+  CAF_REQUIRE(has_thrown(1));
+  ended.submit(kahuna::kv::get_request{.key = "k"}, fail);
+  ended.submit_list({kahuna::client::list_kind::scan, "", {}}, fail);
+  ended.submit_inspection(std::nullopt, fail);
+  ended.submit_access({}, fail);
+  ended.submit_script({.text = "RETURN 1"}, {}, fail);
+  ended.submit_begin({.is_as_of_now = true}, fail);
+  CAF_REQUIRE(has_thrown(7));
+  // The session reports that it has opened. The lock is released, since nobody has taken it from the callback.
+  ended.submit_lock("l", {}, fail);
+  CAF_REQUIRE(has_thrown(9));
+  CAF_CHECK(ended.lock("l", {.wait = std::chrono::seconds(60)}).has_value());
+  const auto outcome = std::make_shared<std::promise<bool>>();
+  ended.submit_transaction(fail, {}, [outcome](const auto& committed) {
+    outcome->set_value(!committed && committed.error().message.find("has thrown") != std::string::npos);
+  });
+  CAF_CHECK(outcome->get_future().get());
   ended.close();
+  CAF_REQUIRE(eventually(std::chrono::seconds(60), [&] { return clients.system.registry().running() == 0; }));
   const auto got = ended.get({.key = "k"});
   CAF_CHECK(!got && got.error().code == kahuna::errc::unavailable);
+}
+
+CAF_TEST(an actor that is killed answers its requests) {
+  many_clients clients({});
+  const auto actor = kahuna::client::spawn_client(clients.system, {.endpoints = {"127.0.0.1:" + std::to_string(free_port())}});
+  const auto queue = std::make_shared<kahuna::client::submission_queue>();
+  const auto is_refused = std::make_shared<std::atomic<bool>>(false);
+  queue->waiting.push_back({kahuna::kv::get_request{.key = "k"}, std::chrono::hours(1),
+                            [is_refused](const auto& answer) { *is_refused = std::holds_alternative<kahuna::error>(answer); }});
+  caf::anon_send(actor, kahuna::client::submissions_waiting{queue});
+  caf::anon_send(actor, kahuna::client::client_errand{[actor] { caf::anon_send_exit(actor, caf::exit_reason::kill); }});
+  CAF_CHECK(eventually(std::chrono::seconds(60), [&] { return is_refused->load(); }));
 }
 
 namespace {
@@ -207,6 +247,42 @@ std::vector<counter> close_during_calls(kahuna::client::client& db, const std::s
 }
 
 }  // namespace
+
+CAF_TEST(calls end while a callback blocks the thread of their client) {
+  cluster nodes({.nodes = 1, .node_arguments = {}});
+  nodes.start_all_and_wait();
+  auto db = kahuna::client::client::connect(
+      {.endpoints = nodes.endpoints(), .timeout = std::chrono::seconds(2), .connect_timeout = std::chrono::seconds(60)});
+  CAF_REQUIRE(db.has_value());
+  constexpr std::array<caller, 4> reads{
+      [](auto& db, const auto& key) { return error_of(db.get({.key = key})); },
+      [](auto& db, const auto& key) { return error_of(db.get_many({{.key = key}, {.key = key}}).back()); },
+      [](auto& db, const auto&) { return error_of(db.scan_by_prefix("")); },
+      [](auto& db, const auto& key) { return error_of(db.begin()->get({.key = key})); },
+  };
+  constexpr std::array<caller, 5> writes{
+      [](auto& db, const auto& key) { return error_of(db.add({.key = key})); },
+      [](auto& db, const auto& key) { return error_of(db.run_and_commit({kahuna::kv::add_request{.key = key}})); },
+      [](auto& db, const auto& key) { return error_of(db.lock(key)); },
+      [](auto& db, const auto& key) { return error_of(db.keep({.key = key, .value = "1"})); },
+      [](auto& db, const auto&) { return error_of(db.erase_by_prefix("other/")); },
+  };
+  {
+    const held_thread held(*db);
+    const auto start = [&](caller call) {
+      return std::async(std::launch::async, [&db, call] { return call(*db, "blocked"); });
+    };
+    std::vector<std::pair<kahuna::errc, std::future<outcome>>> calls;
+    for (const auto call : reads) calls.emplace_back(kahuna::errc::unavailable, start(call));
+    for (const auto call : writes) calls.emplace_back(kahuna::errc::timeout, start(call));
+    for (auto& [code, call] : calls) {
+      const auto failure = call.get();  // A call that hangs here ends the program by its timeout.
+      CAF_CHECK(failure && failure->code == code && failure->message.find("thread is blocked") != std::string::npos);
+    }
+  }
+  // The lock that is granted to the call that has given up is released.
+  CAF_CHECK(eventually(std::chrono::seconds(60), [&] { return db->lock("blocked").has_value(); }));
+}
 
 CAF_TEST(a client is closed while many threads call it) {
   cluster nodes;

@@ -301,7 +301,8 @@ CAF_TEST(a client waits for the slow lookup of a host name) {
   const network_of_its_own network("late.test=2000:127.0.0.1");
   lone_node node("127.0.0.1");
   const auto answer =
-      run({cli_program(), "-c", "late.test:" + std::to_string(node.port), "--set", "a", "--value", "1"}, "", timeout);
+      run({cli_program(), "-c", "late.test:" + std::to_string(node.port), "--timeout", "60000", "--set", "a", "--value", "1"},
+          "", timeout);
   CAF_MESSAGE(answer.output << answer.error);
   CAF_CHECK_EQUAL(answer.status, 0);
 }

@@ -104,6 +104,11 @@ CAF_TEST(a password comes from a file or from the environment) {
       6);
   write(utf16);
   CAF_CHECK(password() == utf16);
+  const auto secret = "kahuna_" + std::string(64, 'a');
+  for (const auto& content : {secret + "\n\n", secret + " \r\n", "\xef\xbb\xbf\t" + secret + "\na comment"}) {
+    write(content);
+    CAF_CHECK_EQUAL(password(), secret);
+  }
   write("\n");
   CAF_CHECK(!client::read_password());
   write(std::string(10'000, 'x'));
