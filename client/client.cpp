@@ -12,6 +12,7 @@ result<client> client::connect(client_options options) {
   auto begun = implementation::start(std::move(options));
   if (!begun) return begun.error();
   auto waiting = (*begun)->blocking(call_limit::within((*begun)->options.connect_timeout, false));
+  // The callback keeps the lanes alive, since it may run after this call has given up.
   auto failure = waiting.wait_for<std::optional<error>>([&](auto done) {
     (*begun)->meet_cluster([kept = *begun, done](std::optional<error> why) { done(std::move(why)); });
   });
@@ -35,17 +36,20 @@ void client::submit_connect(client_options options, std::function<void(result<cl
   });
 }
 
-client::client(std::shared_ptr<implementation> implementation) : implementation_(std::move(implementation)) {}
+client::client(std::shared_ptr<implementation> implementation)
+    : implementation_(std::move(implementation)), timeout_(implementation_->options.timeout) {}
 client::client(client&&) noexcept = default;
 client& client::operator=(client&& other) noexcept {
   std::swap(implementation_, other.implementation_);
+  std::swap(timeout_, other.timeout_);
+  std::swap(is_borrowed_, other.is_borrowed_);
   return *this;
 }
 client::~client() {
   if (implementation_ == nullptr) return;
   if (implementation_->made_in.is_inherited())
     keep_for_good(std::move(implementation_));
-  else
+  else if (!is_borrowed_)
     implementation_->shut_down();
 }
 
@@ -53,23 +57,30 @@ void client::close() {
   if (!implementation_->made_in.is_inherited()) implementation_->close();
 }
 
+client client::borrow(std::chrono::milliseconds timeout) const {
+  client borrowed(implementation_);
+  borrowed.timeout_ = timeout.count() > 0 ? std::min(timeout, implementation::timeout_max) : timeout_;
+  borrowed.is_borrowed_ = true;
+  return borrowed;
+}
+
 result<kv::set_response> client::set(kv::set_request request) {
-  return implementation_->call(std::move(request));
+  return implementation_->call(timeout_, std::move(request));
 }
 result<kv::get_response> client::get(kv::get_request request) {
-  return implementation_->call(std::move(request));
+  return implementation_->call(timeout_, std::move(request));
 }
 result<kv::exists_response> client::exists(kv::exists_request request) {
-  return implementation_->call(std::move(request));
+  return implementation_->call(timeout_, std::move(request));
 }
 result<kv::delete_response> client::erase(kv::delete_request request) {
-  return implementation_->call(std::move(request));
+  return implementation_->call(timeout_, std::move(request));
 }
 result<kv::extend_response> client::extend(kv::extend_request request) {
-  return implementation_->call(std::move(request));
+  return implementation_->call(timeout_, std::move(request));
 }
 result<kv::add_response> client::add(kv::add_request request) {
-  return implementation_->call(std::move(request));
+  return implementation_->call(timeout_, std::move(request));
 }
 
 namespace {
@@ -90,18 +101,18 @@ std::vector<result<typename Request::response_type>> call_many(client& asked, st
 }  // namespace
 
 std::vector<result<kv::set_response>> client::set_many(std::vector<kv::set_request> requests) {
-  return call_many(*this, std::move(requests), implementation_->blocking(call_limit::per_step(implementation_->options.timeout, true)));
+  return call_many(*this, std::move(requests), implementation_->blocking(call_limit::per_step(timeout_, true)));
 }
 
 std::vector<result<kv::get_response>> client::get_many(std::vector<kv::get_request> requests) {
-  return call_many(*this, std::move(requests), implementation_->blocking(call_limit::per_step(implementation_->options.timeout, false)));
+  return call_many(*this, std::move(requests), implementation_->blocking(call_limit::per_step(timeout_, false)));
 }
 
 std::optional<error> client::visit_bucket(const std::string& bucket, const std::function<bool(const kv::listed_key&)>& visit,
                                           kv::durability space) {
-  const auto reading = implementation_->read({list_kind::bucket, bucket, {.space = space}});
+  const auto reading = implementation_->read(timeout_, {list_kind::bucket, bucket, {.space = space}});
   for (;;) {
-    const auto page = implementation_->wait_for_read<result<std::vector<kv::listed_key>>>([&](auto done) { reading->next(std::move(done)); });
+    const auto page = implementation_->wait_for_read<result<std::vector<kv::listed_key>>>(timeout_, [&](auto done) { reading->next(std::move(done)); });
     if (!page) return page.error();
     if (page->empty()) return std::nullopt;
     for (const auto& item : *page)
@@ -110,28 +121,28 @@ std::optional<error> client::visit_bucket(const std::string& bucket, const std::
 }
 
 result<key_list> client::get_by_bucket(const std::string& bucket, list_options options) {
-  return implementation_->wait_for_read<result<key_list>>([&](auto done) { submit_list({list_kind::bucket, bucket, std::move(options)}, std::move(done)); });
+  return implementation_->wait_for_read<result<key_list>>(timeout_, [&](auto done) { submit_list({list_kind::bucket, bucket, std::move(options)}, std::move(done)); });
 }
 
 result<key_list> client::scan_by_prefix(const std::string& prefix, list_options options) {
-  return implementation_->wait_for_read<result<key_list>>([&](auto done) { submit_list({list_kind::scan, prefix, std::move(options)}, std::move(done)); });
+  return implementation_->wait_for_read<result<key_list>>(timeout_, [&](auto done) { submit_list({list_kind::scan, prefix, std::move(options)}, std::move(done)); });
 }
 
 std::shared_ptr<prefix_reading> client::read_prefix(std::string prefix, list_options options) {
-  return implementation_->read({list_kind::scan, std::move(prefix), std::move(options)});
+  return implementation_->read(timeout_, {list_kind::scan, std::move(prefix), std::move(options)});
 }
 
 void client::submit(kv::operation op, std::function<void(kv::operation_response)> done) {
-  implementation_->submit({std::move(op), implementation_->options.timeout, std::move(done)});
+  implementation_->submit({std::move(op), timeout_, std::move(done)});
 }
 
 void client::submit(kv::operation op, const submit_options& how, std::function<void(kv::operation_response)> done) {
-  const auto timeout = how.timeout.count() != 0 ? how.timeout : implementation_->options.timeout;
+  const auto timeout = how.timeout.count() != 0 ? how.timeout : timeout_;
   implementation_->submit({std::move(op), timeout, std::move(done), false, how.origin});
 }
 
 void client::submit_list(list_query query, std::function<void(result<key_list>)> done) {
-  implementation_->submit_list(std::move(query), std::move(done));
+  implementation_->submit_list(timeout_, std::move(query), std::move(done));
 }
 
 }  // namespace kahuna::client

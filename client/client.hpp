@@ -97,6 +97,11 @@ class client {
   // Does the same for a client that calls on their way still hold. Later calls are answered with `unavailable`. From any thread.
   void close();
 
+  // Returns another handle to the same connections and session, whose calls have this timeout: 1 ms to 60 s, or 0 for that of this
+  // handle. Watches, the session and held locks outlast a call, so they keep client_options::timeout. The end of the new handle closes
+  // nothing, and its calls are answered with `unavailable` once the client has ended.
+  [[nodiscard]] client borrow(std::chrono::milliseconds timeout = {}) const;
+
   result<kv::set_response> set(kv::set_request request);
   result<kv::get_response> get(kv::get_request request);
   result<kv::exists_response> exists(kv::exists_request request);
@@ -263,6 +268,8 @@ class client {
   struct file_merge;
   explicit client(std::shared_ptr<implementation> implementation);
   std::shared_ptr<implementation> implementation_;  // shared with its transactions
+  std::chrono::milliseconds timeout_;
+  bool is_borrowed_ = false;
 };
 
 }  // namespace kahuna::client

@@ -95,7 +95,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
     const auto wait =
         left > longest ? longest : std::clamp(left, std::chrono::milliseconds(0), longest - std::chrono::milliseconds(1));
     request.wait_ms = static_cast<std::uint32_t>(wait.count());
-    of->client.ask_within(request, wait + of->client.timeout, [self = shared_from_this()](kv::operation_response response) {
+    of->client.ask_within(request, wait + timeout, [self = shared_from_this()](kv::operation_response response) {
       if (const auto* answer = std::get_if<kv::claim_response>(&response))
         return answer->is_locked ? self->locked(*answer) : self->busy(*answer);
       const auto* failure = std::get_if<error>(&response);
@@ -133,10 +133,10 @@ struct claiming : std::enable_shared_from_this<claiming> {
 
   void hold_on(std::shared_ptr<held_lock::state> held) {
     const auto asked = boot_time_now();
-    of->client.ask(kv::relock_request{request.key, held->token, options.expires.count()},
-                   [self = shared_from_this(), held, asked](const kv::operation_response& response) {
-                     self->held_on(held, asked, response);
-                   });
+    of->client.ask_within(kv::relock_request{request.key, held->token, options.expires.count()}, timeout,
+                          [self = shared_from_this(), held, asked](const kv::operation_response& response) {
+                            self->held_on(held, asked, response);
+                          });
   }
 
   void held_on(const std::shared_ptr<held_lock::state>& held, instant asked, const kv::operation_response& response) {
@@ -206,8 +206,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
       // cannot be used there from then on.
       self->finish(true);
     };
-    const auto until =
-        is_timed() ? boot_time_now() + std::chrono::milliseconds(request.expires_ms) + of->client.timeout : instant::max();
+    const auto until = is_timed() ? boot_time_now() + std::chrono::milliseconds(request.expires_ms) + timeout : instant::max();
     of->ask_until_answered(std::move(back), {until, is_needed, told});
     owed.give(std::move(why));
   }
@@ -229,6 +228,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
   std::shared_ptr<session::state> of;
   reply_once<result<held_lock>> owed;
   lock_options options;
+  std::chrono::milliseconds timeout{0};  // of each request
   kv::claim_request request;
   partition_id partition;
   instant deadline;
@@ -239,7 +239,7 @@ struct claiming : std::enable_shared_from_this<claiming> {
 }  // namespace
 
 void submit_claim(const std::shared_ptr<session::state>& of, const std::string& name, const lock_options& options,
-                  std::function<void(result<held_lock>)> done) {
+                  std::function<void(result<held_lock>)> done, std::chrono::milliseconds timeout) {
   if (of->made_in.is_inherited()) return done(inherited_error());
   if (options.shared && options.of != 0)
     return done(error{errc::invalid_argument, "a lock cannot be both shared and a semaphore; set `shared` or `of`, not both"});
@@ -249,6 +249,7 @@ void submit_claim(const std::shared_ptr<session::state>& of, const std::string& 
                                                   std::to_string(kv::lock_delay_ms_max) + " ms"});
   const auto claim = std::make_shared<claiming>(of, std::move(done));
   claim->options = options;
+  claim->timeout = timeout.count() != 0 ? timeout : of->client.timeout;
   auto& request = claim->request;
   request.key = kv::lock_key(name);
   request.mode = options.shared    ? kv::claim_mode::shared

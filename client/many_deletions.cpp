@@ -20,9 +20,10 @@ namespace {
 struct deletion : std::enable_shared_from_this<deletion> {
   static constexpr std::size_t under_way_max = 256;
 
-  deletion(client& through, std::function<void(result<std::uint64_t>)> told) : connection(through), done(std::move(told)) {}
+  deletion(client& through, std::function<void(result<std::uint64_t>)> told)
+      : connection(through.borrow()), done(std::move(told)) {}
 
-  client& connection;
+  client connection;  // the caller's handle may end first
   std::shared_ptr<prefix_reading> reading;
   std::string bucket;  // not empty: only this bucket's keys, not those of buckets below it
   deletion_bounds bounds;
@@ -127,8 +128,8 @@ void submit_deletions(client& connection, list_query query, std::function<void(r
 
 result<std::uint64_t> client::erase_by_prefix(const std::string& prefix, kv::durability space) {
   if (prefix.empty()) return error{errc::invalid_argument, "the prefix is empty, so all keys would be deleted; give a prefix"};
-  const auto caller = std::make_shared<char>();  // the deletion refers to this client, so it stops if the call gives up
-  return implementation_->wait_for_write<result<std::uint64_t>>([&](auto done) {
+  const auto caller = std::make_shared<char>();  // the deletion stops if this call gives up
+  return implementation_->wait_for_write<result<std::uint64_t>>(timeout_, [&](auto done) {
     submit_deletions(*this, {list_kind::scan, prefix, {.space = space}}, std::move(done), {.owner = caller});
   });
 }

@@ -402,6 +402,14 @@ template <class Response>
 result<Response> transaction::run_step(kv::transaction_step step) {
   blocking_call call(state_->channel, call_limit::per_step(state_->channel.timeout, kv::is_commit(step)));
   auto response = call.wait_for<kv::operation_response>([&](auto done) { submit(std::move(step), std::move(done)); });
+  if (call.has_given_up()) {
+    // The step may still be carried out, and a later commit must not include a write that was reported as failed.
+    const std::lock_guard guard(state_->mutex);
+    if (state_->in == state::phase::open && !state_->is_commit_under_way) {
+      state_->in = state::phase::aborted;
+      state_->why = "a step was given up while the client's thread was blocked";
+    }
+  }
   if (const auto* refusal = std::get_if<kv::commit_refusal>(&response)) return error_of(*refusal);
   return answer_as<Response>(std::move(response));
 }

@@ -67,15 +67,17 @@ void watch::state::look() {
 }
 
 void watch::state::ask(watch_request request) {
-  client_.ask(std::move(request.op), [weak = weak_from_this(), number = request.number](kv::operation_response answer) {
-    const auto self = weak.lock();
-    if (self == nullptr) return;
-    const std::lock_guard guard(self->mutex_);
-    if (self->end_) return;
-    self->core_.answer_came(number, std::move(answer), steady_now());
-    self->deliver();
-    self->look();
-  });
+  const auto timeout = request.timeout.count() != 0 ? request.timeout : client_.timeout;
+  client_.ask_within(std::move(request.op), timeout,
+                     [weak = weak_from_this(), number = request.number](kv::operation_response answer) {
+                       const auto self = weak.lock();
+                       if (self == nullptr) return;
+                       const std::lock_guard guard(self->mutex_);
+                       if (self->end_) return;
+                       self->core_.answer_came(number, std::move(answer), steady_now());
+                       self->deliver();
+                       self->look();
+                     });
 }
 
 // `timer`: the time for which the timer was set.

@@ -62,6 +62,9 @@ struct watch_query {
   bool with_beginning = false;
   // How often an idle watch hears from its leaders, for watch_batch::complete_at. 0: every 25 s, which is also the longest.
   std::chrono::milliseconds heartbeat{0};
+  // The watch fails, and says why, if a partition does not answer its first request within this time. A rate limit only delays
+  // it. 0: it waits for any time.
+  std::chrono::milliseconds begin_within{0};
 };
 
 struct watch_batch {

@@ -6,12 +6,14 @@
 namespace kahuna::client {
 
 blocking_call::blocking_call(const client_channel& channel, call_limit limit)
-    : blocking_call([&channel](const std::function<void()>& errand) { channel.run_later({}, errand); }, limit) {}
+    : blocking_call(
+          [&channel](const std::function<void()>& errand) { channel.run_later ? channel.run_later({}, errand) : errand(); },
+          limit) {}
 
 bool blocking_call::may_go_on() {
   const auto lasted = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began_);
   const auto silence_max = std::max(limit_.silence, call_limit::silence_min);
-  if (lasted + silence_max < limit_.total) return true;
+  if (lasted + silence_max < limit_.total) return true;  // most calls end without an errand
   if (has_errand_run_ == nullptr || *has_errand_run_) {
     has_errand_run_ = std::make_shared<std::atomic<bool>>(false);
     silence_ = {};

@@ -19,11 +19,12 @@ namespace kahuna::client {
 
 // A call gives up once it has lasted for `total`, and the client's thread has not responded for `silence`.
 struct call_limit {
+  // A shorter silence may only mean that the machine is busy.
   static constexpr std::chrono::milliseconds silence_min{1000};
 
   std::chrono::milliseconds total;
   std::chrono::milliseconds silence;
-  bool is_write;
+  bool is_write;  // the error then says that the outcome is unknown
 
   // For a call that ends within this time.
   static call_limit within(std::chrono::milliseconds time, bool is_write) { return {time, silence_min, is_write}; }
@@ -56,6 +57,9 @@ class blocking_call {
       return failure();
     }
   }
+
+  // Whether the request may still be under way, although the wait has returned an error.
+  bool has_given_up() const { return has_given_up_; }
 
  private:
   static constexpr std::chrono::milliseconds look_interval{100};

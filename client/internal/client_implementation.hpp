@@ -29,6 +29,8 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
     cluster_found found;
   };
 
+  static constexpr std::chrono::milliseconds timeout_max{60'000};
+
   static result<std::shared_ptr<implementation>> start(client_options options);
 
   // Calls `done` once, on the client's thread, when all lanes have met a node or one has failed. This object must live until
@@ -73,45 +75,44 @@ struct client::implementation : std::enable_shared_from_this<implementation> {
   }
   // These two are for calls that may consist of many requests.
   template <class Answer, class Start>
-  Answer wait_for_read(Start&& start) {
-    return blocking(call_limit::per_step(options.timeout, false)).wait_for<Answer>(std::forward<Start>(start));
+  Answer wait_for_read(std::chrono::milliseconds timeout, Start&& start) {
+    return blocking(call_limit::per_step(timeout, false)).wait_for<Answer>(std::forward<Start>(start));
   }
   template <class Answer, class Start>
-  Answer wait_for_write(Start&& start) {
-    return blocking(call_limit::per_step(options.timeout, true)).wait_for<Answer>(std::forward<Start>(start));
+  Answer wait_for_write(std::chrono::milliseconds timeout, Start&& start) {
+    return blocking(call_limit::per_step(timeout, true)).wait_for<Answer>(std::forward<Start>(start));
   }
 
   template <class Request>
-  result<typename Request::response_type> call(Request request) {
+  result<typename Request::response_type> call(std::chrono::milliseconds timeout, Request request) {
     kv::operation op = std::move(request);
-    auto waiting = blocking(call_limit::within(options.timeout, kv::is_write(op) || kv::is_claim(op)));
-    return answer_as<typename Request::response_type>(waiting.wait_for<kv::operation_response>(
-        [&](auto done) { submit({std::move(op), options.timeout, std::move(done)}); }));
+    auto waiting = blocking(call_limit::within(timeout, kv::is_write(op) || kv::is_claim(op)));
+    return answer_as<typename Request::response_type>(
+        waiting.wait_for<kv::operation_response>([&](auto done) { submit({std::move(op), timeout, std::move(done)}); }));
   }
 
   // Returns a channel over that lane. `is_view_told`: see client_core::submit().
-  client_channel channel(std::size_t lane, bool is_view_told = false);
+  client_channel channel(std::size_t lane, std::chrono::milliseconds timeout, bool is_view_told = false);
 
-  std::shared_ptr<prefix_reading> read(list_query query) {
-    return std::make_shared<prefix_reading>(channel(choose_lane()), std::move(query));
+  std::shared_ptr<prefix_reading> read(std::chrono::milliseconds timeout, list_query query) {
+    return std::make_shared<prefix_reading>(channel(choose_lane(), timeout), std::move(query));
   }
 
-  void submit_list(list_query query, std::function<void(result<key_list>)> done) {
+  void submit_list(std::chrono::milliseconds timeout, list_query query, std::function<void(result<key_list>)> done) {
     if (auto why = why_unusable()) return done(std::move(*why));
-    caf::anon_send(lanes[choose_lane()].actor,
-                   list_submission{std::move(query), options.timeout, surely_called(std::move(done))});
+    caf::anon_send(lanes[choose_lane()].actor, list_submission{std::move(query), timeout, surely_called(std::move(done))});
   }
 
-  void submit_inspection(cluster_submission asked) {
+  void submit_inspection(std::chrono::milliseconds timeout, cluster_submission asked) {
     if (auto why = why_unusable()) return asked.done(std::move(*why));
-    asked.patience = std::min(options.timeout, asked.patience);
+    asked.patience = std::min(timeout, asked.patience);
     asked.done = surely_called(std::move(asked.done));
     caf::anon_send(lanes.front().actor, std::move(asked));
   }
 
   static std::optional<error> wrong_in(const transaction_options& options);
   transaction_attempts attempts(const transaction_options& wanted);
-  void begin(transaction_options options, std::function<void(result<transaction>)> done);
+  void begin(std::chrono::milliseconds timeout, transaction_options options, std::function<void(result<transaction>)> done);
 
   // Requires meet_cluster().
   void make_session();

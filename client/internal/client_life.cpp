@@ -12,7 +12,6 @@ namespace kahuna::client {
 
 namespace {
 
-constexpr std::chrono::milliseconds timeout_max{60'000};
 // How long to try to end a client's session. Partitions not reached by then end their parts a TTL later.
 constexpr std::chrono::milliseconds session_end_timeout{300};
 
@@ -37,7 +36,7 @@ std::optional<error> check_identity(const client_options& options) {
                "/tls.crt is missing; create it with kahuna-cli certs user NAME, or log in with a user and a password");
 }
 
-std::optional<error> check_options(const client_options& options) {
+std::optional<error> check_options(const client_options& options, std::chrono::milliseconds timeout_max) {
   if (options.endpoints.empty()) return error{errc::invalid_argument, "no endpoint is given"};
   for (const auto& endpoint : options.endpoints)
     if (const auto parsed = messages::parse_endpoint(endpoint); !parsed) return parsed.error();
@@ -63,7 +62,7 @@ void abandon(submission_queue& queue) {
 }  // namespace
 
 result<std::shared_ptr<client::implementation>> client::implementation::start(client_options options) {
-  if (auto wrong = check_options(options)) return std::move(*wrong);
+  if (auto wrong = check_options(options, timeout_max)) return std::move(*wrong);
   const auto secret = security::secret_bytes::copy_of(options.password);
   security::wipe(options.password);
   auto begun = std::make_shared<implementation>();
@@ -101,7 +100,7 @@ void client::implementation::meet_cluster(std::function<void(std::optional<error
                                                }});
 }
 
-client_channel client::implementation::channel(std::size_t lane, bool is_view_told) {
+client_channel client::implementation::channel(std::size_t lane, std::chrono::milliseconds usual_timeout, bool is_view_told) {
   const auto& found = lanes[lane].found;
   client_channel plain{.ask_within =
                            [self = weak_from_this(), lane, is_view_told](kv::operation op, std::chrono::milliseconds timeout,
@@ -115,7 +114,7 @@ client_channel client::implementation::channel(std::size_t lane, bool is_view_to
                              if (const auto open = self.lock()) open->run_later(pause, run);
                            },
                        .slices = found.slices,
-                       .timeout = options.timeout,
+                       .timeout = usual_timeout,
                        .client_id = found.client_id};
   return options.relay_budget != nullptr ? counting_pages(std::move(plain), options.relay_budget) : plain;
 }

@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds drain_interval{1000};  // between two reques
 
 result<cluster_overview> client::inspect_cluster(std::optional<std::uint32_t> described) {
   return implementation_->wait_for_read<result<cluster_overview>>(
-      [&](auto done) { submit_inspection(described, std::move(done)); });
+      timeout_, [&](auto done) { submit_inspection(described, std::move(done)); });
 }
 
 namespace {
@@ -89,7 +89,7 @@ struct client::transfer : followed_order<client::transfer> {
 
 result<cluster_overview> client::transfer_leader(std::uint32_t partition, const std::string& to) {
   return implementation_->wait_for_write<result<cluster_overview>>(
-      [&](auto done) { submit_transfer(partition, to, std::move(done)); });
+      timeout_, [&](auto done) { submit_transfer(partition, to, std::move(done)); });
 }
 
 void client::submit_transfer(std::uint32_t partition, std::string to, std::function<void(result<cluster_overview>)> done) {
@@ -98,7 +98,7 @@ void client::submit_transfer(std::uint32_t partition, std::string to, std::funct
   order->actor = implementation_->lanes.front().actor;
   order->partition = partition;
   order->to = std::move(to);
-  order->deadline = std::chrono::steady_clock::now() + implementation_->options.timeout;
+  order->deadline = std::chrono::steady_clock::now() + timeout_;
   order->done = surely_called(std::move(done));
   order->look({});
 }
@@ -134,7 +134,7 @@ struct client::file_merge : followed_order<client::file_merge> {
 };
 
 result<cluster_overview> client::merge_files() {
-  return implementation_->wait_for_write<result<cluster_overview>>([&](auto done) { submit_merge(std::move(done)); });
+  return implementation_->wait_for_write<result<cluster_overview>>(timeout_, [&](auto done) { submit_merge(std::move(done)); });
 }
 
 void client::submit_merge(std::function<void(result<cluster_overview>)> done) {
@@ -146,22 +146,23 @@ void client::submit_merge(std::function<void(result<cluster_overview>)> done) {
 }
 
 void client::submit_inspection(std::optional<std::uint32_t> described, std::function<void(result<cluster_overview>)> done) {
-  implementation_->submit_inspection({described, inspection_patience, std::move(done)});
+  implementation_->submit_inspection(timeout_, {described, inspection_patience, std::move(done)});
 }
 
 void client::submit_activity_inspection(std::function<void(result<cluster_overview>)> done) {
   implementation_->submit_inspection(
-      {.described = std::nullopt, .patience = inspection_patience, .done = std::move(done), .with_activity = true});
+      timeout_, {.described = std::nullopt, .patience = inspection_patience, .done = std::move(done), .with_activity = true});
 }
 
 result<cluster_overview> client::inspect_load() {
-  return implementation_->wait_for_read<result<cluster_overview>>([&](auto done) { submit_load_inspection(std::move(done)); });
+  return implementation_->wait_for_read<result<cluster_overview>>(timeout_,
+                                                                  [&](auto done) { submit_load_inspection(std::move(done)); });
 }
 
 void client::submit_load_inspection(std::function<void(result<cluster_overview>)> done) {
   // Nodes under heavy load answer late, and are those that matter.
   implementation_->submit_inspection(
-      {.described = std::nullopt, .patience = 2 * inspection_patience, .done = std::move(done), .with_load = true});
+      timeout_, {.described = std::nullopt, .patience = 2 * inspection_patience, .done = std::move(done), .with_load = true});
 }
 
 namespace {
@@ -238,7 +239,7 @@ struct client::member_change : followed_order<client::member_change> {
 
 result<cluster_overview> client::change_members(routing::membership_command what) {
   return implementation_->wait_for_write<result<cluster_overview>>(
-      [&](auto done) { submit_change(std::move(what), nullptr, std::move(done)); });
+      timeout_, [&](auto done) { submit_change(std::move(what), nullptr, std::move(done)); });
 }
 
 void client::submit_change(routing::membership_command what, std::function<void(const cluster_overview&)> progress,
@@ -247,7 +248,7 @@ void client::submit_change(routing::membership_command what, std::function<void(
   auto change = std::make_shared<member_change>();
   change->actor = implementation_->lanes.front().actor;
   change->what = std::move(what);
-  change->timeout = implementation_->options.timeout;
+  change->timeout = timeout_;
   change->progress = std::move(progress);
   change->done = surely_called(std::move(done));
   change->order();
@@ -298,7 +299,7 @@ struct client::node_drain : followed_order<client::node_drain> {
 
 result<cluster_overview> client::drain(const std::string& node, std::chrono::milliseconds wait) {
   return implementation_->wait_for_write<result<cluster_overview>>(
-      [&](auto done) { submit_drain(node, wait, nullptr, std::move(done)); });
+      timeout_, [&](auto done) { submit_drain(node, wait, nullptr, std::move(done)); });
 }
 
 void client::submit_drain(std::string node, std::chrono::milliseconds wait, std::function<void(const std::string&)> progress,
@@ -307,7 +308,7 @@ void client::submit_drain(std::string node, std::chrono::milliseconds wait, std:
   auto order = std::make_shared<node_drain>();
   order->actor = implementation_->lanes.front().actor;
   order->node = std::move(node);
-  order->timeout = implementation_->options.timeout;
+  order->timeout = timeout_;
   order->until = std::chrono::steady_clock::now() + wait;
   order->progress = std::move(progress);
   order->done = surely_called(std::move(done));
@@ -316,14 +317,14 @@ void client::submit_drain(std::string node, std::chrono::milliseconds wait, std:
 
 result<access_report> client::change_access(access::access_command what) {
   return implementation_->wait_for_write<result<access_report>>(
-      [&](auto done) { submit_access(std::move(what), std::move(done)); });
+      timeout_, [&](auto done) { submit_access(std::move(what), std::move(done)); });
 }
 
 void client::submit_access(access::access_command what, std::function<void(result<access_report>)> done) {
   if (auto why = implementation_->why_unusable()) return done(std::move(*why));
   caf::anon_send(
       implementation_->lanes.front().actor,
-      access_submission{std::move(what), implementation_->options.timeout,
+      access_submission{std::move(what), timeout_,
                         [done = surely_called(std::move(done))](result<messages::access_reply> reply) {
                           if (!reply) return done(reply.error());
                           done(access_report{std::move(reply->record), std::move(reply->not_reached), std::move(reply->uses)});

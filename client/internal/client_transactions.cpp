@@ -1,4 +1,5 @@
 // Transactions. Each uses one connection, and is run again after a lost conflict.
+#include <atomic>
 #include <chrono>
 #include <mutex>
 #include <thread>
@@ -35,12 +36,13 @@ transaction_attempts client::implementation::attempts(const transaction_options&
 
 void client::submit_begin(transaction_options options, std::function<void(result<transaction>)> done) {
   if (auto wrong = implementation::wrong_in(options)) return done(std::move(*wrong));
-  implementation_->begin(options, std::move(done));
+  implementation_->begin(timeout_, options, std::move(done));
 }
 
-void client::implementation::begin(transaction_options options, std::function<void(result<transaction>)> done) {
+void client::implementation::begin(std::chrono::milliseconds timeout, transaction_options options,
+                                   std::function<void(result<transaction>)> done) {
   if (auto why = why_unusable()) return done(std::move(*why));
-  const auto way = channel(choose_lane());
+  const auto way = channel(choose_lane(), timeout);
   const auto number = next_transaction.fetch_add(1);
   const auto began_at = options.began_at != timestamp{} ? options.began_at : wall_clock();
   if (options.is_as_of_now && options.as_of == timestamp{})
@@ -59,7 +61,8 @@ void client::implementation::begin(transaction_options options, std::function<vo
 }
 
 result<transaction> client::begin(transaction_options options) {
-  return implementation_->wait_for_read<result<transaction>>([&](auto done) { submit_begin(options, std::move(done)); });
+  return implementation_->wait_for_read<result<transaction>>(timeout_,
+                                                             [&](auto done) { submit_begin(options, std::move(done)); });
 }
 
 result<timestamp> client::read_clock() { return read_clock_for(key_range{}); }
@@ -75,7 +78,7 @@ result<timestamp> client::read_clock_for(const std::optional<key_range>& keys) {
 result<kv::commit_response> client::run_transaction(const std::function<std::optional<error>(transaction&)>& body,
                                                     transaction_options options) {
   if (auto wrong = implementation::wrong_in(options)) return *wrong;
-  const auto deadline = std::chrono::steady_clock::now() + implementation_->options.timeout;
+  const auto deadline = std::chrono::steady_clock::now() + timeout_;
   auto attempts = implementation_->attempts(options);
   for (;;) {
     auto begun = begin(attempts.options());
@@ -108,7 +111,7 @@ struct client::running_transaction : std::enable_shared_from_this<running_transa
 
   // A transaction as of now gets a new moment for each attempt.
   void begin_attempt() {
-    owner->begin(attempts.options(), [self = shared_from_this()](result<transaction> begun) {
+    owner->begin(timeout, attempts.options(), [self = shared_from_this()](result<transaction> begun) {
       if (!begun) return self->finish(begun.error());
       self->attempt.emplace(std::move(*begun));
       self->run_attempt();
@@ -119,8 +122,8 @@ struct client::running_transaction : std::enable_shared_from_this<running_transa
     auto self = shared_from_this();
     ++attempt_number;
     const auto run_body = [self] {
-      const auto ended = [self, number = self->attempt_number](std::optional<error> failure) {
-        if (number == self->attempt_number && !std::exchange(self->is_body_over, true)) self->body_ended(std::move(failure));
+      const auto ended = [self, number = self->attempt_number.load()](std::optional<error> failure) {
+        if (number == self->attempt_number && !self->is_body_over.exchange(true)) self->body_ended(std::move(failure));
       };
       if (!call_back(self->body, *self->attempt, ended))
         ended(error{errc::invalid_argument, "the transaction's body has thrown an exception, so nothing was committed"});
@@ -152,19 +155,22 @@ struct client::running_transaction : std::enable_shared_from_this<running_transa
 
   std::shared_ptr<implementation> owner;
   transaction_attempts attempts;
+  std::chrono::milliseconds timeout{0};
   std::chrono::steady_clock::time_point deadline;
   std::function<void(transaction&, attempt_ended)> body;
   std::function<void(result<kv::commit_response>)> done;
   std::optional<transaction> attempt;
-  std::uint64_t attempt_number = 0;
-  bool is_body_over = false;
+  // A body may throw on the caller's thread while the answer to one of its steps ends it on the client's.
+  std::atomic<std::uint64_t> attempt_number{0};
+  std::atomic<bool> is_body_over{false};
 };
 
 void client::submit_transaction(std::function<void(transaction&, attempt_ended)> body, transaction_options options,
                                 std::function<void(result<kv::commit_response>)> done) {
   if (auto wrong = implementation::wrong_in(options)) return done(std::move(*wrong));
   auto running = std::make_shared<running_transaction>(implementation_, options);
-  running->deadline = std::chrono::steady_clock::now() + implementation_->options.timeout;
+  running->timeout = timeout_;
+  running->deadline = std::chrono::steady_clock::now() + timeout_;
   running->body = std::move(body);
   running->done = std::move(done);
   running->begin_attempt();

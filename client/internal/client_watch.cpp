@@ -12,7 +12,7 @@ namespace {
 // One connection, on which later requests replace earlier ones.
 template <class Implementation>
 std::shared_ptr<watch::state> begin_watch(Implementation& client, watch_query query, watch::state::taker taken) {
-  auto channel = client.channel(client.choose_lane(), true);
+  auto channel = client.channel(client.choose_lane(), client.options.timeout, true);
   watch_core core(std::move(query), channel.slices, random_number());
   auto state = std::make_shared<watch::state>(std::move(core), std::move(channel));
   if (client.made_in.is_inherited())

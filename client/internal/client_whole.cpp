@@ -55,9 +55,10 @@ bool is_well_formed(const std::vector<kv::script_value>& values) {
 
 // The attempts of one transaction. Owned by the callback that continues it.
 struct client::whole_attempts : std::enable_shared_from_this<whole_attempts> {
-  whole_attempts(std::shared_ptr<implementation> of, transaction_options options, const submit_options& given)
+  whole_attempts(std::shared_ptr<implementation> of, transaction_options options, const submit_options& given,
+                 std::chrono::milliseconds usual_timeout)
       : owner(std::move(of)), attempts(owner->attempts(options)), how(given) {
-    deadline = std::chrono::steady_clock::now() + (how.timeout.count() != 0 ? how.timeout : owner->options.timeout);
+    deadline = std::chrono::steady_clock::now() + (how.timeout.count() != 0 ? how.timeout : usual_timeout);
   }
 
   void send() {
@@ -105,7 +106,7 @@ void client::submit_run_and_commit(std::vector<kv::step_operation> operations, t
   if (auto wrong = implementation::wrong_in(options)) return done(std::move(*wrong));
   if (options.as_of != timestamp{} || options.is_as_of_now)
     return done(error{errc::invalid_argument, "run_and_commit works on the present state; to read as of a moment, use begin"});
-  const auto whole = std::make_shared<whole_attempts>(implementation_, options, how);
+  const auto whole = std::make_shared<whole_attempts>(implementation_, options, how, timeout_);
   if (!operations.empty())
     whole->anchor = std::visit(
         [&](const auto& first) { return routing::partition_of_key(implementation_->lanes.front().found.slices, first.key); },
@@ -123,7 +124,7 @@ void client::submit_run_and_commit(std::vector<kv::step_operation> operations, t
 result<kv::run_and_commit_response> client::run_and_commit(std::vector<kv::step_operation> operations,
                                                            transaction_options options) {
   return implementation_->wait_for_write<result<kv::run_and_commit_response>>(
-      [&](auto done) { submit_run_and_commit(std::move(operations), options, {}, std::move(done)); });
+      timeout_, [&](auto done) { submit_run_and_commit(std::move(operations), options, {}, std::move(done)); });
 }
 
 void client::submit_script(kv::script_step script, const submit_options& how,
@@ -135,14 +136,15 @@ void client::submit_script(kv::script_step script, const submit_options& how,
     options.is_as_of_now = options.as_of == timestamp{} && prefix.space == kv::durability::persistent;
     options.limit = kv::script_array_elements_max;
     options.meter = std::make_shared<result_meter>(implementation_->options.relay_budget, 1);
-    return submit_list({list_kind::scan, prefix.name, std::move(options)}, [done = std::move(done)](result<key_list> found) {
-      found ? done(result_of_scan(std::move(*found))) : done(found.error());
-    });
+    return borrow(how.timeout)
+        .submit_list({list_kind::scan, prefix.name, std::move(options)}, [done = std::move(done)](result<key_list> found) {
+          found ? done(result_of_scan(std::move(*found))) : done(found.error());
+        });
   }
   transaction_options options;
   options.locking = named.has_writes() ? kv::locking_mode::pessimistic : kv::locking_mode::optimistic;
   options.timeout = std::chrono::milliseconds(named.timeout_ms.value_or(kv::transaction_timeout_ms_default));
-  const auto whole = std::make_shared<whole_attempts>(implementation_, options, how);
+  const auto whole = std::make_shared<whole_attempts>(implementation_, options, how, timeout_);
   // A script without writes may run any number of times. Its origin would repeat it without locks, and might never get through.
   if (!named.has_writes()) whole->how.origin.reset();
   whole->anchor = anchor_of_script(named, implementation_->lanes.front().found.slices);
@@ -156,13 +158,13 @@ void client::submit_script(kv::script_step script, const submit_options& how,
 
 result<kv::script_response> client::run_script(kv::script_step script) {
   return implementation_->wait_for_write<result<kv::script_response>>(
-      [&](auto done) { submit_script(std::move(script), {}, std::move(done)); });
+      timeout_, [&](auto done) { submit_script(std::move(script), {}, std::move(done)); });
 }
 
 void client::submit_redis(kv::redis_step step, std::function<void(result<kv::redis_response>)> done) {
   transaction_options options;
   options.locking = step.may_write() ? kv::locking_mode::pessimistic : kv::locking_mode::optimistic;
-  const auto whole = std::make_shared<whole_attempts>(implementation_, options, submit_options{});
+  const auto whole = std::make_shared<whole_attempts>(implementation_, options, submit_options{}, timeout_);
   if (!step.keys.empty())
     whole->anchor = routing::partition_of_key(implementation_->lanes.front().found.slices, step.keys.front().key);
   const auto most = step.commands.size();

@@ -162,8 +162,8 @@ struct held_lock::state : std::enable_shared_from_this<held_lock::state> {
   void on_unlock_outcome(kv::operation_response response, bool is_last);
 };
 
-// Gives up after `options.wait`.
+// Gives up after `options.wait`. `timeout` is that of each request; 0: the session's.
 void submit_claim(const std::shared_ptr<session::state>& of, const std::string& name, const lock_options& options,
-                  std::function<void(result<held_lock>)> done);
+                  std::function<void(result<held_lock>)> done, std::chrono::milliseconds timeout = {});
 
 }  // namespace kahuna::client

@@ -73,6 +73,8 @@ std::optional<error> watch_core::find_wrong() const {
     return wrong("`every` is negative; give a time of 0 or more, or leave it out");
   if (query_.heartbeat < std::chrono::milliseconds(0))
     return wrong("`heartbeat` is negative; give a time of 0 or more, or leave it out");
+  if (query_.begin_within < std::chrono::milliseconds(0))
+    return wrong("`begin_within` is negative; give a time of 0 or more, or leave it out");
   if (!query_.after) return std::nullopt;
   if (query_.with_state) return wrong("a watch begins with the state or after a position; leave one of them out");
   const auto terms = query_.after->terms.size();
@@ -120,7 +122,7 @@ std::vector<watch_request> watch_core::take_requests(instant now) {
       p.asked = number_for(i, false);
       p.until = changes != nullptr ? changes->until : timestamp{};
       p.is_waiting = changes != nullptr && changes->wait_ms != 0;
-      requests.push_back({p.asked, std::move(*op)});
+      requests.push_back({p.asked, std::move(*op), p.has_answered ? std::chrono::milliseconds(0) : query_.begin_within});
     }
     if (auto op = wanted_clock(i, now)) {
       p.clock_asked = number_for(i, true);
@@ -374,7 +376,8 @@ void watch_core::on_clock(part& p, const kv::operation_response& answer, instant
 void watch_core::take_failure(part& p, error failure, instant now) {
   if (failure.code == errc::view_lost) return begin_anew(now);
   if (failure.code == errc::history_collected) return take_collected({}, now);
-  if (is_cluster_left(failure)) {
+  const bool is_late = query_.begin_within.count() != 0 && !p.has_answered && failure.code == errc::unavailable;
+  if (is_late || is_cluster_left(failure)) {
     failure_ = std::move(failure);
     return;
   }

@@ -37,6 +37,7 @@ namespace kahuna::client {
 struct watch_request {
   std::uint64_t number = 0;  // its answer has the same
   kv::operation op;
+  std::chrono::milliseconds timeout{0};  // 0: the client's
 };
 
 class watch_core {

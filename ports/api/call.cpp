@@ -11,6 +11,7 @@ namespace kahuna::web::api {
 
 namespace {
 
+constexpr std::chrono::milliseconds usual_timeout{5'000}, longest_timeout{60'000};
 constexpr std::chrono::milliseconds claim_age_max{60'000};
 // A proxy may send even a first try twice. Partitions record the refusal of a second try, so that no late copy is applied after
 // it.
@@ -80,10 +81,13 @@ result<request_identity> identity_in(std::string_view field) {
 
 call::call(std::shared_ptr<exchange> with, std::string rest, std::shared_ptr<common::principal> by,
            std::shared_ptr<common::call_context> context, format_level level)
-    : cluster_call(std::move(by), std::move(context)), with_(std::move(with)), rest_(std::move(rest)), level_(level) {
-  constexpr std::chrono::milliseconds usual(5'000), longest(60'000);
-  timeout_ = time("timeout", usual);
-  if (timeout_.count() < 1 || timeout_ > longest) wrong(invalid("timeout: expected 1ms to 60s"));
+    : cluster_call(std::move(by), std::move(context)),
+      with_(std::move(with)),
+      rest_(std::move(rest)),
+      level_(level),
+      timeout_(time("timeout", usual_timeout)),
+      cluster_(by_->cluster.borrow(timeout_)) {
+  if (timeout_.count() < 1 || timeout_ > longest_timeout) wrong(invalid("timeout: expected 1ms to 60s"));
   const auto said = asked().head.find("Kahuna-Request");
   if (!said) return;
   auto identity = identity_in(*said);
@@ -164,7 +168,7 @@ bool call::is_refused() {
 void call::submit(kv::operation op, std::function<void(kv::operation_response)> done) {
   if (identity_ && (kv::is_write(op) || kv::is_claim(op)))
     return submit_as({identity_->client, identity_->number, identity_->floor}, std::move(op), std::move(done));
-  send(std::move(op), {.timeout = timeout_}, std::move(done));
+  send(std::move(op), {}, std::move(done));
 }
 
 void call::send(kv::operation op, const client::submit_options& how, std::function<void(kv::operation_response)> done) {
@@ -181,13 +185,13 @@ void call::submit_as(client::request_origin origin, kv::operation op, std::funct
     // for any time; the lock's record shows what the earlier tries have done.
     origin.age = kv::is_claim(op) ? std::min(identity_->age, claim_age_max) : identity_->age;
   }
-  send(std::move(op), {.timeout = timeout_, .origin = origin}, std::move(done));
+  send(std::move(op), {.origin = origin}, std::move(done));
 }
 
 client::submit_options call::options_of_write() const {
-  if (!identity_) return {.timeout = timeout_};
+  if (!identity_) return {};
   const auto tries = std::max(identity_->tries, write_tries_min);
-  return {timeout_, client::request_origin{identity_->client, identity_->number, identity_->floor, tries, identity_->age,
+  return {.origin = client::request_origin{identity_->client, identity_->number, identity_->floor, tries, identity_->age,
                                            timestamp_at(identity_->since_ms)}};
 }
 

@@ -95,6 +95,9 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
   }
 
   // --- the cluster
+  // All its calls have the request's timeout, so no path has to pass that on.
+  client::client& cluster() override { return cluster_; }
+  std::chrono::milliseconds timeout() const { return timeout_; }
   // The cluster has at least this format level.
   format_level level() const { return level_; }
   // `then` gets the answer; errors go to the caller.
@@ -131,9 +134,10 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
   std::shared_ptr<exchange> with_;
   const std::string rest_;
   const format_level level_;
-  std::chrono::milliseconds timeout_{0};
   std::optional<request_identity> identity_;
   std::optional<error> wrong_;
+  const std::chrono::milliseconds timeout_;  // after wrong_, which reading it may set
+  client::client cluster_;
 };
 
 using call_pointer = std::shared_ptr<call>;

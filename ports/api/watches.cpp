@@ -44,11 +44,12 @@ std::optional<kv::watched_kind> kind_of(std::string_view parameter) {
 
 // `after`: without stamps, from now on. `heartbeat`: 0 for the library's own.
 client::watch_query stream_query_of(const kv::watch_command& wanted, const client::watch_position& after,
-                                    milliseconds heartbeat) {
+                                    milliseconds heartbeat, milliseconds begin_within) {
   auto query = cli::query_of(wanted);
   if (!after.stamps.empty()) query.after = after;
   query.with_beginning = true;
   query.heartbeat = heartbeat;
+  query.begin_within = begin_within;
   return query;
 }
 
@@ -60,10 +61,11 @@ client::watch_position shortest_of(const client::watch_position& position, kv::d
 }
 
 struct watched {
-  watched(kv::watch_command what, client::watch_position after, milliseconds heartbeat, client::client& cluster)
+  watched(kv::watch_command what, client::watch_position after, milliseconds heartbeat, client::client& cluster,
+          milliseconds begin_within = {})
       : wanted(std::move(what)),
         report(wanted),
-        reading(cluster.watch(stream_query_of(wanted, after, heartbeat))),
+        reading(cluster.watch(stream_query_of(wanted, after, heartbeat, begin_within))),
         position(std::move(after)) {}
 
   kv::watch_command wanted;
@@ -89,7 +91,9 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
         began(call->thread().now()) {}
 
   void add(kv::watch_command wanted, client::watch_position after) {
-    all.push_back(std::make_unique<watched>(std::move(wanted), std::move(after), heartbeat, call->cluster()));
+    // Without the parameter a watch waits for a leader, since a browser does not reconnect after an error's status.
+    const auto begin_within = call->has("timeout") ? call->timeout() : milliseconds(0);
+    all.push_back(std::make_unique<watched>(std::move(wanted), std::move(after), heartbeat, call->cluster(), begin_within));
   }
 
   milliseconds now() const { return std::chrono::duration_cast<milliseconds>(call->thread().now() - began); }

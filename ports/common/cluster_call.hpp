@@ -66,7 +66,7 @@ class cluster_call {
   const std::shared_ptr<memory_budget>& memory() const { return context_->memory; }
   // The same budget, for watches of which one call may have many.
   const std::shared_ptr<memory_budget>& watch_memory() const { return context_->watch_memory; }
-  client::client& cluster() { return by_->cluster; }
+  virtual client::client& cluster() { return by_->cluster; }
   const std::string& user() const { return by_->user; }
 
   // Counts the result that this call joins from several answers, until the call is destroyed.

@@ -18,6 +18,7 @@ import run  # first, since it sets the path of the other modules
 from cluster import Cluster, free_ports, keep_log
 from driver_process import Driver
 from http_messages import BROKEN, exchange
+from lost_quorum import CLIENT_TIMEOUT, check_calls, check_paths
 from nodes import PATIENCE, Nodes, Violation
 from seed import eventually, together
 from stage import LoneNode, Relay, Subject, require, shell, wait_until
@@ -163,15 +164,11 @@ class Events:
     async def lost_quorum(self) -> None:
         async def begin(subject: Subject) -> None:
             ports = zip(nodes.native_ports, nodes.http_ports)
-            clients[subject] = await subject.connect([subject.address("127.0.0.1", *both) for both in ports], 10)
+            clients[subject] = await subject.connect([subject.address("127.0.0.1", *both) for both in ports], CLIENT_TIMEOUT)
 
         async def is_explained() -> bool:
             answer = await nodes.send(0, "GET", "/v1/keys/k?timeout=1s")
             return answer is not None and b"has no leader" in answer.body
-
-        async def check(subject: Subject, op: str, **arguments: object) -> None:
-            call = await subject.end_of(op, time_limit(11), client=clients[subject], **arguments)
-            require(call.error and "no leader" in call.error["message"], f"{subject.name}: {call} has ended with {call.error}")
 
         clients: dict[Subject, int] = {}
         async with self._cluster() as (cluster, nodes, _):
@@ -179,12 +176,7 @@ class Events:
             cluster.kill(1)
             cluster.kill(2)
             require(await eventually(is_explained, PATIENCE), "the last node does not name the cause")
-            await together(
-                self._each(lambda subject: check(subject, "get", key="k")),
-                self._each(lambda subject: check(subject, "set", key="k", value="1")),
-                self._each(lambda subject: check(subject, "script", text="SET k '1'", parameters={})),
-                self._each(lambda subject: check(subject, "lock", name="l", value="", wait_ms=0, expires_ms=1000)),
-            )
+            await together(self._each(lambda subject: check_calls(subject, clients[subject])), check_paths(nodes, 0))
 
     # --- parts
 

@@ -260,13 +260,16 @@ CAF_TEST(calls end while a callback blocks the thread of their client) {
       [](auto& db, const auto&) { return error_of(db.scan_by_prefix("")); },
       [](auto& db, const auto& key) { return error_of(db.begin()->get({.key = key})); },
   };
-  constexpr std::array<caller, 5> writes{
+  constexpr std::array<caller, 6> writes{
       [](auto& db, const auto& key) { return error_of(db.add({.key = key})); },
       [](auto& db, const auto& key) { return error_of(db.run_and_commit({kahuna::kv::add_request{.key = key}})); },
       [](auto& db, const auto& key) { return error_of(db.lock(key)); },
+      [](auto& db, const auto& key) { return error_of(db.lock(key + "/timed", {.expires = std::chrono::hours(1)})); },
       [](auto& db, const auto& key) { return error_of(db.keep({.key = key, .value = "1"})); },
-      [](auto& db, const auto&) { return error_of(db.erase_by_prefix("other/")); },
+      [](auto& db, const auto&) { return error_of(db.borrow().erase_by_prefix("other/")); },
   };
+  auto open = db->begin();
+  CAF_REQUIRE(open.has_value());
   {
     const held_thread held(*db);
     const auto start = [&](caller call) {
@@ -275,12 +278,16 @@ CAF_TEST(calls end while a callback blocks the thread of their client) {
     std::vector<std::pair<kahuna::errc, std::future<outcome>>> calls;
     for (const auto call : reads) calls.emplace_back(kahuna::errc::unavailable, start(call));
     for (const auto call : writes) calls.emplace_back(kahuna::errc::timeout, start(call));
+    CAF_CHECK(!open->set({.key = "in_transaction", .value = "1"}));
     for (auto& [code, call] : calls) {
       const auto failure = call.get();  // A call that hangs here ends the program by its timeout.
       CAF_CHECK(failure && failure->code == code && failure->message.find("thread is blocked") != std::string::npos);
     }
   }
-  // The lock that is granted to the call that has given up is released.
+  // A write that was reported as failed cannot be committed.
+  CAF_CHECK(!open->is_open() && !open->commit());
+  // The locks that are granted to calls that have given up are released.
+  CAF_CHECK(eventually(std::chrono::seconds(60), [&] { return db->lock("blocked/timed").has_value(); }));
   CAF_CHECK(eventually(std::chrono::seconds(60), [&] { return db->lock("blocked").has_value(); }));
 }
 

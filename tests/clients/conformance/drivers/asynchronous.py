@@ -99,6 +99,19 @@ async def perform(call: Json) -> Any:
         return lines.written_of(await db.delete(call["key"]))
     if op == "add":
         return await db.add(call["key"])
+    if op == "list":
+        return [lines.entry_of(entry) async for entry in db.list(**lines.picked(call, "bucket", "prefix"))]
+    if op == "history":
+        return len(await db.history(call["key"]))
+    if op == "keep":
+        async with db.keep(call["key"], call["value"]):
+            return None
+    if op == "locks":
+        return len(await db.locks())
+    if op == "sessions":
+        return len(await db.sessions())
+    if op == "command":
+        return await db.command(call["text"])
     if op == "transaction":
         return await transact(db, call)
     if op == "run_and_commit":

@@ -108,6 +108,19 @@ def perform(call: Json) -> Any:
         return lines.written_of(db.delete(call["key"]))
     if op == "add":
         return db.add(call["key"])
+    if op == "list":
+        return [lines.entry_of(entry) for entry in db.list(**lines.picked(call, "bucket", "prefix"))]
+    if op == "history":
+        return len(db.history(call["key"]))
+    if op == "keep":
+        with db.keep(call["key"], call["value"]):
+            return None
+    if op == "locks":
+        return len(db.locks())
+    if op == "sessions":
+        return len(db.sessions())
+    if op == "command":
+        return db.command(call["text"])
     if op == "transaction":
         return transact(db, call)
     if op == "run_and_commit":

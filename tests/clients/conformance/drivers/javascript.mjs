@@ -100,6 +100,16 @@ const operations = {
   set: async (db, call) => writtenOf(await db.set(call.key, call.value, conditionsOf(call))),
   delete: async (db, { key }) => writtenOf(await db.delete(key)),
   add: (db, { key }) => db.add(key),
+  async list(db, { bucket, prefix }) {
+    const entries = [];
+    for await (const entry of db.list(given({ bucket, prefix }))) entries.push(entryOf(entry));
+    return entries;
+  },
+  history: async (db, { key }) => (await db.history(key)).length,
+  keep: async (db, { key, value }) => void await (await db.keep(key, value)).end(),
+  locks: async db => (await db.locks()).length,
+  sessions: async db => (await db.sessions()).length,
+  command: (db, { text }) => db.command(text),
   transaction: transact,
   async run_and_commit(db, call, { signal }) {
     const results = await db.runAndCommit(call.steps.map(step => steps[step.op](operation, step)), { signal });

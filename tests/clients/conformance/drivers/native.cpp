@@ -228,6 +228,14 @@ class driver {
     if (op == "set") return written(value_of(db.set(set_of(call))));
     if (op == "delete") return written(value_of(db.erase({.key = call.at("key")})));
     if (op == "add") return value_of(db.add({.key = call.at("key")})).number;
+    if (op == "list")
+      return entries_of(call.contains("bucket") ? db.get_by_bucket(call.at("bucket")) : db.scan_by_prefix(call.at("prefix")));
+    if (op == "keep") {
+      value_of(db.keep(set_of(call)));
+      return {};
+    }
+    if (op == "locks") return value_of(db.locks()).locks.size();
+    if (op == "sessions") return value_of(db.sessions()).size();
     if (op == "transaction") return transact(db, call);
     if (op == "run_and_commit") return run_and_commit(db, call.at("steps"));
     if (op == "script") return run_script(db, call);
@@ -308,16 +316,16 @@ class driver {
         together.push_back(operation_of(step));
       } else {
         flush();
-        results.push_back(op == "list" ? list(t, step) : require(t, step));
+        results.push_back(op == "list" ? entries_of(t.get_by_bucket(step.at("bucket"))) : require(t, step));
       }
     }
     flush();
     return results;
   }
 
-  static json list(client::transaction& t, const json& step) {
+  static json entries_of(result<client::key_list> list) {
     auto entries = json::array();
-    for (const auto& item : value_of(t.get_by_bucket(step.at("bucket"))).items) entries.push_back(entry_of(item.key, item));
+    for (const auto& item : value_of(std::move(list)).items) entries.push_back(entry_of(item.key, item));
     return entries;
   }
 
@@ -330,6 +338,7 @@ class driver {
     client::watch_query query;
     (call.contains("bucket") ? query.bucket : query.prefix) = call.value("bucket", call.value("prefix", ""));
     query.with_state = call.at("state");
+    query.begin_within = milliseconds(call.value("begin_ms", 0));
     query.order = client::watch_order::all;
     auto changes = db.watch(query);
     auto reading = std::async(std::launch::async, [&] { follow(changes, call); });
