@@ -158,9 +158,12 @@ export class Core {
     const here = await platform();
     this.#transport ??= (this.#fetch ? undefined : here.transport?.()) ?? fetchTransport(this.#fetch, isInNode);
     if (watchesBegun) {
-      const error = () => new RequestTimeout('the call was not sent, because an earlier watch has not begun in time');
+      const late = 'the call was not sent, because an earlier watch has not begun in time';
+      const error = () => new RequestTimeout(this.queue.explanation ? `${late}: ${this.queue.explanation}` : late);
       const calledAt = now();
       await until(watchesBegun, signal, { ms: timeout, error });
+      // As in a queue, a call with hardly any time left is not sent, since it would not learn why it fails.
+      if (calledAt + timeout - now() < timeout / 10) throw error();
       timeout -= now() - calledAt;
     }
     const turn = lane && await this.queue.take(lane, { name: lane === 'calls' ? depthOf(here) : 0, timeout, signal });
@@ -265,7 +268,7 @@ export class Core {
       }
       if (why instanceof Unavailable || isPassing(why)) this.#nodes.passOver(node);
       if (!isPassing(why)) break;
-      if (why.answer.code) explanation = why.message;
+      if (why.answer.code) explanation = this.queue.explanation = why.message;
       else if (explanation) why = new Unavailable(`${explanation}; then ${why.message}`);
       if (why instanceof Overloaded) this.queue.answered();
       else this.queue.failed(triedAt, why.message);

@@ -35,6 +35,8 @@ class Lane {
 }
 
 export class Queue {
+  /** The last reason that a node has given since the cluster served a request. */
+  explanation = '';
   /** @type {Map<string, Lane>} */
   #lanes = new Map();
   #answeredAt = -Infinity;
@@ -46,6 +48,7 @@ export class Queue {
   answered() {
     this.#answeredAt = now();
     this.#outage = null;
+    this.explanation = '';
   }
 
   /**

@@ -75,8 +75,13 @@ class Core:
         home = local.home()
         if lane.is_call:
             local.is_closed = False
-            if local.starting and not await local.wait_for_all(local.starting, called + seconds, stop) and not stop.is_set:
-                raise errors.Unavailable("a watch of this client has not begun in time, so the call that follows it was not sent")
+            if local.starting:
+                await local.wait_for_all(local.starting, called + seconds, stop)
+                # As in a queue, a call with hardly any time left is not sent, since it would not learn why it fails.
+                if called + seconds - now() < seconds / 10 and not stop.is_set:
+                    cause = f": {home.explanation}" if home.explanation else ""
+                    late = "a watch of this client has not begun in time, so the call that follows it was not sent"
+                    raise errors.Unavailable(late + cause)
         gate = home.gate((lane, depth.get() if lane is Lane.CALLS else 0), lane.size) if lane.size else None
         deadline = await home.take_turn(gate, seconds, called, stop) if gate else called + seconds
         tries = Tries(self, local, home, request, identity, stop)
@@ -187,7 +192,7 @@ class Tries:
             finally:
                 del refused  # as in run()
         else:
-            self._home.last_failure = self._explanation = str(refused)
+            self._home.last_failure = self._home.explanation = self._explanation = str(refused)
             self._nodes.pass_over(self._node, self._address)
 
     def _may_login_help(self) -> bool:

@@ -59,6 +59,7 @@ class Home:
         self._unanswered: set[object] = set()
         self._silent_since: float | None = None  # requests have been waiting since then, and no node has answered any
         self.last_failure = ""  # of a try since then
+        self.explanation = ""  # the last one that a node has given since then
 
     def gate(self, name: Hashable, size: int = 1) -> Gate:
         return self._gates.get(name) or self._gates.setdefault(name, Gate(self._transport, size))
@@ -101,7 +102,7 @@ class Home:
         self._unanswered.discard(request)
         if is_answered:
             self._silent_since = now() if self._unanswered else None
-            self.last_failure = ""
+            self.last_failure = self.explanation = ""
 
     def idle_connection(self, node: Endpoint, address: str, tls: object) -> Connection | None:
         while True:

@@ -25,9 +25,10 @@ CALLS: list[tuple[str, dict[str, Any]]] = [
     ("list", {"prefix": "p"}),
     ("list", {"bucket": "b"}),
     ("keep", {"key": "kept", "value": "1"}),
-    ("transaction", {"locking": "pessimistic", "timeout_ms": 60_000}),
+    ("transaction", {"locking": "pessimistic", "timeout_ms": int(CLIENT_TIMEOUT * 1000)}),
     ("run_and_commit", {"steps": STEPS}),
     ("script", {"text": "SET k '1'", "parameters": {}}),
+    # Some clients let the calls that follow a watch wait until it has begun.
     ("watch", {"prefix": "p", "state": True, "current": False, "ready": True, "begin_ms": int(CLIENT_TIMEOUT * 1000)}),
     ("lock", {"name": "timed", "value": "", "wait_ms": 0, "expires_ms": 1000}),
     ("lock", {"name": "l", "value": "", "wait_ms": 0}),

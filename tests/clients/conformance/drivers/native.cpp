@@ -231,7 +231,7 @@ class driver {
     if (op == "list")
       return entries_of(call.contains("bucket") ? db.get_by_bucket(call.at("bucket")) : db.scan_by_prefix(call.at("prefix")));
     if (op == "keep") {
-      value_of(db.keep(set_of(call)));
+      const auto kept = value_of(db.keep(set_of(call)));
       return {};
     }
     if (op == "locks") return value_of(db.locks()).locks.size();
