@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+from unittest import mock
 
 from servers import PATIENCE_SECONDS, Cluster, end_with_parent, start_cluster, wait_for
 from resp import OK, Connection
@@ -37,6 +38,23 @@ def keys_of(cluster: Cluster) -> dict[str, tuple[str, int]]:
 def rules_of(cluster: Cluster) -> dict[str, tuple[int, int, bool]]:
     rules = cluster.ask("cluster", "set").get("history_rules", [])
     return {rule["prefix"]: (rule["max_age_ms"], rule["max_revisions"], rule["backups"]) for rule in rules}
+
+
+class Watches(unittest.TestCase):
+    def test_a_quiet_watch_resumes_although_other_keys_of_its_rule_were_busy(self) -> None:
+        # The first leader of an own log removes history from the start.
+        with mock.patch.dict(os.environ, KAHUNA_HISTORY_HELD_MS="180000"):
+            cluster = self.enterContext(start_cluster(options=["--logs", "own"]))
+        wait_for("the rule", lambda: attempt(cluster, *"cluster set history counters/ 7d revisions 2".split()).returncode == 0)
+
+        def poll(query: str) -> list[dict]:
+            return [json.loads(line) for line in cluster.nodes[0].page(f"/v1/watch?prefix=counters/team/&{query}").splitlines()]
+
+        position = wait_for("a position", lambda: [line["position"] for line in poll("for=1s") if "position" in line])[-1]
+        for key in ["counters/busy"] * 5 + ["counters/team/a"]:
+            cluster.run("add", key, "1")
+        time.sleep(20)  # Without the watch, the rule would remove the first revisions after 15 to 17 seconds.
+        self.assertEqual([line["key"] for line in poll(f"from={position}&limit=1") if "key" in line], ["counters/team/a"])
 
 
 class Rules(unittest.TestCase):

@@ -28,6 +28,12 @@ bool has_lost_history(const partition_store& store) {
          std::ranges::any_of(store.scopes(), [](const history_scope& scope) { return scope.collected_below_ms != 0; });
 }
 
+// The position of a watch of several partitions is the oldest of their answers, and another partition may answer now.
+timestamp position_to_resume_from(const changes_request& asked, timestamp now) {
+  const auto oldest_answer = timestamp_at(unix_ms(now) - std::min(unix_ms(now), position_age_ms_max));
+  return asked.after == timestamp{} ? oldest_answer : std::min(asked.after, oldest_answer);
+}
+
 bool reads_within(const prepared_transaction& promise, const changes_request& range) {
   const auto is_in_range = [&](const std::string& key) { return is_watched(range, key); };
   const auto meets_range = [&](const std::string& name) {
@@ -74,6 +80,8 @@ watch_feed::early_answer persistent_feed::judge(const changes_request& asked) {
   // Locks end with their sessions.
   if (asked.kind != watched_kind::lock && !store_.has_all_expiries())
     return error{errc::unavailable, "expiries from before the upgrade are still being listed; retry"};
+  // A client may return with a position long after this request has moved past it.
+  if (asked.watch != 0) hold(asked, position_to_resume_from(asked, host_.last_stamp()));
   return std::nullopt;
 }
 

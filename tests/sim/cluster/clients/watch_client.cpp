@@ -50,6 +50,9 @@ void watch_client::begin_work() {
   const auto partition =
       *kv::partition_of(routing::partition_map{0, static_cast<std::uint32_t>(w.options.partitions), 1, {}}, asked);
   asked.after = draw_position(partition);
+  // A watch never goes back. If this one did, it would hold its old positions, and no history would ever be removed.
+  if (const auto& known = positions_[partition]; asked.after != timestamp{} && (known.empty() || asked.after != known.back()))
+    asked.watch = 0;
   asked.wait_ms = w.dice.chance(1, 4) ? 0 : static_cast<std::uint32_t>(w.draw(1, 1'200));
   asked.with_previous = w.dice.chance(1, 4);
   asked.latest = w.dice.chance(1, 6);

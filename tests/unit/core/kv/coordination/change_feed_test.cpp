@@ -681,6 +681,42 @@ CAF_TEST(a waiting watch gets a recent position when history is first collected)
   CAF_CHECK(unix_ms(answer(watcher).upto) == wall);
 }
 
+CAF_TEST(the history after a position is kept when its watch has moved on or has left) {
+  const auto held_from_ms = [&] {
+    held.take_time(now);
+    return held.held_from_ms();
+  };
+  const auto watch_from = [&](timestamp after) {
+    held.take_time(now);
+    auto asked = range_of(watched_kind::prefix, "quiet/", after, 0);
+    asked.watch = 7;
+    const auto origin = ask_for(asked);
+    apply();
+    return answer(origin).upto;
+  };
+  put("busy", "1");
+  apply();
+  held.take_rules({{.prefix = "other/"}});
+  // An idle partition may give the same watch a position of this age.
+  const auto common_ms = wall - 10'000;
+  auto position = watch_from({});
+  CAF_CHECK_EQUAL(held_from_ms(), common_ms);
+  for (int i = 0; i < 7; ++i) {
+    pass(25'000);
+    position = watch_from(position);
+    CAF_CHECK_EQUAL(held_from_ms(), common_ms);
+  }
+  pass(60'000);
+  CAF_CHECK(held_from_ms() > common_ms && held_from_ms() <= unix_ms(position));
+  pass(180'000);
+  CAF_CHECK_EQUAL(held_from_ms(), history_hold::nothing);
+
+  const auto resumed_ms = wall - 45'000;
+  watch_from(timestamp_at(resumed_ms));
+  CAF_CHECK_EQUAL(held_from_ms(), resumed_ms);
+  CAF_CHECK_EQUAL(held.held_from_ms(false, 0, "other/"), history_hold::nothing);
+}
+
 CAF_TEST(a watch of a lock is told its current holders) {
   const auto record = [](const std::string& note) {
     lock_record held;
