@@ -6,6 +6,7 @@
 #include "actors/gateway/client_rights.hpp"
 #include "config/version.hpp"
 #include "node/etcd_sources.hpp"
+#include "node/monitoring/failure_monitor.hpp"
 #include "node/monitoring/http_load.hpp"
 #include "node/node_parts.hpp"
 #include "node/node_ports.hpp"
@@ -139,6 +140,8 @@ std::optional<start_failure> running_node::implementation::open_http() {
   if (!redis) return start_failure{2, redis.error().message};
   auto settings = front_settings();
   settings.audited = &secured.auditor();
+  settings.failed = [monitor = std::make_shared<failure_monitor>(metrics, *http_load, *events)](
+                        const web::failed_request& failed) { monitor->count(failed, persistence::steady_now()); };
   http = std::make_unique<web::web_system>(
       http_workers, *events, settings.threads,
       std::make_shared<messages::hosting_node>(messages::hosting_node{own_endpoint(options), inbox, dialing_clients_max()}));
@@ -192,6 +195,7 @@ std::optional<start_failure> running_node::implementation::open_http() {
   serving.origins.origins = options.http_origins;
   serving.origins.names = own_names(options);
   serving.origins.is_own_name = [places = http_places](const std::string& name) { return is_of_member(*places, name); };
+  serving.failed = settings.failed;
   serving.answered = [this](std::string_view door, int status) { metrics.http_answered(door, status); };
   serving.memory = http_budget;
   serving.why_closed = [places = http_places] {

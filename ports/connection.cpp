@@ -364,8 +364,8 @@ void connection::receive_calls(std::string_view said) {
 
 bool connection::serve(std::shared_ptr<rpc_exchange> call) {
   auto* by = keeper_.find_for_rpc(call->asked());
+  calls_door_ = by != nullptr ? by->name() : "none";
   if (by == nullptr) return false;
-  calls_door_ = by->name();
   if (waits_for_ != wait::none && waits_for_ != wait::room && !keeper_.has_place()) {
     keeper_.count(by, 503);
     call->end(grpc_unavailable, "this node serves its maximum number of connections; retry");
@@ -505,6 +505,11 @@ void connection::report_request(int status, std::size_t answer_bytes, bool is_st
     call.answered = {serving_->asked().method, serving_->asked().path(), record.user, begun_at_, received_at_,
                      record.identified_at};
   }
+  // The server itself has refused a request that no door is serving.
+  const auto route = status < 400 ? std::nullopt : serving_ != nullptr ? serving_->record().route : served_route{};
+  const auto reason = route ? std::to_string(status) : std::string();
+  if (route && route->outcomes.find(reason) == std::string_view::npos)
+    call.failed = {call.door, route->method, route->path, reason, route->is_callers_text};
   report(call);
 }
 

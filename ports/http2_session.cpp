@@ -54,6 +54,15 @@ std::string encoded(std::string_view text) {
   return out;
 }
 
+std::string_view name_of_grpc_code(int code) {
+  static constexpr std::string_view names[] = {
+      "ok",        "cancelled",      "unknown",           "invalid_argument",   "deadline_exceeded",
+      "not_found", "already_exists", "permission_denied", "resource_exhausted", "failed_precondition",
+      "aborted",   "out_of_range",   "unimplemented",     "internal",           "unavailable",
+      "data_loss", "unauthenticated"};
+  return code >= 0 && code < std::ssize(names) ? names[code] : "unknown";
+}
+
 std::string prefix_of(std::size_t size) {
   std::string prefix(prefix_bytes, '\0');
   for (std::size_t i = 1; i < prefix_bytes; ++i) prefix[i] = static_cast<char>(size >> (8 * (prefix_bytes - 1 - i)));
@@ -206,7 +215,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     if (is_over_ || std::exchange(has_ended_, true)) return;
     code_ = std::to_string(code);
     text_ = encoded(text);
-    report_end(0, code == exhausted);
+    report_end(0, code);
     if (!std::exchange(has_begun_, true)) {
       std::vector head{field_of(":status", "200"), field_of("content-type", "application/grpc"),
                        field_of("grpc-accept-encoding", "identity")};
@@ -231,7 +240,7 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
   void end_answer(std::size_t bytes) {
     has_ended_ = true;
     code_ = "0";
-    report_end(bytes, false);
+    report_end(bytes, 0);
     has_begun_ ? resume() : submit_head();
     drop_callbacks();
     session_->carrier_.wake();
@@ -277,11 +286,14 @@ class http2_stream : public std::enable_shared_from_this<http2_stream> {
     if (!pause_.empty()) head.push_back(field_of("grpc-retry-pushback-ms", pause_));
   }
 
-  void report_end(std::size_t answer_bytes, bool is_refused) {
+  void report_end(std::size_t answer_bytes, int code) {
     if (door_.empty()) door_ = carrier_->door_name();
-    served_call call{door_, {}, messages_count_ == 0 ? 1u : 0u, answer_bytes, is_refused};
+    served_call call{door_, {}, messages_count_ == 0 ? 1u : 0u, answer_bytes, code == exhausted};
     if (!record_.is_lasting && messages_count_ != 0)
       call.answered = {"gRPC", path_, record_.user, begun_at_, received_at_, record_.identified_at};
+    // A lasting call normally ends with its server or at its deadline.
+    if (code != 0 && !(record_.is_lasting && (code == unavailable || code == deadline_exceeded)))
+      call.failed = {door_.empty() ? "none" : door_, {}, path_, name_of_grpc_code(code), !record_.route};
     carrier_->report(call);
   }
 

@@ -235,6 +235,7 @@ bool server::has_place() const { return connections_.size() - waiting_.size() < 
 
 void server::report(const served_call& call) {
   if (options_.served) options_.served(call);
+  if (call.failed && options_.failed) options_.failed(*call.failed);
 }
 
 void server::count_conversations(int change) {

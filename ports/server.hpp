@@ -43,6 +43,7 @@ struct server_options {
   origin_rules origins{};
   std::function<void(std::string_view door, int status)> answered{};  // for metrics
   std::function<void(const served_call&)> served{};                   // for `top`
+  std::function<void(const failed_request&)> failed{};
   connection_times times{};
   // Returns why the cluster is closed, or "". Callers are then refused and lose their connections, so that they connect again
   // to wherever their address leads.

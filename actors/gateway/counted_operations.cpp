@@ -53,6 +53,15 @@ operation_counts operations_in(kv::etcd_method method, const kv::request_summary
   return {.reads = summary.operations - writes, .writes = writes};
 }
 
+bool has_failed(const kv::script_response& script) {
+  return script.outcome == kv::script_outcome::invalid || script.outcome == kv::script_outcome::failed;
+}
+
+std::size_t error_replies_in(const kv::redis_response& response) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(response.replies, [](const auto& reply) { return reply.view().starts_with('-'); }));
+}
+
 }  // namespace
 
 operation_counts operations_asked(const kv::operation& op, const kv::request_summary& summary) {
@@ -80,11 +89,21 @@ operation_counts operations_failed(const operation_counts& asked, errc why, std:
 operation_counts operations_answered(const operation_counts& asked, const kv::operation_response& response,
                                      std::uint32_t attempt) {
   if (const auto* failure = std::get_if<error>(&response)) return operations_failed(asked, failure->code, attempt);
+  if (const auto* script = std::get_if<kv::script_response>(&response); script != nullptr && has_failed(*script))
+    return {.errors = std::max<std::uint64_t>(asked.total(), 1)};
   const auto* replied = std::get_if<kv::redis_response>(&response);
-  if (replied == nullptr || replied->are_replies_omitted || replied->replies.size() >= asked.total()) return asked;
+  if (replied == nullptr || replied->are_replies_omitted || asked.total() == 0) return asked;
   // A pipeline may end after any command, and its other commands come again.
-  const auto writes = asked.writes * replied->replies.size() / asked.total();
-  return {.reads = replied->replies.size() - writes, .writes = writes};
+  const auto errors = error_replies_in(*replied);
+  const auto done = replied->replies.size() - errors;
+  const auto writes = std::min<std::uint64_t>(asked.writes * done / asked.total(), done);
+  return {.reads = done - writes, .writes = writes, .errors = errors};
+}
+
+bool carries_only_errors(const kv::operation_response& response) {
+  if (const auto* script = std::get_if<kv::script_response>(&response)) return has_failed(*script);
+  const auto* replied = std::get_if<kv::redis_response>(&response);
+  return replied != nullptr && !replied->replies.empty() && error_replies_in(*replied) == replied->replies.size();
 }
 
 }  // namespace kahuna::actors

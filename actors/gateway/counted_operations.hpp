@@ -18,4 +18,7 @@ operation_counts operations_failed(const operation_counts& asked, errc why, std:
 operation_counts operations_answered(const operation_counts& asked, const kv::operation_response& response,
                                      std::uint32_t attempt);
 
+// Whether it answers a script that has failed, or Redis commands that have all failed.
+bool carries_only_errors(const kv::operation_response& response);
+
 }  // namespace kahuna::actors

@@ -10,6 +10,7 @@
 #include "actors/gateway/counted_operations.hpp"
 #include "actors/gateway/gateway_parts.hpp"
 #include "core/redis/folders.hpp"
+#include "core/redis/storage.hpp"
 
 namespace kahuna::actors {
 
@@ -21,6 +22,18 @@ constexpr std::size_t delayed_refusals_max = 32'768;
 bool is_overloaded(const kv::operation_response& response) {
   const auto* failure = std::get_if<error>(&response);
   return failure != nullptr && failure->code == errc::overloaded;
+}
+
+// A port counts the errors that its callers get, since it refuses some requests itself and repeats others.
+operation_counts without_errors(operation_counts counts) {
+  counts.errors = 0;
+  return counts;
+}
+
+// The Redis port answers such a GET with an error.
+bool is_hash_read_as_string(const kv::operation_response& response) {
+  const auto* got = std::get_if<kv::get_response>(&response);
+  return got != nullptr && redis::is_hash(got->value);
 }
 
 // Most keys of the Redis port are in no bucket, so they count under their folders.
@@ -78,8 +91,8 @@ void note_refused(gateway_pointer self, gateway_connection& connection, const me
   connection.load += one;
   const auto space = kv::space_of(request.op);
   self->state.settings.metrics->operation_answered(request.op.index(), space, why, duration{});
-  self->state.load->activity.count(operations_failed(operations_asked(request.op, summary), why.code, request.attempt),
-                                   std::nullopt);
+  const auto failed = operations_failed(operations_asked(request.op, summary), why.code, request.attempt);
+  self->state.load->activity.count(connection.is_relay ? without_errors(failed) : failed, std::nullopt);
   if (!summary.subject.name().empty())
     self->state.load->meter.count(access::load_kind::bucket, row_of(summary.subject), qualifier_of(space), one, now_of(*self));
 }
@@ -91,7 +104,9 @@ void note_answered(gateway_state& state, gateway_connection* connection, const g
                                is_overloaded(response) ? request.operations : 0};
   if (!request.subject.name().empty())
     load.meter.count(access::load_kind::bucket, row_of(request.subject), qualifier_of(request.space), one, now);
-  const auto done = operations_answered(request.asked, response, request.identity.attempt);
+  auto done = operations_answered(request.asked, response, request.identity.attempt);
+  if (connection != nullptr && connection->is_relay)
+    done = is_hash_read_as_string(response) ? operation_counts{} : without_errors(done);
   const bool is_timed = !request.is_waiting && done.reads + done.writes != 0;
   load.activity.count(done, is_timed ? std::optional<duration>(now - request.arrived_at) : std::nullopt);
   if (connection == nullptr) return;

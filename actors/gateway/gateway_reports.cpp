@@ -30,6 +30,7 @@ void tick_reports(gateway_pointer self) {
   auto& state = self->state;
   auto& load = *state.load;
   if (!state.settings.resources || !state.settings.clock->has_begun()) return;
+  if (const auto& ports = state.settings.http_load) load.activity.count({.errors = ports->take_errors()}, std::nullopt);
   load.activity.advance(unix_ms(state.settings.clock->now()));
   const auto now = now_of(*self);
   if (now < load.shares_due && !state.is_stopping) return;

@@ -32,6 +32,9 @@ constexpr command_row other_rows[] = {
     {"time", 1, key_layout::none, key_use::read, run_time},
 };
 
+// These come before the name in the errors of a client's and of a script's unknown command.
+constexpr std::string_view unknown_to_port = "ERR unknown command '", unknown_to_script = "ERR the command '";
+
 constexpr std::string_view commands_of_level_8[] = {"hlen", "hkeys", "hvals", "hsetnx", "hscan", "strlen", "delifeq", "delex"};
 
 // Whether it is a SET that returns the old value, or compares it. An argument that only looks like such an option counts too.
@@ -53,6 +56,18 @@ std::string wrong_arity(std::string_view name) {
   return "ERR wrong number of arguments for '" + std::string(name) + "' command";
 }
 
+std::string unknown_in_script(const shared_bytes& name) {
+  return std::string(unknown_to_script) + std::string(name.view().substr(0, 64)) +
+         "' is unknown, or is not allowed in a script";
+}
+
+std::optional<std::string_view> unknown_command_in(std::string_view error_text) {
+  for (const auto start : {unknown_to_port, unknown_to_script})
+    if (error_text.starts_with(start))
+      return error_text.substr(start.size(), error_text.find('\'', start.size()) - start.size());
+  return std::nullopt;
+}
+
 std::optional<reply> check_key(std::uint8_t database, std::string_view name) {
   auto wrong = kv::validate_name(stored_key(database, name), "key");
   if (!wrong && name.starts_with(routing::reserved_prefix)) wrong = kv::validate_name(name, "key");
@@ -61,7 +76,7 @@ std::optional<reply> check_key(std::uint8_t database, std::string_view name) {
 
 std::optional<reply> why_invalid(const command_row* row, const kv::redis_command& command) {
   if (row == nullptr)
-    return failure("ERR unknown command '" + std::string(command.words[0].view().substr(0, 64)) +
+    return failure(std::string(unknown_to_port) + std::string(command.words[0].view().substr(0, 64)) +
                    "'; Kahuna's manual lists the commands that it serves");
   if (!has_arity(command, row->arity)) return failure(wrong_arity(row->name));
   for (const auto place : key_places(*row, command))

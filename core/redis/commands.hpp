@@ -46,6 +46,9 @@ inline bool has_arity(const kv::redis_command& command, int arity) {
   return arity < 0 ? std::ssize(command.words) >= -arity : std::ssize(command.words) == arity;
 }
 std::string wrong_arity(std::string_view name);
+std::string unknown_in_script(const shared_bytes& name);
+// Returns the name that this error or that of why_invalid() quotes; nullopt: it is another error.
+std::optional<std::string_view> unknown_command_in(std::string_view error_text);
 std::optional<reply> check_key(std::uint8_t database, std::string_view name);
 // Returns the error for a command that must not be queued or run. `row` may be nullptr.
 std::optional<reply> why_invalid(const command_row* row, const kv::redis_command& command);

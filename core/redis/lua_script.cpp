@@ -183,8 +183,7 @@ reply lua_script::call() {
       return failure("ERR the command is larger than a request may be; split it");
   }
   const auto* row = find_command(command.words[0]);
-  if (row == nullptr || row->is_script())
-    return failure("ERR the command " + quoted(command.words[0]) + " is unknown, or is not allowed in a script");
+  if (row == nullptr || row->is_script()) return failure(unknown_in_script(command.words[0]));
   if (!has_arity(command, row->arity)) return failure(wrong_arity(row->name));
   for (const auto place : key_places(*row, command))
     if (!own_keys_.contains(command.words[place].view()))

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/shell/output/output.hpp"
+#include "actors/gateway/counted_operations.hpp"
 #include "config/version.hpp"
 #include "core/base/check.hpp"
 #include "core/routing/log_state.hpp"
@@ -369,6 +370,10 @@ prometheus_metrics::prometheus_metrics() {
                         .Name("kahuna_http_requests_total")
                         .Help("Requests answered by the http port, by the part that serves them and status.")
                         .Register(registry_);
+  port_errors_ = &BuildCounter()
+                      .Name("kahuna_port_errors_total")
+                      .Help("Requests and commands that the http port and the Redis port answered with an error.")
+                      .Register(registry_);
   auto& mailboxes = BuildHistogram().Name("kahuna_mailbox_depth").Help("Messages waiting for an actor, seen at its ticks.").Register(registry_);
   for (const char* actor : {"gateway", "partition", "raft_peer", "log_writer"})
     mailboxes_[actor] = &mailboxes.Add({{"actor", actor}}, Histogram::BucketBoundaries{0, 1, 4, 16, 64, 256, 1024, 4096, 16384});
@@ -384,7 +389,7 @@ prometheus::Histogram& prometheus_metrics::latency_of(std::size_t operation, kv:
 
 void prometheus_metrics::operation_answered(std::size_t operation, kv::durability space, const kv::operation_response& response,
                                             std::optional<duration> took) {
-  const auto outcome = outcome_of(response);
+  const auto outcome = actors::carries_only_errors(response) ? outcome_of(error{errc::invalid_argument, {}}) : outcome_of(response);
   KAHUNA_CHECK(operation < kinds && outcome < outcomes, operation, outcome);
   const auto s = static_cast<std::size_t>(space);
   // Called on the gateway's thread alone, so the pointers need no guard; a series is made when it first counts.

@@ -88,6 +88,10 @@ class prometheus_metrics final : public actors::node_metrics {
 
   // Called on the HTTP server's thread alone. `door` is a constant.
   void http_answered(std::string_view door, int status);
+  // Makes the series, and so requires that the labels are bounded (failure_monitor.hpp).
+  prometheus::Counter& port_errors(const std::string& door, const std::string& command, const std::string& reason) {
+    return port_errors_->Add({{"door", door}, {"command", command}, {"reason", reason}});
+  }
 
   // What is asked at each scrape. To be given before the first one.
   void read_security_by(std::function<security_reading()> read) { read_security_ = std::move(read); }
@@ -128,6 +132,7 @@ class prometheus_metrics final : public actors::node_metrics {
   prometheus::Family<prometheus::Counter>* connections_closed_;
   std::map<std::string, prometheus::Histogram*, std::less<>> mailboxes_;
   prometheus::Family<prometheus::Counter>* http_requests_;
+  prometheus::Family<prometheus::Counter>* port_errors_;
   std::mutex http_mutex_;
   std::map<std::pair<std::string_view, int>, prometheus::Counter*> http_counts_;  // by door and status
   std::function<security_reading()> read_security_ = [] { return security_reading{}; };

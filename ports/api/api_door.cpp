@@ -13,6 +13,8 @@ namespace {
 constexpr std::string_view description_path = "/v1/openapi.json";
 constexpr std::string_view login_path = "/v1/login";
 constexpr std::string_view cluster_field = "Kahuna-Cluster";
+// An absent key, a false condition and a busy lock are no errors.
+constexpr std::string_view outcome_statuses = "404 412 423";
 // The longest body of a transaction, script or command, not counting its values, and of all requests without values.
 constexpr std::size_t body_bytes_besides_values = 1 << 20;
 
@@ -61,13 +63,15 @@ void api_door::add_common_fields(fields& head) const {
 
 void api_door::serve(std::shared_ptr<exchange> call) {
   const auto& asked = call->asked();
+  auto match = find_route(asked.method, asked.path());
+  call->record().route =
+      match.found != nullptr ? served_route{match.found->method, match.found->path, outcome_statuses} : served_route{};
   // The caller may know the identity from before the cluster's time of formation was appended.
   if (const auto meant = asked.head.find(cluster_field); meant && !identity().starts_with(*meant)) {
     const error why{errc::invalid_argument,
                     "this node belongs to another cluster than Kahuna-Cluster names; use another address"};
     return answer(*call, 421, object_of(why));
   }
-  auto match = find_route(asked.method, asked.path());
   if (match.found == nullptr) {
     const error why{errc::invalid_argument, "this path accepts " + match.methods};
     return answer(*call, 405, object_of(why), {{"Allow", match.methods}});

@@ -237,6 +237,11 @@ void call::make_answer(int status, std::function<json::value()> make, fields hea
       });
 }
 
+void call::note_late_failure(const error& why) {
+  const auto route = with_->record().route.value_or(served_route{});
+  context().failed({"api", route.method, route.path, std::to_string(status_of(why.code))});
+}
+
 void call::fail(const error& why) {
   fields head{{"Content-Type", "application/json"}};
   common::add_retry_after(head, common::pause_for(why));

@@ -125,6 +125,8 @@ class call final : public common::cluster_call, public std::enable_shared_from_t
   // The same for a body that may be long. If the meter has counted a long result, a worker calls `make`, which must be pure.
   void make_answer(int status, std::function<json::value()> make, fields head = {});
   void fail(const error& why);
+  // Counts an error that ends a stream whose status was sent already.
+  void note_late_failure(const error& why);
 
  private:
   client::submit_options options_of_write() const;

@@ -135,6 +135,7 @@ struct listing : std::enable_shared_from_this<listing> {
 
   void fail(const error& why) {
     if (!has_begun) return call->fail(why);
+    call->note_late_failure(why);
     put(json::to_line(object_of(why)) + '\n', {});
     call->with().end();
   }

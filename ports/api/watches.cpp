@@ -275,7 +275,10 @@ struct watch_stream : std::enable_shared_from_this<watch_stream> {
   }
 
   void fail(const error& why) {
-    if (has_begun) return end_with({.fields = object_of(why)});
+    if (has_begun) {
+      call->note_late_failure(why);
+      return end_with({.fields = object_of(why)});
+    }
     call->fail(why);
     stop();
   }

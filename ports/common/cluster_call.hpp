@@ -16,6 +16,7 @@
 #include "core/base/memory_claim.hpp"
 #include "messages/access_messages.hpp"
 #include "ports/executor.hpp"
+#include "ports/served_call.hpp"
 
 namespace kahuna::web::common {
 
@@ -50,6 +51,8 @@ struct call_context {
   std::shared_ptr<memory_budget> memory;  // nullptr: there is no bound
   std::shared_ptr<memory_budget> watch_memory;
   std::shared_ptr<std::atomic<std::size_t>> calls_with_items;  // of all threads; see original::backend
+  // Counts an error that the server cannot see, because no status of HTTP or gRPC carries it.
+  std::function<void(const failed_request&)> failed = [](const failed_request&) {};
   lasting_requests lasting{};
 };
 

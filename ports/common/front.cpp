@@ -18,7 +18,7 @@ client::client_options relaying(const front_settings& settings) {
 front::front(front_settings settings, executor& thread)
     : settings_(std::move(settings)),
       context_(new call_context{thread, settings_.memory, share_of_reserve(settings_.memory, 8 * settings_.threads),
-                                settings_.calls_with_items}),
+                                settings_.calls_with_items, settings_.failed}),
       logins_(relaying(settings_), settings_.certs, thread),
       callers_(settings_.users, thread, settings_.audited, settings_.passwords),
       guard_(settings_.users, settings_.is_login_valid, thread) {}

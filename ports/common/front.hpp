@@ -51,6 +51,7 @@ struct front_settings {
   std::shared_ptr<memory_budget> memory{};  // the same as the server's; nullptr: there is no bound
   audit* audited = nullptr;                 // hears of wrong passwords
   login_judge is_login_valid{};             // empty: logins never end
+  std::function<void(const failed_request&)> failed = [](const failed_request&) {};  // see call_context
 
   // The fronts of all threads are made from copies of these settings, so they share the following.
   std::size_t threads = 1;

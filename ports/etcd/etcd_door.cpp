@@ -79,8 +79,12 @@ void etcd_door::serve(std::shared_ptr<exchange> call) {
                                        {"etcdcluster", node_->version.substr(0, node_->version.rfind('.')) + ".0"}}));
   const auto path = path_in_api(asked.path()).value_or("");
   const auto* what = find_json(path);
+  call->record().route = {.path = what != nullptr ? what->grpc_path : ""};
   if (what == nullptr) {
-    if (const auto why = why_not_served(path)) return refuse(*call, *why);
+    if (const auto why = why_not_served(path)) {
+      call->record().route = {.path = asked.path(), .is_callers_text = true};
+      return refuse(*call, *why);
+    }
     return call->answer(404, {{"Content-Type", "application/json"}}, to_json({grpc_code::not_found, "Not Found"}));
   }
   if (asked.method != "POST")
@@ -112,6 +116,7 @@ void etcd_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
   const auto end = [call](const status& why) { call->end(static_cast<int>(why.code), why.message + why.advice); };
   const auto* what = find_grpc(call->asked().path());
   if (what == nullptr) return end(*why_not_served(call->asked().path()));
+  call->record().route = {.path = what->grpc_path};
   if (what->serve == nullptr)
     return call->listen([this, call, end](const std::optional<std::string>& message) {
       if (!message) return;

@@ -130,6 +130,8 @@ void json_call::end(const status& how) {
       how.is_ok() ? with_->answer(200, {{"Content-Type", "application/json"}}, std::move(answer_)) : refuse(*with_, how);
   } else {
     begin_stream();
+    if (!how.is_ok() && how.code != grpc_code::unavailable)
+      context().failed({"etcd", {}, what_.grpc_path, std::to_string(http_status_of(how.code))});
     if (!how.is_ok()) output_->write({[how] { return to_json_line(how); }});
     output_->end();
   }

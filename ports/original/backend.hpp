@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/key_list.hpp"
@@ -56,6 +57,10 @@ class backend {
   virtual std::int64_t elapsed_ms() const = 0;
   virtual bool has_caller_left() const = 0;
   virtual bool is_time_up() const = 0;
+
+  // Counts an error that an answer carries in its message.
+  virtual void note_failure(std::string_view /*reason*/) {}
+  std::string_view call_name;  // for that count; empty: unknown
 };
 
 using backend_pointer = std::shared_ptr<backend>;

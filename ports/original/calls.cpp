@@ -43,6 +43,15 @@ std::optional<Message> message_in(form how, const std::string& text, std::size_t
   return read;
 }
 
+template <class Outcome>
+void note_outcome(backend& cluster, Outcome type) {
+  if (type == Outcome::failed) cluster.note_failure("failed");
+  if (type == Outcome::invalid) cluster.note_failure("invalid");
+  if (type == Outcome::must_retry) cluster.note_failure("must_retry");
+  if constexpr (requires { Outcome::aborted; })
+    if (type == Outcome::aborted) cluster.note_failure("aborted");
+}
+
 template <class Answer>
 void tell(const backend_pointer& cluster, form how, Answer answer, const call_done& done);
 
@@ -57,8 +66,13 @@ void refuse_long_item(const backend_pointer& cluster, const call_done& done) {
 
 template <class Answer>
 void tell(const backend_pointer& cluster, form how, Answer answer, const call_done& done) {
+  // The server counts a refusal that ends a call of gRPC.
+  constexpr bool has_type_in_json_only = requires { Answer::has_type_in_json_only; };
+  if (!has_type_in_json_only || (answer.reason && how != form::protobuf)) note_outcome(*cluster, answer.type);
+  if constexpr (requires { answer.items.front().type; })
+    for (const auto& item : answer.items) note_outcome(*cluster, item.type);
   // Clients take an answer about several keys for an empty list, unless it has the type 99 or 101.
-  if constexpr (requires { Answer::has_type_in_json_only; }) {
+  if constexpr (has_type_in_json_only) {
     const bool is_passing = answer.type == key_outcome::must_retry;
     if (answer.reason && how != form::json)
       return done(error{is_passing ? errc::overloaded : errc::invalid_argument, std::move(answer.reason->value)});
@@ -178,6 +192,11 @@ const call* find_row(IsMeant is_meant) {
 }
 
 }  // namespace
+
+void call::serve(const backend_pointer& cluster, form how, std::string message, call_done done) const {
+  cluster->call_name = name();
+  run(cluster, how, std::move(message), std::move(done));
+}
 
 const call* find_grpc(std::string_view path) {
   return find_row([&](const call& one) { return !path.empty() && one.grpc_path == path; });

@@ -24,11 +24,14 @@ inline constexpr std::size_t item_answer_bytes_max = (4 << 20) - 64;
 using call_done = std::function<void(result<std::string>)>;
 
 struct call {
+  std::string_view name() const { return grpc_path.empty() ? rest_path : grpc_path; }
+  // Calls `done` once.
+  void serve(const backend_pointer& cluster, form how, std::string message, call_done done) const;
+
   std::string_view grpc_path;  // "/KeyValuer/TrySetKeyValue"
   std::string_view rest_path;  // "/v1/kv/try-set"; or empty
   int item;                    // the field number of its message in a stream item; 0: not available in streams
-  // Calls `done` once.
-  void (*serve)(const backend_pointer& cluster, form how, std::string message, call_done done);
+  void (*run)(const backend_pointer& cluster, form how, std::string message, call_done done);
 };
 
 // nullptr: there is no such call.

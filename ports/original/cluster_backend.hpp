@@ -40,6 +40,7 @@ class cluster_backend final : public backend,
   std::optional<error> reserve(std::size_t bytes) override { return meter()->reserve(bytes); }
   bool has_caller_left() const override { return caller_->has_left; }
   bool is_time_up() const override { return thread().now() >= deadline_; }
+  void note_failure(std::string_view reason) override { context().failed({"original", {}, call_name, reason}); }
 
  private:
   std::size_t unread_bytes() const override;

@@ -91,7 +91,10 @@ void item_stream::take(const std::string& bytes) {
   };
   const auto* asked = find_item(of_, item->call);
   // Answers even unknown items, since their callers would wait for half a minute.
-  if (asked == nullptr) return answer_item(protobuf::encode(plain_answer{}));
+  if (asked == nullptr) {
+    make_backend_()->note_failure("unimplemented");
+    return answer_item(protobuf::encode(plain_answer{}));
+  }
   asked->serve(make_backend_(), form::item, std::move(item->message), answer_item);
 }
 

@@ -94,6 +94,7 @@ std::size_t original_door::body_bytes_max(const request&) const {
 }
 
 void original_door::serve(std::shared_ptr<exchange> call) {
+  call->record().route = {.path = find_rest(call->asked().path())->name()};
   const auto backend_for = backends_for(call, front_->context(), transactions_);
   identify(call->asked(), call->record(), [call, backend_for](const result<std::shared_ptr<common::principal>>& by) {
     if (!by) return refuse_login(*call, by.error());
@@ -110,6 +111,8 @@ bool original_door::takes_rpc(const request& head) const {
 void original_door::serve_rpc(std::shared_ptr<rpc_exchange> call) {
   const auto backend_for = backends_for(call, front_->context(), transactions_);
   const auto* items = find_stream(call->asked().path());
+  const auto* single = find_grpc(call->asked().path());
+  call->record().route = {.path = single != nullptr ? single->name() : items != nullptr ? items->grpc_path : range_stream_path};
   call->record().is_lasting = items != nullptr || call->asked().path() == range_stream_path;
   if (items != nullptr) call->begin();
   identify(call->asked(), call->record(), [call, backend_for, items](const result<std::shared_ptr<common::principal>>& by) {

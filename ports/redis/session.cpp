@@ -177,6 +177,7 @@ void session::serve_next() {
   is_continued_ = next.is_continued;
   // An earlier part of its command was answered with an error.
   if (next.is_sequel && !parts_) return;
+  uncounted_ = id_of_command(next.words.empty() ? std::string_view() : next.words[0].view());
   if (!multi_ && next.words.size() >= (next.refusal.empty() ? 2 : 1) && is_word(next.words[0], "watch")) ++unconfirmed_watches_;
   if (!next.refusal.empty()) return refuse(failure(std::move(next.refusal)));
   command_ = {multi_ ? multi_->database : database_, std::move(next.words)};
@@ -240,7 +241,14 @@ void session::join_pipeline(std::vector<kv::redis_command>& commands, command_ro
   }
 }
 
+void session::count_reply(command_id command, std::string_view encoded, bool is_rejected) {
+  const auto took = std::chrono::duration_cast<std::chrono::microseconds>(thread().now() - begun_at_);
+  if (!is_rejected) port_.by_command.count_call(command, static_cast<std::uint64_t>(took.count()));
+  if (encoded.starts_with('-')) context().failed(port_.by_command.count_error(command, encoded.substr(1), is_rejected));
+}
+
 void session::put_reply(std::string_view encoded) {
+  if (const auto command = std::exchange(uncounted_, std::nullopt)) count_reply(*command, encoded);
   ++served_.requests;
   served_.bytes += encoded.size();
   out_ += encoded;
@@ -249,20 +257,27 @@ void session::put_reply(std::string_view encoded) {
 void session::answer(const reply& what) { put_reply(encode(what, is_resp3_)); }
 
 void session::refuse(const reply& why) {
-  if (is_partly_applied()) return end({});
+  if (is_partly_applied()) return end_unanswered();
   parts_.reset();
   if (multi_) multi_ = {.is_refused = true};
-  answer(why);
+  const auto encoded = encode(why, is_resp3_);
+  if (const auto command = std::exchange(uncounted_, std::nullopt)) count_reply(*command, encoded, true);
+  put_reply(encoded);
 }
 
-void session::fail(const error& why, bool may_write, std::size_t commands) {
-  if (may_write && is_outcome_unknown(why.code) && !KAHUNA_PLANTED("redis.error_for_unknown_outcome")) return end({});
+void session::end_unanswered() {
+  if (const auto command = std::exchange(uncounted_, std::nullopt)) context().failed(unanswered_command(*command));
+  end({});
+}
+
+void session::fail(const error& why, bool may_write) {
+  if (may_write && is_outcome_unknown(why.code) && !KAHUNA_PLANTED("redis.error_for_unknown_outcome")) return end_unanswered();
   if (why.code == errc::unauthenticated) {
     by_.reset();
     login_.reset();
   }
   served_.is_refused = why.code == errc::overloaded;
-  for (; commands != 0; --commands) refuse(reply_to(why));
+  refuse(reply_to(why));
 }
 
 void session::report_served() {

@@ -30,6 +30,7 @@
 #include "core/redis/commands.hpp"
 #include "core/redis/storage.hpp"
 #include "core/redis/words.hpp"
+#include "ports/redis/command_counts.hpp"
 #include "ports/redis/command_reader.hpp"
 #include "ports/redis/key_counts.hpp"
 #include "ports/redis/redis_port.hpp"
@@ -49,6 +50,7 @@ struct port {
   std::atomic<std::int64_t> connections{0};  // so far
   std::atomic<std::uint64_t> connected{0};
   std::atomic<std::uint64_t> commands{0};
+  command_counts by_command{};
   std::shared_ptr<key_counts> counts = std::make_shared<key_counts>();
 };
 
@@ -83,6 +85,7 @@ class session final : public conversation, public std::enable_shared_from_this<s
     std::vector<kv::redis_command> commands{};
     command_rows rows{};                 // of `commands`
     std::vector<std::string> replies{};  // one for each queued command; empty: the next of `commands` gives it
+    std::vector<command_id> ids{};       // of each queued command
     std::size_t bytes = 0;               // of their words
     std::size_t held_bytes = 0;
     bool is_refused = false;
@@ -160,12 +163,14 @@ class session final : public conversation, public std::enable_shared_from_this<s
   void join_pipeline(std::vector<kv::redis_command>& commands, command_rows& rows, std::size_t keys);
   std::size_t held_bytes() const;
   bool hold() { return carrier_->hold_body(held_bytes()); }
+  void count_reply(command_id command, std::string_view encoded, bool is_rejected = false);
   void put_reply(std::string_view encoded);
   void answer(const reply& what);
   // Answers a command that is neither run nor queued. An open transaction can only be discarded then.
   void refuse(const reply& why);
-  // Answers this many commands, or ends the connection if a write may have been applied.
-  void fail(const error& why, bool may_write = false, std::size_t commands = 1);
+  // Answers the command, or ends the connection if a write may have been applied.
+  void fail(const error& why, bool may_write = false);
+  void end_unanswered();
   void report_served();
 
   // --- session_steps
@@ -235,11 +240,12 @@ class session final : public conversation, public std::enable_shared_from_this<s
   conversation_carrier* carrier_;
   const std::int64_t number_;
   command_reader reader_;
-  std::deque<read_command> waiting_;   // read, and not begun
-  std::size_t singles_ = 0;            // this many of them are not to be joined
-  kv::redis_command command_;          // the one being served
-  bool is_single_ = false;             // no other one is joined to it
-  std::size_t serving_bytes_ = 0;      // the memory of all that are being served
+  std::deque<read_command> waiting_;     // read, and not begun
+  std::size_t singles_ = 0;              // this many of them are not to be joined
+  kv::redis_command command_;            // the one being served
+  std::optional<command_id> uncounted_;  // the command that the next reply answers
+  bool is_single_ = false;               // no other one is joined to it
+  std::size_t serving_bytes_ = 0;        // the memory of all that are being served
   std::size_t joined_max_ = 64;        // commands; about twice as many as the leader has taken of the last pipeline that it cut
   memory_claim left_claim_{memory()};  // for what is still under way after the connection has closed
   std::size_t awaited_ = 0;

@@ -24,8 +24,10 @@ struct info_field {
 };
 
 bool asks_for(const std::vector<shared_bytes>& words, std::string_view section) {
-  return words.size() == 1 || std::ranges::any_of(words, [&](const auto& word) {
-           return is_word(word, section) || is_word(word, "default") || is_word(word, "all") || is_word(word, "everything");
+  const bool is_default = section != "commandstats";
+  return (is_default && words.size() == 1) || std::ranges::any_of(words, [&](const auto& word) {
+           return is_word(word, section) || (is_default && is_word(word, "default")) || is_word(word, "all") ||
+                  is_word(word, "everything");
          });
 }
 
@@ -58,10 +60,12 @@ void session::serve_info() {
 void session::answer_info(const key_counts::databases& readable) {
   const auto node = port_.settings.read_node();
   std::string text = is_resp3_ ? "txt:" : "";
-  const auto add = [&](std::string_view title, std::string_view name, std::initializer_list<info_field> fields) {
+  const auto add = [&](std::string_view title, std::string_view name, std::initializer_list<info_field> fields,
+                       const std::string& more_lines = {}) {
     if (!asks_for(words(), name)) return;
     text += "# " + std::string(title) + "\r\n";
     for (const auto& field : fields) text += field.line;
+    text += more_lines;
   };
   add("Server", "server",
       {{"redis_version", redis_version},
@@ -81,10 +85,13 @@ void session::answer_info(const key_counts::databases& readable) {
   add("Stats", "stats",
       {{"total_connections_received", std::to_string(port_.connections.load())},
        {"total_commands_processed", port_.commands.load()},
-       {"evicted_keys", node.evictions}});
+       {"evicted_keys", node.evictions},
+       {"total_error_replies", port_.by_command.errors()}});
   add("Replication", "replication", {{"role", "master"}});
   add("CPU", "cpu",
       {{"used_cpu_sys", std::to_string(node.system_seconds)}, {"used_cpu_user", std::to_string(node.user_seconds)}});
+  add("Commandstats", "commandstats", {}, port_.by_command.command_lines());
+  add("Errorstats", "errorstats", {}, port_.by_command.error_lines());
   add("Cluster", "cluster", {{"cluster_enabled", "0"}});
   add("Keyspace", "keyspace", {});
   text += port_.counts->lines(readable);

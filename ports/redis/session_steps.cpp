@@ -45,7 +45,7 @@ void session::send_step(kv::redis_step step, command_rows rows, step_done done) 
       [this, step, rows = std::move(rows), done = std::move(done)](result<kv::redis_response> ran) mutable {
         // A repetition has found the step applied, and its replies were too long to be kept.
         if (ran && ran->are_replies_omitted)
-          return ran->has_written ? end({}) : send_step(std::move(step), std::move(rows), std::move(done));
+          return ran->has_written ? end_unanswered() : send_step(std::move(step), std::move(rows), std::move(done));
         if (ran && !ran->has_written && !has_room_for(kv::bytes_of(ran->replies))) ran = no_memory_left();
         done(step, std::move(ran));
       });
@@ -87,14 +87,17 @@ void session::on_pipeline(kv::redis_step& step, const result<kv::redis_response>
   }
   // The commands after a cut are read, locked and counted against the user's limit in vain.
   if (ran) joined_max_ = std::max(2 * ran->replies.size(), ran->replies.size() < commands.size() ? 0 : joined_max_);
-  if (ran)
-    for (const auto& encoded : ran->replies) put_reply(encoded.view());
-  else if (commands.size() > 1 && may_concern_one(ran.error()))
-    singles_ = commands.size();
-  else
-    return fail(ran.error(), step.may_write(), commands.size());
-  for (; commands.size() > (ran ? ran->replies.size() : 0); commands.pop_back())
-    waiting_.push_front({std::move(commands.back().words)});
+  const bool is_split = !ran && commands.size() > 1 && may_concern_one(ran.error());
+  if (is_split) singles_ = commands.size();
+  const auto answered = ran ? ran->replies.size() : is_split ? 0 : commands.size();
+  const bool may_write = !ran && step.may_write();
+  for (std::size_t place = 0; place < answered; ++place) {
+    // The first command may have been sent as EVALSHA.
+    if (place != 0) uncounted_ = id_of_command(commands.at(place).words[0].view());
+    ran ? put_reply(ran->replies[place].view()) : fail(ran.error(), may_write);
+  }
+  uncounted_.reset();
+  for (; commands.size() > answered; commands.pop_back()) waiting_.push_front({std::move(commands.back().words)});
 }
 
 // --- MULTI and WATCH ----------------------------------------------------------------------------------------------
@@ -104,6 +107,7 @@ void session::queue(const std::optional<reply>& ready) {
   if (!open.is_refused) {
     for (const auto& word : words()) open.bytes += word.size();
     const auto& encoded = open.replies.emplace_back(ready ? encode(*ready, is_resp3_) : "");
+    open.ids.push_back(uncounted_.value_or(id_of_command({})));
     open.held_bytes += sizeof encoded + encoded.size() + kv::bytes_of(words());
     if (!ready) open.commands.push_back(std::move(command_));
   }
@@ -112,6 +116,8 @@ void session::queue(const std::optional<reply>& ready) {
     return refuse(failure("ERR a transaction has at most " + std::to_string(kv::redis_commands_max) + " commands and " +
                           std::to_string(bytes_max) + " bytes; split it"));
   if (open.held_bytes > small_bytes_max && !hold()) return fail(no_memory_left());
+  // It is counted when EXEC runs it.
+  uncounted_.reset();
   answer(status("QUEUED"));
 }
 
@@ -143,7 +149,12 @@ void session::serve_exec() {
               std::string all;
               put_head(all, '*', std::ssize(queued.replies));
               auto next = ran->replies.begin();
-              for (const auto& ready : queued.replies) all += ready.empty() ? (next++)->view() : ready;
+              for (std::size_t place = 0; place < queued.replies.size(); ++place) {
+                const std::string_view ready = queued.replies[place];
+                const auto encoded = ready.empty() ? (next++)->view() : ready;
+                count_reply(queued.ids[place], encoded);
+                all += encoded;
+              }
               put_reply(all);
             });
 }

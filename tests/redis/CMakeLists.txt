@@ -17,6 +17,7 @@ endfunction()
 
 redis_test(redis_cache cache_test.py)
 redis_test(redis_differences differences.py)
+redis_test(redis_errors errors_test.py)
 redis_test(redis_history history_test.py)
 redis_test(redis_options port_test.py Options)
 redis_test(redis_secret_uses port_test.py SecretUses)

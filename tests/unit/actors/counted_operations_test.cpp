@@ -41,6 +41,18 @@ CAF_TEST(each command of a pipeline counts once it has run) {
   CAF_CHECK(operations_answered(asked, response, 1) == (operation_counts{1, 1, 0}));
 }
 
+CAF_TEST(an error inside an answer is no read or write) {
+  kv::redis_response response;
+  response.replies = {shared_bytes("-WRONGTYPE\r\n"), shared_bytes("-ERR\r\n")};
+  CAF_CHECK(operations_answered({.reads = 1, .writes = 1}, response, 1) == operation_counts{.errors = 2});
+  CAF_CHECK(carries_only_errors(response));
+  response.replies.emplace_back(":-1\r\n");
+  CAF_CHECK(operations_answered({.writes = 3}, response, 1) == (operation_counts{.writes = 1, .errors = 2}));
+  CAF_CHECK(!carries_only_errors(response));
+  const kv::script_response failed{.outcome = kv::script_outcome::failed};
+  CAF_CHECK(operations_answered({.writes = 2}, failed, 1) == operation_counts{.errors = 2});
+}
+
 CAF_TEST(a request that its client repeats counts as one retry) {
   for (const auto code : {errc::not_leader, errc::unavailable, errc::timeout}) {
     operation_counts sum;
