@@ -36,6 +36,7 @@ foreach(name client_recipes client_recipes_five_nodes)
 endforeach()
 
 add_subdirectory(python)
+add_subdirectory(jobs)
 add_subdirectory(conformance)
 if(NOT NODE_PROGRAM)
   return()
